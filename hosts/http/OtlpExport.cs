@@ -77,7 +77,7 @@ internal sealed class OtlpExport(ServerOptions options) : IHostedService, IDispo
                 $"{Prefix}CERTIFICATE, CLIENT_CERTIFICATE or CLIENT_KEY cannot be used: {e.Message} Name PEM files without a password.", e);
         }
 
-        static string? Pem(string name) => Variable(name) is { } file ? ConfigValue.ReadFile(file, $"{Prefix}{name}={file}") : null;
+        static string? Pem(string name) => Variable(name) is { } file ? ConfigFiles.ReadFile(file, $"{Prefix}{name}={file}") : null;
     }
 
     private static string? Variable(string name) => new[] { $"{Prefix}METRICS_{name}", Prefix + name }

@@ -45,7 +45,7 @@ public class StopScenarios
             var count = mailbox.Take(batch, TimeSpan.MaxValue);
             for (var i = 0; i < count; i++)
             {
-                var client = batch[i].Client!;
+                var client = (ClientSocket)batch[i].Client!;
                 client.Output.Append("reply"u8);
                 client.Output.Flush();
                 if (batch[i].Kind == InputKind.ClientClosed)

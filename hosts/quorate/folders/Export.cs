@@ -92,7 +92,7 @@ internal static class Export
         }
     }
 
-    private static byte[] Superblock(string data) => ConfigValue.ReadBytes(DiskFiles.PathOf(new(DiskFileKind.Superblock, 0), data, data));
+    private static byte[] Superblock(string data) => ConfigFiles.ReadBytes(DiskFiles.PathOf(new(DiskFileKind.Superblock, 0), data, data));
 
     private static async Task<FolderExport> OfRunning(string source, TimeSpan waitMax, WallTime now, CancellationToken cancel)
     {

@@ -64,7 +64,7 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
         _takeover.BeginImport();
         var import = Read(_source, how with { Limits = _options.Limits, HeldBack = Raft.UncommittedImports });
         NewFolder.Write(
-            folder, first => _tail = import.BeginFollowing(QuorateServer.RandomNumber(), _options.Settings, first), import.Completed);
+            folder, first => _tail = import.BeginFollowing(SecureRandom.Next(), _options.Settings, first), import.Completed);
         if (!import.IsDurable)
             throw new StartRefusedException(import.Failure!);
     }
@@ -89,7 +89,7 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
             }
     }
 
-    private async Task Follow(QuorateServer server, CancellationToken cancel)
+    private async Task Follow(RecoveredServer server, CancellationToken cancel)
     {
         await CatchUp(server, hasEnded: false, cancel);
         _takeover.NoteCaughtUp();
@@ -127,7 +127,7 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
         Console.WriteLine($"Took over from ZooKeeper at zxid {_tail.Last}. Clients are served as soon as a majority has taken over.");
     }
 
-    private async Task CatchUp(QuorateServer server, bool hasEnded, CancellationToken cancel)
+    private async Task CatchUp(RecoveredServer server, bool hasEnded, CancellationToken cancel)
     {
         do
         {
@@ -146,9 +146,9 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
         while (!_tail.IsAtEnd);
     }
 
-    private static async Task Until(QuorateServer server, Func<Server, bool> holds, CancellationToken cancel)
+    private static async Task Until(RecoveredServer server, Func<Server, bool> holds, CancellationToken cancel)
     {
-        while (!await server.Queries!.Ask(holds))
+        while (!await server.Queries.Ask(holds))
             await Task.Delay(AppendInterval, cancel);
     }
 

@@ -72,7 +72,7 @@ internal static class Import
             throw new StartRefusedException(refusal);
         var cutover = import.CutoverAt(wait.Began);
         await wait.Pass(cutover, cancel);
-        NewFolder.Write(folder, first => import.Begin(QuorateServer.RandomNumber(), cutover, first), import.Completed);
+        NewFolder.Write(folder, first => import.Begin(SecureRandom.Next(), cutover, first), import.Completed);
         if (!import.IsDurable)
             return NewFolder.Fail(folder, import.Failure, "imported");
         // If ZooKeeper runs here once more, no server may start without its writes.

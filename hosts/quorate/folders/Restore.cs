@@ -46,7 +46,7 @@ internal static class Restore
             throw new StartRefusedException(
                 $"{file} comes from the stopped member {summary.Member} of the ensemble {summary.Members}. Writes that the others "
                 + "acknowledged without it are missing. To accept their loss, add --unconfirmed.");
-        var restore = new FolderRestore(backup, QuorateServer.RandomNumber(), wait.Began, keepSessions);
+        var restore = new FolderRestore(backup, SecureRandom.Next(), wait.Began, keepSessions);
         if (restore.Cutover is not { } cutover)
             throw new StartRefusedException($"{file}: {restore.Refusal}");
         using var folder = DataFolder.Fresh(to, "restore");

@@ -116,7 +116,7 @@ internal static class MemberFolder
         var isSmallFile = FileStatus.Of(path) is { IsRegular: true, Length: < 1 << 20 } && PrivateFiles.DescriptorOf(path) is null;
         if (!isSmallFile)
             return false;
-        var bytes = ConfigValue.ReadBytes(path);
+        var bytes = ConfigFiles.ReadBytes(path);
         var isText = !bytes.Contains((byte)0);
         return isText && bytes.AsSpan().IndexOf("dataDir"u8) >= 0;
     }

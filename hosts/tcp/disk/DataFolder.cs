@@ -318,7 +318,7 @@ internal sealed class DataFolder : IDisposable
         try
         {
             // The content of another file must not be shown.
-            return $"process {uint.Parse(ConfigValue.ReadBytes(System.IO.Path.Combine(folder, HolderName)), CultureInfo.InvariantCulture)}";
+            return $"process {uint.Parse(ConfigFiles.ReadBytes(System.IO.Path.Combine(folder, HolderName)), CultureInfo.InvariantCulture)}";
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException or OverflowException)
         {

@@ -112,7 +112,7 @@ internal static class JournalLocation
     {
         try
         {
-            return ConfigValue.ReadText(path).Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries);
+            return ConfigFiles.ReadText(path).Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries);
         }
         catch (IOException e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {

@@ -10,6 +10,9 @@ internal static class RunningZooKeeper
     private const string Processes = "/proc";
     private const string MainClass = "org.apache.zookeeper.server.";
 
+    /// <summary>The variables from which every JVM takes options.</summary>
+    public static readonly string[] JavaVariables = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"];
+
     /// <summary>Returns the ids of the processes that use one of the folders.</summary>
     /// <param name="folders">The full paths of <c>version-2</c> folders.</param>
     public static List<string> On(params string[] folders) => !Directory.Exists(Processes) ? [] :
@@ -19,7 +22,7 @@ internal static class RunningZooKeeper
     /// <summary>Returns the system properties that the options of a JVM set.</summary>
     public static IEnumerable<(string Key, string Value)> Properties(string id) =>
         from option in Words(Path.Combine(Processes, id, "environ")).Select(static variable => variable.Split('=', 2))
-            .Where(static variable => JvmOptions.OfJava.Contains(variable[0])).SelectMany(static variable => Options(variable[^1]))
+            .Where(static variable => JavaVariables.Contains(variable[0])).SelectMany(static variable => Options(variable[^1]))
             .Concat(Words(Path.Combine(Processes, id, "cmdline")))
             .SelectMany(word => word is ['@', .. var file] ? OptionsInFile(Path.Combine(Processes, id, "cwd", file)) : [word])
         where option.StartsWith("-D", StringComparison.Ordinal)

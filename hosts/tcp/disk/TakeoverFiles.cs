@@ -21,7 +21,7 @@ internal sealed class TakeoverFiles(string dataDir, string dataLogDir)
     public bool IsTakenOver => File.Exists(_taken) && !IsFollowing;
 
     /// <summary>Whether a follower runs, and has reached the end of ZooKeeper's logs since its last import.</summary>
-    public bool IsCaughtUp => DataFolder.HolderOf(dataDir) is not null && IsFollowing && ConfigValue.ReadText(_following) == CaughtUp;
+    public bool IsCaughtUp => DataFolder.HolderOf(dataDir) is not null && IsFollowing && ConfigFiles.ReadText(_following) == CaughtUp;
 
     /// <summary>Prepares the locked folder for an import: deletes what an earlier follower has left.</summary>
     /// <exception cref="StartRefusedException">The folder has other data of Quorate.</exception>
@@ -59,7 +59,7 @@ internal sealed class TakeoverFiles(string dataDir, string dataLogDir)
         if (IsFollowing)
             throw new StartRefusedException($"{dataDir} is only a copy of ZooKeeper's data. Continue with quorate import --follow.");
         if (File.Exists(_taken) && ZooKeeperFiles.AreIn(dataDir) && ZooKeeperFiles.AreIn(dataLogDir)
-            && long.TryParse(ConfigValue.ReadText(_taken), CultureInfo.InvariantCulture, out var taken)
+            && long.TryParse(ConfigFiles.ReadText(_taken), CultureInfo.InvariantCulture, out var taken)
             && new ZooKeeperFiles(dataDir, dataLogDir).History(after: new(taken)).Last is var last && last.Value > taken)
             throw new StartRefusedException(
                 $"ZooKeeper has run on {dataDir} after the import, and has written up to zxid {last}. Quorate lacks these writes. "

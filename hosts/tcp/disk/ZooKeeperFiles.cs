@@ -32,8 +32,16 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
         var pairs = Pairs(config);
         return (Folder("dataDir"), Folder("dataLogDir"));
 
-        string? Folder(string key) => pairs.FindLast(pair => pair.Key == key).Value is { Length: > 0 } path
-            ? new ConfigValue(key, path, config).Folder() : null;
+        string? Folder(string key)
+        {
+            var path = pairs.FindLast(pair => pair.Key == key).Value;
+            if (string.IsNullOrEmpty(path))
+                return null;
+            if (path.Length > ConfigFiles.FolderLengthMax || path.Contains('\0', StringComparison.Ordinal))
+                throw new StartRefusedException($"{config}: this {key} is not allowed: it must be the path of a folder, "
+                    + $"with at most {ConfigFiles.FolderLengthMax} characters.");
+            return path;
+        }
     }
 
     /// <summary>Reads the keys and values of a zoo.cfg.</summary>
@@ -42,7 +50,7 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
     {
         try
         {
-            using var text = new StringReader(ConfigValue.ReadText(config));
+            using var text = new StringReader(ConfigFiles.ReadText(config));
             return PropertiesFile.Read(text);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)

@@ -14,7 +14,7 @@ internal sealed class BatchRunner : IBatchRunner
     private readonly BackupRequests _backups;
     private readonly KernelQueries _queries;
     private readonly PeerLinks? _links;
-    private readonly ServerListeners _listeners;
+    private readonly Action<MemberList> _listChanged;
     private readonly ClientScheduler<ClientPorts> _scheduler;
     private readonly RefusedConnections _refused;
     private readonly SaslExchanges? _sasl;
@@ -28,20 +28,23 @@ internal sealed class BatchRunner : IBatchRunner
     private MemberList? _list;
 
     /// <summary>Connects a kernel with the parts of the host.</summary>
-    /// <remarks><paramref name="links"/> is null in an ensemble of one, and <paramref name="sasl"/> without SASL.</remarks>
+    /// <remarks>
+    /// <paramref name="links"/> is null in an ensemble of one, and <paramref name="sasl"/> without SASL. <paramref name="listChanged"/>
+    /// gets each new member list, and must not wait.
+    /// </remarks>
     public BatchRunner(
-        Server server, ServerOptions options, DiskThread disk, KernelMeters meters, BackupRequests backups, KernelQueries queries,
-        PeerLinks? links, ServerListeners listeners, ClientServices services, SaslExchanges? sasl)
+        Server server, Settings settings, Limits limits, DiskThread disk, KernelMeters meters, BackupRequests backups,
+        KernelQueries queries, PeerLinks? links, Action<MemberList> listChanged, ClientServices services, SaslExchanges? sasl)
     {
-        (_server, _id) = (server, options.Settings.Id);
-        _scheduler = new(options.Settings, options.Limits, new(this)) { IsListedDigest = services.IsListedDigest };
+        (_server, _id) = (server, settings.Id);
+        _scheduler = new(settings, limits, new(this)) { IsListedDigest = services.IsListedDigest };
         _driver = new(server, new TcpPorts(_clients, _scheduler, _unflushed, _peers, disk, services.Budget));
         _meters = meters;
         _backups = backups;
         _queries = queries;
         _links = links;
-        _waitsForOthers = links is not null || options.BeforeServing is not null;
-        _listeners = listeners;
+        _waitsForOthers = links is not null || settings.FollowsZooKeeper;
+        _listChanged = listChanged;
         _refused = services.Refused;
         _sasl = sasl;
     }
@@ -104,7 +107,7 @@ internal sealed class BatchRunner : IBatchRunner
         if (!ReferenceEquals(_contacts, _server.Contacts))
             _links.UpdateMembers(_contacts = _server.Contacts);
         if (!ReferenceEquals(_list, _server.MemberList))
-            _listeners.Follow((_list = _server.MemberList)!);
+            _listChanged((_list = _server.MemberList)!);
     }
 
     private void Receive(in QueuedInput input, ClockReading now)
@@ -112,7 +115,7 @@ internal sealed class BatchRunner : IBatchRunner
         switch (input.Kind)
         {
             case InputKind.ClientOpened:
-                Deliver(input.Kind, now, _clients.Add(input.Client!).Value, input.Bytes);
+                Deliver(input.Kind, now, _clients.Add((ClientSocket)input.Client!).Value, input.Bytes);
                 break;
             case InputKind.ClientFrame or InputKind.ClientFourLetterWord or InputKind.ClientClosed:
                 _scheduler.Received(input.Client!, input.Kind, input.Buffer, input.Length);
@@ -127,11 +130,11 @@ internal sealed class BatchRunner : IBatchRunner
                 DeliverFrames(in input, now);
                 break;
             case InputKind.PeerConnected:
-                _peers.Add(input.Peer!);
+                _peers.Add((PeerSocket)input.Peer!);
                 Deliver(input.Kind, now, input.Subject, []);
                 break;
             case InputKind.PeerDisconnected:
-                _peers.Remove(input.Peer!);
+                _peers.Remove((PeerSocket)input.Peer!);
                 Deliver(input.Kind, now, input.Subject, []);
                 break;
             case InputKind.Tick when input.Client is { } client:

@@ -78,7 +78,7 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
             return problem;
         // Each address of the name may lead to another program. A dialer tries them in turn.
         var attempts = Array.ConvertAll(all, it => Try($"{it}"));
-        await Task.WhenAny(Task.WhenAll(attempts), Task.Delay(problem is null ? RetryInterval * 2 : PeerLinks.HandshakeTimeout));
+        await Task.WhenAny(Task.WhenAll(attempts), Task.Delay(problem is null ? RetryInterval * 2 : PeerOptions.HandshakeTimeout));
         var found = attempts.Where(static it => it is { IsCompletedSuccessfully: true, Result.Problem: null })
             .DistinctBy(static it => it.Result.Process).Count();
         return found == 0 ? problem : found == 1 ? null : new(address, $"that name leads to {found} servers with this id",
@@ -90,9 +90,9 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
         var accepted = default(CancellationToken?);
         try
         {
-            using var socket = await HostConnector.Connect(host, address.Port, PeerLinks.HandshakeTimeout, tried: null, default);
+            using var socket = await HostConnector.Connect(host, address.Port, PeerOptions.HandshakeTimeout, tried: null, default);
             var isRemote = !PeerServices.IsLocal(socket);
-            using var late = new CancellationTokenSource(PeerLinks.HandshakeTimeout);
+            using var late = new CancellationTokenSource(PeerOptions.HandshakeTimeout);
             using var cut = (accepted = late.Token).Value.Register(socket.Dispose);
             using var transport = (await services.Dial(socket, address.Host)).Transport;
             var handshake = new PeerHandshake(services.Self, transport);

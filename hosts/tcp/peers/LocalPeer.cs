@@ -11,7 +11,7 @@ internal sealed class LocalPeer(ServerId id, string? secret, Reloadable<PeerSecr
     public ServerId Id => id;
 
     /// <summary>A random id, chosen when the process started. It distinguishes two processes with the same server id.</summary>
-    public ulong ProcessId { get; } = QuorateServer.RandomNumber();
+    public ulong ProcessId { get; } = SecureRandom.Next();
 
     /// <summary>The secrets that the members share.</summary>
     public PeerSecrets Secrets => secretFile?.Current ?? _configured;

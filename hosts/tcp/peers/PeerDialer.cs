@@ -59,7 +59,7 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
         try
         {
             socket = await Open(address, stop);
-            slow.CancelAfter(PeerLinks.HandshakeTimeout);
+            slow.CancelAfter(PeerOptions.HandshakeTimeout);
             using var cut = slow.Token.UnsafeRegister(static socket => ((Socket)socket!).Dispose(), socket);
             return link = await Handshake(socket, address);
         }

@@ -11,8 +11,6 @@ namespace Quorate.Hosts.Tcp;
 /// </remarks>
 internal sealed class PeerLinks : IDisposable
 {
-    public static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(3);
-
     /// <summary>How long the member with the lower id waits for a connection before it connects itself.</summary>
     private static readonly TimeSpan DialDelay = TimeSpan.FromSeconds(2);
 

@@ -44,7 +44,7 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
             if (turn is null)
                 return Refuse("anyone", PeerFaults.Describe(PeerFault.TooManyHandshakes));
             caller = Unmapped(socket.RemoteEndPoint).ToString();
-            using var late = new CancellationTokenSource(PeerLinks.HandshakeTimeout);
+            using var late = new CancellationTokenSource(PeerOptions.HandshakeTimeout);
             using var cut = late.Token.UnsafeRegister(static socket => ((Socket)socket!).Dispose(), socket);
             return await Handshake(socket, caller);
         }
@@ -68,7 +68,7 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
         services.Prepare(socket);
         var isNear = PeerServices.IsLocal(socket);
         var (transport, tls) = services.Tls is not null
-            && (!services.AcceptsPlain || await HandshakeStream.Begins(socket, PeerLinks.HandshakeTimeout))
+            && (!services.AcceptsPlain || await HandshakeStream.Begins(socket, PeerOptions.HandshakeTimeout))
             ? await services.Tls.Authenticate(socket, host: null)
             : (new PlainTransport(socket), null);
         var greeting = new PeerHandshake(services.Self, transport);

@@ -27,13 +27,13 @@ internal sealed class PeerSecrets(string? text)
     /// <summary>Whether a text has secrets, and each is long enough.</summary>
     /// <remarks>A stranger could guess a heading, a placeholder, or the first line of an encrypted file. One line is enough.</remarks>
     public static bool AreValid(string text) => Lines(text) is [_, ..] lines && Array.TrueForAll(lines, static line =>
-        line.Length >= LengthMin && line.Any(char.IsLetterOrDigit) && !line.Any(char.IsWhiteSpace) && !ConfigValue.HasLostBytes(line)
+        line.Length >= LengthMin && line.Any(char.IsLetterOrDigit) && !line.Any(char.IsWhiteSpace) && !ConfigFiles.HasLostBytes(line)
         && (char.IsLetterOrDigit(line[0]) || line[0] is '+' or '/' or '-' or '_'));
 
     /// <summary>Reads the secrets from a file, and again when it has changed.</summary>
     /// <exception cref="StartRefusedException">The file cannot be used.</exception>
     public static Reloadable<PeerSecrets> Read(string file) => new([("quorate.peerSecretFile", file)], isWatched: true, () =>
-        ConfigValue.ReadFile(file) is var text && AreValid(text)
+        ConfigFiles.ReadFile(file) is var text && AreValid(text)
             ? new(text) : throw new StartRefusedException($"{file} is not allowed: {Expected}."));
 
     private static string[] Lines(string? text) =>

@@ -47,7 +47,7 @@ internal sealed class PeerSocket(ServerId id, ulong processId, string remoteAddr
         var isFault = false;
         try
         {
-            if (await services.Mailbox.Put(QueuedInput.Of(InputKind.PeerConnected, this)))
+            if (await services.Mailbox.Put(QueuedInput.Of(InputKind.PeerConnected, Id, this)))
                 (why, isFault) = await ReceiveFrames();
         }
         catch (Exception e) when (Transport.IsEnd(e))
@@ -61,7 +61,7 @@ internal sealed class PeerSocket(ServerId id, ulong processId, string remoteAddr
         finally
         {
             transport.Dispose();
-            services.Mailbox.PutUrgent(QueuedInput.Of(InputKind.PeerDisconnected, this));
+            services.Mailbox.PutUrgent(QueuedInput.Of(InputKind.PeerDisconnected, Id, this));
             HostMeters.PeerLinks.Add(-1);
             HostLog.PeerLinkEnded(services.Log, isFault ? LogLevel.Warning : LogLevel.Information, Id, RemoteAddress, _endReason ?? why);
             _ended.SetResult();
@@ -134,7 +134,7 @@ internal sealed class PeerSocket(ServerId id, ulong processId, string remoteAddr
                     var next = ReceiveBuffers.Rent(Math.Max(_receiveBytes, held - whole));
                     buffer.AsSpan(whole, held - whole).CopyTo(next);
                     held -= whole;
-                    var input = QueuedInput.Of(InputKind.PeerFrame, this, buffer, whole);
+                    var input = QueuedInput.Of(InputKind.PeerFrame, Id, this, buffer, whole);
                     buffer = next;
                     if (!await _inputs.Deliver(input))
                         return ("this server stops", false);

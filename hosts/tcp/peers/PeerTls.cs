@@ -3,8 +3,6 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>TLS between members. Both sides present a certificate from the trusted authority.</summary>
 internal sealed class PeerTls
 {
-    public const string Prefix = "ssl.quorum.", TrustStoreKey = Prefix + "trustStore.location";
-
     private static readonly TimeSpan RevocationInterval = TimeSpan.FromSeconds(15);
 
     private readonly CachedLookup<string> _revocation;
@@ -18,11 +16,12 @@ internal sealed class PeerTls
         // The system's authorities would let the owner of any public certificate become a member.
         if (options.TrustStore is null)
             throw new StartRefusedException(
-                $"{TrustStoreKey} is not set: name a PEM, PKCS#12 or JKS file with the authority that issues the members' certificates.");
-        Certificates = TlsCertificates.Read(options, Prefix, () => !verifyHosts ? [] : OwnHost is { } host ? [host] : null);
+                $"{PeerOptions.TrustStoreKey} is not set: "
+                + "name a PEM, PKCS#12 or JKS file with the authority that issues the members' certificates.");
+        Certificates = TlsCertificates.Read(options, PeerOptions.TlsPrefix, () => !verifyHosts ? [] : OwnHost is { } host ? [host] : null);
         _options = options with { Clients = ClientCertificates.Need };
         _verifyHosts = verifyHosts;
-        _revocation = new(async () => await Certificates.Current.FindRevoked(null, PeerLinks.HandshakeTimeout) ?? "", TimeSpan.Zero);
+        _revocation = new(async () => await Certificates.Current.FindRevoked(null, PeerOptions.HandshakeTimeout) ?? "", TimeSpan.Zero);
     }
 
     public Reloadable<TlsCertificates> Certificates { get; }
@@ -55,7 +54,7 @@ internal sealed class PeerTls
 
     /// <summary>Says why other members would refuse this one after a restart with other files; null if they would not.</summary>
     public string? FaultOf(TlsOptions next) => Certificates.Current.FaultOfSuccessor(
-        _options, next, TlsCertificates.Read(next, Prefix).Current, _verifyHosts && OwnHost is { } own ? [own] : []);
+        _options, next, TlsCertificates.Read(next, PeerOptions.TlsPrefix).Current, _verifyHosts && OwnHost is { } own ? [own] : []);
 
     /// <summary>From now on, a changed certificate is tried with the other members first. Their trust stores may differ.</summary>
     /// <remarks>A member that the new trust store refuses does not count: the former certificate would not save that link.</remarks>
@@ -69,7 +68,7 @@ internal sealed class PeerTls
     {
         var below = new HandshakeStream(socket);
         var (stream, handshake) = (new SslStream(below), new TlsHandshake(_options, Certificates));
-        using var late = new CancellationTokenSource(PeerLinks.HandshakeTimeout);
+        using var late = new CancellationTokenSource(PeerOptions.HandshakeTimeout);
         try
         {
             await handshake.Run(() => host is null
@@ -79,7 +78,7 @@ internal sealed class PeerTls
             if (host is not null && !IsFor(handshake.Certificate!, [new(host, 0)]))
                 throw handshake.Refuse($"its certificate {handshake.Certificate!.Subject} does not name the host of its server line "
                     + "(ssl.quorum.hostnameVerification)");
-            await handshake.Complete(client: null, PeerLinks.HandshakeTimeout, late.Token);
+            await handshake.Complete(client: null, PeerOptions.HandshakeTimeout, late.Token);
             return (new TlsTransport(socket, stream), handshake);
         }
         catch (Exception e) when (e is AuthenticationException or CryptographicException || Transport.IsEnd(e))

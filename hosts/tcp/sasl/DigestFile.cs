@@ -20,7 +20,7 @@ internal static class DigestFile
     private static HashSet<string> Parse(string path, string algorithm)
     {
         var digests = new HashSet<string>(StringComparer.Ordinal);
-        var text = ConfigValue.ReadFile(path, $"quorate.digestFile={path}");
+        var text = ConfigFiles.ReadFile(path, $"quorate.digestFile={path}");
         foreach (var (index, line) in text.Split('\n', StringSplitOptions.TrimEntries).Index())
             if (line is "" or ['#', ..])
                 continue;

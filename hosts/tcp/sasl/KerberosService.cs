@@ -25,7 +25,7 @@ internal sealed partial class KerberosService(string? keyTab, string? principal,
     /// <returns>Null for an anonymous ticket, which a realm with PKINIT gives to anybody.</returns>
     public string? IdentityOf(string? client)
     {
-        if (string.IsNullOrEmpty(client) || ConfigValue.HasLostBytes(client))
+        if (string.IsNullOrEmpty(client) || ConfigFiles.HasLostBytes(client))
             return null;
         if (client.StartsWith("WELLKNOWN/ANONYMOUS@", StringComparison.Ordinal))
             return null;
@@ -49,7 +49,7 @@ internal sealed partial class KerberosService(string? keyTab, string? principal,
     {
         try
         {
-            var keys = KeysOfService(ConfigValue.ReadBytes(_keyTab));
+            var keys = KeysOfService(ConfigFiles.ReadBytes(_keyTab));
             if (isDryRun)
                 return;
             _defaultRealm ??= FindDefaultRealm();

@@ -20,7 +20,7 @@ internal sealed record SaslAccounts(IReadOnlyDictionary<string, string> Password
     {
         try
         {
-            var modules = JaasFile.ReadSection(ConfigValue.ReadFile(options.JaasFile), options.Section)
+            var modules = JaasFile.ReadSection(ConfigFiles.ReadFile(options.JaasFile), options.Section)
                 ?? throw new FormatException($"there is no section {options.Section} (sasl.serverconfig)");
             var passwords = new Dictionary<string, string>(StringComparer.Ordinal);
             KerberosService? kerberos = null;
@@ -49,7 +49,7 @@ internal sealed record SaslAccounts(IReadOnlyDictionary<string, string> Password
                 continue;
             if (password is "")   // as after a template with an unset variable
                 throw new FormatException($"{name} has an empty password, with which every client could log in. Set one");
-            if (ConfigValue.HasLostBytes(name + password))
+            if (ConfigFiles.HasLostBytes(name + password))
                 throw new FormatException($"{name} or its password is not in UTF-8. Save the file in that encoding");
             passwords[name[UserPrefix.Length..]] = password;
         }

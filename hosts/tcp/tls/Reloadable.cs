@@ -134,6 +134,6 @@ internal sealed class Reloadable<T>(
     {
         if (file.Path is not { } path)
             return "";
-        return DiskErrors.ReadOr("", () => Convert.ToHexString(SHA256.HashData(ConfigValue.ReadBytes(path))));
+        return DiskErrors.ReadOr("", () => Convert.ToHexString(SHA256.HashData(ConfigFiles.ReadBytes(path))));
     }
 }

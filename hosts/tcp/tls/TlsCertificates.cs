@@ -87,7 +87,7 @@ internal sealed class TlsCertificates
     /// <summary>The chain of the last peer that the trust store has accepted, or a former trust store; null if there is none.</summary>
     public X509Certificate2[]? LastTrusted => _lastTrusted;
 
-    private bool IsForMembers => TrustKey == PeerTls.TrustStoreKey;
+    private bool IsForMembers => TrustKey == PeerOptions.TrustStoreKey;
 
     /// <summary>Reads the certificates. Later ones are used only if they have no fault that those in use do not have.</summary>
     /// <param name="options">The options of the connections.</param>
@@ -231,7 +231,7 @@ internal sealed class TlsCertificates
     {
         if (next.Chain.SequenceEqual(Chain) || tryNext() is not { } refusal)
             return null;
-        var interim = new TlsCertificates(options, PeerTls.Prefix, kept: Chain);
+        var interim = new TlsCertificates(options, PeerOptions.TlsPrefix, kept: Chain);
         interim.InheritLastTrusted(this);
         var why = $"The member at {refusal.Address} refuses the new certificate {next.Leaf.Subject}, so only the new trust store is in "
             + $"use ({refusal.Why}). Do not restart this server. If the certificate does not name the host of this member, replace it. "
@@ -406,7 +406,7 @@ internal sealed class TlsCertificates
                 ServerCertificateContext = Own,
                 EnabledSslProtocols = options.Protocols,
                 CipherSuitesPolicy = options.CipherSuites,
-            }).WaitAsync(PeerLinks.HandshakeTimeout).GetAwaiter().GetResult();
+            }).WaitAsync(PeerOptions.HandshakeTimeout).GetAwaiter().GetResult();
             return null;
         }
         catch (Exception e) when (e is SocketException or IOException or TimeoutException)
@@ -466,5 +466,5 @@ internal sealed class TlsCertificates
     }
 
     private static string? PasswordOf(string? password, string? file) =>
-        file is null ? password : ConfigValue.ReadFile(file, $"The file with the password, {file},").TrimEnd('\r', '\n');
+        file is null ? password : ConfigFiles.ReadFile(file, $"The file with the password, {file},").TrimEnd('\r', '\n');
 }

@@ -33,7 +33,7 @@ internal static partial class TlsFiles
     {
         try
         {
-            var bytes = ConfigValue.ReadBytes(path);
+            var bytes = ConfigFiles.ReadBytes(path);
             var text = Encoding.Latin1.GetString(bytes);
             var all = bytes switch
             {

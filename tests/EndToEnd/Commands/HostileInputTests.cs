@@ -269,7 +269,7 @@ public sealed class HostileInputTests : IDisposable
     public void A_file_of_the_system_without_an_end_counts_as_empty()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "needs /proc");
-        Assert.Empty(ConfigValue.ReadBytes($"/proc/{Environment.ProcessId}/pagemap"));
+        Assert.Empty(ConfigFiles.ReadBytes($"/proc/{Environment.ProcessId}/pagemap"));
     }
 
     [Theory(Timeout = 300_000)]
@@ -288,7 +288,7 @@ public sealed class HostileInputTests : IDisposable
         using (var file = File.Create(_folder["huge"]))
             file.SetLength(65 << 20);
         File.CreateSymbolicLink(_folder["link"], _folder["huge"]);
-        var refusal = Assert.Throws<IOException>(() => ConfigValue.ReadBytes(_folder["link"]));
+        var refusal = Assert.Throws<IOException>(() => ConfigFiles.ReadBytes(_folder["link"]));
         Assert.Contains("larger than 64 MiB", refusal.Message, StringComparison.Ordinal);
     }
 

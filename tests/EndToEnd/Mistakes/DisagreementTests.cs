@@ -369,7 +369,7 @@ public sealed class DisagreementTests : IAsyncDisposable
         _operator[3].Files.Write("trust", $"{issuer.Authority.ExportCertificatePem()}\n{other.Authority.ExportCertificatePem()}");
         _operator[3].Files.Write("key", Certificates.Pem(other.Issue("CN=member")));
         Assert.Contains((await _operator[3].Status()).Problems, static it => it.Is(ProblemKinds.FileNotInUse)
-            && RestartRules.HoldsUpRestart(it, PeerTls.TrustStoreKey, "ssl.quorum.keyStore.location"));
+            && RestartRules.HoldsUpRestart(it, PeerOptions.TrustStoreKey, "ssl.quorum.keyStore.location"));
     }
 
     [Fact]

@@ -118,15 +118,16 @@ internal sealed class TestPeer : IDisposable
 
     private void Receive(QueuedInput input)
     {
-        var from = input.Peer!.Id.Value;
+        var link = (PeerSocket)input.Peer!;
+        var from = link.Id.Value;
         switch (input.Kind)
         {
             case InputKind.PeerConnected:
-                _peers.Add(_linked[from] = input.Peer);
+                _peers.Add(_linked[from] = link);
                 _events.Add((input.Kind, from, []));
                 break;
             case InputKind.PeerDisconnected:
-                _peers.Remove(input.Peer);
+                _peers.Remove(link);
                 _linked.Remove(from);
                 _events.Add((input.Kind, from, []));
                 break;

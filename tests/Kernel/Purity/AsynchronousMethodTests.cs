@@ -11,7 +11,7 @@ public sealed class AsynchronousMethodTests
         new[]
         {
             typeof(Zxid), typeof(Kernel.Server), typeof(ZooClient), typeof(QuorateClientOptions), typeof(MemoryEnsemble),
-            typeof(QuorateServer), typeof(ChaosWorld),
+            typeof(TlsOptions), typeof(QuorateServer), typeof(ChaosWorld),
         }.SelectMany(static type => type.Assembly.GetExportedTypes());
 
     [Fact]

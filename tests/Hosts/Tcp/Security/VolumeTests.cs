@@ -472,7 +472,7 @@ public sealed class VolumeTests : IDisposable
         }, Cancel);
         Action[] uses =
         [
-            () => FileSync.WriteText(file, "own"), () => Assert.NotEqual("secret\n", ConfigValue.ReadText(file)),
+            () => FileSync.WriteText(file, "own"), () => Assert.NotEqual("secret\n", ConfigFiles.ReadText(file)),
             () => PrivateFiles.Restrict(file), () => FolderAccess.Inherit(file), () => FileSync.Rename(file, file + "2", replaces: true),
             () => FileSync.CreateFolder(_folder["home/data/folder"]),
         ];

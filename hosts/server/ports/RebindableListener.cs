@@ -57,7 +57,7 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
         catch (StartRefusedException e) when (address.IsListed || ((isMember || address.Line is not null) && address.MayResolveLater(e)))
         {
             // After a move of all machines, the members must meet at their configured addresses to correct the list.
-            if (address.Configured is { Host: { } host } configured && !ServerLine.IsAny(host)
+            if (address.Configured is { Host: { } host } configured && !ListenAddress.IsAny(host)
                 && e.InnerException is SocketException { SocketErrorCode: var error }
                 && (error is SocketError.AddressNotAvailable or SocketError.HostNotFound
                     || (error is SocketError.TryAgain or SocketError.NoData && host != address.Host)))

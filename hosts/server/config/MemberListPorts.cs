@@ -22,7 +22,7 @@ internal static class MemberListPorts
             return null;
         if (Own(options, list) is not { } own || !PeerAddress.TryParse(own.ClientAddress, out var address))
             return configured;
-        if (!ServerLine.IsAny(address.Host))
+        if (!ListenAddress.IsAny(address.Host))
             return Listed(options, configured, address.Host, address.Port, own);
 
         // A listed line without a host, such as ;2181, must not open a port that clientPortAddress restricts.
@@ -51,7 +51,7 @@ internal static class MemberListPorts
     {
         if (!PeerAddress.TryParse(listed, out var address) || IsSame(bound, address.ToString()))
             return true;
-        return ServerLine.IsAny(address.Host) && bound.EndsWith($":{address.Port}", StringComparison.Ordinal);
+        return ListenAddress.IsAny(address.Host) && bound.EndsWith($":{address.Port}", StringComparison.Ordinal);
     }
 
     /// <summary>Whether another member uses a port, for clients or for members.</summary>
@@ -128,7 +128,7 @@ internal static class MemberListPorts
         var role = isObserver ? ":observer" : "";
         if (clients is null)
             return role;
-        if (ServerLine.IsAny(clients.Host))
+        if (ListenAddress.IsAny(clients.Host))
             clients = clients with { Host = "0.0.0.0" };
         return $"{role};{clients}";
     }
@@ -145,7 +145,7 @@ internal static class MemberListPorts
 
     private static ListenAddress Listed(ServerOptions options, ListenAddress configured, string? host, int port, EnsembleMember own)
     {
-        if (host is null && configured.Host is { } any && ServerLine.IsAny(any))
+        if (host is null && configured.Host is { } any && ListenAddress.IsAny(any))
             host = any;
         var other = Array.Find([options.SecureClients, options.Http?.Admin, options.Http?.Metrics], it => it?.Port == port);
         var listed = new ListenAddress(host, port, configured.Key) { Restriction = configured.Restriction, UsedFor = other?.Key };

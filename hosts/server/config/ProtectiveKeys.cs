@@ -201,7 +201,7 @@ internal static class ProtectiveKeys
         var file = value.Value.TrimStart('=').Replace("file:", "", StringComparison.Ordinal);
         if (!File.Exists(file))
             return false;
-        var lines = Regex.Replace(ConfigValue.ReadFile(file), @"(?m)^\s*#.*|\\\r?\n", "");   // without comments and continuations
+        var lines = Regex.Replace(ConfigFiles.ReadFile(file), @"(?m)^\s*#.*|\\\r?\n", "");   // without comments and continuations
         return Regex.IsMatch(lines, $@"(?m)^\s*({pattern})");
     }
 

@@ -161,7 +161,7 @@ internal sealed class StatusCollector(
 
         // A link outlives a change of the firewall or of a certificate, and either side may have opened it.
         var confirmations = report.Members.Where(static it => it.State is not null).Select(it => links.Confirm(it.Member.Id));
-        await EndsIn(ProbeTimeout + PeerLinks.HandshakeTimeout, Task.WhenAll(confirmations));
+        await EndsIn(ProbeTimeout + PeerOptions.HandshakeTimeout, Task.WhenAll(confirmations));
     }
 
     private Task<(HostStatus Own, long UsedBytes)> ExamineMachine()
@@ -224,7 +224,7 @@ internal sealed class StatusCollector(
     private Problem? FindChangedCertificate(ServerOptions next)
     {
         var inUse = files.Values.OfType<Reloadable<TlsCertificates>>()
-            .FirstOrDefault(static value => value.Current.TrustKey != PeerTls.TrustStoreKey);
+            .FirstOrDefault(static value => value.Current.TrustKey != PeerOptions.TrustStoreKey);
         var isReported = inUse is { Refusal: not null, IsSuperseded: false };
         if (next.Tls is null || inUse is null || isReported)
             return null;

@@ -3,6 +3,14 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>Options of the links with other members. Their addresses are in the kernel's settings.</summary>
 public sealed record PeerOptions
 {
+    /// <summary>The beginning of the keys for TLS between members, for messages.</summary>
+    internal const string TlsPrefix = "ssl.quorum.";
+
+    internal const string TrustStoreKey = TlsPrefix + "trustStore.location";
+
+    /// <summary>How long a member waits for each step of a handshake with another.</summary>
+    internal static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(3);
+
     /// <summary>The address on which other members connect.</summary>
     public required ListenAddress Listen { get; init; }
 

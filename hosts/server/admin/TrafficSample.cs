@@ -11,6 +11,3 @@ internal sealed record TrafficSample(
 /// <param name="Average">The average latency in the sample.</param>
 /// <param name="P99">The latency that 99 of 100 requests since the start of the server did not exceed.</param>
 internal sealed record RequestTimes(long Count, double Average, double P99);
-
-/// <summary>The number of requests of a client, or for a znode.</summary>
-internal sealed record RequestCount(string Name, long Count);

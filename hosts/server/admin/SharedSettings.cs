@@ -89,7 +89,7 @@ internal static class SharedSettings
     private static void AddCertificates(Dictionary<string, object?> all, TlsCertificates certificates)
     {
         all[certificates.TrustKey] = Hash(certificates.Policy.CustomTrustStore.Select(static anchor => anchor.Thumbprint));
-        if (certificates.TrustKey != PeerTls.TrustStoreKey)
+        if (certificates.TrustKey != PeerOptions.TrustStoreKey)
         {
             all[SettingIds.ClientAuthority] = certificates.Authority is "" ? "unknown to ssl.trustStore.location" : "trusted";
             return;

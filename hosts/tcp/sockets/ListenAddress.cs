@@ -40,6 +40,15 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
         return isName && error is SocketError.AddressNotAvailable or SocketError.HostNotFound or SocketError.TryAgain or SocketError.NoData;
     }
 
+    /// <summary>Whether a host is an unspecified address: 0.0.0.0, or :: in any of its forms.</summary>
+    internal static bool IsAny(string host)
+    {
+        if (!IPAddress.TryParse(host, out var address))
+            return false;
+        var plain = address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
+        return plain.Equals(IPAddress.Any) || plain.Equals(IPAddress.IPv6Any);
+    }
+
     /// <summary>Whether two addresses have the same host and port.</summary>
     internal bool IsSameAs(ListenAddress? other) =>
         other is not null && Port == other.Port && string.Equals(Host, other.Host, StringComparison.OrdinalIgnoreCase);
@@ -56,7 +65,7 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
     private bool SharesPortWith(ListenAddress other) =>
         Port != 0 && Port == other.Port && (IsSameAs(other) || IsOnAllAddresses || other.IsOnAllAddresses);
 
-    private bool IsOnAllAddresses => ServerLine.IsAny(Host ?? "::");
+    private bool IsOnAllAddresses => IsAny(Host ?? "::");
 
     /// <summary>Returns whether this machine has an address of a host. It can wait for a name server.</summary>
     internal static bool IsLocal(string host)
@@ -259,7 +268,7 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
         try
         {
             // A resolver that blocks a name answers 0.0.0.0, which would open the port on all addresses. IPv4 comes first, as in Java.
-            IPAddress[] all = [.. LocalNames.LookUp(Host).Where(static it => !ServerLine.IsAny($"{it}")).OrderBy(it => it.AddressFamily)];
+            IPAddress[] all = [.. LocalNames.LookUp(Host).Where(static it => !IsAny($"{it}")).OrderBy(it => it.AddressFamily)];
             if (all.Length == 0)
                 throw new SocketException((int)SocketError.NoData);
             return all;

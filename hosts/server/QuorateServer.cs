@@ -72,12 +72,6 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     /// <inheritdoc cref="FileReloader.RequestReload"/>
     internal void RequestReload() => Files?.RequestReload();
 
-    /// <inheritdoc cref="ServerListeners.TryBind"/>
-    internal string? TryBind() => _listeners!.TryBind();
-
-    /// <summary>Passes an operator's request to the kernel.</summary>
-    internal void Request(OperatorRequest request, ReadOnlySpan<byte> bytes) => _mailbox!.PutUrgent(QueuedInput.Of(request, bytes));
-
     /// <inheritdoc/>
     /// <remarks>Runs on the thread pool, so that the server does not depend on the caller's synchronization context.</remarks>
     public Task StartAsync(CancellationToken cancellationToken) => Task.Run(() => Start(cancellationToken), cancellationToken);
@@ -136,9 +130,10 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
             Audit.Reported();
         }
         var trace = new LoggerTrace(log, _clientLog, Leaders, options.AuditsRequests ? Audit : null);
-        var server = new Server(settings, options.Limits, RandomNumber(), trace);
+        var server = new Server(settings, options.Limits, SecureRandom.Next(), trace);
         Queries = new(_mailbox);
-        var runner = new BatchRunner(server, options, _disk, _meters, _backups, Queries, _links, _listeners, services, sasl);
+        var runner = new BatchRunner(
+            server, settings, options.Limits, _disk, _meters, _backups, Queries, _links, _listeners.Follow, services, sasl);
         _kernel = new(runner, _mailbox, log, lastRead: () => files.PathOrFolder(_disk.LastRead));
         _disk.Start();
         _kernel.Start();
@@ -221,6 +216,9 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
             address, options.ListenBacklog, _connectionLimiter!, services, isSecure || options.Tls is { UnifiesPort: true } ? tls : null)
         { AcceptsPlain = !isSecure };
 
+    /// <summary>Passes an operator's request to the kernel.</summary>
+    private void Request(OperatorRequest request, ReadOnlySpan<byte> bytes) => _mailbox!.PutUrgent(QueuedInput.Of(request, bytes));
+
     /// <summary>Binds the ports of a member. Its log must have been read, since a reconfig may have changed the ports.</summary>
     private async Task TakePorts(BatchRunner runner, CancellationToken cancellationToken)
     {
@@ -229,7 +227,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
             if (runner.LacksLinks)
                 throw new StartRefusedException(
                     $"{Wording.LacksLines(_folder!.Path)} If these are lost for good: {Wording.LostMajority}.");
-            await (options.BeforeServing?.Invoke(this, cancellationToken) ?? Task.CompletedTask);
+            await (options.BeforeServing?.Invoke(new(Queries!, Request, _listeners!.TryBind), cancellationToken) ?? Task.CompletedTask);
             _listeners!.Bind();
             new TakeoverFiles(_folder!.Path, _folder.LogPath).RefuseOutdated();
         }
@@ -260,7 +258,4 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         HostLog.Failed(log, failure);
         application.StopApplication();
     }
-
-    /// <summary>Returns a cryptographically random number. The seed for session passwords must be unpredictable.</summary>
-    internal static ulong RandomNumber() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
 }

@@ -85,7 +85,7 @@ internal static class SettingRules
     /// <summary>Describes how the server lines of this server differ from the member list.</summary>
     public static Problem LinesDiffer(string disagreement) => ProblemKinds.ServerLinesDiffer.With(disagreement);
 
-    private static bool IsSingleAddress(string host) => IPAddress.IsValid(host) && !ServerLine.IsAny(host);
+    private static bool IsSingleAddress(string host) => IPAddress.IsValid(host) && !ListenAddress.IsAny(host);
 
     private static string? SettingOf(MemberStatus member, string id) => member.Host?.Settings?.GetValueOrDefault(id);
 

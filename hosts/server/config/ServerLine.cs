@@ -23,19 +23,14 @@ internal sealed record ServerLine(
     public string ClientAddress => ClientPort is { } port ? new PeerAddress(ClientHost ?? "0.0.0.0", port).ToString() : "";
 
     /// <summary>Whether the host is an unspecified address such as 0.0.0.0, which is valid for listening but not for connecting.</summary>
-    public bool IsUnspecified => IsAny(Host);
+    public bool IsUnspecified => ListenAddress.IsAny(Host);
 
     /// <summary>Whether an address means the same as the line's address for clients.</summary>
-    public bool ServesClientsAt(string host) => ClientHost is null ? IsAny(host)
+    public bool ServesClientsAt(string host) => ClientHost is null ? ListenAddress.IsAny(host)
         : host == ClientHost || AddressesOf(host).Intersect(AddressesOf(ClientHost)).Any();
 
     /// <summary>Whether the host is a loopback address, so that the member is on this machine.</summary>
     public bool IsLoopback => Host == "localhost" || (IPAddress.TryParse(Host, out var address) && IPAddress.IsLoopback(address));
-
-    /// <summary>Whether a host is an unspecified address: 0.0.0.0, or :: in any of its forms.</summary>
-    public static bool IsAny(string host) =>
-        IPAddress.TryParse(host, out var address) && (address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address) is var plain
-        && (plain.Equals(IPAddress.Any) || plain.Equals(IPAddress.IPv6Any));
 
     /// <summary>Parses a line.</summary>
     /// <exception cref="StartRefusedException">The line is malformed. The message shows the expected form.</exception>
@@ -74,7 +69,7 @@ internal sealed record ServerLine(
     private static (string? Host, int? Port) Client(ConfigValue line, string text) => Fields(text) switch
     {
         [var port] => (null, Port(line, port)),
-        [var host, var port] when IsAny(host) => (null, Port(line, port)),
+        [var host, var port] when ListenAddress.IsAny(host) => (null, Port(line, port)),
         [{ Length: > 0 } host, var port] => (host, Port(line, port)),
         _ => throw line.Refused(Form),
     };

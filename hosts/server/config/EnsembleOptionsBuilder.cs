@@ -165,7 +165,7 @@ internal sealed class EnsembleOptionsBuilder
         string text;
         try
         {
-            text = ConfigValue.ReadFile(path).Trim();
+            text = ConfigFiles.ReadFile(path).Trim();
         }
         catch (StartRefusedException e) when (e.InnerException is FileNotFoundException or DirectoryNotFoundException)
         {

@@ -206,7 +206,7 @@ public sealed class ZooConfig
     {
         // Only the caller can have put a pipe there, as in: quorate serve <(...)
         var isOfCaller = path is "/dev/stdin" or "/dev/null" || Path.GetDirectoryName(path) is "/dev/fd" or "/proc/self/fd";
-        var bytes = isOfCaller ? File.ReadAllBytes(path) : ConfigValue.ReadBytes(path);
+        var bytes = isOfCaller ? File.ReadAllBytes(path) : ConfigFiles.ReadBytes(path);
         // ZooKeeper reads ISO 8859-1. Text in it is hardly ever valid UTF-8.
         var encoding = Utf8.IsValid(bytes) ? Encoding.UTF8 : Encoding.Latin1;
         using var text = new StreamReader(new MemoryStream(bytes), encoding);

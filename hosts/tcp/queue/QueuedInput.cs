@@ -3,13 +3,13 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>A queued input for the kernel thread, which returns the rented buffer.</summary>
 /// <param name="Kind">The kind of input.</param>
 /// <param name="Client">The client connection, for the four kinds of input from clients.</param>
-/// <param name="Peer">The link, for the three kinds of input from members.</param>
+/// <param name="Peer">The link, for the three kinds of input from members. Only the layers above the queue know its type.</param>
 /// <param name="Subject">The id of the member, the ticket, or the operator's request.</param>
 /// <param name="Outcome">The outcome of a disk request.</param>
 /// <param name="Buffer">A rented buffer, or null.</param>
 /// <param name="Length">The number of bytes in the buffer. Frames are complete, and each is preceded by its length.</param>
 internal readonly record struct QueuedInput(
-    InputKind Kind, ClientSocket? Client, PeerSocket? Peer, ulong Subject, DiskOutcome Outcome, byte[]? Buffer, int Length)
+    InputKind Kind, ScheduledConnection? Client, object? Peer, ulong Subject, DiskOutcome Outcome, byte[]? Buffer, int Length)
     : IQueueItem
 {
     /// <summary>An input that only wakes the kernel thread. The server gets a tick.</summary>
@@ -19,11 +19,11 @@ internal readonly record struct QueuedInput(
 
     public ReadOnlySpan<byte> Bytes => Buffer.AsSpan(0, Length);
 
-    public static QueuedInput Of(InputKind kind, ClientSocket client, byte[]? buffer = null, int length = 0) =>
+    public static QueuedInput Of(InputKind kind, ScheduledConnection client, byte[]? buffer = null, int length = 0) =>
         new(kind, client, null, 0, DiskOutcome.Done, buffer, length);
 
-    public static QueuedInput Of(InputKind kind, PeerSocket peer, byte[]? buffer = null, int length = 0) =>
-        new(kind, null, peer, peer.Id.Value, DiskOutcome.Done, buffer, length);
+    public static QueuedInput Of(InputKind kind, ServerId member, object link, byte[]? buffer = null, int length = 0) =>
+        new(kind, null, link, member.Value, DiskOutcome.Done, buffer, length);
 
     public static QueuedInput Of(OperatorRequest request, byte[]? buffer = null, int length = 0) =>
         new(InputKind.Operator, null, null, (ulong)request, DiskOutcome.Done, buffer, length);

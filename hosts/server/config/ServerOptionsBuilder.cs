@@ -82,7 +82,7 @@ internal sealed class ServerOptionsBuilder
             DataDir = dataDir,
             DataLogDir = DataLogDir,
             ConfigFile = File,
-            Clients = clients is not null && ClientPortAddress is { } only && !ServerLine.IsAny(only)
+            Clients = clients is not null && ClientPortAddress is { } only && !ListenAddress.IsAny(only)
                 ? clients with { Restriction = only } : clients,
             SecureClients = secure,
             Tls = hasTls ? BuildTls() : null,
@@ -212,7 +212,7 @@ internal sealed class ServerOptionsBuilder
         if (Ensemble.Own is not { ClientPort: { } port } own)
             return Address(
                 ClientPort ?? (File is null && Ensemble.Own is null ? 2181 : 0), ClientPort == 0 ? null : ClientPortAddress, "clientPort");
-        if ((ClientPort ?? port) == port && own.ClientHost is null && ClientPortAddress is { } only && !ServerLine.IsAny(only))
+        if ((ClientPort ?? port) == port && own.ClientHost is null && ClientPortAddress is { } only && !ListenAddress.IsAny(only))
         {
             Note(LogLevel.Warning, $"clientPortAddress={only} restricts the client port of {own.Source.Key}. ZooKeeper would ignore it.");
             return Address(port, only, "clientPort");

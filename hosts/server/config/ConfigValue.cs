@@ -47,8 +47,10 @@ internal sealed partial record ConfigValue(string Key, string Value, string Orig
     /// <summary>Reads a text that is not empty.</summary>
     public string Text(string what) => Value.Length > 0 && !Value.Contains('\0', StringComparison.Ordinal) ? Value : throw Refused(what);
 
-    /// <summary>Reads the path of a folder. The checks of a very deep one would take minutes.</summary>
-    public string Folder() => Value.Length <= 1000 ? Text("the path of a folder") : throw Refused("a path of at most 1000 characters");
+    /// <summary>Reads the path of a folder.</summary>
+    public string Folder() => Value.Length <= ConfigFiles.FolderLengthMax
+        ? Text("the path of a folder")
+        : throw Refused($"a path of at most {ConfigFiles.FolderLengthMax} characters");
 
     /// <summary>The path that the value names; empty if no file can have it.</summary>
     public string FilePath => JavaPath.Contains('\0', StringComparison.Ordinal) ? "" : JavaPath;
@@ -64,7 +66,7 @@ internal sealed partial record ConfigValue(string Key, string Value, string Orig
     {
         try
         {
-            return ReadText(Text("a file")).TrimEnd('\r', '\n');
+            return ConfigFiles.ReadText(Text("a file")).TrimEnd('\r', '\n');
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -72,39 +74,6 @@ internal sealed partial record ConfigValue(string Key, string Value, string Orig
                 + $"({(IsPath ? e.Message.TrimEnd('.') : "there is no such file")})");
         }
     }
-
-    /// <summary>Reads a file that belongs to the configuration. A refusal calls it <paramref name="name"/>, or by its path.</summary>
-    public static string ReadFile(string path, string? name = null)
-    {
-        try
-        {
-            return ReadText(path);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new StartRefusedException($"{name ?? path} cannot be read: {e.Message}"   // without a full stop, it ends with a command
-                + (e.Message.EndsWith('.') ? $" It must be a file that the user {FolderAccess.UserName} may read." : ""), e);
-        }
-    }
-
-    /// <summary>Reads a file that belongs to the configuration. A pipe would block the reader, and a device may never end.</summary>
-    /// <exception cref="IOException">It is no plain file, is too large, or cannot be read.</exception>
-    public static byte[] ReadBytes(string path) =>
-        FileStatus.Of(path) is { IsRegular: false, IsFolder: false } ? throw new IOException("It is a pipe or a device.")
-        : File.Exists(path) && (FileStatus.Of(path)?.Length ?? new FileInfo(path).Length) > 64 << 20   // the latter is that of a link
-            ? throw new IOException("It is larger than 64 MiB.")
-        : FileStatus.Of(path) is { IsRegular: true, Length: 0 } && FolderAccess.FreeBytes(path) is null ? []   // in /proc, it may never end
-        : SafePaths.ReadAll(path);
-
-    /// <inheritdoc cref="ReadBytes"/>
-    public static string ReadText(string path)
-    {
-        using var reader = new StreamReader(new MemoryStream(ReadBytes(path)));
-        return reader.ReadToEnd();
-    }
-
-    /// <summary>Whether a text was decoded from bytes that are not UTF-8. Different credentials then have the same text.</summary>
-    public static bool HasLostBytes(string text) => text.Contains('\ufffd', StringComparison.Ordinal);
 
     /// <summary>Reads a comma-separated list. Trims the elements and omits empty ones.</summary>
     public string[] List() => Value.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);

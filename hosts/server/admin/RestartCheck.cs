@@ -60,7 +60,8 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
 
         object? SourceIn(ServerOptions it) => value switch
         {
-            Reloadable<TlsCertificates> { Current.TrustKey: PeerTls.TrustStoreKey } => (SourceOf(it.Peers?.Tls), it.Peers?.VerifyHostNames),
+            Reloadable<TlsCertificates> { Current.TrustKey: PeerOptions.TrustStoreKey } =>
+                (SourceOf(it.Peers?.Tls), it.Peers?.VerifyHostNames),
             Reloadable<TlsCertificates> => SourceOf(it.Tls),
             Reloadable<PeerSecrets> => it.Peers?.SecretFile,
             Reloadable<SaslAccounts> => (it.Sasl?.JaasFile, it.Sasl?.Section),

@@ -1,5 +1,8 @@
 namespace Quorate.Hosts.Tcp;
 
+/// <summary>The number of requests of a client, or for a znode.</summary>
+internal sealed record RequestCount(string Name, long Count);
+
 /// <summary>Counts the requests of each client and for each path, while an operator watches. Kernel thread only.</summary>
 internal sealed class RequestCounts
 {

@@ -14,13 +14,10 @@ internal static partial class JvmOptions
     public const string Prefix = "zookeeper.";
     public const string NoAutocreate = "datadir.autocreate=false";
 
-    /// <summary>The variables from which every JVM takes options.</summary>
-    public static readonly string[] OfJava = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"];
-
     /// <summary>The variables that reach a ZooKeeper by the scripts of Debian, Kafka or Pulsar, but reach other programs too.</summary>
     private static readonly string[] SharedVariables =
     [
-        .. OfJava, "JAVA_OPTS", "JVM_OPTS", "EXTRA_ARGS", "PULSAR_EXTRA_OPTS",
+        .. RunningZooKeeper.JavaVariables, "JAVA_OPTS", "JVM_OPTS", "EXTRA_ARGS", "PULSAR_EXTRA_OPTS",
         "KAFKA_OPTS", "KAFKA_HEAP_OPTS", "KAFKA_JVM_PERFORMANCE_OPTS", "KAFKA_JMX_OPTS", "KAFKA_LOG4J_OPTS",
     ];
 
@@ -60,7 +57,7 @@ internal static partial class JvmOptions
             var path = Path.GetFullPath(Path.Combine(folder, name));
             var isKnown = sources.Exists(source => source.Origin == path);
             if (!isKnown && IsPlainFile(path))
-                Add(new(path, NotForServer().Replace(ConfigValue.ReadFile(path), ""), isShared));
+                Add(new(path, NotForServer().Replace(ConfigFiles.ReadFile(path), ""), isShared));
         }
 
         void Add(Source source)

@@ -62,7 +62,7 @@ public sealed record ServerOptions
     public TimeSpan StopTimeout { get; init; } = TimeSpan.FromSeconds(15);
 
     /// <summary>What runs after recovery, while another program still has the ports; null for nothing. It binds them at its end.</summary>
-    internal Func<QuorateServer, CancellationToken, Task>? BeforeServing { get; init; }
+    internal Func<RecoveredServer, CancellationToken, Task>? BeforeServing { get; init; }
 
     /// <summary>The HTTP ports for operators; null for none.</summary>
     internal HttpOptions? Http { get; init; }

@@ -1,0 +1,16 @@
+global using System.Buffers;
+global using System.Buffers.Binary;
+global using System.Collections.Concurrent;
+global using System.Globalization;
+global using System.Net;
+global using System.Net.Security;
+global using System.Net.Sockets;
+global using System.Runtime.InteropServices;
+global using System.Security.Authentication;
+global using System.Security.Cryptography;
+global using System.Security.Cryptography.X509Certificates;
+global using System.Text;
+global using System.Text.RegularExpressions;
+global using Microsoft.Extensions.Logging;
+global using Microsoft.Win32.SafeHandles;
+global using Quorate.Kernel;
