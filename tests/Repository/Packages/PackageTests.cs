@@ -74,7 +74,7 @@ public sealed partial class PackageTests
         return Process.Start(command)!;
     }
 
-    /// <summary>Checks documentation, license and symbols of a package.</summary>
+    /// <summary>Checks documentation, license, symbols and dependencies of a package.</summary>
     private static void CheckPackage(string package)
     {
         using var zip = ZipFile.OpenRead(package);
@@ -87,6 +87,11 @@ public sealed partial class PackageTests
         Assert.Contains("<description>", nuspec, StringComparison.Ordinal);
         Assert.Contains("PACKAGE.md", names);
         Assert.True(File.Exists(Path.ChangeExtension(package, ".snupkg")), $"{package} has no symbols");
+        // The packages use internals of each other, so no other version may take the place of one of them.
+        foreach (Match dependency in OwnDependency().Matches(nuspec))
+            Assert.Equal($"[{Version(package)}]", dependency.Groups["version"].Value);
+        if (Id(package) == "Quorate.Hosts.Server")
+            Assert.Matches(OwnDependency(), nuspec);
         if (Id(package) != Tool)
             Assert.Contains($"lib/net10.0/{Id(package)}.xml", names);
     }
@@ -139,6 +144,9 @@ public sealed partial class PackageTests
 
     [GeneratedRegex(@"^(.+?)\.(\d+\..+)\.nupkg$")]
     private static partial Regex IdAndVersion();
+
+    [GeneratedRegex(@"<dependency id=""Quorate\.[^""]+"" version=""(?<version>[^""]+)""")]
+    private static partial Regex OwnDependency();
 
     /// <summary>Returns the first C# program of the README.</summary>
     private static string FirstExample() =>
