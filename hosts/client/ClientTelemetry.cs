@@ -30,7 +30,11 @@ public static class ClientTelemetry
     private static readonly Counter<long> Expirations = Meter.CreateCounter<long>(
         "quorate.client.expirations", "{session}", "Sessions that expired.");
 
-    internal static bool IsObserved => Durations.Enabled || Source.HasListeners();
+    /// <summary>
+    /// Whether requests are measured. Measuring adds a continuation to each request, and any test of a process can add a listener. So in a
+    /// simulation it would keep a seed from repeating.
+    /// </summary>
+    internal static bool IsObserved => (Durations.Enabled || Source.HasListeners()) && !SimulatedContext.IsSimulated;
 
     /// <summary>Counts a change of a session's state.</summary>
     internal static void Became(SessionState state, SessionState before)

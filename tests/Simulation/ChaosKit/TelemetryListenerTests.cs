@@ -1,0 +1,33 @@
+using System.Diagnostics;
+using Quorate.Simulation;
+
+namespace Quorate.Tests.Simulation.ChaosKit;
+
+/// <summary>Listeners for spans and metrics belong to the whole process, so another test can add one at any moment.</summary>
+public class TelemetryListenerTests
+{
+    [Fact]
+    public void A_listener_that_appears_between_two_runs_of_a_seed_changes_nothing()
+    {
+        using var listener = new ActivityListener { ShouldListenTo = static source => source.Name == ClientTelemetry.Name };
+        var runs = 0;
+        Chaos.Replay(seed: 1, world =>
+        {
+            if (++runs == 2)
+                ActivitySource.AddActivityListener(listener);
+            return Read(world);
+        });
+        Assert.Equal(2, runs);
+    }
+
+    private static async Task Read(ChaosWorld world)
+    {
+        var ensemble = world.Ensemble(members: 1);
+        world.Computer("reader").Run(async computer =>
+        {
+            await using var client = await computer.ConnectAsync(ensemble);
+            await client.ExistsAsync("/");
+        });
+        await world.CalmAsync(TimeSpan.FromSeconds(10));
+    }
+}
