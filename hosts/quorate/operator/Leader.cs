@@ -35,14 +35,14 @@ internal static class Leader
                 string?[] obstacles = [.. status.Members.Where(one => to == Anyone ? one.Id != old : one.Id == to).Select(one => one switch
                 {
                     { IsObserver: true } => $"Member {one.Id} is an observer.",
-                    { Mode: null } or { HasOtherDisk: true } => MemberRules.Judge(one, status)?.Text,
+                    { Mode: null } or { HasOtherDisk: true } => MemberRules.Explain(one, status),
                     _ => one.Host?.IsStuck() == true ? $"The disk of member {one.Id} is full or fails: see quorate status." : null,
                 })];
                 if (!obstacles.Contains(null))
                     return await OperatorCommand.Refuse("The leadership stays. " + (obstacles is not [] ? string.Join(' ', obstacles)
                         : to == Anyone ? "There is no other member." : $"Server {to} is not a member."));
                 if (status.Members.FirstOrDefault(one => one.Id == to) is { NotConnectedTo: [_, ..] } cut)
-                    return await OperatorCommand.Refuse($"The leadership stays. {MemberRules.Judge(cut, status)}");
+                    return await OperatorCommand.Refuse($"The leadership stays. {MemberRules.Explain(cut, status)}");
                 var nextRequest = TimeSpan.Zero;
                 for (var waited = TimeSpan.Zero; waited < Timeout; waited += LookEvery)
                 {

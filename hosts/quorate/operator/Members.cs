@@ -288,7 +288,8 @@ internal static class Members
             if (replaced.Obstacle is { } obstacle)
                 return Attempt.Blocked(ChangeObstacle.Of(obstacle));
             if (!isAccepted && replaced is { IsConnected: true, HasOtherDisk: false })
-                return Attempt.Waiting($"Waiting, because no server with a new disk has connected. {MemberRules.Judge(replaced, status)}");
+                return Attempt.Waiting(
+                    $"Waiting, because no server with a new disk has connected. {MemberRules.Explain(replaced, status)}");
             if (replaced.HasOtherDisk)
             {
                 // A line without addresses accepts the server that runs with this id.
@@ -323,8 +324,8 @@ internal static class Members
         if (replaced is not { Mode.Length: > 0, HasOtherDisk: false, IsBehind: false })
             return Attempt.Waiting($"Waiting for server {id} to copy the data. It must have begun with an empty data folder, "
                 + "not a restored one. If that lasts, run quorate status on its machine.");
-        if (MemberRules.Judge(replaced, status) is { } problem)
-            return Attempt.Blocked(new("The new server is accepted.", problem.Text));
+        if (MemberRules.Explain(replaced, status) is { } problem)
+            return Attempt.Blocked(new("The new server is accepted.", problem));
         return Attempt.Done([$"Member {id} takes part again."]);
     }
 

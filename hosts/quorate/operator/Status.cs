@@ -89,6 +89,8 @@ internal static class Status
             output.Line($"exempt    {problem.Code}: {problem.Text}");
         if (status.Problems.Count == 0)
             output.Line("problems  none");
+        else
+            output.Line($"guide     {Wording.Guide} has the causes and the steps for each code");
         foreach (var problem in status.Problems)
             output.Line($"problem   {problem.Code}: {problem.Text}");
     }

@@ -5,7 +5,7 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>Why a change of the members is not complete yet.</summary>
 internal sealed record ChangeObstacle(string Detail, string NextStep = "")
 {
-    public static ChangeObstacle Of(Problem problem) => new(problem.Detail, problem.NextStep);
+    public static ChangeObstacle Of(Problem problem) => new(problem.Detail, problem.Advice);
 
     public override string ToString() => $"{Detail} {NextStep}".Trim();
 }
@@ -111,7 +111,7 @@ internal static class ChangeRules
         var voters = joining.Where(static server => !server.IsObserver).Select(static server => (int)server.Member.Id.Value).ToList();
         var absent = status.Members.FirstOrDefault(member => member is { IsObserver: true, Mode: null } && voters.Contains(member.Id));
         if (absent is not null)
-            return new("Only an observer that runs can become a voter.", $"{MemberRules.Judge(absent, status)}");
+            return new("Only an observer that runs can become a voter.", MemberRules.Explain(absent, status) ?? "");
 
         var hasNewVoter = voters.Exists(id => !status.Members.Any(member => member.Id == id && !member.IsObserver));
         if (!hasNewVoter)

@@ -41,11 +41,9 @@ internal static class DiskRules
     {
         if (folders.Count == 0)
             return null;
-        var which = folders.Count == 1 ? "that folder" : "both folders";
         return ProblemKinds.FilesSetAside.With(
             $"A repair has set damaged files aside in {string.Join(" and ", folders)}. They prevent the next repair.",
-            $"When the ensemble serves your data, delete {which}. "
-            + "If no member has the data: hosts/docs/operating/recovery.md, Files set aside.");
+            "Delete them only when the ensemble serves your data.");
     }
 
     public static Problem CannotWrite(int member, string subject) => ProblemKinds.DiskFails.At(
@@ -63,8 +61,7 @@ internal static class DiskRules
 
     public static Problem FolderLost(string loss) => ProblemKinds.FolderLost.With(
         $"{loss} Until then the server stops when it needs a new file.",
-        "If the data are lost, restart this server before any other, and do what its log and quorate status say. "
-        + "A copy of the folder, as from a move to another file system, lacks the newer writes: treat it as a lost disk.");
+        "Do not use a copy of the folder: it lacks the newer writes.");
 
     public static Problem WriteFailed(string failure) => ProblemKinds.WriteFailed.With(
         $"A write has failed ({failure}), so the server stops at its next one.", "Remove the cause. Restart it before any other.");
@@ -75,8 +72,7 @@ internal static class DiskRules
 
     public static Problem FileMissing(string path) => ProblemKinds.FileMissing.With(
         $"{path} was deleted or moved while the server uses it.",
-        "If it was moved within its file system, move it back. Otherwise make a backup (quorate snapshot), "
-        + "restart this server before any other, and do what its log and quorate status say.");
+        "Move it back, or make a backup (quorate snapshot) before any restart.");
 
     public static Problem SocketMissing(string path) => ProblemKinds.FileMissing.With(
         $"{path} was deleted, so status, members and snapshot cannot reach this server.", "Restart it before any other.");
@@ -88,7 +84,5 @@ internal static class DiskRules
         + $"Otherwise run as the user of the server: rm -df {quotedPath} && echo {id} > {quotedPath}");
 
     private static Problem FileDamaged(string damage) => ProblemKinds.FileDamaged.With(
-        $"{damage}, so a restart can lose acknowledged writes.",
-        "First make a backup (quorate snapshot). Then restore it if this is a single server. "
-        + "For a member of an ensemble: hosts/docs/operating/recovery.md, Replace a lost disk.");
+        $"{damage}, so a restart can lose acknowledged writes.", "Make a backup (quorate snapshot) before any restart.");
 }

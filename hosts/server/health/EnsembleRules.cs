@@ -5,9 +5,6 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>The rules for an ensemble as a whole, and for the place of this server in it.</summary>
 internal static class EnsembleRules
 {
-    private const string EmptyThem =
-        "Then move everything but myid out of their data folders, and start them with the server lines of all members.";
-
     /// <summary>Judges the state of all members. There is no problem only if every member has answered that it works.</summary>
     /// <param name="status">The state of the server.</param>
     /// <param name="joinObstacle">What keeps a server without an ensemble from those it is connected with.</param>
@@ -60,16 +57,12 @@ internal static class EnsembleRules
     {
         if (list is null || (list.IsReconfigured && hasMajority))
             return [];
-        var remedy = hasMajority
-            ? "If it belongs to no ensemble yet, add it with quorate members add, or stop it. If it has data that you need, and the "
-                + "members here have lost theirs, stop them, and do what its status says. Otherwise correct its lines, or stop it."
-            : "If that lists both servers, this one has missed changes of the members: give it those server lines, and restart it.";
         return
             from call in calls
             where list.Members.All(member => member.Id != call.Id)
             select ProblemKinds.StrangerCalls.With(
                 $"Server {call.Id} calls from {call.From} with a trusted certificate, but is not in the member list here.",
-                $"Run quorate status on its machine. {remedy}");
+                "Run quorate status on its machine.");
     }
 
     /// <summary>Finds the servers that call other members, except the <paramref name="known"/> ones, which call this one.</summary>
@@ -123,8 +116,7 @@ internal static class EnsembleRules
         var members = string.Join(", ", status.Members.Select(static member => member.Id));
         return ProblemKinds.EnsemblesMixed.With(
             $"The server lines mix two ensembles: this one of {members}, and another with server {string.Join(", ", foreign)}.",
-            "Look at the data of both: quorate ls / --dir PATH. If a server has no leader, stop it and use: quorate inspect PATH --tree. "
-            + $"Stop all servers of the ensemble that you do not need. {EmptyThem} Then run quorate status there.");
+            "Look at the data of both before you change a folder: quorate ls / --dir PATH");
     }
 
     private static Problem? ServesAlone(ServerStatus status, ServerOptions options, MemberList? list)
@@ -135,8 +127,7 @@ internal static class EnsembleRules
         return ProblemKinds.ServesAlone.At(
             status.Id,
             "This server serves alone in spite of its server lines, because it has the data of a single server.",
-            "To grow an ensemble from its data, start the others as new servers, and add them: quorate members add. "
-            + $"Only if its data are not needed, stop it, {Wording.EmptyIt}, and run quorate status.");
+            "To grow an ensemble from its data, start the others as new servers, and add them: quorate members add");
     }
 
     private static Problem? ListensOnLoopback(ServerStatus status, ServerOptions options, MemberList? list, IPEndPoint? listening)
@@ -176,34 +167,18 @@ internal static class EnsembleRules
         return status.FailuresSurvived is null && !self.HasOtherDisk ? NoLeader() : null;
     }
 
-    private static Problem NotAMember(ServerStatus status)
-    {
-        var stop = status.Leader is not null
-            ? "Stop it"
-            : "If the members were emptied on purpose, it has their former data, and prevents a new ensemble: "
-                + $"stop all servers that report this. {EmptyThem} Otherwise stop it";
-        return ProblemKinds.NotAMember.At(
-            status.Id,
-            "This server is not a member of the ensemble, and serves no clients.",
-            $"{stop}, or add it on the machine of a member: {Wording.CommandToAdd(status.Id, status.IsConfiguredAsObserver)}");
-    }
+    private static Problem NotAMember(ServerStatus status) => ProblemKinds.NotAMember.At(
+        status.Id,
+        "This server is not a member of the ensemble, and serves no clients.",
+        $"Stop it, or add it on the machine of a member: {Wording.CommandToAdd(status.Id, status.IsConfiguredAsObserver)}");
 
     private static Problem AmongOtherEnsemble(ServerStatus status) => ProblemKinds.EnsemblesMixed.At(
         status.Id,
         "This server has no leader, and other members have the data of another ensemble.",
-        $"Run quorate status on their machines. If they have a leader and the right data, stop this server, {Wording.EmptyIt}, and run "
-        + $"quorate status here again. If they have lost their data, keep this folder, and stop them: {Wording.LostMajority}.");
+        "Keep this folder, and run quorate status on their machines.");
 
-    private static Problem NoMajority(ServerStatus status)
-    {
-        var mount = status.Members.Any(static member => member.HasOtherDisk)
-            ? "If their former data folders are not mounted, mount them and restart those members. "
-            : "";
-        return ProblemKinds.NoMajority.With(
-            $"{status.Missing} It takes no writes until it reaches enough of them.",
-            $"{mount}If members were changed while this one was down, give it the present server lines and restart it. "
-            + $"If their data folders are lost for good: {Wording.LostMajority}.");
-    }
+    private static Problem NoMajority(ServerStatus status) => ProblemKinds.NoMajority.With(
+        $"{status.Missing} It takes no writes until it reaches enough of them.", "Bring enough members back with their data folders.");
 
     private static Problem NoLeader() => ProblemKinds.NoLeader.With(
         "No leader with a majority has answered.", "An election may be under way: run quorate status again.");

@@ -9,6 +9,10 @@ internal static class MemberRules
     public static Problem? Judge(MemberStatus member, ServerStatus status) =>
         member.Obstacle ?? Absence(member, status) ?? Weakness(member, status.Id);
 
+    /// <summary>Describes the problem of a member for the message of a command; null if it has none.</summary>
+    public static string? Explain(MemberStatus member, ServerStatus status) =>
+        Judge(member, status) is { } problem ? $"{problem.Detail} {problem.Advice}" : null;
+
     /// <summary>Passes on what another member has found on its machine, also with a code that this release does not know.</summary>
     public static IEnumerable<Problem> ReportedBy(int member, HostStatus host) =>
         from problem in host.Problems ?? []
@@ -58,28 +62,24 @@ internal static class MemberRules
         member.Id,
         $"The server that has connected from {from} claims to be member {member.Id}, but has another data folder. It does not answer at "
         + $"{member.PeerAddress}, or that name leads to a second server with this id.",
-        "If its myid is wrong, correct it and restart that server. If the member runs on another machine, stop that server. "
-        + "If it is of another ensemble, remove this server from its lines. Start the member if it is down. "
-        + $"If the member has moved there: {Wording.CommandToAdd(member.Id, member.IsObserver)}");
+        "Check the myid and the server lines of that server.");
 
     /// <summary>Says why a member does not take part at all.</summary>
     private static Problem? Absence(MemberStatus member, ServerStatus status) => member switch
     {
         { HasOtherEnsemble: true } => Describe(
             ProblemKinds.OtherEnsemble, member, "belongs to another ensemble, and counts for nothing.",
-            AdviceToReplace(member, status, $"If its address is right and its data are not needed, stop it, {Wording.EmptyIt}, and run")),
+            "Check its address, and run quorate status on its machine."),
         { HasOtherDisk: true } => Describe(
             ProblemKinds.OtherDisk, member, "runs with another data folder than before, and counts for nothing.",
-            AdviceToReplace(
-                member, status, "If the former one is not mounted, mount it and restart the member. If it is lost, accept the new one")),
+            AdviceForOtherDisk(member, status)),
         { IsConnected: false } => NotConnected(member, status),
         { SendsOlderFormat: true } => Describe(
             ProblemKinds.OlderRelease, member, "has not followed the committed upgrade, or has not joined, and cannot take part.",
-            "If its release is older, restart it with the new one. Otherwise run quorate status on its machine."),
+            "Check its release, and run quorate status on its machine."),
         { Mode: null } => Describe(
             ProblemKinds.MemberSilent, member,
-            "is connected, but does not answer: it stands still or is overloaded, or the network loses packets.",
-            $"{Wording.AskItsMachine} If it answers there, check the network and its MTU; else restart it."),
+            "is connected, but does not answer: it stands still or is overloaded, or the network loses packets.", Wording.AskItsMachine),
         { Host: null } when status.Upgrade is { IsMixed: false } =>
             Describe(ProblemKinds.ReportMissing, member, "has not reported on its disks and certificates.", Wording.AskItsMachine),
         _ => null,
@@ -100,25 +100,23 @@ internal static class MemberRules
                 ProblemKinds.LinkMissing, member, $"follows the leader, but is not connected to this member{why}.",
                 "If that lasts, check its address and the firewall.");
 
-        var start = "Start it. If it runs, check its address and the firewall, its myid, its server lines and its log."
-            + AdviceToReplace(member, status, " If it is gone for good, remove it from the members. "
-                + "If its disk is lost, start it with an empty data folder and all server lines, and run");
         if (member.DialError is DialError.UnknownName)
-            return Describe(
-                ProblemKinds.NameUnknown, member, $"is not connected{why}.",
-                $"Correct DNS or /etc/hosts on this machine. If the name exists only while the member runs, as for a container: {start}");
-        return Describe(ProblemKinds.MemberUnreachable, member, $"is not connected{why}.", start);
+            return Describe(ProblemKinds.NameUnknown, member, $"is not connected{why}.", "Correct DNS or /etc/hosts on this machine.");
+        return Describe(
+            ProblemKinds.MemberUnreachable, member, $"is not connected{why}.", "Start it, or check its address and the firewall.");
     }
 
-    /// <summary>Returns advice that ends with the command to accept another data folder; empty if no leader could accept one.</summary>
-    private static string AdviceToReplace(MemberStatus member, ServerStatus status, string advice)
+    /// <summary>Names the command that accepts another data folder only if a leader could accept one.</summary>
+    private static string AdviceForOtherDisk(MemberStatus member, ServerStatus status)
     {
+        const string Mount = "If the former one is not mounted, mount it and restart the member.";
+
         // A leader steps down only a moment after it has lost its majority.
         var lacksLeader = status is { Leader: null } or { Missing: not null } or { FailuresSurvived: null, Self.HasOtherDisk: false };
         if (lacksLeader)
-            return "";
+            return Mount;
         var place = member.Id == status.Id ? " on the machine of another member" : "";
-        return $"{advice}{place}: quorate members replace {member.Id}";
+        return $"{Mount} If it is lost, accept the new one{place}: quorate members replace {member.Id}";
     }
 
     private static Problem? Weakness(MemberStatus member, int self) => member switch
@@ -137,36 +135,33 @@ internal static class MemberRules
         { SharesBirthWith: { } other } => Describe(
             ProblemKinds.CopiedFolder, member,
             $"began on a copy of the same data folder as member {other}, so a mix-up of their disks would go unnoticed.",
-            $"When this is the only problem, and the ensemble survives a failure: stop member {member.Id}, {Wording.EmptyIt}, and run "
-            + $"on the machine of another member: quorate members replace {member.Id}"),
+            "Correct all other problems first, and then follow the guide."),
         // Last, because --changing can exempt it: after a move, the others try the former address until their restart.
-        { NotReachedBy: [_, ..] others } => Describe(
-            ProblemKinds.AddressUnreached, member,
-            $"has not been reached at its address {member.PeerAddress} by member {string.Join(", ", others)}, so a restart may cut it off.",
-            AdviceToReach(member, self)).WhileChanging($"server.{member.Id}"),
+        { NotReachedBy: [_, ..] others } => NotReached(member, others).WhileChanging($"server.{member.Id}"),
         _ => null,
     };
 
-    private static string AdviceToReach(MemberStatus member, int self)
+    private static Problem NotReached(MemberStatus member, IReadOnlyList<int> others)
     {
+        var kind = ProblemKinds.AddressUnreached;
+        var fact = $"has not been reached at its address {member.PeerAddress} by member {string.Join(", ", others)}, "
+            + "so a restart may cut it off.";
         if (member.LastAttempt is { } other && !IsAt(member, other.Address))
-            return $"Its server line differs between the members: member {other.From} has {other.Address}. Write the right address into "
-                + $"server.{member.Id} on all members, in the same spelling, and restart those with a changed line, one at a time.";
+            return Describe(
+                kind, member, $"{fact} Its server line differs between the members: member {other.From} has {other.Address}.",
+                $"Write the right address into server.{member.Id} on all members, in the same spelling, "
+                + "and restart those with a changed line, one at a time.");
         if (member.LastAttempt is not { Failure: { } failure } attempt)
-            return $"If that lasts, run quorate status on the machine of member {member.NotReachedBy![0]}.";
+            return Describe(kind, member, fact, $"If that lasts, run quorate status on the machine of member {others[0]}.");
 
-        var failed = $"The last attempt of member {attempt.From} failed: {failure.Why}.";
-        if (failure.Remedy is not null)
-            return $"{failed} {failure.Remedy}";
-
-        var move = $"If the address is wrong, as after a move: {Wording.CommandToAdd(member.Id, member.IsObserver)}";
-        if (failure.Error is SocketError.HostNotFound or SocketError.TryAgain)
-            return $"{failed} Correct DNS or /etc/hosts on the machine of member {attempt.From}. {move}";
-
-        var ask = member.Id == self ? "" : $"Run quorate status on the machine of member {member.Id}. ";
-        return $"{failed} Check the firewall between the two, and where {failure.Address.Host} leads on both machines. {ask}"
-            + $"If its own line server.{member.Id} is wrong, correct it and restart it. "
-            + $"If a copy of the member has connected, stop it, and treat the disk of the member as lost. A move is no copy. {move}";
+        var nextStep = failure switch
+        {
+            { Remedy: { } remedy } => remedy,
+            { Error: SocketError.HostNotFound or SocketError.TryAgain } =>
+                $"Correct DNS or /etc/hosts on the machine of member {attempt.From}.",
+            _ => $"Check the firewall between the two, and where {failure.Address.Host} leads on both machines.",
+        };
+        return Describe(kind, member, $"{fact} The last attempt of member {attempt.From} failed: {failure.Why}.", nextStep);
     }
 
     private static Problem Describe(ProblemKind kind, MemberStatus member, string predicate, string nextStep = "") =>

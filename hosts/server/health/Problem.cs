@@ -42,6 +42,10 @@ internal sealed record Problem(string Code, Severity Severity, int? Member, stri
     [JsonIgnore]
     public string Text => $"{Detail} {NextStep}".Trim();
 
+    /// <summary>The next step, and where the guide has the others. It is for a message that does not show the code.</summary>
+    [JsonIgnore]
+    public string Advice => $"{NextStep} See {Wording.Guide}, {Code}.".Trim();
+
     public bool Is(ProblemKind kind) => Code == kind.Code;
 
     /// <summary>Returns this problem as one that a rolling change of any of some keys explains.</summary>

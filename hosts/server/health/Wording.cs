@@ -3,13 +3,15 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>The words that several messages for operators share.</summary>
 internal static class Wording
 {
+    /// <summary>The page with a section for each code. Steps that can destroy data are only there, beside their conditions.</summary>
+    public const string Guide = "hosts/docs/operating/problems.md";
+
     /// <summary>Where an operator finds the way out if too many disks are lost.</summary>
     public const string LostMajority = "hosts/docs/operating/recovery.md, Lost majority";
 
     public const string HowToBegin = "A new ensemble begins when all its members run and are connected.";
     public const string RunsAlone =
         "This is a single server without a port for members. See hosts/docs/operating/ensembles.md, From one server to three.";
-    public const string EmptyIt = "move everything but myid out of its data folder, start it with the server lines of all members";
     public const string AskItsMachine = "If that lasts, run quorate status on its machine.";
 
     /// <summary>Returns the command that adds a member or changes its address. Without its role, an observer becomes a voter.</summary>

@@ -34,8 +34,9 @@ public sealed class OperatorCommandTests
         File.WriteAllText(Path.Combine(lost.Data, "myid"), "3");
         await trio.Until(
             async () => await Run(trio.Members[0], "status") is (1, var advice)
-                && advice.Contains("quorate members replace 3", StringComparison.Ordinal),
-            "status advises to replace the member", cancel);
+                && advice.Contains("member-unreachable", StringComparison.Ordinal)
+                && advice.Contains("survives  0 more", StringComparison.Ordinal),
+            "the others have a leader, and miss the member", cancel);
         using (var replacing = new CommandProcess("members", "replace", "3", "--dir", trio.Members[0].Data))
         {
             await trio.Until(() => replacing.Output.Contains("Waiting for the new server 3", StringComparison.Ordinal), "it waits", cancel);

@@ -38,7 +38,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
         var line = $"server.3=192.0.2.1:1:2;127.0.0.1:{_operator[3].ClientPort}";
         await _operator.Reconfigure(at, line);
         Assert.NotEmpty((await _operator[at].Status()).Problems);
-        await _operator.Reads(at: 3, NotReached);
+        await _operator.Finds(at: 3, "address-unreached", member: 3);
         Assert.Equal(0, (await LiteralOperator.Run(_operator[at], "members", "add", _operator[3].Line, "--wait", "120")).Code);
         await _operator.Recovers(at: 1);
     }
@@ -241,9 +241,9 @@ public sealed class AddressMistakeTests : IAsyncLifetime
         var line = $"server.3=192.0.2.1:1:2;127.0.0.1:{_operator[3].ClientPort}";
         await _operator.Reconfigure(1, line);
         await _operator[3].Stop();
-        await _operator.Reads(at: 1, "Member 3 is not connected");
+        await _operator.Until(async () => !(await _operator[1].Status()).Members[2].IsConnected);
         await _operator[3].Start();
-        await _operator.Reads(at: 1, NotReached);
+        await _operator.Finds(at: 1, "address-unreached", member: 3);
         Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "members", "add", _operator[3].Line, "--wait", "120")).Code);
         await _operator.Recovers(at: 1);
     }

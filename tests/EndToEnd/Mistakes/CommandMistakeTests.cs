@@ -25,7 +25,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         await _operator[2].Stop();
         await _operator[3].Stop();
         await _operator[1].Start();
-        await _operator.Reads(at: 1, "A majority is missing");
+        await _operator.Finds(at: 1, "no-majority");
         using var client = new HttpClient();
         await _operator.Until(async () =>
         {
@@ -40,7 +40,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         var (cancel, port) = (TestContext.Current.CancellationToken, ServerProcess.FreePort());
         _operator[4].Settings["admin.serverPort"] = $"{port}";
         await _operator[4].Start();
-        await _operator.Reads(at: 4, "is not a member");
+        await _operator.Finds(at: 4, "not-a-member");
         using var client = new HttpClient();
         await _operator.Until(async () =>
         {
@@ -80,7 +80,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     public async Task A_new_server_cannot_create_its_next_file()
     {
         await _operator[4].Start();
-        await _operator.Reads(at: 4, "is not a member");
+        await _operator.Finds(at: 4, "not-a-member");
         var pid = Path.Combine(_operator[4].Data, "quorate.pid");
         File.Delete(pid);
         Directory.CreateDirectory(pid);
@@ -155,8 +155,8 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         var line = _operator[3].Line;
         Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "members", "add", line.Replace(";", ":observer;"))).Code);
         await _operator[3].Stop();
-        await _operator.Reads(at: 1, "Start it");
-        Assert.Contains("Start it", await _operator.Refused(at: 1, "members", "add", line, "--wait", "0"), StringComparison.Ordinal);
+        await _operator.Finds(at: 1, "member-unreachable", member: 3);
+        Assert.Contains("member-unreachable", await _operator.Refused(at: 1, "members", "add", line, "--wait", "0"));
     }
 
     [Fact]
@@ -171,7 +171,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     public async Task A_server_that_has_connected_is_added_with_a_wrong_port()
     {
         await _operator[4].Start();
-        await _operator.Reads(at: 4, "is not a member");
+        await _operator.Finds(at: 4, "not-a-member");
         var message = await _operator.Refused(at: 1, "members", "add", "server.4=127.0.0.1:1:2;3", "--wait", "0");
         Assert.Contains("Check its line", message, StringComparison.Ordinal);
         // A server with only its own line gives the same refusal, and its own status finds no problem.
@@ -226,7 +226,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     {
         await _operator[3].Empty();
         await _operator[3].Start();
-        await _operator.Reads(at: 1, "Member 3 runs with another data folder");
+        await _operator.Finds(at: 1, "other-disk", member: 3);
         await _operator.IsNotAdded(at: 1, _operator[3].Line, "quorate members replace 3");
         await _operator.Recovers(at: 1, "replace");
     }
@@ -250,10 +250,10 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         await _operator[3].Empty();
         Assert.Equal(0, (await QuorateProcess.Run(cancel, "restore", backup, "--to", _operator[3].Data, "--no-wait")).Code);
         await _operator[3].Start();
-        await _operator.Reads(at: 1, "Member 3 belongs to another ensemble");
+        await _operator.Finds(at: 1, "other-ensemble", member: 3);
         // Such a server never copies. To accept it would only disown the former folder.
         Assert.Contains("start it with an empty data folder", await _operator.Refused(at: 1, "members", "replace", "3"));
-        await _operator.Reads(at: 3, "move everything but myid");
+        await _operator.Finds(at: 3, "cannot-join");
         await _operator.Recovers(at: 1, "empty", "replace");
     }
 

@@ -2,18 +2,22 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Net.Sockets;
 using System.Text.RegularExpressions;
+using Quorate.Hosts.Tcp;
 using Quorate.Tests.Hosts;
 using Quorate.Tests.Processes;
 
 namespace Quorate.Tests.Mistakes;
 
 /// <summary>
-/// An operator of four machines who does not know the mistake, and does what the messages say. The operator checks their conditions, such
-/// as "If its disk is lost", and fills in placeholders.
+/// An operator of four machines who does not know the mistake, and does what problems.md says for each code, and what other messages say.
+/// The operator checks their conditions, such as "If its disk is lost", and fills in placeholders.
 /// </summary>
 internal sealed class LiteralOperator : IAsyncDisposable
 {
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(120);
+
+    /// <summary>The problems whose remedy is in a message of the kernel or of the handshake, which the log has too.</summary>
+    private static readonly string[] CodesWithForeignAdvice = ["cannot-join", "handshake-failed", "address-unreached"];
 
     private readonly List<Machine> _machines = [];
     private readonly SortedSet<string> _steps = new(StringComparer.Ordinal);
@@ -29,14 +33,12 @@ internal sealed class LiteralOperator : IAsyncDisposable
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    /// <summary>The advice that the operator understands: a name for the step, the words, and the action if the conditions hold.</summary>
+    /// <summary>The advice in messages without a code: a name for the step, the words, and the action if the conditions hold.</summary>
     private (string Step, string Words, Func<Machine, Match, Func<Task>?> Action)[] Advice =>
     [
         ("write myid", @"the N of its own server\.N line|or correct \S+myid", static (at, _) => () => SetId(at)),
         ("write myid", @"Write (\d) into its myid and restart it", (_, words) => Of(words) is var it && it.MyId != $"{it.Id}"
             ? () => SetId(it) : null),
-        ("write myid", @"claims to be member (\d).* If its myid is wrong, correct it and restart", (_, words) =>
-            _machines.Find(it => it.MyId == words.Groups[1].Value && it != Of(words)) is { } other ? () => SetId(other) : null),
         ("same lines", "Add the server lines of all members|check that the configuration has the server lines", static (at, _) =>
             at.Lines.Length < 3 ? () => SetLines(at) : null),
         ("write myid", @"If it is to be member (\d), write \1 into the file myid", (at, words) => at == Of(words) ? () => SetId(at) : null),
@@ -45,32 +47,15 @@ internal sealed class LiteralOperator : IAsyncDisposable
         ("empty with journal", "A dataLogDir counts as a part of its data folder. Move everything but myid out", static (at, _) =>
             at.Settings.TryGetValue("dataLogDir", out var journal) ? () => StartEmpty(at, journal) : null),
         ("empty", "Otherwise move everything but myid out|Move everything but myid out", static (at, _) => () => StartEmpty(at)),
-        ("empty", @"Member (\d) belongs to another ensemble.* stop it, move everything but myid.* lines of all members", (_, words) =>
-            Of(words) is { IsLost: true } it ? () => StartEmpty(it, lines: [1, 2, 3]) : null),
-        ("empty", "If they have a leader and the right data, stop this server, move everything but myid", static (at, _) =>
-            at.IsLost ? () => StartEmpty(at) : null),
         ("empty", "To keep that ensemble and its data, stop this member, move everything", static (at, _) => () => StartEmpty(at)),
         ("same secret", "Give all members the same secret", (_, _) => Align(Machine.SecretKey, Machine.Secret)),
         ("same sslQuorum", "sslQuorum must be the same on all members", (_, _) => Align("sslQuorum", null)),
         ("same lines", "Use the same server lines on all members", (_, _) =>
             _machines.Take(3).FirstOrDefault(static it => it.Lines.Length != 3) is { } odd ? () => SetLines(odd) : null),
-        ("renew", @"Member (\d): ssl.keyStore.location=(\S+): the certificate expires .* Replace the file", (_, words) =>
-            _steps.Contains("renew") ? null
-                : () => File.WriteAllTextAsync(words.Groups[2].Value, Certificates.SelfSignedPem(days: 365), Cancel)),
-        ("lost majority", @"are lost for good: hosts/docs/operating/recovery\.md, Lost majority", (at, _) =>
-            _machines.Count(static it => it.IsLost) >= 2 && !_steps.Contains("lost majority") ? () => RestoreFrom(at) : null),
-        ("mount", @"Member (\d) runs with another data folder.* If the former one is not mounted, mount it and restart", (_, words) =>
-            Of(words).Files["data"] is var former && Of(words).Data != former ? () => Mount(Of(words), former) : null),
-        ("mount", "If their former data folders are not mounted, mount them and restart", (_, _) =>
-            _machines.Find(static it => !it.IsLost && it.Data != it.Files["data"]) is { } odd ? () => Mount(odd, odd.Files["data"]) : null),
-        ("replace", @"If it is lost, accept the new one: quorate (members replace (\d))", (at, words) =>
-            this[Number(words.Groups[2])].IsLost ? () => Run(at, words.Groups[1].Value.Split(' ')) : null),
-        ("same setting", @"The members differ in (\S+): .* at member (\d)\. .* Make it the same on all members", (_, words) =>
-            Align(words.Groups[1].Value, this[1].Settings.GetValueOrDefault(words.Groups[1].Value), among: 3)),
-        ("start", @"Member (\d) is not connected.*\. Start it\.|Server (\d) cannot be reached .* start it first", (_, words) =>
-            Of(words) is { IsRunning: false } it ? it.Start : null),
+        ("lost majority", @"are lost for good: hosts/docs/operating/recovery\.md, Lost majority", (at, _) => RecoverLostMajority(at)),
+        ("start", @"Server (\d) cannot be reached .* start it first", (_, words) => StartIfDown(Of(words))),
         ("add", @"quorate members add ""server\.(\d)=(HOST:PEERPORT:ELECTIONPORT|[\d.:]+);CLIENTPORT""", (_, words) =>
-            Of(words) is { Id: 4 } it ? () => Run(this[1], "members", "add", it.Line) : null),
+            AddIfNew(Of(words))),
     ];
 
     /// <summary>Starts the first three machines, waits until all is well, and stores a znode.</summary>
@@ -138,7 +123,7 @@ internal sealed class LiteralOperator : IAsyncDisposable
     });
 
     /// <summary>Does what a message says. Fails if it says nothing that can be done.</summary>
-    public async Task Follow(int at, string message) => Assert.True(await TryFollow(this[at], [message]), message);
+    public async Task Follow(int at, string message) => Assert.True(await TryFollow(this[at], message), message);
 
     /// <summary>
     /// Follows refused starts and the status on one machine until all is well everywhere, and checks that just these steps were needed.
@@ -147,13 +132,24 @@ internal sealed class LiteralOperator : IAsyncDisposable
     {
         await Until(async () =>
         {
-            var machine = _machines.Find(static it => it.Refusal is not null) ?? this[at];
-            var problems = await Problems(machine);
-            await TryFollow(machine, problems);
-            return problems.Count == 0 && await AreAllWell();
+            if (_machines.Find(static it => it.Refusal is not null) is { } refused)
+            {
+                await TryFollow(refused, refused.Refusal!);
+                return false;
+            }
+            if (this[at].IsRunning && await this[at].Status() is { Problems.Count: > 0 } status)
+            {
+                await TryFollow(this[at], status);
+                return false;
+            }
+            return await AreAllWell();
         });
         Assert.Equal(steps.Order(StringComparer.Ordinal), _steps);
     }
+
+    /// <summary>Waits until the status on a machine has a problem with a code, of one member if that is given.</summary>
+    public Task Finds(int at, string code, int? member = null) => Until(async () => this[at].IsRunning
+        && (await this[at].Status()).Problems.Any(problem => problem.Code == code && (member is null || problem.Member == member)));
 
     /// <summary>Waits until the status on a machine has a problem with some words.</summary>
     public Task Reads(int at, string words) =>
@@ -183,19 +179,104 @@ internal sealed class LiteralOperator : IAsyncDisposable
         return machine.IsRunning ? [.. (await machine.Status()).Problems.Select(static problem => problem.Text)] : [];
     }
 
-    private async Task<bool> TryFollow(Machine at, IReadOnlyList<string> messages)
+    /// <summary>Returns the member on whose machine a problem says to run quorate status; null for none.</summary>
+    private static int? MemberToAsk(Problem problem, ServerStatus status)
     {
-        foreach (var message in messages)
-            foreach (var (step, words, action) in Advice)
-                if (Regex.Match(message, words) is { Success: true } match && action(at, match) is { } act)
-                {
-                    TestContext.Current.TestOutputHelper?.WriteLine($"machine {at.Id}: {message}\n  -> {step}");
-                    _steps.Add(step);
-                    await act();
-                    return true;
-                }
-        return Regex.Match(string.Concat(messages), @"Run quorate status on the machine of member (\d)") is { Success: true } other
-            && await TryFollow(Of(other), await Problems(Of(other)));
+        var followsNobody = status.Leader is null && problem.Member == status.Id;
+        if (problem.Code is "not-serving" && followsNobody)
+            return status.Members.FirstOrDefault(static member => member.Mode is "leader")?.Id;
+        if (problem.Code is "stranger-calls")
+            return problem.Member == status.Id ? null : problem.Member;
+        var referral = Regex.Match(problem.Text, @"Run quorate status on the machine of member (\d)");
+        return CodesWithForeignAdvice.Contains(problem.Code) && referral.Success ? Number(referral.Groups[1]) : null;
+    }
+
+    private static Func<Task>? StartIfDown(Machine machine) => machine.IsRunning ? null : machine.Start;
+
+    private static Func<Task>? MountIfAbsent(Machine machine) =>
+        machine.Data == machine.Files["data"] ? null : () => Mount(machine, machine.Files["data"]);
+
+    /// <summary>Takes the first step that a status leads to. Without one, goes to the machine that a problem names.</summary>
+    private async Task<bool> TryFollow(Machine at, ServerStatus status)
+    {
+        foreach (var problem in status.Problems)
+        {
+            foreach (var (step, action) in StepsFor(problem, at, status))
+                if (action is not null)
+                    return await Take(at, $"{problem.Code}: {problem}", step, action);
+            if (CodesWithForeignAdvice.Contains(problem.Code) && await TryFollow(at, problem.Text))
+                return true;
+        }
+        if (status.Problems.Select(problem => MemberToAsk(problem, status)).FirstOrDefault(static id => id is not null) is not { } other)
+            return false;
+        return this[other].IsRunning && await TryFollow(this[other], await this[other].Status());
+    }
+
+    private async Task<bool> TryFollow(Machine at, string message)
+    {
+        foreach (var (step, words, action) in Advice)
+            if (Regex.Match(message, words) is { Success: true } match && action(at, match) is { } act)
+                return await Take(at, message, step, act);
+        return false;
+    }
+
+    private async Task<bool> Take(Machine at, string reason, string step, Func<Task> action)
+    {
+        TestContext.Current.TestOutputHelper?.WriteLine($"machine {at.Id}: {reason}\n  -> {step}");
+        _steps.Add(step);
+        await action();
+        return true;
+    }
+
+    /// <summary>Returns the steps that the guide has for a problem. A step whose conditions do not hold has no action.</summary>
+    private (string Step, Func<Task>? Action)[] StepsFor(Problem problem, Machine at, ServerStatus status)
+    {
+        var lacksLeader = status is { Leader: null } or { Missing: not null } or { FailuresSurvived: null, Self.HasOtherDisk: false };
+        return (problem.Code, problem.Member) switch
+        {
+            ("not-a-member", { } id) => [("add", AddIfNew(this[id]))],
+            ("ensembles-mixed", not null) when at.IsLost => [("empty", () => StartEmpty(at))],
+            ("no-majority", _) => [("lost majority", RecoverLostMajority(at)), ("mount", MountFormerFolder(status))],
+            ("member-unreachable" or "name-unknown", { } id) => [("start", StartIfDown(this[id]))],
+            ("member-misplaced", { } id) => [("write myid", CorrectImpostor(id))],
+            ("other-ensemble", { } id) when !lacksLeader && this[id].IsLost => [("empty", () => StartEmpty(this[id], lines: [1, 2, 3]))],
+            ("other-disk", { } id) when !lacksLeader => [("mount", MountIfAbsent(this[id])), ("replace", ReplaceIfLost(at, status, id))],
+            ("settings-differ", _) when problem.ExpectedWhileChanging is [var key] => [("same setting", AlignWithFirst(key))],
+            ("certificate-expires", { } id) when id != status.Id => [("renew", Renew(this[id]))],
+            _ => [],
+        };
+    }
+
+    private Func<Task>? AddIfNew(Machine machine) => machine.Id == 4 ? () => Run(this[1], "members", "add", machine.Line) : null;
+
+    private Func<Task>? RecoverLostMajority(Machine at) =>
+        _machines.Count(static it => it.IsLost) >= 2 && !_steps.Contains("lost majority") ? () => RestoreFrom(at) : null;
+
+    private Func<Task>? MountFormerFolder(ServerStatus status)
+    {
+        if (!status.Members.Any(static member => member.HasOtherDisk))
+            return null;
+        return _machines.Where(static machine => !machine.IsLost).Select(MountIfAbsent).FirstOrDefault(static mount => mount is not null);
+    }
+
+    private Func<Task>? CorrectImpostor(int id) =>
+        _machines.Find(machine => machine.MyId == $"{id}" && machine.Id != id) is { } impostor ? () => SetId(impostor) : null;
+
+    private Func<Task>? ReplaceIfLost(Machine at, ServerStatus status, int id) =>
+        this[id].IsLost && id != status.Id ? () => Run(at, "members", "replace", $"{id}") : null;
+
+    private Func<Task>? AlignWithFirst(string key)
+    {
+        var usual = this[1].Settings.GetValueOrDefault(key);
+        // Each machine has its own path for a file, so only the contents can be alike.
+        return File.Exists(usual) ? null : Align(key, usual, among: 3);
+    }
+
+    private Func<Task>? Renew(Machine machine)
+    {
+        if (_steps.Contains("renew") || !machine.Settings.TryGetValue("ssl.keyStore.location", out var file))
+            return null;
+        return () => File.WriteAllTextAsync(file, Certificates.SelfSignedPem(days: 365), Cancel);
     }
 
     private async Task<bool> AreAllWell()

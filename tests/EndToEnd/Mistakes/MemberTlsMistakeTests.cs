@@ -24,7 +24,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
         foreach (var machine in Three)
             await machine.Empty();
         await _operator.StartThree();
-        await _operator.Reads(at: 1, "Server 4 calls from");
+        await _operator.Finds(at: 1, "stranger-calls");
     }
 
     [Theory]
@@ -43,7 +43,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
         await _operator.SetUp();
         _operator[4].Lines = [2, 3, 4];
         await _operator[4].Start();
-        await _operator.Reads(at: 1, "Member 3 is called by server 4");
+        await _operator.Finds(at: 1, "stranger-calls", member: 3);
     }
 
     [Fact]
@@ -58,7 +58,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
         await _operator[1].Stop();
         await _operator[2].Stop();
         await _operator[3].Start();
-        await _operator.Reads(at: 3, "If that lists both servers, this one has missed changes");
+        await _operator.Finds(at: 3, "stranger-calls");
         Assert.DoesNotContain("restore", await _operator[3].Log.Has("A majority is missing", TestContext.Current.CancellationToken));
     }
 

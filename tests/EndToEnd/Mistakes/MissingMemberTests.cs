@@ -28,7 +28,7 @@ public sealed class MissingMemberTests : IAsyncDisposable
         await _operator.Recovers(at: 1);
         await _operator[2].Stop();
         await _operator[3].Stop();
-        await _operator.Reads(at: 1, "A majority is missing");
+        await _operator.Finds(at: 1, "no-majority");
 
         using var client = new HttpClient();
         using var answer = await client.GetAsync(new Uri($"http://127.0.0.1:{port}/readyz"), cancel);

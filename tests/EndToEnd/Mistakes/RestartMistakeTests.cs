@@ -60,7 +60,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     {
         var (path, elsewhere) = (Directory.GetFiles(_operator[3].Data, name).Max(StringComparer.Ordinal)!, _operator[3].Files["moved"]);
         File.Move(path, elsewhere);
-        await _operator.Reads(at: 1, $"Member 3: {path} was deleted or moved");
+        await _operator.Finds(at: 1, "file-missing", member: 3);
         File.Move(elsewhere, path);
         await _operator.Recovers(at: 1);
     }
@@ -75,10 +75,10 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         var (path, copy) = (Directory.GetFiles(_operator[3].Data, name).Max(StringComparer.Ordinal)!, _operator[3].Files["copy"]);
         File.Copy(path, copy);
         File.Move(copy, path, overwrite: true);
-        await _operator.Reads(at: 1, $"Member 3: {path} was replaced by a copy");
+        await _operator.Finds(at: 1, "file-damaged", member: 3);
         await _operator[3].Empty();
         await _operator[3].Start();
-        await _operator.Reads(at: 1, "Member 3 runs with another data folder");
+        await _operator.Finds(at: 1, "other-disk", member: 3);
         Assert.Contains("server 3 itself", await _operator.Refused(at: 3, "members", "replace", "3"), StringComparison.Ordinal);
         await _operator.Recovers(at: 1, "replace");
     }
@@ -90,9 +90,9 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         Assert.SkipUnless(OperatingSystem.IsLinux(), "needs a file that two programs can write");
         var path = Directory.GetFiles(_operator[3].Data, name).Max(StringComparer.Ordinal)!;
         File.Open(path, FileMode.Truncate, FileAccess.Write, FileShare.ReadWrite).Dispose();
-        await _operator.Reads(at: 1, $"Member 3: {path} was truncated");
+        await _operator.Finds(at: 1, "file-damaged", member: 3);
         await LiteralOperator.Run(_operator[3], "create", "/later");
-        await _operator.Reads(at: 3, $"{path} was truncated");
+        await _operator.Finds(at: 3, "file-damaged");
     }
 
     [Theory]
@@ -132,7 +132,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         machine.Lines = lines;
         await machine.Start();
         await _operator.Reads(at: id, $"mix two ensembles: this one of {id}, and another with server 1");
-        Assert.DoesNotContain("serves alone", string.Concat((await machine.Status()).Problems), StringComparison.Ordinal);
+        Assert.DoesNotContain((await machine.Status()).Problems, static problem => problem.Code is "serves-alone");
         await machine.Empty();
         await machine.Start();
         await _operator.Recovers(at: id == 3 ? 1 : 4, id == 3 ? "replace" : "add");
@@ -164,12 +164,12 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     {
         var (data, elsewhere) = (_operator[3].Data, _operator[3].Files["volume"]);
         Directory.Move(data, elsewhere);
-        await _operator.Reads(at: 1, $"Member 3: {data} is no longer the folder that the server has opened: it was unmounted");
-        Assert.DoesNotContain("Make room", string.Concat((await _operator[1].Status()).Problems), StringComparison.Ordinal);
+        await _operator.Finds(at: 1, "folder-lost", member: 3);
+        Assert.DoesNotContain((await _operator[1].Status()).Problems, static problem => problem.Code is "disk-space-low");
         await _operator.Until(async () => (await _operator[1].Status()).FailuresSurvived == 0);
         Directory.CreateDirectory(data);
-        await _operator.Reads(at: 3, "Mount it again");
-        await _operator.Reads(at: 1, "lacks the newer writes: treat it as a lost disk");
+        await _operator.Finds(at: 3, "folder-lost");
+        await _operator.Finds(at: 1, "folder-lost", member: 3);
         Directory.Delete(data);
         Directory.Move(elsewhere, data);
         await _operator.Recovers(at: 1);
@@ -181,14 +181,14 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         var (data, elsewhere) = (_operator[3].Data, _operator[3].Files["moved"]);
         Directory.Move(data, elsewhere);
         await _operator.Until(async () => (await _operator[1].Status()).FailuresSurvived == 0);
-        await _operator.Reads(at: 3, "move it back");
+        await _operator.Finds(at: 3, "folder-lost");
         var backup = await QuorateProcess.Run(TestContext.Current.CancellationToken, "snapshot", elsewhere, "--to", $"{data}.backup");
         Assert.Contains("move it back", backup.Errors, StringComparison.Ordinal);
         var observer = $"server.2={_operator[2].Address}:observer;{_operator[2].ClientPort}";
         foreach (var change in (string[][])[["remove", "2"], ["add", observer]])
             Assert.Contains("too few of the remaining voters", await _operator.Refused(at: 1, ["members", .. change, "--wait", "0"]));
         Directory.Move(_operator[2].Data, _operator[2].Files["moved"]);
-        await _operator.Reads(at: 1, $"Member 2: {_operator[2].Data} is no longer");
+        await _operator.Finds(at: 1, "folder-lost", member: 2);
         await _operator.Until(async () => (await _operator[1].Status()).FailuresSurvived == 0);
         Directory.Move(_operator[2].Files["moved"], _operator[2].Data);
         Directory.Move(elsewhere, data);
@@ -200,14 +200,14 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     public async Task The_first_status_does_not_advise_to_start_a_member_that_has_started_without_its_secret()
     {
         await _operator[3].Stop();
-        await _operator.Reads(at: 1, "Start it.");
+        await _operator.Finds(at: 1, "member-unreachable", member: 3);
         _operator[3].Settings.Remove(Machine.SecretKey);
         await _operator[3].Start();
         await _operator.Until(async () =>
         {
-            var problems = string.Concat((await _operator[1].Status()).Problems);
-            Assert.DoesNotContain("Start it.", problems, StringComparison.Ordinal);
-            return problems.Contains("Give all members the same secret", StringComparison.Ordinal);
+            var problems = (await _operator[1].Status()).Problems;
+            Assert.DoesNotContain(problems, static problem => problem.Code is "member-unreachable");
+            return problems.Any(static problem => problem.NextStep == PeerFaults.ShareSecret);
         });
     }
 
@@ -217,7 +217,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         foreach (var text in (string?[])[null, "2"])
         {
             _operator[3].MyId = text;
-            await _operator.Reads(at: 1, "Otherwise run as the user of the server: rm -df ");
+            await _operator.Finds(at: 1, "myid-changed", member: 3);
             await _operator.Reads(at: 1, " && echo 3 > ");
             _operator[3].MyId = "3";
             await _operator.Recovers(at: 1);
@@ -241,7 +241,6 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         _operator[4].Lines = [1, 2, 3];
         await _operator[4].Start();
         await _operator.Reads(at: 1, $"Member 3 has not been reached at its address {_operator[3].Address} by member 1");
-        await _operator.Reads(at: 1, "If a copy of the member has connected, stop it");
         await _operator.Reads(at: 4, $"Member 3 has not been reached at its address {_operator[3].Address} by member 1, 2");
         await _operator[4].Stop();
         await _operator.Recovers(at: 1, "start");
@@ -395,7 +394,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         using var listener = new TcpListener(IPEndPoint.Parse(_operator[1].Address[.._operator[1].Address.LastIndexOf(':')]));
         // A child process of another test has a copy of the closed socket until it has executed its program.
         await _operator.Until(() => Task.FromResult(Record.Exception(listener.Start) is null));
-        var reported = _operator.Reads(at: 3, "Member 1 is not connected, although a server runs");
+        var reported = _operator.Finds(at: 3, "handshake-failed", member: 1);
         while (listener.AcceptSocketAsync(cancel).AsTask() is var next && await Task.WhenAny(reported, next) != reported)
         {
             using var socket = await next;
@@ -483,7 +482,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
             await CopyToThird(other[3]);
         }
         await _operator[3].Start();
-        await _operator.Reads(at: 1, "Member 3 belongs to another ensemble");
+        await _operator.Finds(at: 1, "other-ensemble", member: 3);
         await _operator.Recovers(at, "empty", "replace");
     }
 
@@ -496,8 +495,8 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         await _operator[3].Stop();
         (_operator[4].Data, _operator[4].Lines) = (other[3].Data, [1, 2, 3]);
         await _operator[4].Start();
-        await _operator.Reads(at: 1, "Start the member if it is down");
-        Assert.DoesNotContain("move everything", string.Concat((await _operator[1].Status()).Problems), StringComparison.Ordinal);
+        await _operator.Finds(at: 1, "member-misplaced", member: 3);
+        Assert.DoesNotContain((await _operator[1].Status()).Problems, static problem => problem.Code is "other-ensemble");
         await _operator[4].Stop();
         await _operator.Recovers(at: 1, "start");
     }
@@ -510,8 +509,8 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         for (var id = 1; id <= 3; id++)
             await _operator[id].Empty();
         await _operator.StartThree();
-        await _operator.Reads(at: 1, "and another with server 4. Look at the data of both");
-        await _operator.Reads(at: 4, "If they have lost their data, keep this folder");
+        await _operator.Finds(at: 1, "ensembles-mixed");
+        await _operator.Finds(at: 4, "ensembles-mixed", member: 4);
     }
 
     private async Task CopyToThird(Machine from)
@@ -528,6 +527,6 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         await _operator[3].Empty();
         _operator[3].MyId = "2";
         await _operator[3].Start();
-        await _operator.Reads(at: 1, "claims to be member 2");
+        await _operator.Finds(at: 1, "member-misplaced", member: 2);
     }
 }

@@ -49,13 +49,14 @@ public sealed class SetupMistakeTests : IAsyncDisposable
         await _operator.Until(async () => (await _operator[1].Status()).Leader == 1);
         _operator[1].Lines = [1, 2, 3];
         await _operator.StartThree();
-        await _operator.Reads(at: 1, "Only if its data are not needed, stop it, move everything");
-        await _operator.Reads(at: 2, "is not a member");
-        await _operator.Reads(at: 3, "is not a member");
+        await _operator.Finds(at: 1, "serves-alone");
+        await _operator.Finds(at: 2, "not-a-member");
+        await _operator.Finds(at: 3, "not-a-member");
         await _operator[1].Empty();
         await _operator[1].Start();
-        await _operator.Reads(at: 2, "stop all servers that report this. Then move everything but myid");
-        await _operator.Reads(at: 3, "stop all servers that report this");
+        foreach (var id in new[] { 2, 3 })
+            await _operator.Until(async () => await _operator[id].Status() is { Leader: null } status
+                && status.Problems.Any(static problem => problem.Code is "not-a-member"));
         await _operator[2].Empty();
         await _operator[3].Empty();
         await _operator[2].Start();
@@ -67,7 +68,7 @@ public sealed class SetupMistakeTests : IAsyncDisposable
     public async Task The_machines_are_clones_of_one_on_which_a_server_has_started()
     {
         await _operator[1].Start();
-        await _operator.Reads(at: 1, "belongs to no ensemble yet");
+        await _operator.Finds(at: 1, "no-ensemble");
         await _operator[1].Stop();
         foreach (var id in new[] { 2, 3 })
         {

@@ -113,6 +113,11 @@ public sealed class CatalogueTests
         Assert.Fail($"The texts have changed. If that is intended, copy {actual} to tests/Hosts/Health.");
     }
 
+    /// <summary>A line of status has no room for the conditions of such a step, so only the guide has it.</summary>
+    [Fact]
+    public void No_next_step_says_to_empty_a_folder() => Assert.All(Codes, static code =>
+        Assert.DoesNotMatch("(?i)move everything|empty", Examples[code]().Single()!.NextStep));
+
     private static IEnumerable<string> Describe(Problem problem)
     {
         yield return $"{problem.Code} ({problem.Severity})";

@@ -21,10 +21,10 @@ public sealed class RuleTests
     [Fact]
     public void A_leader_that_has_just_lost_its_majority_advises_no_change_of_the_members()
     {
-        var status = Facts.WithSecond(Facts.Absent);
+        var status = Facts.WithSecond(Facts.Follower with { HasOtherDisk = true });
         Assert.Contains("members replace", string.Concat(EnsembleRules.Judge(status, null, [])), StringComparison.Ordinal);
         var problems = EnsembleRules.Judge(status with { FailuresSurvived = null }, null, []);
-        Assert.Equal(["no-leader", "member-unreachable"], problems.Select(static problem => problem.Code));
+        Assert.Equal(["no-leader", "other-disk"], problems.Select(static problem => problem.Code));
         Assert.DoesNotMatch("replace|remove", string.Concat(problems));
     }
 
@@ -119,17 +119,12 @@ public sealed class RuleTests
     }
 
     [Fact]
-    public void The_advice_to_add_or_move_an_observer_keeps_its_role()
+    public void The_advice_to_add_an_observer_keeps_its_role()
     {
         var observer = new MemberStatus { Id = 4, PeerAddress = "a:1:2", ClientAddress = "", IsObserver = true, IsConnected = true };
         var status = new ServerStatus { Id = 4, DataDir = "/data", Members = [observer with { Id = 1 }], IsConfiguredAsObserver = true };
-        var failed = new ContactAttempt(1, 4, new("a", 1), new(new("a", 1), "it does not answer", null));
-        Problem?[] problems =
-        [
-            EnsembleRules.Judge(status, joinObstacle: null, awaited: [])[0], MemberRules.Misplaced(observer, "b:1"),
-            MemberRules.Judge(observer with { Mode = "observer", NotReachedBy = [1], LastAttempt = failed }, status),
-        ];
-        Assert.All(problems, static it => Assert.EndsWith(":observer;CLIENTPORT\"", it?.NextStep, StringComparison.Ordinal));
+        var problem = EnsembleRules.Judge(status, joinObstacle: null, awaited: [])[0];
+        Assert.Contains(":observer;", problem.NextStep, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -147,7 +142,7 @@ public sealed class RuleTests
         ServerStatus status = new() { Id = 1, DataDir = "", Members = [member with { Id = 3, Host = HostReporter.Parse(report) }] };
         member = member with { NotReachedBy = [3] };
         var problem = MemberRules.Judge(member with { LastAttempt = MemberRules.LastAttempt(member, status) }, status);
-        Assert.Contains(advice, problem?.NextStep, StringComparison.Ordinal);
+        Assert.Contains(advice, problem?.Text, StringComparison.Ordinal);
     }
 
     [Theory]

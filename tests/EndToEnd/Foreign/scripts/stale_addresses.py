@@ -65,7 +65,7 @@ try:
     stop("three")
     wait_for("another data folder")
     start("three", 3, [PRESENT])
-    wait_for("If the member runs on another machine, stop that server")
+    wait_for("member-misplaced")
     stop("empty")
     wait_for("problems  none")
     print("VERDICT ok")
