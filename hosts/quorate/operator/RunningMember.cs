@@ -61,15 +61,15 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
 
     /// <summary>Stops all writes of the ensemble for good, and waits until this member has applied the earlier ones.</summary>
     /// <exception cref="StartRefusedException">The ensemble has not confirmed it. The message says why.</exception>
-    /// <param name="requested">Is called when the server has the request. The ensemble may then stop, even if this call fails.</param>
+    /// <param name="requested">Is called when the request is sent. The ensemble may then stop, even if this call fails.</param>
     /// <param name="cancel">Ends the wait.</param>
     public async Task StopWrites(Action requested, CancellationToken cancel)
     {
         while (true)
         {
-            var answer = await Call("stop-writes", cancel);
+            using var reader = await Ask("stop-writes", cancel);
             requested();
-            if (answer == Ready)
+            if (await OnlyReply(reader, cancel) == Ready)
                 return;
             if (_waited.Elapsed > waitMax)
                 throw new StartRefusedException($"The ensemble has not stopped writes within {waitMax.TotalSeconds:0} s, but still may. "
@@ -147,10 +147,16 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
 
     public Task SetLogLevel(string name, CancellationToken cancel) => Call($"log-level {name}", cancel);
 
-    /// <summary>Sends a request, and returns its only reply. The system accepts the connection also for a server that is frozen.</summary>
+    /// <summary>Sends a request, and returns its only reply.</summary>
     private async Task<string> Call(string request, CancellationToken cancel)
     {
         using var reader = await Ask(request, cancel);
+        return await OnlyReply(reader, cancel);
+    }
+
+    /// <summary>Waits a limited time for a reply, because the system accepts the connection also for a server that is frozen.</summary>
+    private async Task<string> OnlyReply(StreamReader reader, CancellationToken cancel)
+    {
         try
         {
             return await Line(reader, cancel).WaitAsync(ReplyTimeout, cancel);
