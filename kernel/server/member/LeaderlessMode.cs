@@ -52,7 +52,9 @@ internal sealed class LeaderlessMode(ServerContext context)
     {
         if (!_settings.ReadOnlyMode)
             return;
-        var looks = context.IsInEnsemble && !context.IsNonMember && context.State is ServerState.Looking;
+        // Before the end of a takeover, the state may lack the newest transactions, or differ from the other members' states.
+        var hasAgreedState = context.IsInEnsemble && !context.IsTakingOver;
+        var looks = hasAgreedState && !context.IsNonMember && context.State is ServerState.Looking;
         if (!looks || (_raft.Leader != default && !context.IsReadOnly))
             _leaderlessSince = Instant.Never;
         else if (_leaderlessSince == Instant.Never)

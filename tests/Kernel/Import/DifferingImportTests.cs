@@ -69,6 +69,21 @@ public class DifferingImportTests
     }
 
     [Fact]
+    public void Read_only_mode_serves_no_import_before_the_members_have_agreed()
+    {
+        var world = new TakeoverWorld(3, 1, Small) { ReadOnlyMode = true };
+        var first = Follow(world, 1, 'a');
+        first.TakeOver(1);
+        Assert.False(world.Until(() => first.Server.ServesReads));
+
+        var second = Follow(world, 2, 'a');
+        second.TakeOver(1);
+        Assert.True(world.Until(world.Agree));
+        second.Stop();
+        Assert.True(world.Until(() => first.Server is { State: ServerState.Looking, ServesReads: true }));
+    }
+
+    [Fact]
     public void A_power_failure_at_any_step_leaves_one_state() =>
         Gen.Select(Gen.ULong[0, 1000], Gen.Int[0, 2], Gen.Select(Gen.Int[0, 120], Gen.Int[0, 2]).Array[1, 3]).Sample(
             static (seed, choice, failures) =>

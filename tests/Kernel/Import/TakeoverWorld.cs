@@ -16,6 +16,8 @@ internal sealed class TakeoverWorld(int size, ulong seed, Limits limits, int obs
 
     public IReadOnlyList<Server> Servers => [.. _running.Select(static member => member.Server)];
 
+    public bool ReadOnlyMode { get; init; }
+
     /// <summary>Imports the files of a ZooKeeper server, and starts a member on them.</summary>
     public Follower Follow(int id, ZooKeeperMember source, int heldBack, char site = 'A')
     {
@@ -25,6 +27,7 @@ internal sealed class TakeoverWorld(int size, ulong seed, Limits limits, int obs
         {
             Id = new((byte)id),
             Ensemble = size + observers == 1 ? [] : [.. lines],
+            ReadOnlyMode = ReadOnlyMode,
             SnapshotEveryEntries = 25,
             SegmentBytes = 8 << 10,
         };
