@@ -16,7 +16,11 @@ internal sealed class StatusCollector(
     public Task<ServerStatus> Status()
     {
         lock (_gate)
-            return _status is { IsCompleted: false } running ? running : _status = Task.Run(Inquire);
+        {
+            if (_status is null || _status.IsCompleted)
+                _status = Task.Run(Inquire);
+            return _status;
+        }
     }
 
     /// <summary>Returns why no server with an id can be reached at a peer address; null if one can.</summary>
@@ -80,12 +84,15 @@ internal sealed class StatusCollector(
     private async Task CollectAnswers()
     {
         await AskMembers();
-        // The wait for a leader that stands still outlasts the election. Its successor has then answered before it was elected.
         var first = await queries.Ask(static server => server.ReportEnsemble());
         var isEarly = first.IsComplete && first.Members.Any(it => NotReaching(it.Member, first) is [_, ..]);
+        // The other members reach a member only a moment after it has connected.
         if (isEarly)
-            await Task.Delay(ProbeTimeout);   // the others reach a member a moment after it has connected
-        if (isEarly || first.Members.Any(member => member.Member.Id == first.Leader && member.State?.Mode is "follower"))
+            await Task.Delay(ProbeTimeout);
+
+        // The wait for a leader that stands still outlasts the election. Its successor has then answered before it was elected.
+        var leaderAnsweredAsFollower = first.Members.Any(member => member.Member.Id == first.Leader && member.State?.Mode is "follower");
+        if (isEarly || leaderAnsweredAsFollower)
             await AskMembers();
     }
 
@@ -109,7 +116,8 @@ internal sealed class StatusCollector(
         if (nextLimits == own.Limits)
             nextLimits = default;
 
-        var listening = linked?.HasRemote == false ? null : listeners.Peers;
+        var hasOnlyLocalPeers = linked is { HasRemote: false };
+        var listening = hasOnlyLocalPeers ? null : listeners.Peers;
         UnlistedCall[] calls = [.. links?.UnlistedCalls() ?? []];
         Problem?[] problems =
         [
@@ -237,7 +245,8 @@ internal sealed class StatusCollector(
     {
         var id = new ServerId((byte)member.Id);
         var takesPart = member is { IsConnected: true, HasOtherDisk: false, HasOtherEnsemble: false };
-        if (links is null || (takesPart && member.NotReachedBy?.Contains(options.Settings.Id.Value) != true))
+        var isNotReachedFromHere = member.NotReachedBy?.Contains(options.Settings.Id.Value) == true;
+        if (links is null || (takesPart && !isNotReachedFromHere))
             return member;
         if (member.IsConnected && !takesPart)
             return await links.FindMisplaced(id) is { } from ? member with { Obstacle = MemberRules.Misplaced(member, from) } : member;
@@ -248,15 +257,18 @@ internal sealed class StatusCollector(
         var probe = links.Probe(id, address);
         var isProbed = await EndsIn(ProbeTimeout, probe);
         var found = isProbed ? await probe : null;
-        return (found ?? links.FailureOf(id)) switch
-        {
-            { Remedy: not null } failure => member with { Obstacle = MemberRules.HandshakeFailed(member, failure) },
-            _ when takesPart => member,
-            // Only a machine that is silent, or a name without an answer, explains a probe that has not ended.
-            { } failure when found is not null || (!isProbed && failure.Error != SocketError.ConnectionRefused) =>
-                MemberRules.Unreached(member, failure),
-            _ => member with { Obstacle = MemberRules.Connecting(member, runs: isProbed) },
-        };
+        var failure = found ?? links.FailureOf(id);
+        if (failure is { Remedy: not null })
+            return member with { Obstacle = MemberRules.HandshakeFailed(member, failure) };
+        if (takesPart)
+            return member;
+
+        // Only a machine that is silent, or a name without an answer, explains a probe that has not ended.
+        var explainsSilence = !isProbed && failure is { Error: not SocketError.ConnectionRefused };
+        var isFailureCurrent = found is not null || explainsSilence;
+        if (failure is not null && isFailureCurrent)
+            return MemberRules.Unreached(member, failure);
+        return member with { Obstacle = MemberRules.Connecting(member, runs: isProbed) };
     }
 
     private ServerStatus Read(EnsembleReport report, HostStatus own)
@@ -264,8 +276,7 @@ internal sealed class StatusCollector(
         var hosts = report.Members.ToDictionary(
             static it => it.Member.Id, it => it.Member.Id == report.Id ? host.WithContacts(own) : HostReporter.Parse(it.HostReport.Span));
         // The kernel counts a voter that no client can reach, and one whose disk hangs until a write shows that.
-        var stuck = report.Members.Count(it => it is { Member.IsObserver: false, IsBehind: false, State.Mode.Length: > 0 }
-            && hosts[it.Member.Id] is { } its && (its.IsStuck() || its is { Clients: "" } or { SecureClients: "" }));
+        var unusable = report.Members.Count(it => IsServingVoter(it) && IsUnusable(hosts[it.Member.Id]));
         var newest = report.Members.FirstOrDefault(member => member.Member.Id == report.Leader)?.State?.Applied.Value;
         var twin = report.Members.LastOrDefault(static it => it.SharesBirthWith is not null);
         var probationEnd = DateTimeOffset.FromUnixTimeMilliseconds(options.Settings.ProbationEnd.Milliseconds);
@@ -277,7 +288,7 @@ internal sealed class StatusCollector(
             ProbationUntil = probationEnd > DateTimeOffset.UtcNow ? probationEnd : null,
             Missing = report.Missing,
             IsConfiguredAsObserver = options.Settings.Ensemble.Any(line => line.Id == report.Id && line.IsObserver),
-            FailuresSurvived = report.FailuresSurvived - stuck is { } survived ? Math.Max(0, survived) : null,
+            FailuresSurvived = report.FailuresSurvived is { } survived ? Math.Max(0, survived - unusable) : null,
             DataDir = folder.Path,
             DataLogDir = folder.LogPath == folder.Path ? null : folder.LogPath,
             FreeBytes = own.FreeBytes,
@@ -306,11 +317,33 @@ internal sealed class StatusCollector(
         };
     }
 
-    private int[]? NotReaching(EnsembleMember member, EnsembleReport report) => links?.ContactOf(member) is not { } contact ? null :
-        [.. from other in report.Members
-            let contacts = other.Member.Id == report.Id ? links.Contacts() : HostReporter.Parse(other.HostReport.Span)?.Contacts
-            where other.Member.Id != member.Id && contacts?.Contains(contact) == false
-            select (int)other.Member.Id.Value];
+    private static bool IsServingVoter(MemberReport member) =>
+        member is { Member.IsObserver: false, IsBehind: false, State.Mode.Length: > 0 };
+
+    private static bool IsUnusable(HostStatus? machine)
+    {
+        if (machine is null)
+            return false;
+        var lacksClientPort = machine.Clients is "" || machine.SecureClients is "";
+        return machine.IsStuck() || lacksClientPort;
+    }
+
+    /// <summary>Returns the ids of the other members whose contacts lack a member; null if its contact is unknown.</summary>
+    private int[]? NotReaching(EnsembleMember member, EnsembleReport report)
+    {
+        if (links?.ContactOf(member) is not { } contact)
+            return null;
+        var ids = new List<int>();
+        foreach (var other in report.Members)
+        {
+            var contacts = other.Member.Id == report.Id ? links.Contacts() : HostReporter.Parse(other.HostReport.Span)?.Contacts;
+            if (other.Member.Id == member.Id || contacts is null)
+                continue;
+            if (!contacts.Contains(contact))
+                ids.Add(other.Member.Id.Value);
+        }
+        return [.. ids];
+    }
 
     private static UpgradeStatus UpgradeOf(EnsembleReport report) => new(
         report.Format, report.NewestFormat, report.Format < report.NewestFormat ? report.UpgradeObstacles : [],

@@ -42,9 +42,7 @@ internal sealed class DataFolder : IDisposable
         try
         {
             Make(Path, "dataDir");
-            // A slash at the end, a link or a mount can give the folder a second name.
-            if (System.IO.Path.GetRelativePath(Path, LogPath) == "."
-                || (FileStatus.Of(LogPath) is { } journal && journal.Identity == FileStatus.Of(Path)?.Identity))
+            if (IsSameFolder(Path, LogPath))
                 LogPath = Path;
             (string Path, string Key)[] folders = LogPath == Path ? [(Path, "dataDir")] : [(Path, "dataDir"), (LogPath, "dataLogDir")];
             foreach (var (path, key) in folders)
@@ -52,8 +50,11 @@ internal sealed class DataFolder : IDisposable
                 Make(path, key);
                 FolderAccess.Check(path, key);
             }
-            foreach (var (path, _) in isImport ? [] : folders)
-                RefuseZooKeeper(path, config, isMember);
+            if (!isImport)
+            {
+                foreach (var (path, _) in folders)
+                    RefuseZooKeeper(path, config, isMember);
+            }
             foreach (var (path, key) in folders)
                 Lock(path, key);
             if (!isImport)
@@ -103,9 +104,12 @@ internal sealed class DataFolder : IDisposable
             // Use a shared lock, so that two processes that only check do not conflict.
             if (OperatingSystem.IsLinux() && Directory.Exists(folder))
                 new FolderLock(folder, isShared: true).Dispose();
-            if (File.Exists(file) && FileStatus.Of(file) is not { IsRegular: false })   // a pipe would block
+            // Opening a pipe would block, so only a regular file is opened.
+            if (File.Exists(file) && FileStatus.Of(file) is null or { IsRegular: true })
                 new FileStream(file, FileMode.Open, FileAccess.Read, FileShare.Read).Dispose();
-            return acceptsCopy || !RunsOnOriginal(folder) ? null : throw new StartRefusedException(
+            if (acceptsCopy || !RunsOnOriginal(folder))
+                return null;
+            throw new StartRefusedException(
                 $"{folder} is a copy: {Holder(folder)} still runs on the original, and its newer writes are only there. Name the original. "
                 + "If the copy has taken its place, first undo that move, link or mount. If the original is deleted, see for a member: "
                 + "hosts/docs/operating/recovery.md, Replace a lost disk. For a single server, read what you need with a client, because "
@@ -127,9 +131,14 @@ internal sealed class DataFolder : IDisposable
     public string LogPath { get; }
 
     /// <summary>Says which folder is no longer at its path, where the server creates its files; null if both are.</summary>
-    public string? FindLost() => _locks.ToArray().OfType<FolderLock>().FirstOrDefault(static it => it.IsLost)?.Path is { } path
-        ? $"{path} is no longer the folder that the server has opened: it was unmounted, moved or deleted. Mount it again or move it back."
-        : null;
+    public string? FindLost()
+    {
+        var lost = _locks.ToArray().OfType<FolderLock>().FirstOrDefault(static it => it.IsLost);
+        if (lost?.Path is not { } path)
+            return null;
+        return $"{path} is no longer the folder that the server has opened: it was unmounted, moved or deleted. "
+            + "Mount it again or move it back.";
+    }
 
     /// <summary>Notes about the folders, such as permissions that were too wide.</summary>
     public IReadOnlyList<ConfigNote> Notes { get; } = [];
@@ -160,6 +169,14 @@ internal sealed class DataFolder : IDisposable
         _locks.Clear();
     }
 
+    private static bool IsSameFolder(string path, string other)
+    {
+        // A slash at the end, a link or a mount can give the folder a second name.
+        if (System.IO.Path.GetRelativePath(path, other) == ".")
+            return true;
+        return FileStatus.Of(other) is { } status && status.Identity == FileStatus.Of(path)?.Identity;
+    }
+
     private static void Make(string path, string key)
     {
         SafePaths.RefusePlanted(path);
@@ -173,12 +190,21 @@ internal sealed class DataFolder : IDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new StartRefusedException($"{key}={path} cannot be created: {e.Message} "
-                + (DiskErrors.IsFull(e) ? MakeRoom : File.Exists(path) ? "It is a file. Name a folder."
-                    : "If it should be on a volume that is not mounted, mount that. Otherwise choose a folder this user may write to"
-                    + (e is UnauthorizedAccessException && !OperatingSystem.IsWindows()
-                        ? $", or run as root: {FolderAccess.CommandToOwn(path)}" : ".")), e);
+            throw new StartRefusedException($"{key}={path} cannot be created: {e.Message} {AdviceToCreate(path, e)}", e);
         }
+    }
+
+    private static string AdviceToCreate(string path, Exception failure)
+    {
+        if (DiskErrors.IsFull(failure))
+            return MakeRoom;
+        if (File.Exists(path))
+            return "It is a file. Name a folder.";
+        const string MountOrChoose =
+            "If it should be on a volume that is not mounted, mount that. Otherwise choose a folder this user may write to";
+        if (failure is UnauthorizedAccessException && !OperatingSystem.IsWindows())
+            return $"{MountOrChoose}, or run as root: {FolderAccess.CommandToOwn(path)}";
+        return $"{MountOrChoose}.";
     }
 
     /// <summary>Refuses to begin with an empty tree if a restore, a copy or a mount has put the data a level too deep or high.</summary>
@@ -219,17 +245,29 @@ internal sealed class DataFolder : IDisposable
     /// </summary>
     private string ImportArguments(string? config)
     {
-        if (config is not null && ZooKeeperFiles.Folders(config) is ({ } dataDir, var dataLogDir)
-            && System.IO.Path.GetFullPath(dataDir) == Path && System.IO.Path.GetFullPath(dataLogDir ?? dataDir) == LogPath)
+        if (config is not null && NamesBothFolders(config))
             return Quoted(config);
         return LogPath == Path ? Quoted(Path) : $"{Quoted(Path)} --dataLogDir {Quoted(LogPath)}";
     }
 
+    private bool NamesBothFolders(string config)
+    {
+        var (dataDir, dataLogDir) = ZooKeeperFiles.Folders(config);
+        if (dataDir is null)
+            return false;
+        return System.IO.Path.GetFullPath(dataDir) == Path && System.IO.Path.GetFullPath(dataLogDir ?? dataDir) == LogPath;
+    }
+
     /// <summary>Returns a path as an argument of a command. Another user may have chosen it, and root may paste the command.</summary>
-    internal static string Quoted(string path) =>
-        OperatingSystem.IsWindows() ? (path.Contains(' ', StringComparison.Ordinal) ? $"\"{path}\"" : path)
-        : path.All(static letter => char.IsLetterOrDigit(letter) || letter is '/' or '.' or '_' or '-' or '+' or ':' or '@') ? path
-        : $"'{path.Replace("'", @"'\''", StringComparison.Ordinal)}'";
+    internal static string Quoted(string path)
+    {
+        if (OperatingSystem.IsWindows())
+            return path.Contains(' ', StringComparison.Ordinal) ? $"\"{path}\"" : path;
+        var isPlain = path.All(static letter => char.IsLetterOrDigit(letter) || letter is '/' or '.' or '_' or '-' or '+' or ':' or '@');
+        if (isPlain)
+            return path;
+        return $"'{path.Replace("'", @"'\''", StringComparison.Ordinal)}'";
+    }
 
     private void RefuseNonEmpty(string verb)
     {
@@ -263,13 +301,17 @@ internal sealed class DataFolder : IDisposable
         {
             throw new StartRefusedException($"{key}={folder} is not writable for this user. Change its owner or choose another folder.", e);
         }
-        catch (IOException e)
+        catch (IOException e) when (IsHeld(e))
         {
             throw new StartRefusedException(
-                !IsHeld(e) ? $"{key}={folder} cannot be written: {e.Message.TrimEnd('.')}. " + (DiskErrors.IsFull(e) ? MakeRoom
-                    : "Mount it for writing. If it was, check the device and the system log: a file system that lost writes stays "
-                        + "read-only until it is mounted again.")
-                : $"{key}={folder} is in use by another server, {Holder(folder)}. Stop that server, or choose another folder.", e);
+                $"{key}={folder} is in use by another server, {Holder(folder)}. Stop that server, or choose another folder.", e);
+        }
+        catch (IOException e)
+        {
+            const string MountForWriting = "Mount it for writing. If it was, check the device and the system log: "
+                + "a file system that lost writes stays read-only until it is mounted again.";
+            var advice = DiskErrors.IsFull(e) ? MakeRoom : MountForWriting;
+            throw new StartRefusedException($"{key}={folder} cannot be written: {e.Message.TrimEnd('.')}. {advice}", e);
         }
     }
 
@@ -277,13 +319,17 @@ internal sealed class DataFolder : IDisposable
     internal static void RefuseLinks(string folder)
     {
         foreach (var path in Directory.EnumerateFileSystemEntries(folder))
-            if (DiskFiles.FileOf(System.IO.Path.GetFileName(path)) is { Number: > long.MaxValue })
+        {
+            var name = System.IO.Path.GetFileName(path);
+            var file = DiskFiles.FileOf(name);
+            if (file is { Number: > long.MaxValue })
                 throw new StartRefusedException($"{path} has a number that no server reaches. Move it out of the folder.");
-            else if (System.IO.Path.GetFileName(path) is var name && (name is LockName or HolderName || DiskFiles.FileOf(name) is not null)
-                && FileStatus.Of(path, followsLink: false) is { IsFolder: true })
+            var mustBeFile = name is LockName or HolderName || file is not null;
+            if (mustBeFile && FileStatus.Of(path, followsLink: false) is { IsFolder: true })
                 throw new StartRefusedException($"{path} is a folder, and the server needs that name for a file. Remove or rename it.");
-            else if (IsOwn(name))
+            if (IsOwn(name))
                 PrivateFiles.RefuseLink(path);
+        }
     }
 
     /// <summary>Whether a server has chosen the name of a file in its folder.</summary>
@@ -295,20 +341,48 @@ internal sealed class DataFolder : IDisposable
     {
         if (System.IO.Path.GetFileName(output) == "-")
             throw new StartRefusedException("This command cannot write to standard output (-). Give it another name to write to.");
-        string[] names = [.. OwnNames, "quorate.", "myid", "zoo.cfg", ZooKeeperName];
+        string[] reserved = [.. OwnNames, "quorate.", "myid", "zoo.cfg", ZooKeeperName];
         for (var path = System.IO.Path.GetFullPath(output); System.IO.Path.GetDirectoryName(path) is { } folder; path = folder)
-            if (Array.Exists(names, name => System.IO.Path.GetFileName(path).StartsWith(name, StringComparison.OrdinalIgnoreCase))
-                && ((string[])[LockName, "superblock", "tailmark", ZooKeeperName]).Any(it => System.IO.Path.Exists($"{folder}/{it}")))
+        {
+            var name = System.IO.Path.GetFileName(path);
+            var isReserved = Array.Exists(reserved, prefix => name.StartsWith(prefix, StringComparison.OrdinalIgnoreCase));
+            if (isReserved && BelongsToServer(folder))
                 throw new StartRefusedException($"{output} is reserved for the server on {folder}. Choose another folder.");
+        }
+    }
+
+    private static bool BelongsToServer(string folder)
+    {
+        string[] names = [LockName, "superblock", "tailmark", ZooKeeperName];
+        return Array.Exists(names, name => System.IO.Path.Exists($"{folder}/{name}"));
     }
 
     /// <summary>Whether the folder's process has another folder with the same journal open, or the lock of a deleted one.</summary>
-    private static bool RunsOnOriginal(string folder) => OperatingSystem.IsLinux() && RunningZooKeeper.Try(() =>
-        new DirectoryInfo($"/proc/{Holder(folder).Split(' ')[^1]}/fd").EnumerateFileSystemInfos().Any(open =>
-            FileStatus.Of(open.FullName) is { IsFolder: true } it
-                ? it.Identity != FileStatus.Of(folder)?.Identity && JournalLocation.IsSame(folder, open.FullName)
-                : open.LinkTarget?.Split($"/{LockName}") is [var former, " (deleted)"] && (!Directory.Exists(former)
-                    || FileStatus.Of(former)?.Identity == FileStatus.Of(folder)?.Identity)));
+    private static bool RunsOnOriginal(string folder)
+    {
+        if (!OperatingSystem.IsLinux())
+            return false;
+        return RunningZooKeeper.Try(() =>
+        {
+            var processId = Holder(folder).Split(' ')[^1];
+            var descriptors = new DirectoryInfo($"/proc/{processId}/fd").EnumerateFileSystemInfos();
+            return descriptors.Any(descriptor => LeadsToOriginal(descriptor, folder));
+        });
+    }
+
+    private static bool LeadsToOriginal(FileSystemInfo descriptor, string folder)
+    {
+        if (FileStatus.Of(descriptor.FullName) is { IsFolder: true } open)
+        {
+            var isOtherFolder = open.Identity != FileStatus.Of(folder)?.Identity;
+            return isOtherFolder && JournalLocation.IsSame(folder, descriptor.FullName);
+        }
+
+        // Linux shows a deleted lock as "FOLDER/quorate.lock (deleted)". That folder is gone, or the copy has taken its place.
+        if (descriptor.LinkTarget?.Split($"/{LockName}") is not [var former, " (deleted)"])
+            return false;
+        return !Directory.Exists(former) || FileStatus.Of(former)?.Identity == FileStatus.Of(folder)?.Identity;
+    }
 
     private static bool IsHeld(IOException e) => e.HResult is FolderLock.Held or HeldOnMac or HeldOnWindows;
 

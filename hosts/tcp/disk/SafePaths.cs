@@ -9,7 +9,11 @@ internal static class SafePaths
 {
     /// <summary>Checks a path long before its use, so that a command is refused before it has changed anything.</summary>
     /// <exception cref="StartRefusedException">The path leads through a planted link.</exception>
-    public static void RefusePlanted(string? path) => _ = path is null or "" ? null : Resolve(path, why => new StartRefusedException(why));
+    public static void RefusePlanted(string? path)
+    {
+        if (!string.IsNullOrEmpty(path))
+            _ = Resolve(path, why => new StartRefusedException(why));
+    }
 
     /// <summary>Opens a file for reading. Others may change and delete it meanwhile.</summary>
     public static FileStream OpenRead(string path) => Open(path, new() { Share = FileShare.ReadWrite | FileShare.Delete });
@@ -18,8 +22,8 @@ internal static class SafePaths
     {
         var expected = Resolve(path);
         // Linux does not let a user open a pipe again that it has inherited from another, as from the shell of root.
-        if (FileStatus.Of(path) is { IsStream: true } pipe && pipe.Owner != FileStatus.User()
-            && int.TryParse(PrivateFiles.DescriptorOf(path), CultureInfo.InvariantCulture, out var descriptor))
+        var isForeignStream = FileStatus.Of(path) is { IsStream: true } pipe && pipe.Owner != FileStatus.User();
+        if (isForeignStream && int.TryParse(PrivateFiles.DescriptorOf(path), CultureInfo.InvariantCulture, out var descriptor))
             return new(new SafeFileHandle(descriptor, ownsHandle: false), options.Access, bufferSize: 0);
         var file = new FileStream(path, options);
         Confirm(file.SafeFileHandle, expected);
@@ -74,24 +78,47 @@ internal static class SafePaths
     }
 
     /// <summary>Returns the path without links. What does not exist, or lies behind a loop of links, stays as it is.</summary>
-    private static string Resolve(string path, Func<string, Exception>? refusal = null, string? folder = null)
+    private static string Resolve(string path, Func<string, Exception>? refusal = null)
     {
-        foreach (var name in !OperatingSystem.IsLinux() ? [] : (folder is null ? Path.GetFullPath(path) : path).Split('/'))
+        if (!OperatingSystem.IsLinux())
+            return path;
+        return ResolveFrom("/", Path.GetFullPath(path), refusal);
+    }
+
+    private static string ResolveFrom(string start, string path, Func<string, Exception>? refusal)
+    {
+        var resolved = start;
+        foreach (var name in path.Split('/'))
+            resolved = ResolveName(resolved, name, refusal);
+        return resolved;
+    }
+
+    /// <summary>Returns where a name in a resolved folder leads. Throws if the name is a planted link.</summary>
+    private static string ResolveName(string folder, string name, Func<string, Exception>? refusal)
+    {
+        var next = Path.GetFullPath(Path.Join(folder, name));
+        if (FileStatus.Of(next, followsLink: false) is not { IsLink: true } link)
+            return next;
+        if (new FileInfo(next).LinkTarget is not { } target)
+            return next;
+
+        // The system finds no file behind a loop of links, so this check also ends the recursion.
+        string? end = null;
+        if (FileStatus.Of(next) is not null)
         {
-            var next = Path.GetFullPath(Path.Join(folder ??= "/", name));
-            if (FileStatus.Of(next, followsLink: false) is { IsLink: true } link && new FileInfo(next).LinkTarget is { } target)
-            {
-                var end = FileStatus.Of(next) is null ? null : Resolve(target, refusal, target[0] == '/' ? "/" : folder);
-                var why = $"{next} is a link of another user to {target}. If you trust it, run: chown -h 0 {DataFolder.Quoted(next)}";
-                // .NET reads a target that is not UTF-8 as the name of another file.
-                var isExact = end is not null && FileStatus.Of(end)?.Identity == FileStatus.Of(next)?.Identity;
-                // In a user namespace, the links of the system seem to belong to nobody.
-                if (folder is not ("/dev" or "/proc") && link.IsForeign(isExact ? end : null))
-                    throw refusal?.Invoke(why) ?? DiskErrors.WrongPlace(why);
-                next = end ?? next;
-            }
-            folder = next;
+            var start = target[0] == '/' ? "/" : folder;
+            end = ResolveFrom(start, target, refusal);
         }
-        return folder ?? path;
+
+        // .NET reads a target that is not UTF-8 as the name of another file.
+        var isExact = end is not null && FileStatus.Of(end)?.Identity == FileStatus.Of(next)?.Identity;
+        var exactEnd = isExact ? end : null;
+        // In a user namespace, the links of the system seem to belong to nobody.
+        var isSystemLink = folder is "/dev" or "/proc";
+        if (isSystemLink || !link.IsForeign(exactEnd))
+            return end ?? next;
+
+        var why = $"{next} is a link of another user to {target}. If you trust it, run: chown -h 0 {DataFolder.Quoted(next)}";
+        throw refusal?.Invoke(why) ?? DiskErrors.WrongPlace(why);
     }
 }

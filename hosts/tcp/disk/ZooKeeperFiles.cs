@@ -73,8 +73,7 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
     public IEnumerable<string> LogNames() => Names(_logs);
 
     /// <summary>Reads the newest epoch that the server has accepted; 0 if it was never in an ensemble.</summary>
-    public uint AcceptedEpoch() => EpochNames.Select(name => Path.Combine(_snapshots, name)).Max(static path =>
-        File.Exists(path) && uint.TryParse(Bytes(path), CultureInfo.InvariantCulture, out var epoch) ? epoch : 0);
+    public uint AcceptedEpoch() => EpochNames.Max(name => ReadEpoch(Path.Combine(_snapshots, name)));
 
     /// <summary>Reads a part of a log. It is shorter at the end of the file, and empty if the file is gone.</summary>
     public ReadOnlySpan<byte> ReadLog(string name, long offset, int length)
@@ -106,8 +105,9 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
     public ZooKeeperHistory History(Zxid after = default)
     {
         var history = new ZooKeeperHistory(DataDir, Names(_snapshots), Names(_logs));
-        if (Path.Combine(_snapshots, CurrentEpoch) is var epoch && File.Exists(epoch))
-            history.AddEpoch(Bytes(epoch));
+        var epochFile = Path.Combine(_snapshots, CurrentEpoch);
+        if (File.Exists(epochFile))
+            history.AddEpoch(Bytes(epochFile));
         foreach (var file in history.Logs.Where(log => log.Zxid > after))
             history.AddLog(file, Bytes(Path.Combine(_logs, file.Name)));
         return history;
@@ -119,11 +119,24 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
     {
         var import = new FolderImport(Names(_snapshots), Names(_logs), options);
         foreach (var name in EpochNames)
-            if (Path.Combine(_snapshots, name) is var path && File.Exists(path))
+        {
+            var path = Path.Combine(_snapshots, name);
+            if (File.Exists(path))
                 import.AddEpoch(name, Bytes(path));
+        }
         while (import.Wanted is { } file)
-            import.Give(Bytes(Path.Combine(file.IsLog ? _logs : _snapshots, file.Name), file.Compression));
+        {
+            var folder = file.IsLog ? _logs : _snapshots;
+            import.Give(Bytes(Path.Combine(folder, file.Name), file.Compression));
+        }
         return import;
+    }
+
+    private static uint ReadEpoch(string path)
+    {
+        if (!File.Exists(path))
+            return 0;
+        return uint.TryParse(Bytes(path), CultureInfo.InvariantCulture, out var epoch) ? epoch : 0;
     }
 
     private static string Inside(string folder)
@@ -171,15 +184,20 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
     private static byte[] Unpack(string path)
     {
         using var measured = new GZipStream(SafePaths.OpenRead(path), CompressionMode.Decompress);
-        var bytes = new byte[64 << 10];
-        long length = measured.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
-        if (!bytes.AsSpan().StartsWith("ZKSN"u8))
-            return bytes[..(int)Math.Min(length, sizeof(int))];
-        while (measured.Read(bytes) is > 0 and var count)
-            if ((length += count) > Array.MaxLength)
+        var buffer = new byte[64 << 10];
+        long length = measured.ReadAtLeast(buffer, buffer.Length, throwOnEndOfStream: false);
+        // Without the magic number the file is no snapshot, and its first bytes are enough to show that.
+        if (!buffer.AsSpan().StartsWith("ZKSN"u8))
+            return buffer[..(int)Math.Min(length, sizeof(int))];
+        for (var count = measured.Read(buffer); count > 0; count = measured.Read(buffer))
+        {
+            length += count;
+            if (length > Array.MaxLength)
                 throw new IOException("It unpacks to more than 2 GiB, the limit for a snapshot.");
+        }
         using var packed = new GZipStream(SafePaths.OpenRead(path), CompressionMode.Decompress);
-        packed.ReadExactly(bytes = new byte[length]);
-        return bytes;
+        var snapshot = new byte[length];
+        packed.ReadExactly(snapshot);
+        return snapshot;
     }
 }

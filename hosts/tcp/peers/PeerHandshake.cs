@@ -54,8 +54,13 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport)
     {
         var fault = await ExchangeHellos(expected);
         if (fault == PeerFault.None)
+        {
             await Refuse(PeerFault.ProbeOnly);
-        return fault == PeerFault.ProbeOnly && expected == self.Id ? PeerFault.None : fault;
+            return PeerFault.None;
+        }
+        // A member refuses a hello from its own process with ProbeOnly, so that refusal shows that the probe has arrived.
+        var hasReachedItself = fault == PeerFault.ProbeOnly && expected == self.Id;
+        return hasReachedItself ? PeerFault.None : fault;
     }
 
     private async Task<PeerFault> ExchangeHellos(ServerId expected)
@@ -81,8 +86,9 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport)
             _initiatorHello = [.. _record];
             fault = CheckInitiator();
         }
+        var takesNoRefusal = IsRefusedByPeer || fault is PeerFault.UnknownProtocol or PeerFault.Incomplete;
         if (fault != PeerFault.None)
-            return IsRefusedByPeer || fault is PeerFault.UnknownProtocol or PeerFault.Incomplete ? fault : await Refuse(fault);
+            return takesNoRefusal ? fault : await Refuse(fault);
         if (hasWrongCertificate(Peer))
             return await Refuse(PeerFault.WrongCertificate);
         _responderHello = HandshakeRecord.Hello(self, Peer, Nonce());
@@ -170,8 +176,11 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport)
             if (received == 0)
                 return PeerFault.Incomplete;
             held += received;
+            if (held < HandshakeRecord.PrefixLength)
+                continue;
             // Check before the rest has arrived: a peer that speaks another protocol may wait for a reply to fewer bytes.
-            if (held >= HandshakeRecord.PrefixLength && HandshakeRecord.Check(_record) is var fault and not PeerFault.None)
+            var fault = HandshakeRecord.Check(_record);
+            if (fault != PeerFault.None)
                 return fault;
         }
         return CheckKind(expected);

@@ -67,13 +67,15 @@ internal sealed class PeerSlot(ServerId id)
         {
             if (_link is { Ended.IsCompleted: false } current)
             {
-                if (current.ProcessId != run && await current.Answers(ReplaceTimeout) && (isAtAddress is null || !await isAtAddress()))
+                if (await KeepsLink(current, run, isAtAddress))
                     return (null, PeerFault.AlreadyLinked);
                 current.Abort("a newer connection replaces it");
                 await current.Ended;
             }
             var link = await connect();
-            (_link, Failure, WithWrongSecret) = (link, null, null);
+            _link = link;
+            Failure = null;
+            WithWrongSecret = null;
             if (_isClosed)
                 link.Abort();
             return (link, PeerFault.None);
@@ -89,5 +91,16 @@ internal sealed class PeerSlot(ServerId id)
     {
         _isClosed = true;
         _link?.Abort();
+    }
+
+    /// <summary>Decides whether the current link stays, so that the new connection is refused.</summary>
+    private static async Task<bool> KeepsLink(PeerSocket current, ulong newProcess, Func<Task<bool>>? isAtAddress)
+    {
+        if (current.ProcessId == newProcess)
+            return false;
+        if (!await current.Answers(ReplaceTimeout))
+            return false;
+        var isNewProcessTheMember = isAtAddress is not null && await isAtAddress();
+        return !isNewProcessTheMember;
     }
 }

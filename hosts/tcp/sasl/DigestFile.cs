@@ -13,21 +13,34 @@ internal static class DigestFile
         new([("quorate.digestFile", path)], isWatched: true, () => Parse(path, algorithm));
 
     /// <summary>Says how to make an identity if no password can yield this one; otherwise null.</summary>
-    public static string? FaultOf(string identity, string algorithm) => identity.Split(':') is [_, var hash]
-        && Base64.IsValid(hash, out var bytes) && bytes == CryptographicOperations.HashData(new(algorithm), []).Length ? null
-        : $"expected USER:HASH, with a HASH from: printf USER:PASSWORD | openssl {algorithm.ToLowerInvariant()} -binary | base64 -w0";
+    public static string? FaultOf(string identity, string algorithm)
+    {
+        if (identity.Split(':') is [_, var hash] && IsHash(hash, algorithm))
+            return null;
+        return "expected USER:HASH, with a HASH from: "
+            + $"printf USER:PASSWORD | openssl {algorithm.ToLowerInvariant()} -binary | base64 -w0";
+    }
+
+    private static bool IsHash(string base64, string algorithm)
+    {
+        if (!Base64.IsValid(base64, out var decodedLength))
+            return false;
+        var hashLength = CryptographicOperations.HashData(new(algorithm), []).Length;
+        return decodedLength == hashLength;
+    }
 
     private static HashSet<string> Parse(string path, string algorithm)
     {
         var digests = new HashSet<string>(StringComparer.Ordinal);
         var text = ConfigFiles.ReadFile(path, $"quorate.digestFile={path}");
         foreach (var (index, line) in text.Split('\n', StringSplitOptions.TrimEntries).Index())
+        {
             if (line is "" or ['#', ..])
                 continue;
-            else if (FaultOf(line, algorithm) is { } fault)
+            if (FaultOf(line, algorithm) is { } fault)
                 throw new StartRefusedException($"{path}, line {index + 1}: {fault}");
-            else
-                digests.Add(line);
+            digests.Add(line);
+        }
         return digests;
     }
 }

@@ -11,6 +11,9 @@ internal sealed partial class SocketPoller
     private const int CloseOnExec = 0x80000, Add = 1, Delete = 2, Readable = 1, EdgeTriggered = 1 << 31, NoSocket = -1;
     private const int FinishingMilliseconds = 100;
 
+    /// <summary>The length of the data at the end of an epoll_event, in words of 32 bits.</summary>
+    private const int DataLength = 2;
+
     /// <summary>The length of an epoll_event in words of 32 bits. Its last two words are our data. Only x86 has no padding.</summary>
     private static readonly int EventLength = RuntimeInformation.ProcessArchitecture is Architecture.X64 or Architecture.X86 ? 3 : 4;
 
@@ -36,9 +39,13 @@ internal sealed partial class SocketPoller
     /// <summary>Completes the receives of the sockets that the last wait has found. Kernel thread only.</summary>
     public void Receive()
     {
-        for (var i = 1; i <= _ready; i++)
-            if (_events[i * EventLength - 2] is var descriptor and not NoSocket)
+        for (var i = 0; i < _ready; i++)
+        {
+            var endOfEvent = (i + 1) * EventLength;
+            var descriptor = _events[endOfEvent - DataLength];
+            if (descriptor != NoSocket)
                 Volatile.Read(ref _byDescriptor)[descriptor]?.OnReadable();
+        }
     }
 
     /// <summary>Ends the current wait, or else the next one.</summary>
@@ -54,7 +61,8 @@ internal sealed partial class SocketPoller
             if (descriptor >= _byDescriptor.Length)
                 Array.Resize(ref _byDescriptor, 2 * descriptor + 1);
             Control(Add, descriptor, Readable, descriptor);
-            _byDescriptor[descriptor] = transport;   // an event before this is repeated
+            // The socket is level-triggered, so an event that comes before this assignment is reported again.
+            _byDescriptor[descriptor] = transport;
             _watched++;
             return true;
         }
@@ -74,17 +82,29 @@ internal sealed partial class SocketPoller
     /// <summary>Serves the remaining sockets until they end, since a receive loop must see the end of its connection.</summary>
     public void Finish()
     {
-        for (; ; Wait(FinishingMilliseconds), Receive())
-            lock (_gate)
-                if (_watched == 0)
-                {
-                    _epoll.Dispose();
-                    return;
-                }
+        while (!CloseIfUnused())
+        {
+            Wait(FinishingMilliseconds);
+            Receive();
+        }
     }
 
-    private void Control(int operation, int descriptor, int events, int data) =>
+    private bool CloseIfUnused()
+    {
+        lock (_gate)
+        {
+            if (_watched != 0)
+                return false;
+            _epoll.Dispose();
+            return true;
+        }
+    }
+
+    private void Control(int operation, int descriptor, int events, int data)
+    {
+        // The data begin in the second word on x86, and in the third word elsewhere. Repeating them fits both layouts.
         Checked(EpollControl(_epoll, operation, descriptor, [events, data, data, data]));
+    }
 
     private static int Checked(int result) => result >= 0 ? result : throw new SocketException();
 
