@@ -180,7 +180,7 @@ internal sealed class ZooKeeperImport
         else if (_state is null)
             Error = _firstError;
         else
-            Error = _state.Finish(_notes);
+            Error = _state.Finish(_notes, isForTakeover: _options.HeldBack is not null);
     }
 
     private void Want(ZooKeeperFile next)

@@ -87,7 +87,7 @@ internal sealed class ZooKeeperState
     }
 
     /// <summary>Ends the replay: checks that nothing is missing, and prepares the tree as a server does before it serves clients.</summary>
-    public ImportError? Finish(List<string> notes)
+    public ImportError? Finish(List<string> notes, bool isForTakeover)
     {
         if (LastZxid < _through)
             return new(_origin, null, $"The logs end at transaction {LastZxid}, but other files reach {_through}", Incomplete);
@@ -109,9 +109,10 @@ internal sealed class ZooKeeperState
         if (orphans is [var first, ..])
             notes.Add(string.Create(CultureInfo.InvariantCulture, $"{orphans.Count} ephemerals of unknown sessions are not imported, ")
                 + $"among them {Name(first)} of session {Tree.ZnodeOf(first).EphemeralOwner}.");
-        // The parents keep their pzxid: each member of a takeover ends its import at another transaction.
+        // ZooKeeper gives the parents the last zxid. In a takeover they keep their pzxid, since each import ends at another transaction.
+        var pzxid = isForTakeover ? Zxid.Zero : LastZxid;
         foreach (var orphan in orphans)
-            _replay.Delete(Tree.PathOf(orphan), Zxid.Zero);
+            _replay.Delete(Tree.PathOf(orphan), pzxid);
         return null;
     }
 

@@ -244,7 +244,7 @@ public class ReplayTests
         var import = Vectors.Import(new() { ["snapshot.9"] = snapshot.Bytes() });
         Assert.Equal(5, import.Tree!.Count);
         Vectors.Says("1 ephemerals of unknown sessions are not imported, among them /orphan of session 0x6", Assert.Single(import.Notes));
-        Assert.Equal(Zxid.Zero, import.Tree.Find(default)!.Pzxid);
+        Assert.Equal(new Zxid(9), import.Tree.Find(default)!.Pzxid);
     }
 
     [Fact]
