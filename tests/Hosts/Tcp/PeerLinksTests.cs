@@ -308,6 +308,7 @@ public sealed class PeerLinksTests : IDisposable
 
         first.Dispose();
         await second.Until(InputKind.PeerConnected, one, 1, Cancel);
+        await one.Until(InputKind.PeerConnected, second, 2, Cancel);
         Assert.Equal(
             [InputKind.PeerConnected, InputKind.PeerFrame, InputKind.PeerDisconnected, InputKind.PeerConnected],
             one.Of(second).Select(e => e.Kind));

@@ -65,8 +65,10 @@ internal sealed class TestPeer : IDisposable
         _links.Start();
     }
 
+    /// <summary>Sends frames. The other end can learn of a link first, so this end first waits until it has had a link, too.</summary>
     public void Send(TestPeer to, params byte[][] frames)
     {
+        Assert.True(SpinWait.SpinUntil(() => Of(to).Length > 0, TimeSpan.FromMinutes(1)), $"{Id} has no link with {to.Id}.");
         lock (_gate)
         {
             foreach (var frame in frames)
