@@ -97,7 +97,7 @@ public sealed class AuditOutputTests : IDisposable
             var (written, dropped) = Count(lines);
             Assert.Equal((2 + multis * Operations, overflows), (written + dropped, dropped > 0));
             var (_, status, _) = await QuorateProcess.Run(cancel, "status", _folder["data"]);
-            Assert.Equal(overflows, status.Contains($"The log has dropped {dropped} lines", StringComparison.Ordinal));
+            Assert.Equal(overflows, Regex.IsMatch(status, $@"audit-lines-dropped: .*\b{dropped}\b"));
         });
     }
 
@@ -119,7 +119,7 @@ public sealed class AuditOutputTests : IDisposable
         });
 
         async Task<bool> IsReported() => await QuorateProcess.Run(cancel, "status", _folder["data"]) is (1, var output, _)
-            && output.Contains("The audit log cannot be written", StringComparison.Ordinal);
+            && output.Contains("audit-log-stalled", StringComparison.Ordinal);
     }
 
     /// <summary>The file of the log has room for some more bytes, until the test empties it.</summary>
@@ -132,7 +132,7 @@ public sealed class AuditOutputTests : IDisposable
         await Audit($"truncate -s {Limit - room} {log}; ulimit -f {Limit / 512}; trap '' XFSZ; exec 2>> {log}", async (client, _) =>
         {
             await WriteOften(client);
-            while (!(await QuorateProcess.Run(cancel, "status", _folder["data"])).Output.Contains("audit log", StringComparison.Ordinal))
+            while (!(await QuorateProcess.Run(cancel, "status", _folder["data"])).Output.Contains(" audit-", StringComparison.Ordinal))
                 await Task.Delay(200, cancel);
             var tail = new byte[room];
             using (var full = File.OpenHandle(log))

@@ -228,7 +228,7 @@ public sealed class OperatorCommandTests
             await File.WriteAllTextAsync(server.Config, usable + line, cancel);
             var (code, output) = await Run(server, "status");
             Assert.Equal(1, code);
-            Assert.Contains("A restart of this server would fail", output, StringComparison.Ordinal);
+            Assert.Contains("restart-would-fail", output, StringComparison.Ordinal);
         }
         var harmless = $"tickTime=1000\nclientPortAddress=0.0.0.0\nadmin.serverPort={ServerProcess.FreePort()}";
         if (OperatingSystem.IsLinux())
@@ -244,7 +244,7 @@ public sealed class OperatorCommandTests
         await server.Start(TestContext.Current.CancellationToken);
         File.Delete(Path.Combine(server.Data, JournalLocation.IdFile));
         server.Configure("tickTime", "soon");
-        Assert.Matches("(?s)A restart of this server would fail.* was deleted or moved", (await Run(server, "status")).Output);
+        Assert.Matches("(?s)restart-would-fail.*file-missing", (await Run(server, "status")).Output);
     }
 
     [Fact(Timeout = 300_000)]
@@ -259,7 +259,7 @@ public sealed class OperatorCommandTests
         release.Delete();
         Assert.Equal(0, (await Run(server, "status")).Code);
         server.Configure("tickTime", "soon");
-        Assert.Contains("A restart of this server would fail", (await Run(server, "status")).Output, StringComparison.Ordinal);
+        Assert.Contains("restart-would-fail", (await Run(server, "status")).Output, StringComparison.Ordinal);
     }
 
     [Fact(Timeout = 640_000)]
@@ -287,9 +287,9 @@ public sealed class OperatorCommandTests
         await Change("127.0.0.9");
         var (code, output) = await Run(member, "status");
         Assert.Equal(1, code);
-        Assert.Contains("The changed line server.2 does not lead to that member", output, StringComparison.Ordinal);
+        Assert.Matches(@"restart-wrong-line: .*server\.2", output);
         var lines = (await Run(member, "status", "--changing", "server.2")).Output.Split('\n');
-        Assert.Matches("^problem ", Assert.Single(lines, static line => line.Contains("The changed line", StringComparison.Ordinal)));
+        Assert.Matches("^problem ", Assert.Single(lines, static line => line.Contains("restart-wrong-line", StringComparison.Ordinal)));
         await Change("localhost");
         await IsHealthy(trio, member);
 
@@ -367,6 +367,20 @@ public sealed class OperatorCommandTests
             Assert.Equal(1, code);
             Assert.DoesNotMatch(@"(?s)Member (\d) leads.*\n\1 +follower", output);
         }
+    }
+
+    [Fact(Timeout = 640_000)]
+    public async Task The_status_reports_a_missing_link_and_the_member_that_it_keeps_from_the_leader()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var trio = Trio.OnAnyLinks(Trio.KeepsLeader);
+        await trio.Start(cancel);
+        var leader = await trio.Leader(cancel);
+        var followers = trio.Others(leader);
+        await IsHealthy(trio, leader);
+        trio.Cut(followers[0], leader);
+        foreach (var code in (string[])["link-missing", "not-serving"])
+            await trio.Until(async () => (await Run(followers[1], "status")).Output.Contains(code), $"status reports {code}", cancel);
     }
 
     [Fact(Timeout = 640_000)]

@@ -74,6 +74,7 @@ public class RoundTripTests
 
         var export = Path.Combine(first.Folder, "export");
         Assert.DoesNotContain("Warning", await Run("export", first.Data, "--to", export, "--stop-writes"), StringComparison.Ordinal);
+        Assert.Contains("writes-stopped", (await QuorateProcess.Run(Cancel, "status", first.Config)).Output, StringComparison.Ordinal);
         foreach (var (member, server) in new[] { (first, behind), (second, newest) })
         {
             server.Signal(Signals.Terminate);

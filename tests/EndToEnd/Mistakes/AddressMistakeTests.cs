@@ -9,8 +9,6 @@ namespace Quorate.Tests.Mistakes;
 [Slow]
 public sealed class AddressMistakeTests : IAsyncLifetime
 {
-    private const string NotReached = "Member 3 has not been reached at its address";
-
     private readonly LiteralOperator _operator = new();
 
     public ValueTask InitializeAsync() => _operator.SetUpOrDispose();
@@ -55,7 +53,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         taken.Start();
         await _operator.Reconfigure(at: 1, $"server.3={_operator[3].Address};{taken.LocalEndpoint}");
-        await _operator.Reads(at: 1, "is in use by another process");
+        await _operator.Finds(at: 1, "port-unavailable", member: 3);
         _operator[3].Settings["admin.serverPort"] = $"{port}";
         await _operator[3].Start();
         await _operator.Until(async () => await _operator[3].Status() is { FailuresSurvived: 0, Self.Mode.Length: > 0 });
@@ -126,7 +124,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
         string[] former = [.. lines.Select(static line => line.Replace("=127.0.0.1", "=192.0.2.200", StringComparison.Ordinal))];
         await _operator.Reconfigure(at: 1, former);
         for (var id = 1; id <= 3; id++)
-            await _operator.Reads(at: id, $"Correct server.{id} with quorate members add");
+            await _operator.Finds(at: id, "port-unavailable", member: id, quoting: "quorate members add");
         for (var id = 1; id <= 3; id++)
             await _operator[id].Stop();
         await _operator.StartThree();
@@ -145,7 +143,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
         _ = Task.Run(Relay, cancel);
         var line = $"server.3={relay.LocalEndpoint}:2;127.0.0.1:{_operator[3].ClientPort}";
         await _operator.Until(async () => (await _operator.Refused(at: 3, "members", "add", line, "--wait", "0"))
-            .Contains($"{NotReached} {relay.LocalEndpoint}:2 by member 1, 2", StringComparison.Ordinal));
+            .Contains("address-unreached", StringComparison.Ordinal));
         Assert.Equal(0, (await LiteralOperator.Run(_operator[3], "members", "add", _operator[3].Line, "--wait", "120")).Code);
         await _operator.Recovers(at: 1);
 
@@ -228,7 +226,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
         await member.Start();
         var line = $"server.3={member.Address};{port}";
         await _operator.Reconfigure(at: 1, line);
-        await _operator.Reads(at: 3, "is in use by secureClientPort.");
+        await _operator.Finds(at: 3, "port-unavailable", quoting: "secureClientPort");
         await member.Stop();
         await member.Start();
         Assert.Null(member.Refusal);

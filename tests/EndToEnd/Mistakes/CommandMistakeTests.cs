@@ -109,7 +109,8 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         await _operator.IsNotAdded(at: 1, $"{added.Line};1", "with TLS. Name that port");
         var (_, output, _) = await QuorateProcess.Run(TestContext.Current.CancellationToken,
             "members", "add", $"{added.Line};{added.ClientPort}", "--wait", "120", "--dir", _operator[1].Config);
-        Assert.Contains($"Put {added.Line} into the configuration of all members.\nThe members differ in", output.ReplaceLineEndings("\n"));
+        Assert.Contains($"Put {added.Line} into the configuration of all members.", output);
+        Assert.Contains("secureClientPort", output);
     }
 
     [Fact]
@@ -215,7 +216,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         clone.MyId = "3";
         clone.Lines = [1, 2, 3];
         await clone.Start();
-        await _operator.Reads(at: 4, "two members have the same myid");
+        await _operator.Finds(at: 4, "handshake-failed", quoting: "myid");
         await _operator.IsNotAdded(at, $"server.3={clone.Address};127.0.0.1:{clone.ClientPort}", "another server with its id answers");
         await clone.Stop();
         await _operator.Recovers(at: 1);
@@ -293,8 +294,10 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         await _operator[3].Empty();
         await _operator[2].Start();
         await _operator[3].Start();
-        await _operator.Reads(at: 1, "finds other data folders at 2, 3");
-        await _operator.Reads(at: 2, "where member 2 has another data folder");
+        await _operator.Finds(at: 1, "other-disk", member: 2);
+        await _operator.Finds(at: 1, "other-disk", member: 3);
+        await _operator.Finds(at: 1, "no-majority");
+        await _operator.Finds(at: 2, "cannot-join", quoting: "another data folder");
         foreach (var id in (int[])[1, 2])
             Assert.DoesNotContain("members replace", string.Concat((await _operator[id].Status()).Problems), StringComparison.Ordinal);
         await _operator.Follow(at: 1, await _operator.Refused(at: 1, "members", "replace", "2"));

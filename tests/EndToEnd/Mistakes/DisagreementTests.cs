@@ -23,8 +23,8 @@ public sealed class DisagreementTests : IAsyncDisposable
         foreach (var machine in Three.Take(2))
             (machine.Settings["quorate.closed"], machine.Settings["DigestAuthenticationProvider.superDigest"]) = ("true", Super);
         await _operator.StartThree();
-        await _operator.Reads(at: 1, "differ in quorate.closed: true at member 1, 2; false at member 3.");
-        await _operator.Reads(at: 3, ".superDigest: variant 1 at member 1, 2; variant 2 at member 3.");
+        await _operator.Finds(at: 1, "settings-differ", changing: "quorate.closed");
+        await _operator.Finds(at: 3, "settings-differ", changing: "DigestAuthenticationProvider.superDigest");
         Assert.All((await _operator[1].Status()).Members, static member => Assert.Null(member.Host?.Settings));
         await _operator.Recovers(at: 1, "same setting");
     }
@@ -40,7 +40,7 @@ public sealed class DisagreementTests : IAsyncDisposable
         using var client = await RawClient.Connect(_operator[1].ClientPort, 40_000, TestContext.Current.CancellationToken);
         for (var i = 0; i < limit; i++)
             await client.Create($"/{i}", [], 0, TestContext.Current.CancellationToken);
-        await _operator.Reads(at: 2, $"{key} is {limit}, and {limit} are in use");
+        await _operator.Finds(at: 2, "limit-reached", changing: key);
         await _operator.Until(async () => (await LiteralOperator.Run(_operator[2], "status", "--changing", key)).Code == 0);
     }
 
@@ -53,7 +53,7 @@ public sealed class DisagreementTests : IAsyncDisposable
         using var client = await RawClient.Connect(_operator[1].ClientPort, 40_000, TestContext.Current.CancellationToken);
         for (var i = 0; i < 16; i++)
             await client.Create($"/{i}", [], 0, TestContext.Current.CancellationToken);
-        await _operator.Reads(at: 2, "quorate.maxZnodes is 16 at member 3, and ");
+        await _operator.Finds(at: 2, "limit-reached", member: 3, changing: "quorate.maxZnodes");
         await _operator.Until(async () => (await LiteralOperator.Run(_operator[2], "status", "--changing", "quorate.maxZnodes")).Code == 0);
     }
 
@@ -64,7 +64,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     {
         _operator[3].Settings[key] = "2000";
         await _operator.StartThree();
-        await _operator.Reads(at: 1, $"differ in {key}: ");
+        await _operator.Finds(at: 1, "settings-differ", changing: key);
     }
 
     [Theory]
@@ -79,14 +79,14 @@ public sealed class DisagreementTests : IAsyncDisposable
         }
         _operator[3].Settings[key] = value;
         await _operator.StartThree();
-        await _operator.Reads(at: 1, key);
+        await _operator.Finds(at: 1, "settings-differ", changing: key);
         await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], "status", "--changing", key)).Code == 0);
     }
 
     [Theory]
-    [InlineData("secureClientPort", "0", "clients could no longer use port"), InlineData("clientPort", "0", "could no longer use port")]
-    [InlineData("quorate.maxZnodes", "16", "is 16 in the changed configuration")]
-    public async Task A_restart_that_would_turn_clients_away_passes_the_gate_only_as_a_planned_change(string key, string to, string words)
+    [InlineData("secureClientPort", "0", "restart-moves-port"), InlineData("clientPort", "0", "restart-moves-port")]
+    [InlineData("quorate.maxZnodes", "16", "limit-reached")]
+    public async Task A_restart_that_would_turn_clients_away_passes_the_gate_only_as_a_planned_change(string key, string to, string code)
     {
         foreach (var machine in Three)
         {
@@ -100,7 +100,7 @@ public sealed class DisagreementTests : IAsyncDisposable
             await client.Create($"/{i}", [], 0, TestContext.Current.CancellationToken);
         var lines = await File.ReadAllTextAsync(_operator[1].Config, TestContext.Current.CancellationToken);
         _operator[1].Files.Write("zoo.cfg", $"{(key is "clientPort" ? Regex.Replace(lines, ";.*", "") : lines)}\n{key}={to}\n");
-        await _operator.Reads(at: 1, words);
+        await _operator.Finds(at: 1, code, changing: key);
         await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], "status", "--changing", key)).Code == 0);
     }
 
@@ -117,7 +117,7 @@ public sealed class DisagreementTests : IAsyncDisposable
         machine.Files.Write("zoo.cfg", $"{lines}\n{_operator[4].Line}\n");
         Assert.Empty((await machine.Status()).Problems);
         machine.Files.Write("zoo.cfg", Regex.Replace(lines, "server.3=.*", $"clientPort={machine.ClientPort}"));
-        await _operator.Reads(at: 3, "Its data are those of member 3, and it would have the id 1.");
+        await _operator.Finds(at: 3, "restart-would-fail", quoting: "it would have the id 1");
     }
 
     [Fact]
@@ -126,7 +126,7 @@ public sealed class DisagreementTests : IAsyncDisposable
         await _operator.SetUp();
         File.Delete(Path.Combine(_operator[3].Data, "quorate.pid"));
         Directory.CreateDirectory(Path.Combine(_operator[3].Data, "quorate.pid"));
-        await _operator.Reads(at: 1, "quorate.pid is a folder");
+        await _operator.Finds(at: 1, "folder-unusable", member: 3, quoting: "quorate.pid");
         await _operator[3].Start();
         Assert.Contains("quorate.pid is a folder", _operator[3].Refusal, StringComparison.Ordinal);
     }
@@ -157,7 +157,7 @@ public sealed class DisagreementTests : IAsyncDisposable
         await _operator.StartThree();
         await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], "status")).Code == 0);
         using var client = await RawClient.Connect(_operator[1].ClientPort, 40_000, TestContext.Current.CancellationToken);
-        await _operator.Reads(at: 2, "Member 1: The server refuses new clients: maxCnxns is reached");
+        await _operator.Finds(at: 2, "clients-refused", member: 1);
         await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], "status", "--changing", "maxCnxns")).Code == 0);
     }
 
@@ -198,8 +198,8 @@ public sealed class DisagreementTests : IAsyncDisposable
                 machine.Files.Write("jaas", "Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_bob=\"pw\"; };");
         }
         await _operator.StartThree();
-        await _operator.Reads(at: 1, "differ in secureClientPort: open at member 1, 2; closed at member 3.");
-        await _operator.Reads(at: 3, "differ in java.security.auth.login.config: variant 1 at member 1, 2; none at member 3.");
+        await _operator.Finds(at: 1, "settings-differ", changing: "secureClientPort");
+        await _operator.Finds(at: 3, "settings-differ", changing: "java.security.auth.login.config");
     }
 
     [Fact]
@@ -221,15 +221,15 @@ public sealed class DisagreementTests : IAsyncDisposable
         Change(_operator[3], next, former);
         _operator[3].Files.Write("key", Certificates.Pem(next.Issue("CN=member")));
         _operator[3].Reload();
-        await _operator.Reads(at: 3, "refuses the new certificate CN=member, so only the new trust store is in use");
+        await _operator.Finds(at: 3, "file-not-in-use", member: 3, quoting: "CN=member");
         await _operator[1].Start();   // the links are made again, which the new certificate would not permit
         await _operator.Until(async () => (await _operator[3].Status()).FailuresSurvived == 1);
         foreach (var key in (string[])["ssl.quorum.trustStore.location", "quorate.peerSecretFile", "quorate.digestFile"])
-            await _operator.Reads(at: 1, $"differ in {key}: variant 1 at member 1, 2; variant 2 at member 3.");
+            await _operator.Finds(at: 1, "settings-differ", changing: key);
 
         foreach (var machine in Three.Take(2))
             Change(machine, former, next);   // the order does not matter
-        await DiffersIn(@"the authority of their certificates .*: CN=former .* at member 1, 2; CN=next .* at member 3\.");
+        await DiffersIn("ssl.quorum.keyStore.location");
         await _operator.Until(async () =>
             (await _operator[1].Status()).Problems.Any(static it => !RestartRules.HoldsUpRestart(it, "ssl.quorum.keyStore.location")));
         foreach (var machine in Three.Take(2))
@@ -238,15 +238,15 @@ public sealed class DisagreementTests : IAsyncDisposable
             machine.Files.Write("secret", "the-secret-from-now-on\n" + Machine.Secret);
             machine.Reload();
         }
-        await DiffersIn(@"the first line of quorate.peerSecretFile: variant 1 at member 1, 2; variant 2 at member 3\.");
+        await DiffersIn("quorate.peerSecretFile");
         _operator[3].Files.Write("secret", "the-secret-from-now-on\n" + Machine.Secret);
         _operator[3].Reload();
         await DiffersIn();
 
-        Task DiffersIn(params string[] patterns) => _operator.Until(async () =>
+        Task DiffersIn(params string[] keys) => _operator.Until(async () =>
             await _operator[1].Status() is { FailuresSurvived: 1 } status
-            && status.Problems.Where(static it => it.Is(ProblemKinds.SettingsDiffer)).Select(static it => it.Text).ToArray() is var found
-            && found.Length == patterns.Length && found.Zip(patterns, Regex.IsMatch).All(static isMatch => isMatch));
+            && status.Problems.Where(static it => it.Is(ProblemKinds.SettingsDiffer))
+                .SelectMany(static it => it.ExpectedWhileChanging).SequenceEqual(keys));
 
         static void Change(Machine machine, params Certificates[] trusted)
         {
@@ -320,7 +320,7 @@ public sealed class DisagreementTests : IAsyncDisposable
         _operator[1].Files.Write(
             "zoo.cfg", lines.Replace($"{key}={_operator[1].Settings[key]}", $"{key}={value}", StringComparison.Ordinal));
         var address = _operator[3].Address[.._operator[3].Address.LastIndexOf(':')];
-        await _operator.Reads(at: 1, $"would not connect to the member at {address}: its certificate CN=member {words}");
+        await _operator.Finds(at: 1, "restart-would-fail", quoting: $"{address}: its certificate CN=member {words}");
     }
 
     [Fact]
@@ -336,7 +336,7 @@ public sealed class DisagreementTests : IAsyncDisposable
         }
         await _operator.SetUp();
         _operator[3].Files.Write("key", Certificates.Pem(issuer.Issue("CN=member", "other")));
-        await _operator.Reads(at: 3, "does not name 127.0.0.1. Correct");
+        await _operator.Finds(at: 3, "file-not-in-use", member: 3, quoting: "127.0.0.1");
     }
 
     [Fact]
@@ -351,7 +351,7 @@ public sealed class DisagreementTests : IAsyncDisposable
         }
         await _operator.SetUp();
         File.Copy(_operator[3].Files["key"], _operator[3].Files["trust"], overwrite: true);
-        await _operator.Reads(at: 3, "so this member would refuse the others");
+        await _operator.Finds(at: 3, "file-not-in-use", member: 3, quoting: "would refuse the others");
     }
 
     [Fact]
@@ -413,7 +413,7 @@ public sealed class DisagreementTests : IAsyncDisposable
         using var other = new Certificates("CN=other", extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) };
         var path = _operator[3].Files.Write(file, Certificates.Pem(other.Issue("CN=member")));
         await File.AppendAllTextAsync(_operator[3].Config, $"\nssl.keyStore.location={path}", TestContext.Current.CancellationToken);
-        await _operator.Reads(at: 3, "A restart would use them as they are");
+        await _operator.Finds(at: 3, "restart-changes-certificate", changing: "ssl.keyStore.location");
     }
 
     [Fact]
@@ -429,7 +429,7 @@ public sealed class DisagreementTests : IAsyncDisposable
             machine.Settings["ssl.trustStore.location"] = machine.Files.Write("trust", issuer.Authority.ExportCertificatePem());
         }
         await _operator.StartThree();
-        await _operator.Reads(at: 1, "(ssl.keyStore.location): trusted at member 1, 2; unknown to ssl.trustStore.location at member 3.");
+        await _operator.Finds(at: 1, "settings-differ", changing: "ssl.keyStore.location");
     }
 
     [Fact]
@@ -443,6 +443,7 @@ public sealed class DisagreementTests : IAsyncDisposable
         await _operator.SetUp();
         _operator[3].Files.Write("shared", "the-secret-of-one-member");
         Assert.Contains((await _operator[3].Status()).Problems, static it => RestartRules.HoldsUpRestart(it, "quorate.peerSecretFile"));
+        await _operator.Finds(at: 3, "secret-refused");
     }
 
     /// <summary>Members still connect without TLS, so only the next step would show these faults.</summary>
@@ -457,7 +458,7 @@ public sealed class DisagreementTests : IAsyncDisposable
         machine.Settings["ssl.quorum.trustStore.location"] =
             machine.Files.Write("trust", (isTrusted ? issuer : other).Authority.ExportCertificatePem());
         await machine.Start();
-        await _operator.Reads(at: 1, $"the certificate {words}");
+        await _operator.Finds(at: 1, "certificate-unfit", quoting: words);
     }
 
     [Fact]

@@ -147,13 +147,22 @@ internal sealed class LiteralOperator : IAsyncDisposable
         Assert.Equal(steps.Order(StringComparer.Ordinal), _steps);
     }
 
-    /// <summary>Waits until the status on a machine has a problem with a code, of one member if that is given.</summary>
-    public Task Finds(int at, string code, int? member = null) => Until(async () => this[at].IsRunning
-        && (await this[at].Status()).Problems.Any(problem => problem.Code == code && (member is null || problem.Member == member)));
+    /// <summary>Waits until the status on a machine has a problem.</summary>
+    /// <param name="at">The machine.</param>
+    /// <param name="code">The code of the problem.</param>
+    /// <param name="member">The member that must have the problem.</param>
+    /// <param name="changing">A key whose rolling change must explain the problem.</param>
+    /// <param name="quoting">A fact that the rule must pass on, such as a path or the cause of a refusal. Never the rule's words.</param>
+    public Task Finds(int at, string code, int? member = null, string? changing = null, string quoting = "")
+    {
+        return Until(async () => this[at].IsRunning && (await this[at].Status()).Problems.Any(Matches));
 
-    /// <summary>Waits until the status on a machine has a problem with some words.</summary>
-    public Task Reads(int at, string words) =>
-        Until(async () => (await Problems(this[at])).Any(problem => problem.Contains(words, StringComparison.Ordinal)));
+        bool Matches(Problem problem) =>
+            problem.Code == code
+            && (member is null || problem.Member == member)
+            && (changing is null || problem.ExpectedWhileChanging.Contains(changing))
+            && problem.Text.Contains(quoting, StringComparison.Ordinal);
+    }
 
     public async Task Until(Func<Task<bool>> condition)
     {
@@ -176,7 +185,7 @@ internal sealed class LiteralOperator : IAsyncDisposable
     {
         if (machine.Refusal is { } refusal)
             return [refusal];
-        return machine.IsRunning ? [.. (await machine.Status()).Problems.Select(static problem => problem.Text)] : [];
+        return machine.IsRunning ? [.. (await machine.Status()).Problems.Select(static problem => $"{problem.Code}: {problem}")] : [];
     }
 
     /// <summary>Returns the member on whose machine a problem says to run quorate status; null for none.</summary>

@@ -85,7 +85,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
         SetStep(_operator[1], ofFirstMember);
         await _operator[1].Start();
         SetStep(_operator[3], to);
-        await _operator.Reads(at: 3, "a step with portUnification is skipped");
+        await _operator.Finds(at: 3, "restart-would-fail", quoting: "portUnification");
         SetStep(_operator[3], from);
         SetStep(_operator[1], from);
         await _operator[1].Start();
@@ -124,12 +124,12 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
         (_operator[3].Settings[key], _operator[3].ChecksRestart) = ($"{old},{next}", true);
         await _operator[3].Start();
         await File.AppendAllLinesAsync(_operator[3].Config, [$"{key}={next}"], TestContext.Current.CancellationToken);
-        await _operator.Reads(at: 3, "it would not connect to the member at");
+        await _operator.Finds(at: 3, "restart-would-fail");
     }
 
     [Theory]
-    [InlineData("key", "refuses the new certificate"), InlineData("other file", "it would not connect to the member at")]
-    public async Task Only_the_other_members_check_the_host_of_a_new_certificate(string file, string words)
+    [InlineData("key", "file-not-in-use"), InlineData("other file", "restart-would-fail")]
+    public async Task Only_the_other_members_check_the_host_of_a_new_certificate(string file, string code)
     {
         using var issuer = new Certificates(extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) };
         UseTls(issuer);
@@ -140,7 +140,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
         var path = _operator[3].Files.Write(file, Certificates.Pem(issuer.Issue("CN=member", "elsewhere")));
         await File.AppendAllLinesAsync(
             _operator[3].Config, [$"ssl.quorum.keyStore.location={path}"], TestContext.Current.CancellationToken);
-        await _operator.Until(async () => (await _operator[3].Status()).Problems.Any(it => it.Text.Contains(words)
+        await _operator.Until(async () => (await _operator[3].Status()).Problems.Any(it => it.Code == code
             && it.Text.Contains("does not name the host of the member's")
             && RestartRules.HoldsUpRestart(it, "ssl.quorum.hostnameVerification")));
     }
@@ -151,7 +151,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
         using Certificates old = new(), next = new("CN=next", extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) };
         UseTls(old);
         await _operator.StartThree();
-        await _operator.Reads(at: 1, "quorate status --changing certificates");
+        await _operator.Finds(at: 1, "certificate-expires", changing: "certificates");
         await Step("trust", $"{old.Authority.ExportCertificatePem()}\n{next.Authority.ExportCertificatePem()}");
         await Step("key", Certificates.Pem(next.Issue("CN=member")));
         await Step("trust", next.Authority.ExportCertificatePem());
@@ -159,7 +159,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
 
         next.IssuesUntil = DateTimeOffset.UtcNow.AddMinutes(30);
         _operator[1].Files.Write("key", Certificates.Pem(next.Issue("CN=member")));
-        await _operator.Reads(at: 1, "the certificate expires");
+        await _operator.Finds(at: 1, "certificate-expires", member: 1);
         Assert.False(await PassesGate());
 
         async Task<bool> PassesGate() => (await LiteralOperator.Run(_operator[1], "status", "--changing", "certificates")).Code == 0;
@@ -188,7 +188,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
         {
             File.Delete(pid);
             Directory.CreateDirectory(pid);
-            await _operator.Reads(at: 4, pid);
+            await _operator.Finds(at: 4, "folder-unusable", quoting: pid);
         }
         await _operator.Until(async () =>
             (await _operator.Refused(at: 1, "members", "add", added.Line)).Contains(reason, StringComparison.Ordinal));

@@ -4,23 +4,21 @@ namespace Quorate.Tests.Mistakes;
 [Slow]
 public sealed class OwnLineMistakeTests : IAsyncDisposable
 {
-    private const string Leaves = "would no longer listen at 127.0.0.1:";
-
     private readonly LiteralOperator _operator = new();
 
     public ValueTask DisposeAsync() => _operator.DisposeAsync();
 
     [Theory]
-    [InlineData("127.0.0.1", "127.0.0.1", "The changed line server.1 does not lead to that member")]
-    [InlineData("0.0.0.0", "0.0.0.0", Leaves), InlineData("127.0.0.1", "[::]", Leaves)]
-    public async Task Another_peer_port_in_the_own_line_passes_the_gate_only_as_a_planned_change(string from, string to, string words)
+    [InlineData("127.0.0.1", "127.0.0.1", "restart-wrong-line")]
+    [InlineData("0.0.0.0", "0.0.0.0", "restart-moves-port"), InlineData("127.0.0.1", "[::]", "restart-moves-port")]
+    public async Task Another_peer_port_in_the_own_line_passes_the_gate_only_as_a_planned_change(string from, string to, string code)
     {
         (_operator[1].OwnHost, _operator[1].ChecksRestart) = (from, true);
         await _operator.SetUp();
         var lines = await File.ReadAllTextAsync(_operator[1].Config, TestContext.Current.CancellationToken);
         var moved = $"{to}:{ServerProcess.FreePort()}:{ServerProcess.FreePort()}";
         _operator[1].Files.Write("zoo.cfg", lines.Replace(_operator[1].Address.Replace("127.0.0.1", from), moved));
-        await _operator.Reads(at: 1, words);
+        await _operator.Finds(at: 1, code, changing: "server.1");
         await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], "status", "--changing", "server.1")).Code == 0);
     }
 
@@ -31,23 +29,22 @@ public sealed class OwnLineMistakeTests : IAsyncDisposable
         await _operator.SetUp();
         var lines = await File.ReadAllTextAsync(_operator[3].Config, TestContext.Current.CancellationToken);
         _operator[3].Files.Write("zoo.cfg", lines.Replace("server.3=127.0.0.1", "server.3=typo.invalid", StringComparison.Ordinal));
-        await _operator.Reads(at: 3, "The changed line server.3 does not lead to that member");
+        await _operator.Finds(at: 3, "restart-wrong-line", changing: "server.3");
     }
 
     [Fact]
     public async Task The_member_list_keeps_the_plain_port_of_a_member_that_now_has_only_TLS()
     {
-        const string Words = "with TLS, but the member list has";
         await _operator.SetUp();
         await _operator.Reconfigure(at: 1, _operator[3].Line);
         var member = _operator[3];
         (member.PortKey, member.ClientPort, member.Settings["ssl.clientAuth"]) = ("secureClientPort", ServerProcess.FreePort(), "none");
         member.Settings["ssl.keyStore.location"] = member.Files.Write("key.pem", Hosts.Certificates.SelfSignedPem(days: 100));
         await member.Start();
-        await _operator.Reads(at: 1, Words);
+        await _operator.Finds(at: 1, "client-address-differs", member: 3);
         string[] add = ["members", "add", $"{member.Line};{member.ClientPort}"];
         await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], add)).Code == 0);
-        Assert.DoesNotContain(Words, string.Concat((await _operator[1].Status()).Problems), StringComparison.Ordinal);
+        Assert.DoesNotContain((await _operator[1].Status()).Problems, static problem => problem.Code is "client-address-differs");
     }
 
     /// <summary>The running server also answers at the second address, so a probe of it finds nothing wrong.</summary>
@@ -62,7 +59,7 @@ public sealed class OwnLineMistakeTests : IAsyncDisposable
         var lines = await File.ReadAllTextAsync(machine.Config, TestContext.Current.CancellationToken);
 
         ListenOnlyAt("127.0.0.2");
-        await _operator.Reads(at: id, Leaves);
+        await _operator.Finds(at: id, "restart-moves-port", quoting: "127.0.0.1:");
         await _operator.Until(async () => (await LiteralOperator.Run(machine, "status", "--changing", $"server.{id}")).Code == 0);
 
         ListenOnlyAt("127.0.0.1");

@@ -47,7 +47,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         _operator[3].Settings[Machine.SecretKey] = "the-secret-of-another-ensemble";
         await _operator[3].Start();
         await _operator.Until(async () =>
-            (await _operator[at].Status()).Problems is [var first, ..] && first.Text.Contains("same secret"));
+            (await _operator[at].Status()).Problems is [var first, ..] && first.NextStep == PeerFaults.ShareSecret);
         await _operator.Recovers(at, "same secret");
     }
 
@@ -101,7 +101,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     {
         var record = Path.Combine(_operator[3].Data, "quorate.journal-folder");
         File.WriteAllText(Path.Combine(_operator[3].Data, name), text);
-        await _operator.Reads(at: 1, $"Keep the folders as they are, and run: rm {record}");
+        await _operator.Finds(at: 1, "journal-mismatch", member: 3, quoting: $"rm {record}");
         File.Delete(record);
         await _operator[3].Start();
         await _operator.Recovers(at: 1);
@@ -131,7 +131,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         await _operator.Until(async () => (await machine.Status()).Leader == id);
         machine.Lines = lines;
         await machine.Start();
-        await _operator.Reads(at: id, $"mix two ensembles: this one of {id}, and another with server 1");
+        await _operator.Finds(at: id, "ensembles-mixed");
         Assert.DoesNotContain((await machine.Status()).Problems, static problem => problem.Code is "serves-alone");
         await machine.Empty();
         await machine.Start();
@@ -147,7 +147,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         var (path, elsewhere) = (Directory.GetFiles(_operator[3].Data, "snapshot-*")[0], _operator[3].Files["moved"]);
         File.Move(path, elsewhere);
         File.CreateSymbolicLink(path, elsewhere);
-        await _operator.Reads(at: 1, $"{path} is a link");
+        await _operator.Finds(at: 1, "folder-unusable", member: 3, quoting: path);
     }
 
     [Fact]
@@ -217,8 +217,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         foreach (var text in (string?[])[null, "2"])
         {
             _operator[3].MyId = text;
-            await _operator.Finds(at: 1, "myid-changed", member: 3);
-            await _operator.Reads(at: 1, " && echo 3 > ");
+            await _operator.Finds(at: 1, "myid-changed", member: 3, quoting: "echo 3 > ");
             _operator[3].MyId = "3";
             await _operator.Recovers(at: 1);
         }
@@ -240,8 +239,8 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         _operator[4].Data = _operator[3].Data;
         _operator[4].Lines = [1, 2, 3];
         await _operator[4].Start();
-        await _operator.Reads(at: 1, $"Member 3 has not been reached at its address {_operator[3].Address} by member 1");
-        await _operator.Reads(at: 4, $"Member 3 has not been reached at its address {_operator[3].Address} by member 1, 2");
+        await _operator.Finds(at: 1, "address-unreached", member: 3, quoting: _operator[3].Address);
+        await _operator.Finds(at: 4, "address-unreached", member: 3, quoting: "1, 2");
         await _operator[4].Stop();
         await _operator.Recovers(at: 1, "start");
     }
@@ -252,7 +251,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         _operator[3].Settings["ensembleAuthName"] = new('x', 20_000);
         _operator[3].Settings["skipACL"] = "yes";
         await _operator[3].Start();
-        await _operator.Reads(at: 1, "The members differ in skipACL");
+        await _operator.Finds(at: 1, "settings-differ", changing: "skipACL");
     }
 
     /// <summary>A relay before member 1 stands for the firewall. The others have opened their links through it.</summary>
@@ -271,7 +270,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         drops = true;
         Assert.Contains(3, (await _operator[3].Status()).Members[0].NotReachedBy!);
         await _operator.Until(async () => (await _operator[1].Status()).Members[0].NotReachedBy is [2, 3]);
-        await _operator.Reads(at: 1, "The last attempt of member 2 failed: it does not answer. Check the firewall");
+        await _operator.Finds(at: 1, "address-unreached", member: 1, quoting: "it does not answer");
         await _operator[2].Log.Has($"cannot be reached at its address {relay.LocalEndpoint}: it does not answer", cancel);
         drops = false;
         await _operator.Recovers(at: 1);
@@ -314,7 +313,9 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         }
         await _operator[2].Start();
         await _operator[3].Start();
-        await _operator.Reads(at: 1, "finds other data folders at 2, 3.");
+        await _operator.Finds(at: 1, "other-disk", member: 2);
+        await _operator.Finds(at: 1, "other-disk", member: 3);
+        await _operator.Finds(at: 1, "no-majority");
         await _operator.Recovers(at: 1, "mount");
     }
 
@@ -416,7 +417,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     public async Task Two_members_have_the_data_of_each_other()
     {
         await Exchange();
-        await _operator.Reads(at: 2, "empty no folder: stop both, and exchange their data folders");
+        Assert.Contains("empty no folder: stop both, and exchange their data folders", _operator[2].Refusal, StringComparison.Ordinal);
         await Exchange();
         await _operator.Recovers(at: 1);
 

@@ -31,14 +31,14 @@ public sealed class SetupMistakeTests : IAsyncDisposable
         await _operator[2].Start();
         await IsLinked(2);
         await _operator[2].Empty();
-        await _operator.Reads(at: 1, "Member 2 is not connected");
+        await _operator.Finds(at: 1, "member-unreachable", member: 2);
         await _operator[3].Start();
         await IsLinked(3);
         await _operator[2].Start();
         await _operator.Recovers(at: 1);
 
         Task IsLinked(int id) => _operator.Until(async () =>
-            !(await _operator[1].Status()).Problems.Any(problem => problem.Text.StartsWith($"Member {id} ", StringComparison.Ordinal)));
+            !(await _operator[1].Status()).Problems.Any(problem => problem.Member == id));
     }
 
     [Fact]
@@ -134,7 +134,7 @@ public sealed class SetupMistakeTests : IAsyncDisposable
         await _operator.StartThree();
         await _operator.Until(async () => (await _operator[1].Status()).FailuresSurvived == 1);
         await _operator[4].Start();
-        await _operator.Reads(at: 4, "If it is to be a member, run on the machine of one: quorate members add");
+        await _operator.Finds(at: 4, "handshake-failed", quoting: "quorate members add");
         Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "members", "add", _operator[4].Line, "--wait", "120")).Code);
         await _operator.Until(async () => await _operator[4].Status() is { Members.Count: 4, FailuresSurvived: 1 });
     }

@@ -85,14 +85,14 @@ public sealed class SupersededFileTests : IAsyncLifetime
         File.AppendAllLines(machine.Config, [$"{key}={machine.Settings[key] = value}"]);
 
     private Task GateReports(Machine machine, string words) => _operator.Until(async () => (await machine.Status()).Problems.Any(it =>
-        it.Text.Contains(words, StringComparison.Ordinal) && !it.Text.StartsWith("Member", StringComparison.Ordinal)
+        it.Text.Contains(words, StringComparison.Ordinal) && it.Member == machine.Id
         && RestartRules.HoldsUpRestart(it, "zoo.cfg")));
 
     private async Task RestartAtGate(params IEnumerable<Machine> machines)
     {
         foreach (var machine in machines)
         {
-            await _operator.Reads(machine.Id, "quorate status --changing zoo.cfg");
+            await _operator.Finds(machine.Id, "file-superseded", changing: "zoo.cfg");
             await _operator.Until(async () => (await LiteralOperator.Run(machine, "status", "--changing", "zoo.cfg")).Code == 0);
             await machine.Start();
         }

@@ -58,11 +58,11 @@ public sealed partial class AlertTests
         var (frozen, other) = (trio.Others(leader)[0], trio.Others(leader)[1]);
         frozen.Signal(Signals.Stop);
         var (code, status, _) = await QuorateProcess.Run(cancel, "status", other.Data);
-        Assert.True(code == 1 && status.Contains("is connected, but does not answer", StringComparison.Ordinal), status);
+        Assert.True(code == 1 && status.Contains("member-silent", StringComparison.Ordinal), status);
         Assert.DoesNotContain("1 more failure", status, StringComparison.Ordinal);
         var id = (await File.ReadAllTextAsync(Path.Combine(frozen.Data, "myid"), cancel)).Trim();
         var (_, _, advice) = await QuorateProcess.Run(cancel, "members", "replace", id, "--dir", other.Data, "--wait", "0");
-        Assert.Matches("is connected, but does not answer|If the disk of the member is lost", advice);
+        Assert.Matches("member-silent|If the disk of the member is lost", advice);
         await Write(leader, 10_100);
         await Expect("QuorateMemberBehind");
 

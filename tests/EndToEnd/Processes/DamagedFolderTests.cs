@@ -63,7 +63,8 @@ public sealed class DamagedFolderTests
         damaged.Launch();
         var copy = Path.Combine(damaged.Data, "set-aside");
         await trio.Until(
-            async () => (await QuorateProcess.Run(cancel, "status", "--dir", damaged.Data)).Output.Contains(copy, StringComparison.Ordinal),
+            async () => Regex.IsMatch(
+                (await QuorateProcess.Run(cancel, "status", "--dir", damaged.Data)).Output, $"files-set-aside: .*{Regex.Escape(copy)}"),
             "status names the copy", cancel);
         Assert.Equal(0, (await QuorateProcess.Run(cancel, "snapshot", copy, "--to", folder["backup"])).Code);
         var restore = await QuorateProcess.Run(cancel, "restore", folder["backup"], "--to", folder["new"], "--unconfirmed", "--no-wait");

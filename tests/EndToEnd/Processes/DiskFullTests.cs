@@ -46,7 +46,8 @@ public sealed class DiskFullTests
         await using var server = new QuorateProcess(Settings);
         await server.Start(cancel);
         await Run("prlimit", "--pid", server.Id.ToString(CultureInfo.InvariantCulture), "--fsize=8000000:unlimited");
-        var advice = (await QuorateProcess.Run(cancel, "status", server.Data)).Output.Split("run: prlimit ");
+        var advice = (await QuorateProcess.Run(cancel, "status", server.Data)).Output.Split("prlimit ");
+        Assert.Contains("file-size-limit", advice[0]);
         await Run("prlimit", Assert.Single(advice.Skip(1)).Trim().Split(' '));
         Assert.Contains("problems  none", (await QuorateProcess.Run(cancel, "status", server.Data)).Output);
     }
@@ -63,7 +64,7 @@ public sealed class DiskFullTests
         File.CreateSymbolicLink(name, name);
         Assert.NotEqual(0, (await QuorateProcess.Run(cancel, "snapshot", server.Data, "--to", "/dev/null")).Code);
         File.Delete(name);
-        Assert.Contains("stops at its next one", (await QuorateProcess.Run(cancel, "status", server.Data)).Output);
+        Assert.Contains("write-failed", (await QuorateProcess.Run(cancel, "status", server.Data)).Output);
     }
 
     [Fact(Timeout = 300_000)]

@@ -153,7 +153,7 @@ public sealed class FaultyDiskTests
         await trio.Start(cancel);
         await Shows("survives  1 more failure");
         disk.Hang();
-        await Shows("survives  0 more failures", "Member 3 cannot write to its disk");
+        await Shows("survives  0 more failures", "disk-fails");
         disk.EndHang();
         await Shows("survives  1 more failure");
 

@@ -62,7 +62,7 @@ public sealed class RollingUpgradeTests
         MissCommit(last);
         last.Launch();
         await Prints(trio, last, Unreadable, cancel);
-        await Expect(trio, first, "status", 1, "Member 3 has not followed the committed upgrade", cancel);
+        await Expect(trio, first, "status", 1, "older-release", cancel);
         Assert.Null(await last.Mode(cancel));
         await Replace(trio, [last], present, cancel);
         using var reader = await RawClient.Connect(last, Timeout, cancel);

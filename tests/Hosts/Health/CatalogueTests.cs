@@ -1,11 +1,13 @@
 using System.Net;
+using System.Net.Sockets;
+using System.Text.RegularExpressions;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 using static Quorate.Tests.Health.Facts;
 
 namespace Quorate.Tests.Health;
 
-/// <summary>Each code has facts that lead to it, a text in problems.txt, and a section in the guide.</summary>
+/// <summary>Each code has facts that lead to it, a text in problems.txt, a section in the guide, and a test with real servers.</summary>
 public sealed class CatalogueTests
 {
     private const string Message = "(A message of the kernel or the host, with its advice.)";
@@ -83,6 +85,28 @@ public sealed class CatalogueTests
         ["further-problems"] = static () => PrivacyRules.WithoutSettings(Healthy with { Problems = [DiskRules.FolderHangs()] }).Problems,
     };
 
+    /// <summary>The codes that a real server shows only for a moment, or only while a system call hangs.</summary>
+    private static readonly string[] NotShownByServers =
+        ["no-leader", "member-connecting", "report-missing", "member-behind", "folder-hangs"];
+
+    /// <summary>Problems whose detail or next step differs from the example of their code.</summary>
+    private static IEnumerable<Problem> Variations =>
+    [
+        Unreached("10.0.0.2", SocketError.Success),
+        Unreached("host2", SocketError.Success),
+        Unreached("host2", SocketError.HostNotFound),
+        Unreached("host2", SocketError.TryAgain),
+        Unreached("HOST2.", SocketError.ConnectionRefused),
+        .. SettingRules.Differences(WithSettings(OwnSecret("#1"), OwnSecret("#1"), OwnSecret("#2"), OwnSecret(""))),
+        .. EnsembleRules.JudgeLimits(new(16, 0, 0, 0), default, [], next: new(16, 0, 0, 0)),
+        DiskRules.JudgeNextSegment(free: 280 << 20, segmentBytes: 300 << 20)!,
+        HostRules.Judge(ConnectionShortage.Connections)!,
+        HostRules.Judge(new PortFault(PortFaultKind.NameMoved, Port, IPAddress.Parse("203.0.113.1"))),
+        RestartRules.MovesPeerPort(new(1), IPEndPoint.Parse("203.0.113.1:2888"), new("host1", 2889, "server.1")),
+    ];
+
+    private static string GuidePath => Path.Combine(DotnetCommand.Root, "hosts", "docs", "operating", "problems.md");
+
     private static IEnumerable<string> Codes =>
         typeof(ProblemKinds).GetFields().Select(static kind => ((ProblemKind)kind.GetValue(null)!).Code);
 
@@ -97,7 +121,7 @@ public sealed class CatalogueTests
     public void Each_code_has_a_section_in_the_guide()
     {
         const string Heading = "### ";
-        var guide = File.ReadLines(Path.Combine(DotnetCommand.Root, "hosts", "docs", "operating", "problems.md"));
+        var guide = File.ReadLines(GuidePath);
         var sections = guide.Where(static line => line.StartsWith(Heading, StringComparison.Ordinal));
         Assert.Equal(Codes, sections.Select(static line => line[Heading.Length..]));
     }
@@ -105,7 +129,7 @@ public sealed class CatalogueTests
     [Fact]
     public void The_texts_are_those_in_the_file_of_expected_output()
     {
-        string[] lines = [.. Codes.SelectMany(static code => Describe(Examples[code]().Single()!))];
+        string[] lines = [.. Codes.Select(static code => Examples[code]().Single()!).Concat(Variations).SelectMany(Describe)];
         if (File.ReadLines(Path.Combine(DotnetCommand.Root, "tests", "Hosts", "Health", "problems.txt")).SequenceEqual(lines))
             return;
         var actual = Path.Combine(AppContext.BaseDirectory, "problems.txt");
@@ -117,6 +141,49 @@ public sealed class CatalogueTests
     [Fact]
     public void No_next_step_says_to_empty_a_folder() => Assert.All(Codes, static code =>
         Assert.DoesNotMatch("(?i)move everything|empty", Examples[code]().Single()!.NextStep));
+
+    [Fact]
+    public void The_guide_says_to_empty_a_server_only_under_conditions()
+    {
+        Dictionary<string, string> conditions = new()
+        {
+            ["not-a-member"] = "If the members were emptied on purpose",
+            ["ensembles-mixed"] = "Do not empty any server before you know which data you need",
+            ["serves-alone"] = "Only if the data are not needed",
+            ["other-ensemble"] = "Only if its address is right, its data are not needed, and this ensemble has a leader",
+            ["copied-folder"] = "Wait until this is the only problem and the ensemble survives a failure",
+        };
+        var sections = File.ReadAllText(GuidePath).ReplaceLineEndings(" ").Split("### ").Skip(1)
+            .Where(static section => section.Contains("empty", StringComparison.OrdinalIgnoreCase))
+            .ToDictionary(static section => section.Split(' ')[0]);
+        Assert.Equal(conditions.Keys, sections.Keys);
+        Assert.All(conditions, condition => Assert.Contains(condition.Value, sections[condition.Key], StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_test_with_real_servers_names_each_code()
+    {
+        var sources = string.Concat(
+            from folder in (string[])["EndToEnd", "Hosts/Tcp"]
+            from file in Directory.EnumerateFiles(Path.Combine(DotnetCommand.Root, "tests", folder), "*", SearchOption.AllDirectories)
+            where file.EndsWith("Tests.cs", StringComparison.Ordinal) || file.EndsWith(".py", StringComparison.Ordinal)
+            select File.ReadAllText(file));
+        Assert.Equal(NotShownByServers, Codes.Where(code => !Regex.IsMatch(sources, $"{code}[\":]")));
+    }
+
+    private static Dictionary<string, string> OwnSecret(string hash) => new() { [SettingIds.OwnSecret] = hash };
+
+    /// <summary>Judges member 2, for which member 3 has reported an attempt at a host.</summary>
+    private static Problem Unreached(string host, SocketError error)
+    {
+        var tried = new PeerAddress(host, 2888);
+        var exception = new SocketException((int)error, $"{error}");
+        var failure = error is SocketError.Success ? null : LinkFailure.Of(tried, exception, wasEndedByPeer: false);
+        var report = HostReporter.Serialize(new(null, null, [], Attempts: [new(3, 1, new("host1", 1), null), new(3, 2, tried, failure)]));
+        var status = Healthy with { Members = [Follower with { Id = 3, Host = HostReporter.Parse(report) }] };
+        var member = Follower with { NotReachedBy = [3] };
+        return MemberRules.Judge(member with { LastAttempt = MemberRules.LastAttempt(member, status) }, status)!;
+    }
 
     private static IEnumerable<string> Describe(Problem problem)
     {

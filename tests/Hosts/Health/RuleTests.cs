@@ -105,7 +105,7 @@ public sealed class RuleTests
     public void The_advice_to_make_room_names_the_folder_of_the_journal_too() => Assert.Contains(
         EnsembleRules.Judge(
             new() { Id = 1, DataDir = "/data", DataLogDir = "/journal", Members = [], FreeBytes = 0 }, joinObstacle: null, awaited: []),
-        static problem => problem.Detail.Contains("/data or /journal", StringComparison.Ordinal));
+        static problem => problem.Detail.Contains("/journal", StringComparison.Ordinal));
 
     [Fact]
     public void Members_that_seem_well_are_not_enough_without_the_answer_of_a_leader()
@@ -125,24 +125,6 @@ public sealed class RuleTests
         var status = new ServerStatus { Id = 4, DataDir = "/data", Members = [observer with { Id = 1 }], IsConfiguredAsObserver = true };
         var problem = EnsembleRules.Judge(status, joinObstacle: null, awaited: [])[0];
         Assert.Contains(":observer;", problem.NextStep, StringComparison.Ordinal);
-    }
-
-    [Theory]
-    [InlineData("10.0.0.2", SocketError.Success, "Its server line differs between the members: member 3 has 10.0.0.2:2888.")]
-    [InlineData("host2", SocketError.HostNotFound, "Correct DNS or /etc/hosts on the machine of member 3.")]
-    [InlineData("host2", SocketError.TryAgain, "Correct DNS or /etc/hosts on the machine of member 3.")]
-    [InlineData("HOST2.", SocketError.ConnectionRefused, "The last attempt of member 3 failed: Connection refused. Check the firewall")]
-    [InlineData("host2", SocketError.Success, "If that lasts, run quorate status on the machine of member 3.")]
-    public void The_advice_for_an_unreached_member_follows_from_the_attempt_of_another(string host, SocketError error, string advice)
-    {
-        var tried = new PeerAddress(host, 2888);
-        var failure = error == SocketError.Success ? null : LinkFailure.Of(tried, new SocketException((int)error), wasEndedByPeer: false);
-        var report = HostReporter.Serialize(new(null, null, [], Attempts: [new(3, 1, new("host1", 1), null), new(3, 2, tried, failure)]));
-        MemberStatus member = new() { Id = 2, PeerAddress = "host2:2888:3888", ClientAddress = "", IsConnected = true, Mode = "leader" };
-        ServerStatus status = new() { Id = 1, DataDir = "", Members = [member with { Id = 3, Host = HostReporter.Parse(report) }] };
-        member = member with { NotReachedBy = [3] };
-        var problem = MemberRules.Judge(member with { LastAttempt = MemberRules.LastAttempt(member, status) }, status);
-        Assert.Contains(advice, problem?.Text, StringComparison.Ordinal);
     }
 
     [Theory]

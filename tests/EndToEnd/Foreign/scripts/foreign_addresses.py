@@ -63,7 +63,7 @@ try:
     configure("1", 1, f"{FIRST}both.test")
 
     shell(f"ip address del {SECONDARY}/24 dev wire")
-    status = wait_for(f"this machine no longer has the address {SECONDARY}", "status", "2")
+    status = wait_for("address-lost", "status", "2")
     assert "survives  1" not in status.stdout and readiness() == 503, status
     shell(f"ip address add {SECONDARY}/24 dev wire")
     wait_for("problems  none", "status", "1")

@@ -67,6 +67,10 @@ def status_at(member):
     return subprocess.run([*QUORATE, "status", member], capture_output=True, text=True)
 
 
+def reports(status, code, fact=""):
+    return any(f" {code}: " in line and fact in line for line in status.stdout.splitlines())
+
+
 def wait_for_listeners(port, *addresses):
     deadline, command = time.monotonic() + 120, ["ss", "-Hltn", f"sport = {port}"]
     while (found := {*subprocess.check_output(command, text=True).split()[3::5]}) != {f"{it}:{port}" for it in addresses}:
@@ -98,7 +102,7 @@ try:
     wait_for("1", "Linked with member 2")
     wait_for("2", "Linked with member 1")
     deadline = time.monotonic() + 120
-    while "Member 1: server.1: the host one.test does not exist" not in (status := status_at("2")).stdout:
+    while not reports(status := status_at("2"), "port-unavailable", "server.1: the host one.test does not exist"):
         assert time.monotonic() < deadline, status
     assert status.returncode and "admin.serverAddress=one.test" in status.stdout, status
     status = status_at("1")
@@ -183,7 +187,7 @@ try:
     with open("1.cfg", "a") as config:
         config.write(added)
     deadline = time.monotonic() + 120
-    while "could not be checked in time" in (status := status_at("1")).stdout or status.returncode == 2:
+    while reports(status := status_at("1"), "restart-unchecked") or status.returncode == 2:
         assert time.monotonic() < deadline, status
     os.truncate("1.cfg", os.path.getsize("1.cfg") - len(added))
     with open("resolv.conf", "w") as resolvers:
@@ -195,12 +199,12 @@ try:
     with open("2.log", "a") as log:
         servers[1] = subprocess.Popen([*QUORATE, "serve", "2.cfg", "--admin.serverAddress", "debian.test"], stdout=log, stderr=log)
     deadline = time.monotonic() + 120
-    while "cannot connect to debian.test:8080, because that name was 127.0.1.1" not in (status := status_at("2")).stdout:
+    while not reports(status := status_at("2"), "loopback-name", "debian.test:8080"):
         assert time.monotonic() < deadline, status
     with open("1.cfg", "a") as config:
         config.write("\nadmin.serverAddress=debian.test\n")
     status = status_at("1")
-    assert "Other machines could not connect to debian.test:8080" in status.stdout, status
+    assert reports(status, "restart-would-fail", "debian.test:8080"), status
     os.truncate("1.cfg", os.path.getsize("1.cfg") - len("admin.serverAddress=debian.test\n"))
     # .NET adds the addresses of all interfaces to those of the host name. A single server with a server line waits as well.
     socket.sethostname("self.test")
@@ -215,9 +219,7 @@ try:
     for addresses in ([DEAD], [LOCAL], ["127.0.1.1"], [LOCAL], ["0.0.0.0"], [LOCAL]):
         names[b"self"] = addresses
         deadline = time.monotonic() + 120
-        command = [*QUORATE, "status", "--dir", "single"]
-        while ("self.test:2189 no longer leads" in (status := subprocess.run(command, capture_output=True, text=True)).stdout) == (
-                addresses == [LOCAL]):
+        while reports(status := status_at("single"), "address-lost", "self.test:2189") == (addresses == [LOCAL]):
             assert time.monotonic() < deadline, status
     # A name with both kinds of addresses is served on IPv4, as by ZooKeeper.
     with open("hosts", "w") as hosts:
@@ -254,13 +256,23 @@ try:
     assert "Listening" not in log_of("4"), log_of("4")
     names[b"four"], names[b"five"] = [LOCAL], [DEAD]
     wait_for("4", "Listening for clients")
+    # The name of one awaited member does not exist, and the name server fails for the name of the other.
+    os.mkdir("6")
+    with open("6/myid", "w") as myid, open("6.cfg", "w") as config, open("6.log", "w") as log:
+        print("6", file=myid, flush=True)
+        print(f"dataDir=6\nserver.6={LOCAL}:2006:3006;2196\nserver.7=unknown.test:2006:3006\nserver.8=failing.test:2006:3006\n"
+              "quorate.peerSecretFile=secret", file=config, flush=True)
+        servers.append(subprocess.Popen([*QUORATE, "serve", "6.cfg"], stdout=log, stderr=log))
+    deadline = time.monotonic() + 120
+    while not (reports(status := status_at("6"), "name-unknown") and reports(status, "name-server-silent")):
+        assert time.monotonic() < deadline, status
     # Unchanged lines need no name server.
     delay = 11
-    assert "problem" in (status := status_at("4")).stdout and "could not be checked" not in status.stdout, status
+    assert "problem" in (status := status_at("4")).stdout and not reports(status, "restart-unchecked"), status
     delay = 0
     subprocess.run(["ip", "address", "del", f"{LOCAL}/24", "dev", "wire"], check=True)
     status = status_at("1")
-    assert f"this machine no longer has the address {LOCAL}" in status.stdout, status
+    assert reports(status, "address-lost", LOCAL), status
     # DNS often keeps the former address for a while.
     names[b"early"] = [LOCAL, moved := "198.18.0.4"]
     subprocess.run(["ip", "address", "add", f"{moved}/24", "dev", "wire"], check=True)

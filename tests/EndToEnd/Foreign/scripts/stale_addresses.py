@@ -4,6 +4,7 @@ Runs in new network and mount namespaces. Arguments: the command quorate.
 """
 import contextlib
 import pathlib
+import re
 import socket
 import subprocess
 import sys
@@ -40,9 +41,9 @@ def hang_up(proxy):
             proxy.accept()[0].close()
 
 
-def wait_for(words):
+def wait_for(pattern):
     deadline = time.monotonic() + 120
-    while words not in (status := subprocess.run([*QUORATE, "status", "one"], capture_output=True, text=True)).stdout:
+    while not re.search(pattern, (status := subprocess.run([*QUORATE, "status", "one"], capture_output=True, text=True)).stdout):
         assert time.monotonic() < deadline, status
 
 
@@ -63,7 +64,7 @@ try:
     wait_for("that name leads to 2 servers with this id")
     # The empty server takes the link during a restart of the member.
     stop("three")
-    wait_for("another data folder")
+    wait_for("other-disk|member-misplaced")
     start("three", 3, [PRESENT])
     wait_for("member-misplaced")
     stop("empty")

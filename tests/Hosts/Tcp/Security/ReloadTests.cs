@@ -462,7 +462,9 @@ public sealed class ReloadTests : IDisposable
             _folder.Write("second", text);
             await Task.Run(() => files.Reload(), Cancel);
             Assert.Equal((text, 2), (sound.Current, reads));
-            Assert.StartsWith($"stuck={first}: a read of the files hangs", Assert.Single(files.Warnings()).What, StringComparison.Ordinal);
+            var problem = HostRules.Judge(Assert.Single(files.Warnings()));
+            Assert.Equal("file-read-hangs", problem.Code);
+            Assert.Contains($"stuck={first}", problem.Detail, StringComparison.Ordinal);
         }
         answers.Set();
         while (files.Warnings().Any())

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text.RegularExpressions;
 using Org.BouncyCastle.Asn1.X509;
 using Org.BouncyCastle.Crypto.Operators;
 using Org.BouncyCastle.Ocsp;
@@ -304,8 +305,7 @@ public sealed class RevocationTests : IAsyncDisposable
 
         list = new byte[1];   // the members keep the former list, which is valid for a week
 
-        while (!(await Status()).Split('\n').Any(static line => line.Contains("Member 3: ", StringComparison.Ordinal)
-            && line.Contains("gives no valid answer", StringComparison.Ordinal)))
+        while (!Regex.IsMatch(await Status(), @"certificate-unfit: \D*3\b.*gives no valid answer"))
             await Task.Delay(3000, cancel);
 
         async Task<string> Status() => (await QuorateProcess.Run(cancel, "status", "--dir", trio.Members[0].Data)).Output;

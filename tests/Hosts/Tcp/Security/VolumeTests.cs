@@ -192,8 +192,9 @@ public sealed class VolumeTests : IDisposable
             Assert.Contains("lower preAllocSize", refusal.Message, StringComparison.Ordinal);
             await using var server = await RunningServer.Start(
                 _folder["volume/data"], Cancel, static it => it with { Settings = it.Settings with { SegmentBytes = 300 << 20 } });
-            var problems = string.Concat((await server.Server.Operators!.Status()).Problems);
-            Assert.Contains("The next segment of the journal needs 300 MiB", problems, StringComparison.Ordinal);
+            Assert.Contains(
+                (await server.Server.Operators!.Status()).Problems,
+                static problem => problem.Code is "disk-space-low" && problem.Detail.Contains("300 MiB", StringComparison.Ordinal));
         }
         finally
         {

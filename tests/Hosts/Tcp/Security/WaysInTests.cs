@@ -58,6 +58,9 @@ public sealed class WaysInTests : IDisposable
             ["other znodes"] = "hidden-",
         };
 
+        if (kind is "open" && whitelist is "ruok")
+            Assert.Contains("further-problems", answers["`admin.serverPort`"], StringComparison.Ordinal);
+
         var table = Table();
         Assert.Equal(signs.Keys, table[0][1..]);
         foreach (var (way, answer) in answers)
