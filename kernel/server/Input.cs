@@ -41,6 +41,11 @@ public enum InputKind : byte
     Backlog,
     /// <summary>The host has refused client connections because of a limit; <see cref="Input.Subject"/> is their number.</summary>
     ClientsRefused,
+    /// <summary>
+    /// The host begins to keep new connections waiting, if <see cref="Input.Subject"/> is 1, or ceases to, if it is 0. Meanwhile the
+    /// ensemble postpones the expiry of sessions (docs/design.md#postponed-expiry).
+    /// </summary>
+    ClientsWait,
 }
 
 /// <summary>The requests that an operator can send to a running server.</summary>

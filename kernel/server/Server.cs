@@ -51,6 +51,7 @@ public sealed class Server : IReplica
     private readonly Takeover _takeover;
     private readonly TakeoverAgreement _agreement;
     private readonly ImportReset _importReset;
+    private readonly WaitingClients _waitingClients;
     private BacklogState _backlog;
     private bool _isStarted, _hasSubmitted;
 
@@ -92,7 +93,8 @@ public sealed class Server : IReplica
         _upgrade = new(_context, _reporter);
         _agreement = new(_context, _reconfigurer, _bootstrap, _upkeep);
         _importReset = new(_context, _checkpointer, _installer);
-        _memberMessages = new(_context, _proposer, _forwarder, _readIndex, _installer, _catchUp, _reporter, _agreement);
+        _waitingClients = new(_context);
+        _memberMessages = new(_context, _proposer, _forwarder, _readIndex, _installer, _catchUp, _reporter, _agreement, _waitingClients);
         _diskCompletions = new(_context, _bootstrap, _logWriter, _checkpointer, _catchUp, _installer, _importReset);
         _takeover = new(_context, _applier, _logWriter, _checkpointer);
         _operatorRequests = new(_context, _checkpointer, Backup, _upkeep, _shutdown, _reporter, _upgrade, _proposer, _takeover);
@@ -268,6 +270,9 @@ public sealed class Server : IReplica
             case InputKind.ClientsRefused when front is not null:
                 front.Statistics.ConnectionsRejected += (long)input.Subject;
                 break;
+            case InputKind.ClientsWait:
+                _waitingClients.Changed(areHere: input.Subject != 0);
+                break;
             case InputKind.ClientStalled:
                 front?.Stalled(connection);
                 break;
@@ -361,6 +366,7 @@ public sealed class Server : IReplica
         if (_hasSubmitted)
         {
             _hasSubmitted = false;
+            _waitingClients.Advance(effects);
             _upkeep.Advance(_backlog);
             _context.Front.BeginReadBatch(_context.Now, effects);
         }

@@ -94,6 +94,8 @@ internal sealed class Liveness(World world) : Checker
     /// <summary>Records that a member reads a frame of another. A long silence of leader or follower justifies a longer timeout.</summary>
     public void Read(MemberComputer member, ServerId from, PeerKind kind)
     {
+        if (kind == PeerKind.ClientsWait && SettledSince(world.Members[world.NodeOf(from)]) + Second > world.Now)
+            world.HistoryCheckers.Expiry.ClientsWait();
         if (kind is not (PeerKind.Append or PeerKind.Heartbeat or PeerKind.AppendAnswer or PeerKind.HeartbeatAnswer))
             return;
         ref var heard = ref _heard[member.Node, world.NodeOf(from)];
@@ -115,9 +117,24 @@ internal sealed class Liveness(World world) : Checker
             world.Checkers.Report("CloseReply", $"Member {member.Id} drops {link.Client.Name} without the reply to its closeSession.");
     }
 
+    /// <summary>Checks the decision of a leader to close a session.</summary>
+    public void TimedOut(SessionId session, MemberComputer leader)
+    {
+        var expiry = world.HistoryCheckers.Expiry;
+        expiry.TimedOut(session, leader.Id, leader.Taken);
+        var canPostpone = leader == world.Leader && leader.Server!.Identity.Format >= FormatVersion.PostponedExpiry;
+        if (canPostpone && world.Members.Any(HasReportedWaitingClients))
+            expiry.TimedOutWhileClientsWait(session, leader.Id, world.QuorumHealth.ElectedAt);
+
+        bool HasReportedWaitingClients(MemberComputer member) =>
+            TrueTime.Later(member.ClientsWaitSince, SettledSince(member)) + Slack <= world.Now;
+    }
+
     /// <summary>Records that a member has ended a batch.</summary>
     public void Ran(MemberComputer member)
     {
+        if (member.ClientsWaitSince != TrueTime.Never)
+            world.HistoryCheckers.Expiry.ClientsWait();
         if (member.Leads && member.Server!.LogEnd > _committed)
             _stalledSince = TrueTime.Earlier(_stalledSince, world.Now);
     }

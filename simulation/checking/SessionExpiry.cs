@@ -4,6 +4,7 @@ namespace Quorate.Simulation.Checking;
 /// The checker of session expiry. A session does not expire too early: before its client's fence, which is the sending time of the newest
 /// confirmed request plus the timeout, less the possible clock drift. No leader closes it after a ping that reached any member in time, or
 /// while a touch waits in its inbox. And it does not expire too late: one leader needs one timeout of silence, and several need three.
+/// While a member keeps clients waiting, the session must live for three further timeouts, and may not live longer.
 /// </summary>
 /// <remarks>
 /// Leaders measure the silence of a session. A dead session expires in bounded time if each leader stays for most of the session timeout.
@@ -19,7 +20,7 @@ namespace Quorate.Simulation.Checking;
 /// <param name="rules">The true time, the clock drift and the time limits.</param>
 internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSettings rules) : CommittedHistoryChecker(history)
 {
-    private const int TimeoutsMax = 3;
+    private const int TimeoutsMax = 3, PostponedTimeouts = 3;
 
     /// <summary>
     /// How long a leader must stay to detect dead sessions, as a percentage of the session timeout. Changes of the leader every 0.8
@@ -43,11 +44,15 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
         public bool IsOpen { get; set; } = true;
     }
 
+    /// <summary>How long expiry may be postponed after the last client has waited (kernel/docs/design.md#postponed-expiry).</summary>
+    private static readonly TimeSpan Linger = TimeSpan.FromSeconds(2);
+
     private readonly Dictionary<SessionId, TrackedSession> _sessions = [];
     private readonly List<TrackedSession> _open = [];
     private readonly Dictionary<(int Client, int Connection), TimeSpan> _timeouts = [];
     private readonly Dictionary<int, TrackedSession> _sessionOfClient = [];
     private TimeSpan _electedAt;   // in led time
+    private TimeSpan? _clientsWaitedAt;   // in led time
 
     /// <summary>The number of sessions that were open at the last inspection.</summary>
     public int OpenCount => _open.Count;
@@ -114,6 +119,19 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
             Report($"Member {leader} closes session {session}, although a touch that came in time waits in its inbox.");
         if (rules.Now() < watched.Ping.Until && watched.Ping.Binds!(leader))
             Report($"Member {leader} closes session {session}, although its ping had arrived in time.");
+    }
+
+    /// <summary>Records that a member keeps clients waiting, or that a report of it arrives late.</summary>
+    public void ClientsWait() => _clientsWaitedAt = rules.LedTime();
+
+    /// <summary>Checks the decision to close a session of a leader that must know that clients wait.</summary>
+    public void TimedOutWhileClientsWait(SessionId session, ServerId leader, TrueTime electedAt)
+    {
+        // From the fence on, an earlier leader may have used up the postponements.
+        if (!_sessions.TryGetValue(session, out var watched) || electedAt >= watched.Fence)
+            return;
+        if (rules.Now() < watched.Fence + rules.AtFastestClock(PostponedTimeouts * watched.Granted))
+            Report($"Member {leader} closes session {session}, although a member keeps clients waiting.");
     }
 
     /// <summary>Returns whether a session is open in the committed log.</summary>
@@ -209,8 +227,12 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
     private void CheckLateness(TrackedSession watched)
     {
         var (timer, silence) = (rules.LedTime() - watched.TimerFrom, rules.LedTime() - watched.SilentFrom);
-        if (silence > watched.Timeout
-            && (timer > rules.ExpiryLimit(watched.Timeout) || silence > rules.ExpiryLimit(TimeoutsMax * watched.Timeout)))
+        if (silence <= watched.Timeout)
+            return;
+        var mayPostpone = _clientsWaitedAt is { } waitedAt && rules.LedTime() - waitedAt <= rules.ExpiryLimit(Linger);
+        var postponement = mayPostpone ? PostponedTimeouts * watched.Timeout : TimeSpan.Zero;
+        if (timer > rules.ExpiryLimit(watched.Timeout + postponement)
+            || silence > rules.ExpiryLimit(TimeoutsMax * watched.Timeout + postponement))
             Report($"Session {watched.Id} was last active at {watched.LastTouched}, and a leader has worked for " +
                 $"{TrueTime.Start + silence} since, but it is still open; its timeout is {ScenarioValueText.Span(watched.Timeout)}.");
     }

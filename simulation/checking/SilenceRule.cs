@@ -24,7 +24,7 @@ internal sealed class SilenceRule(HistoryCheckerSettings rules) : HistoryChecker
         if (entry.Index <= _applied)
             return;
         _applied = entry.Index;
-        if (entry.Command.Kind == CommandKind.Silent)
+        if (entry.Command.Kind is CommandKind.Silent or CommandKind.Postponed)
             _silences[entry.Command.Session] = TimeSpan.FromMilliseconds(BinaryPrimitives.ReadInt32LittleEndian(entry.Command.Body));
         else
             _silences.Remove(entry.Command.Session);

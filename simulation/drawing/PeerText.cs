@@ -22,7 +22,7 @@ internal static class PeerText
         PeerKind.Heartbeat or PeerKind.HeartbeatAnswer => Layer.Heartbeats,
         PeerKind.SnapshotChunk or PeerKind.SnapshotAnswer => Layer.Snapshots,
         PeerKind.Forward or PeerKind.Refused => Layer.Forwarding,
-        PeerKind.TouchReport or PeerKind.Confirmed => Layer.TouchReports,
+        PeerKind.TouchReport or PeerKind.Confirmed or PeerKind.ClientsWait => Layer.TouchReports,
         _ => Layer.Handshakes,
     };
 
@@ -59,6 +59,7 @@ internal static class PeerText
         PeerKind.Refused => "refused: send it again",
         PeerKind.TouchReport => TouchReport(body),
         PeerKind.Confirmed => Confirmed(body),
+        PeerKind.ClientsWait => "clients wait: postpone expiry",
         _ => "greeting",
     };
 

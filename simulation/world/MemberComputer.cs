@@ -89,6 +89,9 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     /// <summary>The end of the last stall of the disk that is long enough to cost a leader its majority.</summary>
     public TrueTime DiskStalledUntil { get; private set; }
 
+    /// <summary>Since when the host has kept new connections waiting; never if it does not.</summary>
+    public TrueTime ClientsWaitSince { get; private set; } = TrueTime.Never;
+
     /// <summary>
     /// Whether a touch that arrives now must count. It need not in a pause that no server can tell from a late timer: one that begins
     /// within a fifth of a heartbeat interval before its deadline, and ends within a tenth of an interval after it.
@@ -138,6 +141,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         _driver = new(new(Settings with { FollowsZooKeeper = Follower is not null }, limits, _seeds.Next(), this), new(this));
         _scheduler = new(Settings, limits, new(this));
         World.Checkers.Started(Id);
+        ClientsWaitSince = TrueTime.Never;
         Begin();
         World.Network.Began(this);
         World.QuorumHealth.Update();
@@ -372,6 +376,11 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         Check(work, input.Kind);
         if (input is { Kind: InputKind.Operator, Subject: (ulong)OperatorRequest.Stop })
             World.Liveness.MustStop(this);
+        if (input.Kind == InputKind.ClientsWait)
+        {
+            ClientsWaitSince = input.Subject == 0 ? TrueTime.Never : World.Now;
+            World.HistoryCheckers.Expiry.ClientsWait();
+        }
     }
 
     private void Check(in StepWork work, InputKind? input)
@@ -483,7 +492,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
 
     void ITrace.HandsOver(ServerId successor) => World.PriorityRule?.HandsOver(Id, successor);
 
-    void ITrace.SessionTimedOut(SessionId session) => World.HistoryCheckers.Expiry.TimedOut(session, Id, Taken);
+    void ITrace.SessionTimedOut(SessionId session) => World.Liveness.TimedOut(session, this);
 
     void ITrace.Applied(in AppliedEntry entry)
     {

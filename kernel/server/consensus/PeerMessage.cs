@@ -55,6 +55,8 @@ internal enum PeerKind : byte
     StopWrites = 45,
     /// <summary>Tells the first leader after a takeover the digest of the sender's imported state.</summary>
     ImportedState = 46,
+    /// <summary>Reports that the sender keeps clients waiting (docs/design.md#postponed-expiry). It has no body.</summary>
+    ClientsWait = 47,
 }
 
 /// <summary>The identity of a member in its frames.</summary>

@@ -25,13 +25,22 @@ internal sealed class Expiry
         public bool Closing;
         /// <summary>The log says that the session is silent. When it no longer is, the log must say so too.</summary>
         public bool IsLogged;
+        /// <summary>How often the expiry was postponed during the silence that is in the log, also by earlier leaders.</summary>
+        public byte Postponements;
+        /// <summary>The end of the last postponement. That of an earlier leader has ended with its leadership.</summary>
+        public Instant PostponedUntil;
 
-        public readonly Instant Due => Touched + new TimeSpan(TimeoutMilliseconds * TimeSpan.TicksPerMillisecond);
+        public readonly TimeSpan Timeout => new(TimeoutMilliseconds * TimeSpan.TicksPerMillisecond);
+
+        public readonly Instant Due => Touched + Timeout;
 
         /// <summary>When the silence must be logged, or the session expires.</summary>
         public readonly Instant Next =>
             IsLogged ? Due : Touched + new TimeSpan((TimeoutMilliseconds + 1L) / 2 * TimeSpan.TicksPerMillisecond);
     }
+
+    /// <summary>How often the expiry of a silent session can be postponed, by up to its timeout each time.</summary>
+    public const int PostponementsMax = 3;
 
     /// <summary>
     /// The minimum time that a host runs after a pause before sessions can expire: touches that other members report take two round trips.
@@ -43,6 +52,7 @@ internal sealed class Expiry
 
     private readonly Deadlines _deadlines = new();
     private Timer[] _timers = [];
+    private Instant _clientsWaitUntil = Instant.Origin;
     private Instant _delivered = Instant.Never;   // the horizon of the last complete pass through a backlog; never without a backlog
     private Instant _passHorizon;                 // the horizon at the beginning of the current pass
     private Sessions? _sessions;
@@ -83,6 +93,8 @@ internal sealed class Expiry
             Id = id,
             Touched = now.Instant + new TimeSpan(-session.SilentMilliseconds * TimeSpan.TicksPerMillisecond),
             IsLogged = session.SilentMilliseconds > 0,
+            Postponements = session.Postponements,
+            PostponedUntil = now.Instant,
             // For a session created before the election: its client may not know of a shorter timeout yet.
             TimeoutMilliseconds = Math.Max(session.OwnerTimeoutMilliseconds, session.TimeoutMilliseconds),
             GrantedMilliseconds = session.TimeoutMilliseconds,
@@ -94,7 +106,19 @@ internal sealed class Expiry
     public bool IsLogged(int row) => (uint)row < (uint)_timers.Length && _timers[row].IsLogged;
 
     /// <summary>Records that an entry that ends a session's silence was appended.</summary>
-    public void SilenceEnded(int row) => _timers[row].IsLogged = false;
+    public void SilenceEnded(int row)
+    {
+        ref var timer = ref _timers[row];
+        timer.IsLogged = false;
+        timer.Postponements = 0;
+        timer.PostponedUntil = Instant.Origin;
+    }
+
+    /// <summary>Postpones the expiry of sessions while their clients may wait at a member (docs/design.md#postponed-expiry).</summary>
+    public void PostponeUntil(Instant end) => _clientsWaitUntil = end;
+
+    /// <summary>Whether the expiry of a session has been postponed during its present silence.</summary>
+    public bool IsPostponed(int row) => _timers[row].Postponements > 0;
 
     /// <summary>Touches a session. Returns false if it has ended or is being closed; then nothing may be confirmed to its client.</summary>
     public bool Touch(int row, SessionId id, ClockReading now)
@@ -141,7 +165,7 @@ internal sealed class Expiry
         timer.Closing = true;
         // No touch that waits in a late host could save it, so it is due before all of them.
         var clock = Instant.Earlier(_horizon.Advance(now.Instant), _delivered);
-        timer.Touched = clock + new TimeSpan(-timer.TimeoutMilliseconds * TimeSpan.TicksPerMillisecond);
+        timer.Touched = clock + -timer.Timeout;
         _deadlines.Set(row, timer.Due);
     }
 
@@ -175,8 +199,8 @@ internal sealed class Expiry
     }
 
     /// <summary>
-    /// Takes a session that has expired and marks it as closing, or a session that has been silent for half its timeout, which must be
-    /// logged. The caller must be able to propose the entry.
+    /// Takes a session that has expired and marks it as closing, or a session whose silence must be logged: it has lasted for half the
+    /// timeout, or its expiry is postponed. The caller must be able to propose the entry.
     /// </summary>
     /// <param name="now">The current time.</param>
     /// <param name="id">The session.</param>
@@ -194,6 +218,18 @@ internal sealed class Expiry
                 _deadlines.Set(row, timer.Next);
                 continue;
             }
+            var mayPostpone = timer.Due <= clock && clock < _clientsWaitUntil && !timer.Closing;
+            if (mayPostpone && clock < timer.PostponedUntil)
+            {
+                _deadlines.Set(row, Instant.Earlier(timer.PostponedUntil, _clientsWaitUntil));
+                continue;
+            }
+            if (mayPostpone && timer.Postponements < PostponementsMax)
+            {
+                Postpone(row);
+                (id, silence) = (timer.Id, clock - timer.Touched);
+                return true;
+            }
             id = timer.Id;
             if (timer.Due <= clock)
             {
@@ -207,5 +243,14 @@ internal sealed class Expiry
             return true;
         }
         return false;
+    }
+
+    private void Postpone(int row)
+    {
+        ref var timer = ref _timers[row];
+        timer.IsLogged = true;
+        timer.Postponements++;
+        timer.PostponedUntil = Instant.Later(timer.Due, timer.PostponedUntil) + timer.Timeout;
+        _deadlines.Set(row, Instant.Earlier(timer.PostponedUntil, _clientsWaitUntil));
     }
 }

@@ -37,6 +37,11 @@ internal enum CommandKind : byte
     Imported = 12,
     /// <summary>Stops all changes of znodes and sessions for good, before an export. Takes no zxid.</summary>
     StopWrites = 13,
+    /// <summary>
+    /// Records a silence as <see cref="Silent"/> does, and that the leader has postponed the expiry of the session once more
+    /// (docs/design.md#postponed-expiry). Takes no zxid.
+    /// </summary>
+    Postponed = 15,
 }
 
 /// <summary>

@@ -24,7 +24,8 @@ internal static class CommandChecks
             CommandKind.CreateSession or CommandKind.Attach =>
                 command.Body.Length == SessionCommand.Length && SessionCommand.Read(command.Body).TimeoutMilliseconds > 0,
             CommandKind.Write => command.Op != OpCode.CloseSession && Operations.Changes(command.Op),
-            CommandKind.Silent => command.Body.Length == sizeof(int) && BinaryPrimitives.ReadInt32LittleEndian(command.Body) >= 0,
+            CommandKind.Silent or CommandKind.Postponed =>
+                command.Body.Length == sizeof(int) && BinaryPrimitives.ReadInt32LittleEndian(command.Body) >= 0,
             CommandKind.Membership => !command.ReconfigDecision.IsEmpty,
             _ => false,
         };

@@ -78,6 +78,15 @@ internal sealed partial class Machine
         return new(ApplyStatus.Applied, ErrorCode.Ok, Zxid.Zero, command.Session, 0, default);
     }
 
+    /// <summary>Records the silence of a session whose expiry is postponed, and counts the postponement for later leaders.</summary>
+    private Outcome Postpone(in Command command)
+    {
+        var row = Sessions.Find(command.Session);
+        if (row != Sessions.None)
+            Sessions.Silence(row, BinaryPrimitives.ReadInt32LittleEndian(command.Body), (byte)(Sessions[row].Postponements + 1));
+        return new(ApplyStatus.Applied, ErrorCode.Ok, Zxid.Zero, command.Session, 0, default);
+    }
+
     /// <summary>
     /// Deletes all ephemeral znodes of a session, and then the session. This cannot fail, so it needs no transaction that could be undone.
     /// </summary>

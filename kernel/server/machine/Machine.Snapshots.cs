@@ -27,7 +27,7 @@ internal sealed partial class Machine
             WriteMembership(sink.Record(MembershipHeader + _membership.Length));
         for (var row = 0; row < Sessions.Rows; row++)
             if (Sessions[row].Id != SessionId.None)
-                WriteSession(sink.Record(SessionLength), Sessions[row]);
+                WriteSession(sink, Sessions[row]);
         Tree.BeginSnapshot(sink);
     }
 
@@ -119,8 +119,11 @@ internal sealed partial class Machine
         StoreLimits(ReplicatedLimits.Read(record[28..]));
     }
 
-    private static void WriteSession(Span<byte> record, in Session session)
+    /// <remarks>Only a postponed session has the last byte, so format version 3, which postpones none, keeps its layout.</remarks>
+    private static void WriteSession(ISnapshotSink sink, in Session session)
     {
+        var isPostponed = session.Postponements > 0;
+        var record = sink.Record(isPostponed ? SessionLength + 1 : SessionLength);
         record[0] = SessionTag;
         BinaryPrimitives.WriteInt64LittleEndian(record[1..], session.Id.Value);
         BinaryPrimitives.WriteInt32LittleEndian(record[9..], session.TimeoutMilliseconds);
@@ -129,6 +132,8 @@ internal sealed partial class Machine
         BinaryPrimitives.WriteUInt128LittleEndian(record[25..], session.Password);
         BinaryPrimitives.WriteInt32LittleEndian(record[41..], session.OwnerTimeoutMilliseconds);
         BinaryPrimitives.WriteInt32LittleEndian(record[45..], session.SilentMilliseconds);
+        if (isPostponed)
+            record[49] = session.Postponements;
     }
 
     private void ReadSession(ReadOnlySpan<byte> record) => Sessions.Open(new()
@@ -140,5 +145,6 @@ internal sealed partial class Machine
         Password = BinaryPrimitives.ReadUInt128LittleEndian(record[24..]),
         OwnerTimeoutMilliseconds = BinaryPrimitives.ReadInt32LittleEndian(record[40..]),
         SilentMilliseconds = BinaryPrimitives.ReadInt32LittleEndian(record[44..]),
+        Postponements = record.Length > 48 ? record[48] : default,
     });
 }

@@ -96,6 +96,7 @@ internal sealed partial class Machine
             CommandKind.Write => Write(entry.Time, command, changes, reply),
             CommandKind.Silent => Silence(command),
             CommandKind.Touched => Silence(command),
+            CommandKind.Postponed => Postpone(command),
             CommandKind.Membership => SetMembership(entry.Time, command, changes),
             CommandKind.DeleteContainer => DeleteContainer(entry.Time, command.Body, changes),
             _ => throw new BrokenInvariantException($"entry {entry.Index} has the unknown kind {command.Kind}"),

@@ -17,6 +17,8 @@ internal struct Session
     public int SilentMilliseconds;
     /// <summary>The number of times that the session was attached to a connection. Writes of an older attachment are refused.</summary>
     public uint Attachment;
+    /// <summary>How often leaders have postponed the expiry during the present silence (docs/design.md#postponed-expiry).</summary>
+    public byte Postponements;
     /// <summary>The number that the next write of the attachment must have.</summary>
     public ulong NextSequence;
     /// <summary>The 16 bytes that a client needs to attach the session again.</summary>
@@ -126,12 +128,13 @@ internal sealed class Sessions
         Digest += Contribution(session);
     }
 
-    public void Silence(int row, int milliseconds)
+    public void Silence(int row, int milliseconds, byte postponements = 0)
     {
         ref var session = ref _rows[row];
         Invariant.Holds(session.Id != SessionId.None);
         Digest -= Contribution(session);
         session.SilentMilliseconds = milliseconds;
+        session.Postponements = postponements;
         Digest += Contribution(session);
     }
 
@@ -164,7 +167,7 @@ internal sealed class Sessions
         BinaryPrimitives.WriteUInt128LittleEndian(bytes[24..], session.Password);
         BinaryPrimitives.WriteInt32LittleEndian(bytes[40..], session.OwnerTimeoutMilliseconds);
         BinaryPrimitives.WriteInt32LittleEndian(bytes[44..], session.SilentMilliseconds);
-        return Digest.Of(bytes, 0x5E5510);
+        return Digest.Of(bytes, 0x5E5510u + session.Postponements);
     }
 
     private int Append()

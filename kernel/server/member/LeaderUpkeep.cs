@@ -66,12 +66,14 @@ internal sealed class LeaderUpkeep(ServerContext context, Proposer proposer)
     /// <summary>Records a session's silence in the log, so that it survives this leader (docs/design.md#silence-in-the-log).</summary>
     private void ProposeSilence(SessionId session, TimeSpan silence)
     {
-        // The timers and the log agree: a silence already in the log is not recorded again.
         var sessions = context.Machine.Sessions;
-        Invariant.Holds(_raft.UnappliedCount > 0 || sessions[sessions.Find(session)].SilentMilliseconds == 0);
+        var row = sessions.Find(session);
+        var kind = context.Front.Expiry.IsPostponed(row) ? CommandKind.Postponed : CommandKind.Silent;
+        // The timers and the log agree: only a postponement records a silence again.
+        Invariant.Holds(kind == CommandKind.Postponed || _raft.UnappliedCount > 0 || sessions[row].SilentMilliseconds == 0);
         Span<byte> milliseconds = stackalloc byte[sizeof(int)];
         BinaryPrimitives.WriteInt32LittleEndian(milliseconds, (int)silence.TotalMilliseconds);
-        proposer.Propose(new() { Kind = CommandKind.Silent, Origin = context.Settings.Id, Session = session, Body = milliseconds });
+        proposer.Propose(new() { Kind = kind, Origin = context.Settings.Id, Session = session, Body = milliseconds });
         _raft.Failpoints?.Pass(Failpoint.SilenceAppended);
     }
 

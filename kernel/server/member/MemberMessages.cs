@@ -5,7 +5,7 @@ namespace Quorate.Kernel.Members;
 /// <summary>Passes messages between members of the same ensemble to the parts that they are for.</summary>
 internal sealed class MemberMessages(
     ServerContext context, Proposer proposer, ProposalForwarder forwarder, ReadIndex readIndex, SnapshotInstaller installer,
-    FollowerCatchUp catchUp, EnsembleReporter reporter, TakeoverAgreement agreement)
+    FollowerCatchUp catchUp, EnsembleReporter reporter, TakeoverAgreement agreement, WaitingClients waitingClients)
 {
     /// <summary>Processes a message. Messages of a former leader are ignored.</summary>
     public void Process(ServerId from, in PeerMessage message, Effects effects)
@@ -42,6 +42,9 @@ internal sealed class MemberMessages(
                 break;
             case PeerKind.ImportedState:
                 agreement.StateReceived(from, message);
+                break;
+            case PeerKind.ClientsWait:
+                waitingClients.Postpone();
                 break;
             case PeerKind.StateQuery:
                 reporter.Answer(from, message.Body, effects);

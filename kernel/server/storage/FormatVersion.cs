@@ -12,6 +12,9 @@ internal static class FormatVersion
     /// <summary>The first version whose members all know a probation, and the entry that stops writes.</summary>
     public const uint WayBack = 4;
 
+    /// <summary>The first version whose members all know the entry and the frame that postpone expiry.</summary>
+    public const uint PostponedExpiry = 4;
+
     /// <summary>
     /// The newest version that this program reads and writes. Version 4 has the layouts of version 3. It guarantees that all members follow
     /// the version of their ensemble.

@@ -1,0 +1,50 @@
+using Quorate.Kernel.Consensus;
+using Quorate.Kernel.Storage;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>Postpones the expiry of sessions while any member keeps clients waiting (docs/design.md#postponed-expiry).</summary>
+internal sealed class WaitingClients(ServerContext context)
+{
+    /// <summary>
+    /// How long the postponement outlasts the wait. A client that has given up its attempt sleeps for up to 2 s before the next attempt,
+    /// and waits at no member in that time.
+    /// </summary>
+    public static readonly TimeSpan Linger = TimeSpan.FromSeconds(2);
+
+    private Instant _reportAt = Instant.Origin;
+    private bool _areHere;
+
+    private bool MayPostpone => context.IsRecovered && context.IsInEnsemble && context.Format >= FormatVersion.PostponedExpiry;
+
+    /// <summary>Records that the host begins or ceases to keep clients waiting.</summary>
+    public void Changed(bool areHere)
+    {
+        if (_areHere)
+            Postpone();
+        _areHere = areHere;
+    }
+
+    /// <summary>Postpones expiry because clients wait now, here or at another member.</summary>
+    public void Postpone()
+    {
+        if (MayPostpone)
+            context.Front.Expiry.PostponeUntil(context.Now.Instant + Linger);
+    }
+
+    /// <summary>Renews the postponement, before the leader checks its sessions.</summary>
+    public void Advance(Effects effects)
+    {
+        if (!_areHere || !MayPostpone || context.IsNonMember)
+            return;
+        Postpone();
+        if (context.Now.Instant < _reportAt)
+            return;
+
+        // Each member is told, because the next leader must know it when it is elected.
+        _reportAt = context.Now.Instant + context.Settings.HeartbeatInterval;
+        for (var id = 1; id < context.IsLinked.Length; id++)
+            if (context.IsLinked[id])
+                context.SendPeer(new((byte)id), PeerKind.ClientsWait, [], effects);
+    }
+}
