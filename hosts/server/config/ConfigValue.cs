@@ -7,6 +7,11 @@ namespace Quorate.Hosts.Tcp;
 /// <param name="Flaw">What keeps ZooKeeper from applying this line of a zoo.cfg; null for nothing.</param>
 internal sealed partial record ConfigValue(string Key, string Value, string Origin, string? Flaw = null)
 {
+    /// <summary>The path of the file that has the line; null for another source.</summary>
+    public string? SourceFile { get; init; }
+
+    public bool IsOnCommandLine { get; init; }
+
     /// <summary>Reads a date, with or without a time. Without an offset it is in UTC.</summary>
     public WallTime Time() => DateTimeOffset.TryParseExact(
         Value, ["yyyy-MM-dd", "yyyy-MM-ddTHH:mmK", "yyyy-MM-ddTHH:mm:ssK"], CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal,

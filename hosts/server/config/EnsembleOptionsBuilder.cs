@@ -85,7 +85,10 @@ internal sealed class EnsembleOptionsBuilder
         var own = Own!;
         return new()
         {
-            Listen = new(ListenOnAll || !IsReachable(own) ? null : own.Host, own.PeerPort, "peer port") { Line = own.Source.Key },
+            Listen = new(ListenOnAll || !IsReachable(own) ? null : own.Host, own.PeerPort, ListenAddress.PeerKey)
+            {
+                Line = own.Source.Key,
+            },
             Secret = SecretText(),
             SecretFile = SecretFile?.Value,
             Tls = IsEncrypted ? Tls.Build("sslQuorum=true") : Tls.UnifiesPort ? Tls.Build("portUnification=true") : null,

@@ -34,7 +34,7 @@ internal static partial class JvmOptions
     private static readonly string[] LogAndJmxKeys = ["log.", "root.logger", "jmx.", "console."];
 
     /// <summary>Returns the options in the environment, in the scripts beside a zoo.cfg, and in the files that these include.</summary>
-    /// <exception cref="StartRefusedException">A file cannot be read.</exception>
+    /// <exception cref="StartRefusedException">A file of ZooKeeper cannot be read.</exception>
     public static List<JvmOption> Find(IDictionary variables, string? config)
     {
         var folder = Path.GetDirectoryName(config) ?? "";
@@ -57,7 +57,7 @@ internal static partial class JvmOptions
             var path = Path.GetFullPath(Path.Combine(folder, name));
             var isKnown = sources.Exists(source => source.Origin == path);
             if (!isKnown && IsPlainFile(path))
-                Add(new(path, NotForServer().Replace(ConfigFiles.ReadFile(path), ""), isShared));
+                Add(new(path, NotForServer().Replace(ReadIncluded(path, isShared), ""), isShared));
         }
 
         void Add(Source source)
@@ -65,6 +65,18 @@ internal static partial class JvmOptions
             sources.Add(source);
             foreach (Match include in Include().Matches(source.Text))
                 AddFile(include.Groups["path"].Value, source.IsShared);
+        }
+    }
+
+    private static string ReadIncluded(string path, bool isShared)
+    {
+        try
+        {
+            return ConfigFiles.ReadFile(path);
+        }
+        catch (StartRefusedException) when (isShared)
+        {
+            return "";   // a file that this server cannot read is meant for another program
         }
     }
 

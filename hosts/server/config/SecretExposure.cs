@@ -6,12 +6,11 @@ internal static class SecretExposure
     /// <summary>Returns a note if other users can read a value, or the file that it names; otherwise null.</summary>
     public static ConfigNote? Check(ConfigValue value, string dataDir)
     {
-        if (value.IsSecret && value.Origin.StartsWith('-'))
+        if (value.IsSecret && value.IsOnCommandLine)
             return new(LogLevel.Warning,
                 $"{value.Origin}: {value.Key} is on the command line, which every user of this machine can read. Put it in a "
                 + $"file{Instead(value.Key)}.");
-        if (value.IsSecret && value.Origin.LastIndexOf(':') is > 0 and var end && value.Origin[..end] is var config
-            && PrivateFiles.IsPublic(config))
+        if (value.IsSecret && value.SourceFile is { } config && PrivateFiles.IsPublic(config))
             return new(LogLevel.Warning,
                 $"{value.Origin}: {value.Key} is a secret, and every user of this machine can read the file. {Remedy(config, dataDir)}");
         if ((value.NamesSecretFile || value.Key.EndsWith("trustStore.location", StringComparison.Ordinal)) && value.FilePath.Length > 0

@@ -61,7 +61,7 @@ public sealed class ZooConfig
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            var advice = e.Message.EndsWith('.') ? " Name a file this user may read." : "";   // otherwise it ends with a command
+            var advice = DiskErrors.IsWrongPlace(e) ? "" : " Name a file this user may read.";
             throw new StartRefusedException($"The configuration {path} cannot be read: {e.Message}{advice}", e);
         }
         _builder.File = path;
@@ -104,7 +104,7 @@ public sealed class ZooConfig
     /// <summary>Adds a key from the command line; <paramref name="option"/> is the name of the option if it differs from the key.</summary>
     public ZooConfig AddOption(string key, string value, string? option = null)
     {
-        Add(key, value, option ?? $"--{key}");
+        _values.Add(new(JvmOptions.Bare(key), value.Trim(), option ?? $"--{key}") { IsOnCommandLine = true });
         return this;
     }
 
@@ -212,7 +212,7 @@ public sealed class ZooConfig
         using var text = new StreamReader(new MemoryStream(bytes), encoding);
         foreach (var (key, value, number) in PropertiesFile.Read(text))
         {
-            var line = ParseLine(key, value, $"{path}:{number}");
+            var line = ParseLine(key, value, $"{path}:{number}") with { SourceFile = path };
             _values.Add(line);
             CheckCase(line);
         }
@@ -373,7 +373,7 @@ public sealed class ZooConfig
     private static bool IsServerLine(ConfigValue value) =>
         value.Key.StartsWith(ServerLine.Prefix, StringComparison.Ordinal) && value.Key is not ("server.principal" or "server.realm");
 
-    private static string Source(ConfigValue value) => Regex.Replace(value.Origin, @":\d+$", "");
+    private static string Source(ConfigValue value) => value.SourceFile ?? value.Origin;
 
     private static string NameOf(string key) => key.StartsWith(SuperUserKey + ".", StringComparison.Ordinal) ? SuperUserKey : key;
 

@@ -21,7 +21,7 @@ internal static class HostRules
                 "Correct DNS or /etc/hosts. Or configure another host for the port, and restart the server: "
                 + "this problem stays until then.");
 
-        var listenOnAll = port?.Key is "peer port" ? "set quorumListenOnAllIPs=true" : "make 0.0.0.0 its host";
+        var listenOnAll = port?.Key is ListenAddress.PeerKey ? "set quorumListenOnAllIPs=true" : "make 0.0.0.0 its host";
         return ProblemKinds.LoopbackName.With(
             $"Other machines cannot connect to {port}, because that name was {address} on this one at the last lookup.",
             $"If that lasts, correct /etc/hosts, or {listenOnAll} in the configuration of this server and restart it.");

@@ -76,7 +76,7 @@ internal sealed class ServerListeners(
         }
         catch (StartRefusedException e) when (RebindableListener.IsTaken(e))
         {
-            return e.Message[..(e.Message.IndexOf(". ", StringComparison.Ordinal) + 1)];   // without the advice to choose another port
+            return e.Fact;
         }
     }
 

@@ -17,8 +17,8 @@ internal static class ConfigFiles
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new StartRefusedException($"{name ?? path} cannot be read: {e.Message}"   // without a full stop, it ends with a command
-                + (e.Message.EndsWith('.') ? $" It must be a file that the user {FolderAccess.UserName} may read." : ""), e);
+            var advice = DiskErrors.IsWrongPlace(e) ? "" : $" It must be a file that the user {FolderAccess.UserName} may read.";
+            throw new StartRefusedException($"{name ?? path} cannot be read: {e.Message}{advice}", e);
         }
     }
 

@@ -19,6 +19,9 @@ internal static class DiskErrors
     /// <summary>Creates the error for a path that leads to the wrong place. Without a number it would count as a full disk.</summary>
     public static IOException WrongPlace(string message) => new(message, StaleOnLinux);
 
+    /// <summary>Whether a path leads to the wrong place. Other permissions would not help.</summary>
+    public static bool IsWrongPlace(Exception error) => error.HResult == StaleOnLinux;
+
     /// <summary>Whether there was no space: on the device, in the user's quota, or below the limit for the size of a file.</summary>
     public static bool IsFull(Exception problem) => IsTooLarge(problem) || problem.HResult switch
     {

@@ -19,4 +19,11 @@ public sealed class StartRefusedException : Exception
         : base(message, innerException)
     {
     }
+
+    /// <summary>The problem without the advice, for a caller that has another remedy. By default it is the whole message.</summary>
+    internal string Fact
+    {
+        get => field ?? Message;
+        init;
+    }
 }

@@ -8,6 +8,9 @@ namespace Quorate.Hosts.Tcp;
 /// <param name="Key">The configuration key of the port, for messages.</param>
 public sealed record ListenAddress(string? Host, int Port, string Key)
 {
+    /// <summary>The <see cref="Key"/> of the port for members, which only a server line sets.</summary>
+    internal const string PeerKey = "peer port";
+
     /// <summary>The configuration key of the host, for messages.</summary>
     internal string HostKey { get; init; } = $"{Key}Address";
 
@@ -173,19 +176,20 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
         catch (SocketException e)
         {
             socket.Dispose();
-            throw new StartRefusedException(DescribeBindFailure(e, address), e);
+            if (e.SocketErrorCode is SocketError.AddressAlreadyInUse)
+                throw PortInUse(address, e);
+            throw new StartRefusedException(DescribeBindFailure(e), e);
         }
     }
 
-    private string DescribeBindFailure(SocketException failure, IPAddress address) => failure.SocketErrorCode switch
+    private string DescribeBindFailure(SocketException failure) => failure.SocketErrorCode switch
     {
-        SocketError.AddressAlreadyInUse => DescribePortInUse(address),
         SocketError.AddressNotAvailable => $"This machine has no address {Host}.{LateName()}{OtherId()} {AnotherHost()}.",
         SocketError.AccessDenied => $"This user may not listen on port {Port}. Choose one above 1023: {AnotherPort()}.",
         _ => $"Cannot listen on {this} ({Key}): {failure.Message}",
     };
 
-    private string DescribePortInUse(IPAddress address)
+    private StartRefusedException PortInUse(IPAddress address, SocketException cause)
     {
         var place = Host switch
         {
@@ -195,7 +199,8 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
         };
         var user = UsedFor ?? "another process";
         var exchange = IsListed ? " If the line exchanges two ports of this server, it holds both itself: undo that." : "";
-        return $"Port {Port} on {place} is in use by {user}.{OtherId()} Choose another port: {AnotherPort()}.{exchange}";
+        var fact = $"Port {Port} on {place} is in use by {user}.";
+        return new($"{fact}{OtherId()} Choose another port: {AnotherPort()}.{exchange}", cause) { Fact = fact };
     }
 
     private string DescribeLookupFailure(Exception failure)
@@ -250,7 +255,7 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
             return $"Correct {Line} with quorate members add";
 
         const string ListenOnAll = "if only other machines use this address, set quorumListenOnAllIPs=true";
-        var isForPeers = Key == "peer port";
+        var isForPeers = Key == PeerKey;
         if (IsAlsoListed)
         {
             var correction = $"Correct {Line} in the configuration, start the server, and give that line to quorate members add";

@@ -85,6 +85,15 @@ public sealed class JvmOptionTests : IDisposable
         Assert.Throws<StartRefusedException>(() => Read("", new() { ["JDK_JAVA_OPTIONS"] = "@more", ["JVMFLAGS"] = "@more" }));
     }
 
+    [Fact]
+    public void An_unreadable_file_stops_the_start_only_if_a_source_of_ZooKeeper_includes_it()
+    {
+        using (var file = File.Create(_folder["more"]))
+            file.SetLength(65 << 20);   // permissions would not stop root
+        Assert.NotNull(Read("", new() { ["JDK_JAVA_OPTIONS"] = "@more" }));
+        Assert.Throws<StartRefusedException>(() => Read("", new() { ["JVMFLAGS"] = "@more" }));
+    }
+
     [Theory]
     [InlineData(". FOLDER/more"), InlineData("[ -f more ] && source \"$ZOOCFGDIR/more\""), InlineData(". \"$(dirname \"$0\")\"/more")]
     [InlineData("JVMFLAGS=\"@FOLDER/more\""), InlineData("JVMFLAGS=-XX:VMOptionsFile=FOLDER/more")]
