@@ -99,3 +99,27 @@ def chart(names, rows):
                 parts.append(f'<path d="M{x(min(ratios))} {y}H{x(max(ratios))}" stroke="black"/>')
                 parts.append(f'<text x="{x(max(1, *ratios)) + 6:.1f}" y="{y + 4}">{rounded(quotient, 2)}</text>')
     return '\n'.join([*parts, '</svg>', ''])
+
+
+def timeline(title, lines):
+    """Draws a line for each name through its points of seconds and a count."""
+    left, right, top, bottom = 70, 770, 70, 330
+    colors = ['#3b75af', '#e8a33d', '#888']
+    seconds_max = 5 * math.ceil(max(points[-1][0] for points in lines.values()) / 5)
+    count_max = max(1, *(count for points in lines.values() for _, count in points))
+    parts = [
+        '<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 800 360" font-family="sans-serif" font-size="12">',
+        '<rect width="100%" height="100%" fill="white"/>',
+        f'<text x="16" y="26" font-size="16" font-weight="bold">{title}</text>']
+    for fifth in range(6):
+        x, y = left + (right - left) * fifth / 5, bottom - (bottom - top) * fifth / 5
+        parts.append(f'<path d="M{left} {y}H{right}" stroke="#ddd"/>')
+        parts.append(f'<text x="{left - 8}" y="{y + 4}" text-anchor="end" fill="#555">{count_max * fifth / 5:,.0f}</text>')
+        parts.append(f'<text x="{x}" y="{bottom + 18}" text-anchor="middle" fill="#555">{seconds_max * fifth // 5} s</text>')
+    for index, (name, points) in enumerate(lines.items()):
+        places = ' '.join(f'{left + (right - left) * seconds / seconds_max:.0f},{bottom - (bottom - top) * count / count_max:.0f}'
+                          for seconds, count in points)
+        parts.append(f'<polyline points="{places}" fill="none" stroke="{colors[index]}" stroke-width="2"/>')
+        parts.append(f'<rect x="{left + 200 * index}" y="40" width="12" height="12" fill="{colors[index]}"/>')
+        parts.append(f'<text x="{left + 18 + 200 * index}" y="50">{name}</text>')
+    return '\n'.join([*parts, '</svg>', ''])

@@ -49,16 +49,17 @@ def prepare(options):
     OUT.mkdir(parents=True, exist_ok=True)
     options.data.mkdir(parents=True, exist_ok=True)
     if not shutil.which('cc'):
-        sys.exit('The load generator needs a C compiler. On Debian: apt-get install gcc libc6-dev')
-    for name, *sources in (('load', *(HERE / 'load').glob('*.c')), ('floor', HERE / 'floor.c'),
+        sys.exit('The load generator needs a C compiler and OpenSSL. On Debian: apt-get install gcc libc6-dev libssl-dev')
+    for name, *sources in (('load', *(HERE / 'load').glob('*.c'), '-lssl', '-lcrypto'), ('floor', HERE / 'floor.c'),
                            ('redirect.so', '-shared', '-fPIC', HERE / 'redirect.c')):
         subprocess.run(['cc', '-O2', '-Wall', '-Wextra', '-o', OUT / name, *sources], check=True)
 
 
 def load_command(scenario, members, **options):
     """Returns the command line of the load generator. It watches the last of the members."""
+    ports = [member.secure_port if 'tls' in options else member.port for member in members]
     return [str(OUT / 'load'), scenario, f'--protocol={members[0].product.protocol}', f'--pid={members[-1].process.pid}',
-            *(f'--port={member.port}' for member in members), *(f'--{name}={value}' for name, value in options.items())]
+            *(f'--port={port}' for port in ports), *(f'--{name}={value}' for name, value in options.items())]
 
 
 def load(scenario, members, **options):
@@ -92,6 +93,22 @@ def started(products, size, options, adjust=lambda members: None, **settings):
         yield ensembles
 
 
+def cpu_seconds(process):
+    user, system = Path(f'/proc/{process.pid}/stat').read_text().rpartition(')')[2].split()[11:13]
+    return (int(user) + int(system)) / os.sysconf('SC_CLK_TCK')
+
+
+def make_certificates():
+    """Makes an authority, and a certificate for servers and clients, with keys on P-256. Returns the trust store and the key store."""
+    authority, authority_key, key_store = OUT / 'authority.pem', OUT / 'authority.key', OUT / 'key.pem'
+    request = ['openssl', 'req', '-x509', '-nodes', '-days', '90', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256']
+    subprocess.run([*request, '-subj', '/CN=authority', '-keyout', authority_key, '-out', authority], capture_output=True, check=True)
+    key_store.write_bytes(subprocess.run(
+        [*request, '-subj', '/CN=localhost', '-CA', authority, '-CAkey', authority_key, '-addext', 'basicConstraints=CA:FALSE',
+         '-keyout', '-'], capture_output=True, check=True).stdout)
+    return authority, key_store
+
+
 def leader_last(members):
     return sorted(members, key=lambda member: member.wait_until_serving() == 'leader')
 
@@ -102,7 +119,7 @@ class Member:
     def __init__(self, product, folder, port, command, peer_ports=()):
         self.product, self.folder, self.log, self.port, self.command = product, folder, folder / 'log', port, command
         self.peer_ports, self.environment = peer_ports, dict(os.environ)
-        self.process = None
+        self.process = self.secure_port = None
 
     def start(self):
         with socket.socket() as probe:
@@ -132,8 +149,7 @@ class Member:
         return int(re.search(r'VmRSS:\s*(\d+)', Path(f'/proc/{self.process.pid}/status').read_text())[1]) / 1024
 
     def cpu_seconds(self):
-        user, system = Path(f'/proc/{self.process.pid}/stat').read_text().rpartition(')')[2].split()[11:13]
-        return (int(user) + int(system)) / os.sysconf('SC_CLK_TCK')
+        return cpu_seconds(self.process)
 
     def ask(self, word, timeout=10):
         """Returns the answer to a four-letter word."""
@@ -186,6 +202,16 @@ class ZooCfgProduct(Product):
                 'tickTime=2000', 'initLimit=10', 'syncLimit=5', 'admin.enableServer=false', *lines, *peers, '']))
             members.append(Member(self, home, port + i, [*self.command, home / 'zoo.cfg'], ports[i]))
         return members
+
+    @staticmethod
+    def add_tls(members, trust_store, key_store):
+        """Gives each member a fourth port, with mutual TLS."""
+        for member in members:
+            member.secure_port = member.port + 3 * len(members)
+            with (member.folder / 'zoo.cfg').open('a') as config:
+                print(f'secureClientPort={member.secure_port}', 'secureClientPortAddress=127.0.0.1', f'ssl.keyStore.location={key_store}',
+                      f'ssl.trustStore.location={trust_store}', 'serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory',
+                      sep='\n', file=config)
 
     def mode(self, member):
         # ZooKeeper may never answer a connection that arrives during its start.

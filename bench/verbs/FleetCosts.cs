@@ -4,16 +4,9 @@ using Quorate.Simulation.Times;
 
 namespace Quorate.Bench;
 
-/// <summary>
-/// Simulates fleets of 1,000 to 10,000 sessions with an ephemeral znode and a watch each, and extrapolates their load to a million.
-/// </summary>
-/// <remarks>
-/// The prediction continues the line through the two largest fleets. Members batch more at a higher rate, so it errs on the high side.
-/// </remarks>
+/// <summary>Simulates fleets of 1,000 to 10,000 sessions with an ephemeral znode and a watch each, and prints their load.</summary>
 internal static class FleetCosts
 {
-    private const int Million = 1_000_000;
-
     private static readonly int[] Sizes = [1000, 2000, 5000, 10_000];
 
     /// <summary>The parts of a run, each with the second at which it ends. The run before the first has no clients.</summary>
@@ -26,21 +19,14 @@ internal static class FleetCosts
         Console.WriteLine("\n| for each session | sessions | messages | bytes | flushes | work |");
         Console.WriteLine("|---|--:|--:|--:|--:|--:|");
         for (var part = 0; part < Parts.Length; part++)
-        {
             for (var run = 0; run < Sizes.Length; run++)
-                Print(run == 0 ? Parts[part].Name : "", Sizes[run], count => count(runs[run][part]));
-            var (last, before) = (runs[^1][part], runs[^2][part]);
-            Print("*predicted*", Million, count =>
-                count(last) + Math.Max(0, count(last) - count(before)) * (double)(Million - Sizes[^1]) / (Sizes[^1] - Sizes[^2]));
-        }
+                Print(run == 0 ? Parts[part].Name : "", Sizes[run], runs[run][part]);
         return 0;
     }
 
-    private static void Print(string name, int sessions, Func<Func<Load, long>, double> total) =>
-        Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
-            $"| {name} | {sessions:N0} | {total(static load => load.Messages) / sessions:0.0} "
-            + $"| {total(static load => load.Bytes) / sessions:N0} | {total(static load => load.Flushes) / sessions:0.000} "
-            + $"| {total(static load => load.Work) / sessions:N0} |"));
+    private static void Print(string name, double sessions, Load load) => Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
+        $"| {name} | {sessions:N0} | {load.Messages / sessions:0.0} | {load.Bytes / sessions:N0} "
+        + $"| {load.Flushes / sessions:0.000} | {load.Work / sessions:N0} |"));
 
     private static List<Load> Measure(int sessions)
     {

@@ -69,11 +69,15 @@ bool send_output(Connection *connection)
 {
     size_t length = connection->output.length;
     connection->output.length = 0;
+    if (length > 0 && connection->tls)
+        return tls_send(connection, connection->output.bytes, length) > 0;
     return length == 0 || send(connection->socket, connection->output.bytes, length, MSG_NOSIGNAL) == (ssize_t)length;
 }
 
-bool receive_frames(Connection *connection)
+static bool receive(Connection *connection)
 {
+    if (connection->tls)
+        return tls_receive(connection) != TLS_FAILED;
     Buffer *input = &connection->input;
     uint8_t *end = reserve(input, RECEIVE_BYTES_MIN);
     ssize_t received = recv(connection->socket, end, input->capacity - input->length, 0);
@@ -82,12 +86,20 @@ bool receive_frames(Connection *connection)
     connection->received_bytes += (size_t)received;
     if ((input->length += (size_t)received) == input->capacity)
         reserve(input, 1); // so that the next burst needs one receive
+    return true;
+}
+
+bool receive_frames(Connection *connection)
+{
+    if (!receive(connection))
+        return false;
+    Buffer *input = &connection->input;
     size_t at = 0, frame;
     while ((frame = options.protocol->read_frame(connection, input->bytes + at, input->length - at)) > 0)
         at += frame;
     if (at > 0)
         memmove(input->bytes, input->bytes + at, input->length -= at);
-    return true;
+    return !connection->has_expired;
 }
 
 bool exchange(Connection *connection)

@@ -1,17 +1,21 @@
 // A part of a fleet: sessions that each create an ephemeral, from the first key on, and watch key 0. They ping and reconnect as
-// ZooKeeper's Java client does. A session that has expired ends the program.
+// ZooKeeper's Java client does. Before the command "break", a session that has expired ends the program.
 //
 // It prints "watching" when all sessions watch, and "notified TIME RECONNECTS" when all have their event; the time is that of
-// CLOCK_MONOTONIC. After a line on standard input, all watch again. It ends with standard input.
+// CLOCK_MONOTONIC. It ends with standard input, whose lines are commands:
+//   watch   All sessions watch again.
+//   break   Closes all connections, and prints "broken". From then on, a client whose session has expired opens a new session.
+//   count   Prints "served SESSIONS EXPIRED". A session is served if it is connected, and the server has confirmed its watch.
 #include "load.h"
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/epoll.h>
 #include <unistd.h>
 
 enum { WATCHED_KEY = 0, STARTING_MAX = 100, TICK_MS = 10 };
 
-typedef enum { DOWN, DIALING, ATTACHING, UP } Link;
+typedef enum { DOWN, DIALING, SECURING, ATTACHING, UP } Link;
 typedef enum { NEEDS_EPHEMERAL, NEEDS_WATCH, WATCHING, NOTIFIED, PHASES } Phase;
 
 typedef struct
@@ -25,7 +29,7 @@ typedef struct
 
 static Session *sessions;
 static double *due; // apart from the sessions, since each tick reads all of it
-static int epoll, in_phase[PHASES], reconnects;
+static int epoll, in_phase[PHASES], reconnects, expired;
 
 static double random_fraction(void)
 {
@@ -36,7 +40,7 @@ static void enter(Session *session, Phase phase)
 {
     in_phase[session->phase]--;
     session->phase = phase;
-    if (++in_phase[phase] < options.connections || phase < WATCHING)
+    if (++in_phase[phase] < options.connections || phase < WATCHING || options.replaces_sessions)
         return;
     if (phase == WATCHING)
         puts("watching");
@@ -47,6 +51,13 @@ static void enter(Session *session, Phase phase)
 
 static void disconnect(Session *session)
 {
+    if (session->connection.has_expired)
+    {
+        session->connection.has_expired = false;
+        expired++;
+        enter(session, NEEDS_EPHEMERAL);
+    }
+    tls_free(&session->connection);
     close(session->connection.socket);
     reconnects += session->link == UP;
     session->link = DOWN;
@@ -95,15 +106,32 @@ static void proceed(Session *session)
         disconnect(session);
 }
 
+static void attach(Session *session)
+{
+    session->link = ATTACHING;
+    zookeeper.open(&session->connection);
+    proceed(session);
+}
+
+static void secure(Session *session)
+{
+    session->link = SECURING;
+    int result = tls_handshake(&session->connection);
+    if (result == TLS_FAILED)
+        disconnect(session);
+    else if (result != TLS_WAITS)
+        attach(session);
+}
+
 static void on_ready(Session *session)
 {
     if (session->link == DIALING)
     {
         epoll_ctl(epoll, EPOLL_CTL_MOD, session->connection.socket, &(struct epoll_event){.events = EPOLLIN, .data.ptr = session});
-        session->link = ATTACHING;
-        zookeeper.open(&session->connection);
-        proceed(session);
+        (options.tls ? secure : attach)(session);
     }
+    else if (session->link == SECURING)
+        secure(session);
     else if (session->link != DOWN)
         (receive_frames(&session->connection) ? proceed : disconnect)(session);
 }
@@ -124,15 +152,44 @@ static void on_due(Session *session)
 
 static void watch_again(void)
 {
-    char line[64];
-    if (read(STDIN_FILENO, line, sizeof line) <= 0)
-        exit(0);
     for (Session *session = sessions; session < sessions + options.connections; session++)
     {
         enter(session, NEEDS_WATCH);
         if (session->link == UP)
             proceed(session);
     }
+}
+
+static void break_all(void)
+{
+    options.replaces_sessions = true;
+    for (Session *session = sessions; session < sessions + options.connections; session++)
+        if (session->link != DOWN)
+            disconnect(session);
+    puts("broken");
+}
+
+static void count_served(void)
+{
+    int served = 0;
+    for (Session *session = sessions; session < sessions + options.connections; session++)
+        served += session->link == UP && session->phase == WATCHING && session->connection.answered == session->connection.sent;
+    printf("served %d %d\n", served, expired);
+}
+
+static void on_command(void)
+{
+    char line[64];
+    if (!fgets(line, sizeof line, stdin))
+        exit(0);
+    if (strcmp(line, "watch\n") == 0)
+        watch_again();
+    else if (strcmp(line, "break\n") == 0)
+        break_all();
+    else if (strcmp(line, "count\n") == 0)
+        count_served();
+    else
+        fail("a fleet has no command %s", line);
 }
 
 void run_fleet(void)
@@ -156,7 +213,7 @@ void run_fleet(void)
             if (events[i].data.ptr)
                 on_ready(events[i].data.ptr);
             else
-                watch_again();
+                on_command();
         double now = seconds_now();
         if (now < tick)
             continue;

@@ -82,17 +82,18 @@ static _Noreturn void print_usage(void)
     for (size_t i = 0; i < sizeof scenarios / sizeof *scenarios; i++)
         fprintf(stderr, "  %-10s%s\n", scenarios[i].name, scenarios[i].description);
     fail("name one of these scenarios, and --port (once for each member). Further options: --protocol zookeeper|etcd --pid SERVER\n"
-         "  --connections N --outstanding 1..%d --seconds S --first KEY --keys N --batch N --bytes 0..%d",
+         "  --connections N --outstanding 1..%d --seconds S --first KEY --keys N --batch N --bytes 0..%d --tls PEM (only for a fleet)",
          OUTSTANDING_MAX, VALUE_BYTES_MAX);
 }
 
 static void parse_options(int count, char **arguments)
 {
-    enum { PROTOCOL, PORT, SECONDS, NUMBERS };
+    enum { PROTOCOL, PORT, SECONDS, TLS, NUMBERS };
     int *numbers[] = {
         &options.pid, &options.connections, &options.outstanding, &options.first, &options.keys, &options.batch, &options.value_bytes};
     static const struct option names[] = {
-        {"protocol", 1, NULL, 0}, {"port", 1, NULL, 0}, {"seconds", 1, NULL, 0}, {"pid", 1, NULL, 0}, {"connections", 1, NULL, 0},
+        {"protocol", 1, NULL, 0}, {"port", 1, NULL, 0}, {"seconds", 1, NULL, 0}, {"tls", 1, NULL, 0},
+        {"pid", 1, NULL, 0}, {"connections", 1, NULL, 0},
         {"outstanding", 1, NULL, 0}, {"first", 1, NULL, 0}, {"keys", 1, NULL, 0}, {"batch", 1, NULL, 0}, {"bytes", 1, NULL, 0}, {0}};
     for (int index, result; (result = getopt_long(count, arguments, "", names, &index)) != -1;)
         if (result != 0 || options.port_count == PORTS_MAX)
@@ -103,6 +104,8 @@ static void parse_options(int count, char **arguments)
             options.ports[options.port_count++] = atoi(optarg);
         else if (index == SECONDS)
             options.seconds = atof(optarg);
+        else if (index == TLS)
+            options.tls = optarg;
         else if ((*numbers[index - NUMBERS] = atoi(optarg)) < 0)
             print_usage();
     if (optind != count - 1 || !options.port_count || !options.connections || !options.outstanding || !options.keys || !options.batch

@@ -59,6 +59,8 @@ typedef struct
     uint32_t events;
     size_t received_bytes;
     size_t listed_bytes;     // how much the client knows of the list that it watches
+    bool has_expired;        // the server has refused to attach its session; the next open asks for a new session
+    struct ssl_st *tls;      // null for a plain connection
     void *state;             // belongs to the protocol
 } Connection;
 
@@ -82,6 +84,8 @@ typedef struct
     int ports[PORTS_MAX], port_count;
     int pid, connections, outstanding, first, keys, batch, value_bytes;
     double seconds;
+    bool replaces_sessions; // whether an expired session is replaced; otherwise it ends the program
+    const char *tls;        // the PEM file with the certificate and the key of a fleet; null without TLS
 } Options;
 
 extern const Protocol zookeeper, etcd;
@@ -106,6 +110,13 @@ bool send_output(Connection *);
 bool receive_frames(Connection *);
 // Sends the output, and waits for all replies.
 bool exchange(Connection *);
+
+// The first three return a positive number when they have succeeded. tls_receive appends to the input.
+enum { TLS_FAILED = -1, TLS_WAITS = 0 };
+int tls_handshake(Connection *);
+int tls_send(Connection *, const void *bytes, size_t length);
+int tls_receive(Connection *);
+void tls_free(Connection *);
 
 // Connections, spread over options.ports. If one is lost, the program fails.
 typedef struct

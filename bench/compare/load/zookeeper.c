@@ -142,10 +142,17 @@ static void close_session(Connection *connection)
     end_frame(&connection->output, begin_request(connection, OP_CLOSE_SESSION));
 }
 
-static void read_session(Session *session, const uint8_t *frame, size_t length)
+static void read_session(Connection *connection, const uint8_t *frame, size_t length)
 {
-    if (length < CONNECT_PASSWORD + PASSWORD_BYTES || read_int(frame + CONNECT_TIMEOUT) <= 0)
+    Session *session = connection->state;
+    connection->has_expired = length < CONNECT_PASSWORD + PASSWORD_BYTES || read_int(frame + CONNECT_TIMEOUT) <= 0;
+    if (connection->has_expired && !options.replaces_sessions)
         fail("the server refuses a session, or it has expired");
+    if (connection->has_expired)
+    {
+        *session = (Session){0};
+        return;
+    }
     memcpy(session->id, frame + CONNECT_ID, sizeof session->id);
     memcpy(session->password, frame + CONNECT_PASSWORD, PASSWORD_BYTES);
 }
@@ -178,7 +185,7 @@ static size_t read_frame(Connection *connection, const uint8_t *bytes, size_t av
     size_t length = 4 + (size_t)read_int(bytes);
     if (connection->answered == 0)
     {
-        read_session(connection->state, bytes, length);
+        read_session(connection, bytes, length);
         connection->answered++;
     }
     else if (length < REPLY_BODY)
