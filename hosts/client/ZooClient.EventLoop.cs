@@ -299,7 +299,7 @@ public sealed partial class ZooClient
     private void Arm()
     {
         var next = Instant.Earlier(Instant.Later(_client.NextDeadline, _readsUntil), Instant.Earlier(RecipesDue, GuardedDue));
-        if (_runs.Exists(static run => run.IsHeld))
+        if (_runs.HasHolders)
             next = Instant.Earlier(next, Now + ClockCheckInterval);
         if (next >= _armedFor)
             return;

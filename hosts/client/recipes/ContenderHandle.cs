@@ -69,8 +69,6 @@ internal sealed class ContenderHandle : ICompletion, IDisposable
     /// <summary>Whether it is too late to cancel.</summary>
     public bool IgnoresLeave => _isAcquired && Volatile.Read(ref _isReleased) == 0;
 
-    public bool IsHeld => _isAcquired && _ending == LeaseEndReason.None;
-
     /// <summary>Whether the last refused request was refused by this client, not by a server.</summary>
     public bool IsRefusedHere { get; set; }
 

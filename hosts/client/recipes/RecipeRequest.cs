@@ -3,7 +3,15 @@ namespace Quorate;
 /// <summary>A request of a recipe. No caller awaits it.</summary>
 internal sealed class RecipeRequest : ClientOperation
 {
-    public RecipeRequest(ContenderHandle run, ulong ticket, OpCode op) => (Run, Ticket, Op) = (run, ticket, op);
+    public RecipeRequest(ContenderHandle run, ulong ticket, OpCode op, ReadOnlySpan<byte> record)
+    {
+        (Run, Ticket, Op) = (run, ticket, op);
+        if (op == OpCode.GetData)
+            WatchedPath = new JuteReader(record).NonNull().ToArray();
+    }
+
+    /// <summary>The znode that the request watches if it succeeds, in UTF-8; null for none.</summary>
+    public byte[]? WatchedPath { get; }
 
     public ContenderHandle Run { get; }
 

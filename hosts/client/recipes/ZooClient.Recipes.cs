@@ -3,8 +3,8 @@ namespace Quorate;
 // Recipes. They run inside the client's lock, one step at a time, so that they see the same session state and fence as the client.
 public sealed partial class ZooClient
 {
-    private readonly List<ContenderHandle> _runs = [];
     private readonly RecipeEffects _recipeEffects = new();
+    private ContenderTable<ContenderHandle> _runs = new();
     private SeededRandom? _recipeRandom;
     private bool _isClosing;   // the session is being closed; for recipes it has ended
 
@@ -70,16 +70,7 @@ public sealed partial class ZooClient
     private ContenderQueue Queue(string path, LeaseOptions? options) => new(new(this), path, options);
 
     /// <summary>When the next timer of a recipe is due.</summary>
-    private Instant RecipesDue
-    {
-        get
-        {
-            var due = Instant.Never;
-            foreach (var run in _runs)
-                due = Instant.Earlier(due, run.Contender.DueAt(_client.FenceAt));
-            return due;
-        }
-    }
+    private Instant RecipesDue => _runs.DueAt(_client.FenceAt);
 
     /// <summary>Processes a fence that was reached before any other event, since that might advance the fence.</summary>
     private void TickRecipes()
@@ -89,15 +80,16 @@ public sealed partial class ZooClient
         var now = Now;
         if (GuardedDue <= now)
             WithdrawGuarded(now);
-        for (var i = _runs.Count - 1; i >= 0; i--)
-            if (_runs[i].Contender.DueAt(_client.FenceAt) <= now)
-                Feed(_runs[i], Input(RecipeInputKind.Tick, now));
+        if (RecipesDue > now)
+            return;
+        foreach (var run in _runs.TakeDue(now, _client.FenceAt))
+            Feed(run, Input(RecipeInputKind.Tick, now));
     }
 
     private void Begin(ContenderHandle run)
     {
         _client.Step(new() { Now = Now, Kind = ClientInputKind.UseFence }, _effects);
-        _runs.Add(run);
+        _runs.Add(run.Contender, run);
         Feed(run, Input(RecipeInputKind.Tick, Now));
     }
 
@@ -111,6 +103,8 @@ public sealed partial class ZooClient
     {
         if (effect.Error is ErrorCode.ThrottledOp or ErrorCode.BadArguments)
             request.Run.IsRefusedHere = effect.Outcome != RequestOutcome.Answered;
+        if (request.WatchedPath is { } path && effect is { Outcome: RequestOutcome.Answered, Error: ErrorCode.Ok })
+            _runs.Watched(request.Run.Contender, path);
         Feed(request.Run, Input(RecipeInputKind.Done, Now) with
         {
             Ticket = request.Ticket,
@@ -123,20 +117,23 @@ public sealed partial class ZooClient
     /// <summary>Ends all recipes when the session is being closed, before the request is sent.</summary>
     private void EndRecipes()
     {
-        for (var i = _runs.Count - 1; i >= 0; i--)
-            Feed(_runs[i], Input(RecipeInputKind.State, Now));
+        foreach (var run in _runs.All())
+            Feed(run, Input(RecipeInputKind.State, Now));
     }
 
-    /// <summary>Passes a watch event or the new session state to all recipes.</summary>
+    /// <summary>Passes a watch event to the recipes that wait for it, or the new session state to all.</summary>
     private void ShowRecipes(in ClientEffect effect)
     {
-        if (_runs.Count == 0)
+        var what = effect.Event;
+        var isEvent = effect.Kind == ClientEffectKind.Event;
+        var runs = isEvent ? _runs.TakeWatchers(what, _effects.Bytes(effect)) : _runs.All();
+        if (runs.Count == 0)
             return;
-        var (kind, what) = (effect.Kind == ClientEffectKind.Event ? RecipeInputKind.Event : RecipeInputKind.State, effect.Event);
+        var kind = isEvent ? RecipeInputKind.Event : RecipeInputKind.State;
         var path = _effects.Bytes(effect).ToArray();   // requests of a recipe may overwrite the buffer
         var now = Now;
-        for (var i = _runs.Count - 1; i >= 0; i--)
-            Feed(_runs[i], Input(kind, now) with { Event = what, Bytes = path });
+        foreach (var run in runs)
+            Feed(run, Input(kind, now) with { Event = what, Bytes = path });
     }
 
     /// <summary>
@@ -160,21 +157,21 @@ public sealed partial class ZooClient
         for (var i = 0; i < _recipeEffects.Count; i++)
         {
             var effect = _recipeEffects[i];
+            var record = _recipeEffects.Record(effect);
             if (effect.Kind == RecipeEffectKind.Request)
-                Request(new RecipeRequest(run, effect.Ticket, effect.Op), _recipeEffects.Record(effect), input.Now);
+                Request(new RecipeRequest(run, effect.Ticket, effect.Op, record), record, input.Now);
             else
                 run.Handle(effect);
         }
         _recipeEffects.Clear();
-        if (run.Contender.IsOver)
-            _runs.Remove(run);
+        _runs.Stepped(run.Contender);
     }
 
     private void BreakRecipes(Exception problem)
     {
         _recipeEffects.Clear();
-        foreach (var run in _runs)
+        foreach (var run in _runs.All())
             run.Fail(problem);
-        _runs.Clear();
+        _runs = new();
     }
 }

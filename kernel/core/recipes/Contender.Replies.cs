@@ -41,10 +41,26 @@ internal sealed partial class Contender
                 OwnZnodeGone(effects);
         }
         else if (_predecessors.Find(name) is var position and >= 0)
+            PredecessorChanged(ref _predecessors[position], isGone);
+    }
+
+    private void PredecessorChanged(ref Predecessors.Predecessor predecessor, bool isGone)
+    {
+        // The watch shows that both znodes existed together. So their numbers come from the same counter.
+        var wasNearest = predecessor.IsWatched && _predecessors.IsOrderKnown && _settings.LockMode.Permits == 1;
+        var awaitsList = _isQueueStale || _listing != 0;
+        predecessor.IsWatched = false;
+        if (!isGone)
+            return;
+        if (awaitsList || !wasNearest || !LocalQueue.HasHeld(predecessor.Name))
         {
-            _predecessors[position].IsWatched = false;
-            _isQueueStale |= isGone;
+            _isQueueStale = true;
+            return;
         }
+        // Nobody is ahead. A list would also show that the contender's own znode still exists, so a new read has to show that.
+        _predecessors.Clear();
+        _isWatched = false;
+        _verifying = 0;
     }
 
     private void Created(in RecipeInput input, RecipeEffects effects)
@@ -71,8 +87,14 @@ internal sealed partial class Contender
     private void SetOwnName(ReadOnlySpan<byte> name)
     {
         _ownName = name.ToArray();
-        if (_phase == Phase.Joining)
-            _phase = Phase.Waiting;
+        if (_phase != Phase.Joining)
+            return;
+        _phase = Phase.Waiting;
+        if (!_settings.LockMode.IsExclusive || LocalQueue.Joined(_ownName) is not { } ahead)
+            return;
+        _predecessors.Follow(ahead);
+        _isListed = true;
+        _isQueueStale = false;
     }
 
     private void CreateRefused(in RecipeInput input, RecipeEffects effects)
@@ -178,6 +200,7 @@ internal sealed partial class Contender
     {
         var reader = new JuteReader(body);
         predecessor.IsWatched = true;
+        HasSeenQueue = true;
         if (DataReply.Read(ref reader).Stat.Czxid > Token && _predecessors.RuleOut(predecessor.Name))
             _isQueueStale |= _listing == 0;   // a list that is under way will leave it out
     }

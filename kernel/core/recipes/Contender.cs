@@ -18,7 +18,7 @@ namespace Quorate.Kernel.Recipes;
 /// <item>The first input is a tick. A due tick (<see cref="DueAt"/>) comes before other inputs, with the fence as it was then. So the
 /// recipe notices a reached fence even if the next input would advance it.</item>
 /// <item>Requests are sent in order, on the session for which they were made, and each is completed once.</item>
-/// <item>The recipe receives every change of the session's state and every watch event. It ignores those that it does not need.</item>
+/// <item>The recipe receives every change of the session's state and the events of its watches. It ignores other events.</item>
 /// <item>Effects are performed in order. So the owner gives up a lock before the request that releases it is sent
 /// (docs/design.md#recipes).</item>
 /// </list>
@@ -37,7 +37,7 @@ internal sealed partial class Contender
     private bool _needsSync;             // no sync has followed that create, or the last one has failed
     private bool _isWatched;             // the znode exists, belongs to this session and is watched
     private bool _isQueueStale = true;   // the queue has changed since it was listed, or was never listed
-    private bool _isListed;              // the predecessors come from a list that contained the contender's znode
+    private bool _isListed;              // the predecessors come from a list with the contender's znode, or from the local queue
     private bool _wasFenced;             // no predecessor was left when the fence was reached
     private bool _isOverloaded;          // no requests are sent until the pause is over
     private bool _isWaitOver;            // the timeout has passed, but it is not known yet whether the lock is free
@@ -101,6 +101,15 @@ internal sealed partial class Contender
     /// <summary>The number of znodes that turned out to be later when they were read; 0 before the end of the counter.</summary>
     public int RuledOut => _predecessors.RuledOut;
 
+    /// <summary>The path of the queue, in UTF-8.</summary>
+    public ReadOnlySpan<byte> Path => _settings.Path.Span;
+
+    /// <summary>Whether the lock was acquired, and no step has ended it yet.</summary>
+    public bool IsHolder => _phase == Phase.Holding;
+
+    /// <summary>What the contender shares with the others of its session and path. Set it before the first reply.</summary>
+    public LocalQueue LocalQueue { get; set; } = new();
+
     private Instant GivesUpAt => _isWaitOver ? _settings.TryUntil : _settings.WaitUntil;
 
     /// <summary>Processes an input and appends the resulting actions to <paramref name="effects"/>.</summary>
@@ -126,7 +135,7 @@ internal sealed partial class Contender
     {
         if (input.Now < _settings.WaitUntil)
             return false;
-        var mustWait = _isListed && !_isQueueStale && _listing == 0 && _predecessors.MustWait;
+        var mustWait = HasSeenQueue && _isListed && !_isQueueStale && _listing == 0 && _predecessors.MustWait;
         _isWaitOver = input.Now < _settings.TryUntil && input.State == SessionState.Connected && !mustWait;
         return !_isWaitOver;
     }
@@ -220,6 +229,8 @@ internal sealed partial class Contender
     {
         Invariant.Holds(_phase == Phase.Waiting && _isWatched && _isListed && _ownName is not null);
         (_phase, Guard) = (Phase.Holding, new(PathOf(_ownName)));
+        if (_settings.LockMode.IsExclusive)
+            LocalQueue.Acquired(_ownName);
         effects.Acquire(Token);
     }
 
@@ -253,6 +264,7 @@ internal sealed partial class Contender
     /// </summary>
     private void End(LeaseEndReason reason, RecipeEffects effects, ErrorCode error = ErrorCode.Ok)
     {
+        LocalQueue.Leaves(_ownName);
         _phase = Phase.Releasing;
         _isOverloaded = false;
         _pausesUntil = Instant.Origin;
@@ -279,6 +291,7 @@ internal sealed partial class Contender
     /// </summary>
     private void OwnZnodeGone(RecipeEffects effects)
     {
+        LocalQueue.Leaves(_ownName);
         _ownName = null;
         _isWatched = _isListed = _wasFenced = false;
         _isQueueStale = true;

@@ -29,6 +29,9 @@ internal sealed class LockMode
     /// <summary>The number of permits of a semaphore; 1 for all other modes.</summary>
     public int Permits { get; }
 
+    /// <summary>Whether a holder in this mode shares the lock with nobody.</summary>
+    public bool IsExclusive => Permits == 1 && _marker != CuratorRead && _marker != KazooRead;
+
     /// <summary>Creates the mode of a leader election: a single leader, with the others waiting in order.</summary>
     public static LockMode Election(LeaseLayout layout = LeaseLayout.Curator) => Of(layout, CuratorLatch, KazooLock);
 

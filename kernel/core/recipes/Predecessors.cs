@@ -77,6 +77,12 @@ internal sealed class Predecessors(LockMode mode)
 
     public void Clear() => (_nearest, _isExcluded, _isFirstList, _maybeEarlier, _ruledOut) = ([], false, true, null, 0);
 
+    /// <summary>Whether the numbers have told the order of all znodes, so that the first predecessor is certainly the nearest.</summary>
+    public bool IsOrderKnown => _maybeEarlier is null;
+
+    /// <summary>Takes a znode that excludes the contender and is directly ahead of it, in place of a first list.</summary>
+    public void Follow(byte[] name) => (_nearest, _isExcluded) = ([new() { Name = name }], true);
+
     public int Find(ReadOnlySpan<byte> name)
     {
         for (var i = 0; i < _nearest.Length; i++)

@@ -1,4 +1,5 @@
 using Quorate.Hosts.Memory;
+using Quorate.Tests.Recipes;
 
 namespace Quorate.Tests.ZooClients;
 
@@ -30,6 +31,21 @@ public class LeaseTests
             await using var read = await client.ReadWriteLock("/r").AcquireReadLockAsync(timeout, Cancel);
             Assert.True(held.MayAct && read.MayAct);
         }
+    }
+
+    [Fact]
+    public async Task The_replies_for_a_waiter_do_not_grow_with_the_waiters_of_its_session()
+    {
+        const int Waiters = 300;
+        using var ensemble = MemoryEnsemble.Start();
+        var transport = new BreakableTransport(new MemoryTransport(ensemble));
+        await using var client = await ZooClient.ConnectAsync(At(ensemble) with { Transport = transport }, Cancel);
+        var first = await client.Lock("/l").AcquireAsync(cancellationToken: Cancel);
+        var waiting = Enumerable.Range(0, Waiters).Select(_ => client.Lock("/l").AcquireAsync(null, Cancel).AsTask()).ToList();
+        await first.DisposeAsync();
+        foreach (var next in waiting)
+            await (await next.WaitAsync(TestTimeout, Cancel)).DisposeAsync();
+        Assert.InRange(transport.BytesReceived, 1, Waiters * 1500);   // one list of the queue has 18,000 bytes
     }
 
     [Fact]

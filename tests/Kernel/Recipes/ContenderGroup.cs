@@ -16,11 +16,13 @@ internal sealed class ContenderGroup
     private readonly SortedDictionary<string, (long Owner, long Czxid)> _tree = new(StringComparer.Ordinal);
     private readonly SeededRandom _random;
     private readonly Participant[] _participants;
-    private int _counter = int.MaxValue - 4;   // overflows soon
+    private int _counter;
     private long _zxid;
 
-    public ContenderGroup(LockMode[] modes, ulong seed)
+    /// <summary>Creates the contenders. By default their counter overflows soon.</summary>
+    public ContenderGroup(LockMode[] modes, ulong seed, int firstNumber = int.MaxValue - 4)
     {
+        _counter = firstNumber;
         _random = new(seed);
         _participants = new Participant[modes.Length];
         for (var i = 0; i < modes.Length; i++)
@@ -86,6 +88,11 @@ internal sealed class ContenderGroup
         public bool MayAct => Contender.MayAct(default, Instant.Never);
 
         public int Wins { get; private set; }
+
+        /// <summary>The names of the znodes that exist and were created before the contender's own.</summary>
+        public IEnumerable<byte[]> Earlier => from znode in _group._tree
+                                              where znode.Value.Czxid < Contender.Token.Value
+                                              select Encoding.UTF8.GetBytes(znode.Key[3..]);
 
         public void Leave() => Step(Input(RecipeInputKind.Release));
 

@@ -1,3 +1,4 @@
+using CsCheck;
 using Quorate.Kernel.Recipes;
 
 namespace Quorate.Tests.Recipes;
@@ -32,6 +33,37 @@ public sealed class ContenderGroupTests
                     group.DeleteAny();
             Finish(group, static _ => true, seed);
         }
+    }
+
+    /// <summary>Most contenders know of each other, as those of one session do. Some give up, and some lose their znodes.</summary>
+    [Fact]
+    public void Contenders_that_save_lists_overtake_nobody_and_all_get_their_turn()
+    {
+        LockMode[] kinds = [LockMode.Lock(), LockMode.Lock(), LockMode.Write(), LockMode.Read(), LockMode.Semaphore(2)];
+        var mode = Gen.Int[0, kinds.Length - 1].Select(kind => kinds[kind]);
+        Gen.Select(mode.Array[3, 8], Gen.Int, Gen.Bool).Sample(static (modes, seed, counterEnds) =>
+        {
+            var random = new Random(seed);
+            var group = new ContenderGroup(modes, (ulong)seed, counterEnds ? int.MaxValue - 3 : 0);
+            var all = group.Participants;
+            foreach (var participant in all.Where(_ => random.Next(5) > 0))
+                participant.Contender.LocalQueue = all[0].Contender.LocalQueue;
+            for (var steps = 0; all.Any(static one => !one.Contender.IsOver); steps++)
+            {
+                Assert.True(steps < StepsMax);
+                if (random.Next(60) == 0)
+                    all[random.Next(all.Count)].Leave();
+                if (random.Next(200) == 0)
+                    group.DeleteAny();
+                if (!group.Step(withBreaks: steps < 100))
+                    all.FirstOrDefault(static one => one.MayAct)?.Leave();
+                foreach (var (holder, own) in all.Zip(modes).Where(static pair => pair.First.MayAct))
+                {
+                    var ahead = holder.Earlier.Where(name => !own.ReadsWith(name)).ToList();
+                    Assert.True(ahead.Count < own.Permits && ahead.TrueForAll(name => own.SharesPermitsWith(name)));
+                }
+            }
+        }, iter: 3000);
     }
 
     private static void Run(Func<LockMode[]> modes, Func<bool[], bool> isAllowed)

@@ -19,7 +19,7 @@ internal sealed partial class ScriptedContender
     private readonly List<string> _output = [];
     private string _prefix = "";
 
-    public ScriptedContender(LockMode? mode = null, Instant? waitUntil = null, string path = Queue)
+    public ScriptedContender(LockMode? mode = null, Instant? waitUntil = null, string path = Queue, Instant? tryUntil = null)
     {
         Contender = new(new()
         {
@@ -27,6 +27,7 @@ internal sealed partial class ScriptedContender
             LockMode = mode ?? LockMode.Lock(),
             Data = "me"u8.ToArray(),
             WaitUntil = waitUntil ?? Instant.Never,
+            TryUntil = tryUntil ?? Instant.Origin,
         }, seed: 1);
         Tick();
     }

@@ -1,0 +1,138 @@
+namespace Quorate.Kernel.Recipes;
+
+/// <summary>The contenders of a session, indexed so that a tick or a watch event reaches only those that it concerns.</summary>
+/// <remarks>
+/// The fence moves with each pong, and is the same for all holders. So it is not among the timers: the holders are only counted, and
+/// searched once it is reached. All results are copies, because the driver changes the table while it goes through them.
+/// </remarks>
+/// <typeparam name="TOwner">What the driver keeps for each contender.</typeparam>
+internal sealed class ContenderTable<TOwner>
+{
+    private readonly List<Entry?> _slots = [];
+    private readonly Stack<int> _freeSlots = new();
+    private readonly Dictionary<Contender, Entry> _entries = [];
+    private readonly Dictionary<string, LocalQueue> _queues = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, List<Entry>> _watchers = new(StringComparer.Ordinal);
+    private readonly Deadlines _timers = new();
+    private int _holders;
+
+    private sealed class Entry(TOwner owner, int slot, string queue)
+    {
+        public TOwner Owner => owner;
+
+        public int Slot => slot;
+
+        public string Queue => queue;
+
+        public List<string> WatchedPaths { get; } = [];
+
+        public bool IsHolder { get; set; }
+    }
+
+    public int Count => _entries.Count;
+
+    public bool HasHolders => _holders > 0;
+
+    /// <summary>Returns when the next tick of a contender is due, if the session's fence is at <paramref name="fenceAt"/>.</summary>
+    public Instant DueAt(Instant fenceAt) => HasHolders ? Instant.Earlier(_timers.Earliest, fenceAt) : _timers.Earliest;
+
+    /// <summary>Adds a contender before its first step.</summary>
+    public void Add(Contender contender, TOwner owner)
+    {
+        if (!_freeSlots.TryPop(out var slot))
+        {
+            slot = _slots.Count;
+            _slots.Add(null);
+        }
+        var entry = new Entry(owner, slot, Key(contender.Path));
+        _slots[slot] = entry;
+        _entries.Add(contender, entry);
+        if (!_queues.TryGetValue(entry.Queue, out var queue))
+            _queues.Add(entry.Queue, queue = contender.LocalQueue);
+        queue.Contenders++;
+        contender.LocalQueue = queue;
+    }
+
+    /// <summary>Follows the state of a contender after each of its steps, and removes it when it is over.</summary>
+    public void Stepped(Contender contender)
+    {
+        if (!_entries.TryGetValue(contender, out var entry))
+            return;
+        if (entry.IsHolder != contender.IsHolder)
+            _holders += contender.IsHolder ? 1 : -1;
+        entry.IsHolder = contender.IsHolder;
+        var due = contender.DueAt(fenceAt: Instant.Never);
+        if (due == Instant.Never || contender.IsOver)
+            _timers.Clear(entry.Slot);
+        else
+            _timers.Set(entry.Slot, due);
+        if (contender.IsOver)
+            Remove(contender, entry);
+    }
+
+    /// <summary>Records that a reply has confirmed a watch of a contender. The next event of that path is for this contender.</summary>
+    public void Watched(Contender contender, ReadOnlySpan<byte> path)
+    {
+        var key = Key(path);
+        if (!_entries.TryGetValue(contender, out var entry) || entry.WatchedPaths.Contains(key))
+            return;
+        entry.WatchedPaths.Add(key);
+        if (!_watchers.TryGetValue(key, out var watchers))
+            _watchers.Add(key, watchers = []);
+        watchers.Add(entry);
+    }
+
+    /// <summary>Removes the watches that an event triggers, and returns their contenders.</summary>
+    public IReadOnlyList<TOwner> TakeWatchers(WatchEvent what, ReadOnlySpan<byte> path)
+    {
+        if (_watchers.Count == 0 || what == WatchEvent.NodeChildrenChanged)
+            return [];
+        var key = Key(path);
+        if (!_watchers.Remove(key, out var watchers))
+            return [];
+        foreach (var entry in watchers)
+            entry.WatchedPaths.Remove(key);
+        return watchers.ConvertAll(static entry => entry.Owner);
+    }
+
+    /// <summary>Returns the contenders whose tick is due. Each of them must get it.</summary>
+    public List<TOwner> TakeDue(Instant now, Instant fenceAt)
+    {
+        if (HasHolders && fenceAt <= now)
+            foreach (var entry in _slots)
+                if (entry is { IsHolder: true })
+                    _timers.Set(entry.Slot, fenceAt);
+        var due = new List<TOwner>();
+        while (_timers.TryTake(now, out var slot))
+            due.Add(_slots[slot]!.Owner);
+        return due;
+    }
+
+    /// <summary>Returns all contenders, for a change of the session's state.</summary>
+    public List<TOwner> All()
+    {
+        var all = new List<TOwner>(Count);
+        foreach (var entry in _slots)
+            if (entry is not null)
+                all.Add(entry.Owner);
+        return all;
+    }
+
+    private void Remove(Contender contender, Entry entry)
+    {
+        foreach (var path in entry.WatchedPaths)
+        {
+            var watchers = _watchers[path];
+            watchers.Remove(entry);
+            if (watchers.Count == 0)
+                _watchers.Remove(path);
+        }
+        if (--contender.LocalQueue.Contenders == 0)
+            _queues.Remove(entry.Queue);
+        _entries.Remove(contender);
+        _slots[entry.Slot] = null;
+        _freeSlots.Push(entry.Slot);
+    }
+
+    private static string Key(ReadOnlySpan<byte> path) => Encoding.Latin1.GetString(path);
+}

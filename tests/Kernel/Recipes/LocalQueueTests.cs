@@ -1,0 +1,62 @@
+using System.Text;
+using Quorate.Kernel;
+using Quorate.Kernel.Recipes;
+using Quorate.Kernel.Wire;
+
+namespace Quorate.Tests.Recipes;
+
+/// <summary>Contenders of one session, which list the queue only if they cannot know it (kernel/docs/design.md#recipes).</summary>
+public sealed class LocalQueueTests
+{
+    private const string Own = "~lock-0000000004";
+
+    [Fact]
+    public void The_successor_of_a_holder_checks_its_own_znode_in_place_of_a_list()
+    {
+        var (next, ahead) = Behind(ScriptedContender.Leading());
+        next.Read(0x77).TakeOutput();
+        Assert.Equal($"GetData /q/{Own}", next.Event(ahead).TakeOutput());
+        Assert.Equal("Won 0x78", next.Read(0x78).TakeOutput());
+    }
+
+    [Fact]
+    public void A_successor_whose_znode_was_deleted_with_that_of_the_holder_joins_again()
+    {
+        var (next, ahead) = Behind(ScriptedContender.Leading());
+        next.Read(0x77).Event(ahead).TakeOutput();
+        Assert.Equal("Create /q/~lock-", next.Answer(OpCode.GetData, ErrorCode.NoNode).TakeOutput());
+    }
+
+    [Fact]
+    public void The_successor_of_a_waiter_that_gives_up_lists_the_queue()
+    {
+        var (next, ahead) = Behind(ScriptedContender.Waiting());
+        Assert.Equal("GetChildren /q", next.Read(0x77).Event(ahead).TakeOutput());
+    }
+
+    /// <summary>The path may have been deleted and created again, so that another client has the holder's number.</summary>
+    [Fact]
+    public void A_holder_that_was_never_seen_beside_the_own_znode_proves_nothing()
+    {
+        var (next, ahead) = Behind(ScriptedContender.Leading());
+        Assert.Equal("GetChildren /q", next.Event(ahead).TakeOutput());
+    }
+
+    [Fact]
+    public void A_try_without_waiting_fails_only_when_a_server_has_shown_the_holder()
+    {
+        var (next, _) = Behind(ScriptedContender.Leading(), waitUntil: ScriptedContender.At(100));
+        Assert.Equal($"Ended TimedOut; Delete /q/{Own}", next.Read(0x77).TakeOutput());
+        Assert.True(next.Contender.HasSeenQueue);
+    }
+
+    private static (ScriptedContender Next, string Ahead) Behind(ScriptedContender first, Instant? waitUntil = null)
+    {
+        var ahead = Encoding.UTF8.GetString(first.Contender.Name);
+        var next = new ScriptedContender(waitUntil: waitUntil, tryUntil: ScriptedContender.At(105));
+        next.Contender.LocalQueue = first.Contender.LocalQueue;
+        next.TakeOutput();
+        Assert.Equal($"GetData /q/{Own}; GetData /q/~lock-0000000003", next.Created(Own).Read(0x78).TakeOutput());
+        return (next, ahead);
+    }
+}
