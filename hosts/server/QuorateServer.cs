@@ -26,7 +26,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     private ConnectionLimiter? _connectionLimiter;
     private ServerListeners? _listeners;
     private DataFolder? _folder;
-    private DiskThread? _disk;
+    private DiskThreads? _disk;
     private KernelThread? _kernel;
     private Mailbox<QueuedInput>? _mailbox;
     private PeerLinks? _links;

@@ -33,12 +33,13 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
 
     private static readonly TimeSpan DescriptorWait = TimeSpan.FromMilliseconds(50);
 
-    private readonly ConcurrentDictionary<DiskFile, SafeFileHandle> _open = [];   // FindLost reads it on another thread
+    private readonly ConcurrentDictionary<DiskFile, SafeFileHandle> _open = [];
     private readonly ConcurrentDictionary<DiskFile, long> _lengths = [];   // what each open file has at least
-    private SegmentPadding? _padding;   // of the newest segment
+    private readonly Lock _settingAside = new();   // files of different threads share the folder
+    private volatile SegmentPadding? _padding;   // of the newest segment
     private volatile Exception? _failedFlush;   // the first failure that may affect other files
-    private Task _closed = Task.CompletedTask;   // completes when the handles of all deleted files are closed
-    private bool _hasWritten;
+    private volatile Task _closed = Task.CompletedTask;   // completes when the handles of all deleted segments are closed
+    private volatile bool _hasWritten;
 
     /// <summary>The locked folders. No file is created while another folder is at their path: it would be missing after a mount.</summary>
     public DataFolder? Folders { get; init; }
@@ -101,6 +102,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
                 return DiskOutcome.Done;
             var begun = Stopwatch.GetTimestamp();
             FileSync.Flush(handle, PathOf(file));
+            RefuseAfterFailure();   // a flush on another thread may have failed meanwhile
             var taken = Stopwatch.GetElapsedTime(begun);
             HostMeters.Flushes.Record(taken.TotalMilliseconds);
             if (taken >= slowFlush)
@@ -128,7 +130,10 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
             }
             finally
             {
-                _closed = _closed.ContinueWith(_ => handle?.Dispose(), TaskScheduler.Default);
+                if (file.Kind == DiskFileKind.Journal)
+                    _closed = _closed.ContinueWith(_ => handle?.Dispose(), TaskScheduler.Default);
+                else
+                    handle?.Dispose();
             }
             return DiskOutcome.Done;
         }
@@ -144,8 +149,11 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
         {
             RefuseAfterFailure();
             var (copy, mayChange) = (file.ToSetAside(), file.Kind is DiskFileKind.Superblock or DiskFileKind.TailMark);
-            WithDescriptor(FolderOf(copy), FileSync.CreateFolder);
-            WithDescriptor(PathOf(copy), path => FileSync.Copy(PathOf(file), path, mayChange));
+            lock (_settingAside)
+            {
+                WithDescriptor(FolderOf(copy), FileSync.CreateFolder);
+                WithDescriptor(PathOf(copy), path => FileSync.Copy(PathOf(file), path, mayChange));
+            }
             return DiskOutcome.Done;
         }
         catch (Exception e) when (DiskErrors.IsFileError(e))

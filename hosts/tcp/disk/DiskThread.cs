@@ -1,7 +1,7 @@
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>
-/// The thread that waits for the disk. It executes the kernel's requests in order and queues an input for each outcome. So a flush
+/// A thread that waits for the disk. It executes the kernel's requests in order and queues an input for each outcome. So a flush
 /// completes after all earlier writes.
 /// </summary>
 /// <remarks>
@@ -32,28 +32,22 @@ internal sealed class DiskThread
         _thread.Name = "quorate disk";
     }
 
-    /// <summary>The file of the last read that was requested. Recovery has one read outstanding at a time. Kernel thread only.</summary>
-    public DiskFile LastRead { get; private set; }
-
     public void Start() => _thread.Start();
 
     /// <summary>Queues a request. Its outcome becomes an input. Kernel thread only.</summary>
     public void Begin(in Effect request, ReadOnlySpan<byte> bytes)
     {
-        if (request.Kind == EffectKind.DiskRead)
-            LastRead = request.Place.File;
         // A read gets its buffer here too, because only the kernel thread can report a lack of memory.
         var buffer = request.Kind is EffectKind.DiskWrite or EffectKind.DiskRead ? ArrayPool<byte>.Shared.Rent(request.Place.Length) : null;
         bytes.CopyTo(buffer);
         _requests.PutUrgent(new DiskRequest(request.Kind, request.Ticket, request.Place, buffer));
     }
 
-    /// <summary>Executes the queued requests, closes the files, and ends the thread.</summary>
+    /// <summary>Executes the queued requests, and ends the thread.</summary>
     public void Stop()
     {
         _requests.Close();
         _thread.Join();
-        _disk.Dispose();
     }
 
     private void Run()

@@ -1,6 +1,6 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>The files of a member. Requests block and do not overlap; only the disk thread calls this.</summary>
+/// <summary>The files of a member. Requests block. They overlap only if their files have different <see cref="DiskThreads"/>.</summary>
 /// <remarks>A request fails on a disk that does not implement it, such as one that only reads.</remarks>
 internal interface IDisk : IDisposable
 {

@@ -33,7 +33,7 @@ internal sealed class BatchRunner : IBatchRunner
     /// gets each new member list, and must not wait.
     /// </remarks>
     public BatchRunner(
-        Server server, Settings settings, Limits limits, DiskThread disk, KernelMeters meters, BackupRequests backups,
+        Server server, Settings settings, Limits limits, DiskThreads disk, KernelMeters meters, BackupRequests backups,
         KernelQueries queries, PeerLinks? links, Action<MemberList> listChanged, ClientServices services, SaslExchanges? sasl)
     {
         (_server, _id) = (server, settings.Id);

@@ -8,7 +8,7 @@ namespace Quorate.Hosts.Tcp;
 /// <param name="disk">The disk thread.</param>
 /// <param name="budget">The limit for unsent replies.</param>
 internal readonly struct TcpPorts(
-    Clients clients, ClientScheduler<BatchRunner.ClientPorts> scheduler, ClientsToFlush unflushed, Peers peers, DiskThread disk,
+    Clients clients, ClientScheduler<BatchRunner.ClientPorts> scheduler, ClientsToFlush unflushed, Peers peers, DiskThreads disk,
     OutputBudget budget) : IPorts
 {
     public void Send(ServerId to, ReadOnlySpan<byte> frame) => peers.Send(to, frame);
