@@ -137,6 +137,9 @@ public sealed record Limits
     /// <summary>Bytes of proposed but uncommitted entries. Beyond it, the server stops reading from connections that write.</summary>
     public long UncommittedBytes { get; init; } = 64L << 20;
 
+    /// <summary>The smallest size of the write window in bytes (docs/design.md#the-write-window). Only the simulator sets it.</summary>
+    internal int WriteWindowFloor { get; init; } = 32 << 10;
+
     /// <summary>
     /// Bytes of entries that are acknowledged but not flushed, if <see cref="Settings.FlushBeforeReply"/> is false. Beyond it, replies wait
     /// for the disk.
@@ -260,6 +263,7 @@ public sealed record Limits
         Demand(LogRingEntries is >= 16 and <= 1 << 24, "LogRingEntries must be 16 to 16777216");
         Demand(RequestBytesPerConnection >= FrameBytes, "RequestBytesPerConnection must hold one frame of FrameBytes");
         Demand(RequestBufferBytes >= FrameBytes, "RequestBufferBytes must hold one frame of FrameBytes");
+        Demand(WriteWindowFloor >= 1, "WriteWindowFloor must be at least 1");
         Demand(UnflushedBytes >= 0, "UnflushedBytes must not be negative");
         Demand(RequestsPerConnection >= 1, "RequestsPerConnection must be at least 1");
         Demand(AnswerBytesPerBatch >= 1 && ReadWindowMax >= Fronts.ReadWindow.InitialWindow,

@@ -346,7 +346,7 @@ public sealed class Server : IReplica
         _readIndex.Advance(effects);               // releases pongs, syncs and linearizable reads
         if (Backup.Advance())
             _checkpointer.Request();
-        _context.Front.Pump(effects);              // may propose again
+        _context.Front.Pump(effects);              // may open the write window
         _proposer.ProposeWaiting(effects);
         _proposer.EndTermIfNecessary();
         _context.HardState.Keep(_context, effects);   // after everything that can change the term or the vote
@@ -408,7 +408,8 @@ public sealed class Server : IReplica
         _applier.BeginBatch();
         foreach (var deadline in (ReadOnlySpan<Instant>)[
             _upkeep.Deadline, _raft.NextDeadline, _bootstrap.HelloAt, _catchUp.Deadline, _leaderless.Deadline, _readIndex.Deadline,
-            _forwarder.Deadline, _pendingReconfig.Deadline(now), _checkpointer.Deadline, _logWriter.Deadline, _proposer.Deadline])
+            _forwarder.Deadline, _pendingReconfig.Deadline(now), _checkpointer.Deadline, _logWriter.Deadline, _proposer.Deadline,
+            _readIndex.RetryDeadline])
             next = Instant.Earlier(next, deadline);
         if (Leads && State is ServerState.Serving && !WritesAreStopped)
             next = Instant.Earlier(next, _deadline.PauseCheckBefore(_context.Front.Expiry.NextDeadline));

@@ -68,7 +68,7 @@ public sealed record Settings
 
     /// <summary>
     /// The number of entries after which a snapshot is taken. If the tree is large, the log must also have grown by about the size of the
-    /// last snapshot.
+    /// last snapshot. Depending on its id, a member takes it up to a quarter earlier, so that members do so at different times.
     /// </summary>
     public int SnapshotEveryEntries { get; init; } = 100_000;
 

@@ -135,9 +135,11 @@ internal static class PeerText
     private static string Confirmed(ReadOnlySpan<byte> body)
     {
         var refused = new List<SessionId>();
-        return TouchReports.TryReadAnswer(body, out var number, out var applied, refused)
+        var deferred = new List<SessionId>();
+        return TouchReports.TryReadAnswer(body, out var number, out var applied, refused, deferred)
             ? $"touch report {Ordinal(number)} confirmed\nonce {applied} is applied"
                 + (refused.Count == 0 ? "" : $", not for {string.Join(", ", refused)}")
+                + (deferred.Count == 0 ? "" : $", not yet for {string.Join(", ", deferred)}")
             : "a confirmation";
     }
 

@@ -75,6 +75,8 @@ internal enum FaultKind
     Stranger,
     /// <summary>Restarts a member on the disk of the member of another ensemble that has its id, and on its own disk at the end.</summary>
     Swap,
+    /// <summary>Makes a disk complete no flush until the end.</summary>
+    Stall,
 }
 
 /// <summary>The flush that a crash or a kill waits for after its start time.</summary>

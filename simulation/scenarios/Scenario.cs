@@ -216,6 +216,8 @@ internal sealed record Scenario
                 return $"client {client.Number} cannot be a fleet, which is 1 to {FleetMax} providers, consumers or waiters alone";
             else if (client.Start < TimeSpan.Zero || client.Start + client.Spread > WarmUp + Storm)
                 return $"client {client.Number} must start before the storm ends";
+            else if (client.WriteBytes < 0 || client.WriteBytes > Limits.FrameBytes)
+                return $"the bytes of client {client.Number} must fit into a frame";
             else if (client.SessionTimeout.TotalMilliseconds is < 1 or > int.MaxValue)
                 return $"the session of client {client.Number} must be from 1ms to 24 days";
         foreach (var expectation in Expectations)
@@ -344,6 +346,23 @@ internal sealed record ClientPlan
 
     /// <summary>The witness on the client's computer. It survives a kill of the client, but not a crash.</summary>
     public WitnessKind Witness { get; init; }
+
+    /// <summary>The bytes of data in each write of a flooder.</summary>
+    public int WriteBytes { get; init; }
+
+    /// <summary>What <see cref="Checking.LoadRecovery"/> demands for the client.</summary>
+    public Promise Promise { get; init; }
+}
+
+/// <summary>What a client of the steady load can expect of a disturbance.</summary>
+internal enum Promise
+{
+    /// <summary>Nothing: the client is no part of the steady load.</summary>
+    None,
+    /// <summary>It is served again in time.</summary>
+    Recovers,
+    /// <summary>It also keeps its connection and gets its pongs. Only a fault may delay its other requests.</summary>
+    Stays,
 }
 
 /// <summary>The requests that a lock holder sends. Only some of their replies may extend its lease.</summary>

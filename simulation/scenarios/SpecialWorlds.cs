@@ -12,6 +12,7 @@ internal static class SpecialWorlds
     {
         _ when scenario.Seed % 32 == 31 => DiscoveryWorld.Draw(scenario),
         _ when scenario.Seed % 32 == 14 => FleetWorld.Draw(scenario),
+        _ when scenario.Seed % 32 == 11 => OverloadWorld.Draw(scenario),
         0 => WithShippedLimits(scenario),
         _ when scenario.Members == 1 && scenario.Seed % 32 == 30 => WithRegularPauses(Quiet(scenario)),
         <= 25 => WithFullLog(scenario),
@@ -60,7 +61,8 @@ internal static class SpecialWorlds
     {
         const int Flooders = 72;
         var chance = scenario.Choice("swarm flood");
-        var limits = new Limits { Connections = Scenario.SmallLimits.Connections };
+        // The window is as wide as after a time with fast disks.
+        var limits = new Limits { Connections = Scenario.SmallLimits.Connections, WriteWindowFloor = 4 << 20 };
         var flooder = new ClientPlan
         {
             Number = 0,

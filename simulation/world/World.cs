@@ -478,7 +478,7 @@ internal sealed class World : IEventTarget
         new ElectionSafety(), new CommitRule(), _logAgreement, _treeAgreement, new ZxidOrder(Scenario.Limits.ZxidCounter),
         new OwnProposals(), new BoundedMemory(this), new SpuriousFailure(this), DiskFirst!, Liveness,
         QuorumRule!, RecoveryRule!, LastCopy!, new Rest(this), FormatRule, new RestoreOrder(),
-        PriorityRule!, new TrialRecovery(this, _treeAgreement),
+        PriorityRule!, new TrialRecovery(this, _treeAgreement), new LoadRecovery(this),
         .. HistoryCheckers.All, .. LockHistory.ActiveCheckers, _fleets, new Expectations(this), new FinalTree(this), EventDelay!,
     ];
 

@@ -112,7 +112,8 @@ public class FleetTests
     public void The_swarm_draws_small_fleets_now_and_then_and_large_ones_rarely()
     {
         var sizes = Enumerable.Range(1, 32_000).Select(static seed => SpecialWorlds.Draw(Swarm.DrawPlain((ulong)seed, 3)))
-            .Where(static world => world?.Clients.Any(FleetClient.Runs) == true).Select(static world => world!.Processes.Count()).ToList();
+            .Where(static world => world?.Clients.Any(static it => it.Workload == FleetClient.Consumer) == true)
+            .Select(static world => world!.Processes.Count()).ToList();
         Assert.InRange(sizes.Count, 500, 1500);
         Assert.InRange(sizes.Count(static size => size >= 1000), 5, 30);
         Assert.Equal(10_000, sizes.Max());

@@ -288,6 +288,18 @@ internal enum Mutants
     [Planted("Silence in the log", 3, "A pong does not wait for the entry that ends the silence of its session.")]
     PongBeforeSilenceEnds,
 
+    [Planted("Slow disks", 3, "The leader steps down although every other leader would wait for the same disks.")]
+    StalledDisksCostLeader,
+
+    [Planted("Slow disks", 3, "The leader answers no touch report while a session in it waits for the end of its silence.")]
+    OneSilenceHoldsAllPongs,
+
+    [Planted("Slow disks", 3, "A pong waits until its member has applied all committed entries.")]
+    PongsWaitForEntries,
+
+    [Planted("The write window", 3, "Only the limits in bytes hold bulk writers back.")]
+    NoWriteWindow,
+
     [Planted("Elections", 3, "A candidate counts the pre-votes that it has received as votes.")]
     PreVotesCountAsVotes,
 

@@ -21,7 +21,7 @@ internal enum AnswerFlags : byte
     Contradicts = 4,
     /// <summary>The member pauses repeatedly, or did so recently. It should not lead.</summary>
     Unreliable = 8,
-    /// <summary>The member has a priority, and no link with some voter.</summary>
+    /// <summary>The member has no link with some voter.</summary>
     LacksVoters = 16,
 }
 

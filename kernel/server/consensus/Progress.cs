@@ -30,6 +30,9 @@ internal sealed class Progress(Member member, Limits limits)
     /// <summary>The last entry up to which its log agrees with the leader's and is flushed, as reported in the present term.</summary>
     public LogIndex Match { get; private set; }
 
+    /// <summary><see cref="FollowerAnswer.Received"/> of its last answer in the present term.</summary>
+    public LogIndex Received { get; set; }
+
     /// <summary>The index of the next entry to send.</summary>
     public LogIndex Next { get; set; }
 
@@ -70,6 +73,9 @@ internal sealed class Progress(Member member, Limits limits)
 
     /// <summary>The time of its last answer in this term.</summary>
     public Instant HeardAt { get; set; }
+
+    /// <summary>Whether it had answered within an election timeout when the leader last looked for the cause of a stall.</summary>
+    public bool IsResponsive { get; set; }
 
     /// <summary>The latest time whose committed entries it is known to hold; never until it has caught up on this link.</summary>
     public Instant SyncedAt { get; private set; } = Instant.Never;
@@ -151,7 +157,7 @@ internal sealed class Progress(Member member, Limits limits)
     /// <summary>Resets everything at the start of a leader's term, when only the leader's own log is known.</summary>
     public void Begin(LogIndex last, Instant now)
     {
-        Match = LogIndex.Zero;
+        Match = Received = LogIndex.Zero;
         Next = last.Next;
         (Round, HeardAt, LastSent, ReceivedBefore, ContradictsAt) = (0, now, default, default, default);
         (_stepsBack, _lowestRejected) = (0, LogIndex.Max);

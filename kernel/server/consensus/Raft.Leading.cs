@@ -7,7 +7,7 @@ namespace Quorate.Kernel.Consensus;
 /// A leader that has not heard a quorum for an election timeout steps down (check-quorum). So does a leader that hears its followers but
 /// commits nothing for two election timeouts (docs/design.md#leaders-without-progress): heartbeats may arrive where entries do not. A
 /// leader whose own disk flushes nothing can still commit with the disks of the others, until its memory is full of entries that it must
-/// not drop. It transfers leadership before that (S-25, S-34).
+/// not drop. It transfers leadership before that (S-25, S-34). Neither helps while the disks of a majority stall.
 /// </remarks>
 internal sealed partial class Raft
 {
@@ -28,10 +28,10 @@ internal sealed partial class Raft
     private Instant LeaderDeadline => Instant.Earlier(
         Instant.Earlier(Instant.Earlier(_heartbeatAt, _resumeAt), Instant.Earlier(_transferUntil, RoundDeadline)),
         IsSoleVoter ? Instant.Never
-            : _horizon.EffectiveDeadline(Instant.Earlier(_checkAt, Instant.Earlier(_stalledSince + StallTimeout, DiskStuckAt))));
+            : _horizon.EffectiveDeadline(Instant.Earlier(_checkAt, Instant.Earlier(StallDeadline, DiskStuckAt))));
 
     /// <summary>The time at which the leader's own disk counts as stuck. It is ignored during a transfer.</summary>
-    private Instant DiskStuckAt => IsTransferring ? Instant.Never : _unflushedSince + StallTimeout;
+    private Instant DiskStuckAt => IsTransferring ? Instant.Never : DeadlineOfWait(_unflushedSince);
 
     /// <summary>
     /// Sends what a batch has produced, at its end and before the journal is written, so that followers write at the same time. A leader
@@ -97,9 +97,11 @@ internal sealed partial class Raft
         var through = _horizon.Advance(now.Instant);   // everything that was sent before this time has been read
         if (through >= _checkAt)
             CheckQuorum(through, now);
+        if (Role == Role.Leader)
+            ReviewDisks(through);
         if (Role == Role.Leader && now.Instant >= _transferUntil)
             AbandonTransfer(now);
-        if (Role == Role.Leader && through >= _stalledSince + StallTimeout)
+        if (Role == Role.Leader && through >= StallDeadline)
         {
             StepDown("nothing was committed for two election timeouts, although followers respond", now);
             _electionAt += StallTimeout;   // members that may do better start first
@@ -277,6 +279,7 @@ internal sealed partial class Raft
 
     private void UpdateProgress(Progress peer, in FollowerAnswer answer)
     {
+        peer.Received = answer.Received;
         if (peer.Matched(answer.Matched))
         {
             if (peer.State is ProgressState.Journal or ProgressState.Snapshot)

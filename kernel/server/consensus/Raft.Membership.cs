@@ -21,6 +21,7 @@ internal sealed partial class Raft
         Round,
         Heard,
         Linked,
+        MayFlush,
     }
 
     private readonly Progress?[] _progress = new Progress?[byte.MaxValue + 1];   // members and non-members by id
@@ -201,6 +202,7 @@ internal sealed partial class Raft
         VoterValue.Linked => _linked[peer.Id.Value] ? 1ul : 0,
         _ when !peer.Counts => 0,
         VoterValue.Round => peer.Round,
+        VoterValue.MayFlush => MayFlush(peer) ? 1ul : 0,
         _ => (ulong)peer.HeardAt.Ticks,
     };
 }

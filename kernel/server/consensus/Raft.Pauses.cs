@@ -57,7 +57,7 @@ internal sealed partial class Raft
     /// Returns whether the disk has flushed nothing for too long. Such a member cannot lead, and starts no election until its disk
     /// responds.
     /// </summary>
-    private bool IsDiskStuck(ClockReading now) => now.Instant >= _unflushedSince + StallTimeout;
+    public bool IsDiskStuck(ClockReading now) => now.Instant >= _unflushedSince + StallTimeout;
 
     private void TransferForStuckDisk(ClockReading now)
     {

@@ -70,7 +70,7 @@ internal sealed partial class Raft
             CampaignAgain(now);
             return;
         }
-        if (_isForDisk && IsDiskStuck(now))
+        if (_isForDisk && now.Instant >= DeadlineOfWait(_unflushedSince))
         {
             StepDown("its disk does not respond", now);
             return;

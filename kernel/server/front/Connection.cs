@@ -79,6 +79,8 @@ internal sealed class Connection(ConnectionId id, int slot, byte[] endpoint, Wal
     public int TimeoutMilliseconds { get; set; }
     /// <summary>The sequence number of the last write proposed on this attachment.</summary>
     public ulong LastSequence { get; set; }
+    /// <summary>The sequence number of the last of them that was applied.</summary>
+    public ulong AppliedSequence { get; set; }
     /// <summary>
     /// Whether nothing has been received since the attach was granted. Until then the client may not know its timeout
     /// (docs/design.md#shorter-timeouts).

@@ -29,6 +29,10 @@ internal sealed class Expiry
         public byte Postponements;
         /// <summary>The end of the last postponement. That of an earlier leader has ended with its leadership.</summary>
         public Instant PostponedUntil;
+        /// <summary>The entry of this leader that ended the last silence in the log.</summary>
+        public LogIndex SilenceEnd;
+        /// <summary>The last entry of this leader that attaches the session.</summary>
+        public LogIndex LastAttach;
 
         public readonly TimeSpan Timeout => new(TimeoutMilliseconds * TimeSpan.TicksPerMillisecond);
 
@@ -55,6 +59,7 @@ internal sealed class Expiry
     private Instant _clientsWaitUntil = Instant.Origin;
     private Instant _delivered = Instant.Never;   // the horizon of the last complete pass through a backlog; never without a backlog
     private Instant _passHorizon;                 // the horizon at the beginning of the current pass
+    private LogIndex _applied;
     private Sessions? _sessions;
     private ReadHorizon _horizon;
 
@@ -119,6 +124,19 @@ internal sealed class Expiry
 
     /// <summary>Whether the expiry of a session has been postponed during its present silence.</summary>
     public bool IsPostponed(int row) => _timers[row].Postponements > 0;
+
+    /// <summary>Records the index of the entry that ends a session's silence.</summary>
+    public void SetSilenceEnd(int row, LogIndex entry) => _timers[row].SilenceEnd = entry;
+
+    /// <summary>Keeps a session alive until an entry that attaches it is applied (docs/design.md#touches-at-append).</summary>
+    public void AwaitAttach(int row, LogIndex entry) => _timers[row].LastAttach = entry;
+
+    /// <summary>Records the last applied entry, before sessions are checked.</summary>
+    public void AppliedThrough(LogIndex entry) => _applied = entry;
+
+    /// <summary>Returns whether a later leader might find a session silent: the end of its silence is missing, or not applied.</summary>
+    public bool MaySeemSilent(int row, LogIndex applied) =>
+        (uint)row < (uint)_timers.Length && (_timers[row].IsLogged || _timers[row].SilenceEnd > applied);
 
     /// <summary>Touches a session. Returns false if it has ended or is being closed; then nothing may be confirmed to its client.</summary>
     public bool Touch(int row, SessionId id, ClockReading now)
@@ -213,6 +231,8 @@ internal sealed class Expiry
         {
             ref var timer = ref _timers[row];
             Invariant.Holds(timer.Id != SessionId.None);
+            if (timer.LastAttach > _applied && !timer.Closing)
+                timer.Touched = now.Instant;
             if (timer.Next > clock)
             {
                 _deadlines.Set(row, timer.Next);

@@ -64,6 +64,9 @@ internal sealed class ForwardedProposals(Limits limits)
     /// </summary>
     public Instant Since { get; private set; } = Instant.Never;
 
+    /// <summary>Restarts <see cref="Since"/> without sending anything again.</summary>
+    public void WaitAgain(Instant now) => Since = now;
+
     /// <summary>Lets the tickets begin after a number.</summary>
     public void BeginTicketsAfter(ulong number) => _ticketsAfter = _lastTicket = number;
 

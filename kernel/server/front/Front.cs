@@ -20,6 +20,7 @@ internal sealed class Front
     private readonly Authentication _authentication;
     private readonly Touches _touches;
     private readonly Throttle _throttle;
+    private readonly WriteWindow _writeWindow;
     private readonly WaitingConnections _waitingConnections;
     private readonly Handshake _handshake;
     private readonly WatchManager _watches;
@@ -38,13 +39,14 @@ internal sealed class Front
         TouchReports = new(incarnation);
         _touches = new(replication, machine, Expiry, TouchReports);
         _throttle = new(settings, limits, _connections, _touches);
-        _waitingConnections = new(replication, _throttle);
-        _handshake = new(context, random, _connections, _touches, _waitingConnections);
+        _writeWindow = new(limits.WriteWindowFloor, members: Math.Max(1, settings.Ensemble.Count));
+        _waitingConnections = new(replication, _throttle, _writeWindow);
+        _handshake = new(context, random, _connections, _touches, _waitingConnections, _writeWindow);
         _watches = new(_watchTable, _connections, machine, settings, limits);
         Replies = new(machine.Tree, limits);
         var reads = new Reads(machine, settings, limits, _connections, Replies);
         var watchRequests = new WatchRequests(_watches, _watchTable, new(_watches, _connections, machine), _connections, machine);
-        _pipeline = new(context, _connections, _touches, _throttle, _waitingConnections, reads, watchRequests);
+        _pipeline = new(context, _connections, _touches, _throttle, _waitingConnections, reads, watchRequests, _writeWindow);
         _readOnly = new(incarnation, _connections, machine);
     }
 
@@ -217,12 +219,16 @@ internal sealed class Front
         _throttle.Tick();
     }
 
-    /// <summary>
-    /// Ends a step: records the touches that had to wait, as far as consensus accepts their entries, and resumes reading from connections.
-    /// </summary>
+    /// <summary>Whether pongs or syncs wait because their touches did not count.</summary>
+    public bool HasUnrecordedTouches => _touches.HasUnrecorded;
+
+    /// <inheritdoc cref="Touches.RecordRest"/>
+    public void RetryTouches(ClockReading now) => _touches.RecordRest(now);
+
+    /// <summary>Ends a step: adjusts the write window to the applied entries, and resumes reading from connections.</summary>
     public void Pump(Effects effects)
     {
-        _touches.RecordRest(_connections.Now);
+        _writeWindow.Advance(_connections.Now.Instant);
         _throttle.Relax(effects);
     }
 
@@ -258,6 +264,7 @@ internal sealed class Front
     public void Applied(in Command command, in Outcome outcome, Changes changes, ReadOnlySpan<byte> body, ClockReading now, Effects effects)
     {
         _connections.Now = now;
+        _writeWindow.Applied(command.Body.Length);
         if (outcome.Status != ApplyStatus.Applied)
             return;
         _watches.Trigger(changes, effects);
@@ -297,6 +304,10 @@ internal sealed class Front
             _touches.TouchReported(command.Session, SessionCommand.Read(command.Body).Password, now);
     }
 
+    /// <inheritdoc cref="Touches.AwaitAttach"/>
+    public void AwaitAttach(in Command attach, LogIndex entry) =>
+        _touches.AwaitAttach(attach.Session, SessionCommand.Read(attach.Body).Password, entry);
+
     /// <summary>Handles a touch report of another member. Called on the leader.</summary>
     public TouchReportResult TouchReported(in TouchReport report, ClockReading now) => _touches.TouchReported(report, now);
 
@@ -319,7 +330,21 @@ internal sealed class Front
     }
 
     /// <summary>Sends the replies that waited for this confirmation round or an earlier one.</summary>
-    public void Confirmed(ulong round, Effects effects) => _pipeline.Confirmed(round, effects);
+    public void Confirmed(ulong round, Effects effects)
+    {
+        _touches.Confirm(round);
+        _pipeline.AnswerConfirmed(effects);
+    }
+
+    /// <summary>Sends only the pongs up to a confirmed round, because syncs still wait for entries.</summary>
+    public void PongsConfirmed(ulong round, Effects effects)
+    {
+        _touches.ConfirmPongs(round);
+        _pipeline.AnswerConfirmed(effects);
+    }
+
+    /// <inheritdoc cref="Touches.Deferred"/>
+    public void Deferred(List<SessionId> sessions) => _touches.Deferred(sessions);
 
     /// <summary>The number of reads that are ready to be answered.</summary>
     public int ReadyReads => _pipeline.ReadyReads;

@@ -10,7 +10,8 @@ namespace Quorate.Kernel.Fronts;
 /// "no such session" is decided when the entry is applied (docs/design.md#handshake-order).
 /// </remarks>
 internal sealed class Handshake(
-    FrontContext context, SeededRandom random, Connections connections, Touches touches, WaitingConnections waiting)
+    FrontContext context, SeededRandom random, Connections connections, Touches touches, WaitingConnections waiting,
+    WriteWindow writeWindow)
 {
     private const int PasswordKeyLength = 32;
 
@@ -70,6 +71,7 @@ internal sealed class Handshake(
         Span<byte> body = stackalloc byte[SessionCommand.Length];
         new SessionCommand(connection.Password, connection.TimeoutMilliseconds).Write(body);
         _proposed.Enqueue((++_lastNumber, connection));
+        writeWindow.Proposed(connection, body.Length, connections.Now.Instant);
         context.Proposer.Propose(new()
         {
             Kind = connection.Session == SessionId.None ? CommandKind.CreateSession : CommandKind.Attach,

@@ -19,7 +19,7 @@ namespace Quorate.Kernel.Fronts;
 /// </remarks>
 internal sealed class Pipeline(
     FrontContext context, Connections connections, Touches touches, Throttle throttle, WaitingConnections waiting, Reads reads,
-    WatchRequests watchRequests)
+    WatchRequests watchRequests, WriteWindow writeWindow)
 {
     /// <summary>The bytes of <see cref="_records"/>. Further records stay with their connections, whose buffers have a limit.</summary>
     private const int RecordBytesMax = 1 << 20;
@@ -75,6 +75,8 @@ internal sealed class Pipeline(
                 request.Number = touches.Synced(connection);
                 break;
         }
+        if (connection.AwaitsRoom)
+            waiting.HoldIfNecessary(connection, effects);
     }
 
     /// <summary>Whether an entry may be applied now: no earlier read of its session is unanswered.</summary>
@@ -83,6 +85,7 @@ internal sealed class Pipeline(
     /// <summary>Replies to a write or close that was applied, and continues with the requests behind it.</summary>
     public void Applied(Connection connection, in Command command, in Outcome outcome, ReadOnlySpan<byte> body, Effects effects)
     {
+        connection.AppliedSequence = command.Sequence;
         connections.Report(connection, context.Machine.Exceeded);
         Invariant.Holds(connection.Ready == 0);
         ref readonly var request = ref connection.Requests[0];
@@ -121,10 +124,9 @@ internal sealed class Pipeline(
         Advance(connection, effects);
     }
 
-    /// <summary>Sends the pongs and answers the syncs that waited for a confirmation round up to this one.</summary>
-    public void Confirmed(ulong round, Effects effects)
+    /// <summary>Sends the pongs and answers the syncs whose rounds are confirmed.</summary>
+    public void AnswerConfirmed(Effects effects)
     {
-        touches.Confirm(round);
         while (touches.TryTake(out var waiter))
             if (waiter.Connection.IsGone || waiter.Connection.IsRefused)
                 continue;
@@ -179,7 +181,7 @@ internal sealed class Pipeline(
                 return;
             if (request.Kind == RequestKind.Write)
             {
-                if (!hasTurn && !waiting.MayProposeAtOnce)
+                if (!hasTurn && !waiting.MayWriteAtOnce(connection))
                 {
                     waiting.Enqueue(connection, effects);
                     return;
@@ -252,7 +254,7 @@ internal sealed class Pipeline(
         if (request.Op == OpCode.CloseSession)
             connection.State = ConnectionState.Closing;
         var isNext = connection.Proposed == last && !IsChangingMembers(connection);
-        if (isNext && waiting.MayProposeAtOnce)
+        if (isNext && waiting.MayWriteAtOnce(connection))
         {
             connection.Proposed++;
             Propose(connection, ref request, record);
@@ -267,6 +269,8 @@ internal sealed class Pipeline(
     {
         Invariant.Holds(request.Kind == RequestKind.Write && !connection.IsReadOnly);
         request.Number = ++connection.LastSequence;
+        if (request.Op != OpCode.Reconfig)   // it waits at the leader while later writes pass it
+            writeWindow.Proposed(connection, record.Length, connections.Now.Instant);
         context.Audit.Proposed(connection);
         context.Proposer.Propose(new()
         {
@@ -333,7 +337,6 @@ internal sealed class Pipeline(
 
     private void Pong(in Waiter waiter, Effects effects)
     {
-        Invariant.Holds(touches.IsConfirmed(waiter.Round));
         var start = effects.Arena.Length;
         ReplyHeader.WriteFrame(effects.Writer, PingXid, context.Machine.Zxid, ErrorCode.Ok);
         connections.Reply(waiter.Connection, start, effects);

@@ -21,7 +21,7 @@ internal readonly record struct TouchReport(SessionId Session, uint Attachment, 
 /// <para>
 /// The format of a report, little-endian: number (8 bytes), count (4), then for each touch the session (8), the attachment (4), and 1 if it
 /// is the first (1). The format of an answer: number (8), the index that must be applied first (8), the count of refused sessions (4),
-/// their ids (8 each).
+/// their ids (8 each), and up to its end the ids of the sessions whose touches do not count yet (8 each).
 /// </para>
 /// </remarks>
 internal sealed class TouchReports(Incarnation incarnation)
@@ -122,11 +122,12 @@ internal sealed class TouchReports(Incarnation incarnation)
     public bool IsReported(Connection connection) => connection.FirstReport <= Number;
 
     /// <summary>Ends the oldest outstanding report, which was answered.</summary>
-    public void Answered()
+    /// <param name="isComplete">Whether the leader has recorded all its touches. Otherwise first requests are reported again.</param>
+    public void Answered(bool isComplete)
     {
         var count = _outstanding.Dequeue().Count;
         for (var i = 0; i < count; i++)
-            _underWay[i].ReportsFirstRequest = false;
+            _underWay[i].ReportsFirstRequest &= !isComplete;
         _underWay.RemoveRange(0, count);
     }
 
@@ -159,31 +160,39 @@ internal sealed class TouchReports(Incarnation incarnation)
     }
 
     /// <summary>Writes a leader's answer.</summary>
-    public static void WriteAnswer(Arena to, ulong number, LogIndex applied, ReadOnlySpan<SessionId> refused)
+    public static void WriteAnswer(
+        Arena to, ulong number, LogIndex applied, ReadOnlySpan<SessionId> refused, ReadOnlySpan<SessionId> deferred)
     {
-        var bytes = to[to.Reserve(AnswerLength + refused.Length * sizeof(long))];
+        var bytes = to[to.Reserve(AnswerLength)];
         BinaryPrimitives.WriteUInt64LittleEndian(bytes, number);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[8..], applied.Value);
         BinaryPrimitives.WriteInt32LittleEndian(bytes[16..], refused.Length);
-        for (var i = 0; i < refused.Length; i++)
-            BinaryPrimitives.WriteInt64LittleEndian(bytes[(AnswerLength + i * sizeof(long))..], refused[i].Value);
+        foreach (var session in refused)
+            BinaryPrimitives.WriteInt64LittleEndian(to[to.Reserve(sizeof(long))], session.Value);
+        foreach (var session in deferred)
+            BinaryPrimitives.WriteInt64LittleEndian(to[to.Reserve(sizeof(long))], session.Value);
     }
 
     /// <summary>Decodes a leader's answer; returns false if it is malformed.</summary>
-    public static bool TryReadAnswer(ReadOnlySpan<byte> bytes, out ulong number, out LogIndex applied, List<SessionId> refused)
+    public static bool TryReadAnswer(
+        ReadOnlySpan<byte> bytes, out ulong number, out LogIndex applied, List<SessionId> refused, List<SessionId> deferred)
     {
         (number, applied) = (0, LogIndex.Zero);
         refused.Clear();
+        deferred.Clear();
         if (bytes.Length < AnswerLength)
             return false;
         number = BinaryPrimitives.ReadUInt64LittleEndian(bytes);
         applied = new(BinaryPrimitives.ReadUInt64LittleEndian(bytes[8..]));
         var count = BinaryPrimitives.ReadInt32LittleEndian(bytes[16..]);
         bytes = bytes[AnswerLength..];
-        if (count < 0 || bytes.Length != (long)count * sizeof(long))
+        if (count < 0 || count > bytes.Length / sizeof(long) || bytes.Length % sizeof(long) != 0)
             return false;
         for (; !bytes.IsEmpty; bytes = bytes[sizeof(long)..])
-            refused.Add(new(BinaryPrimitives.ReadInt64LittleEndian(bytes)));
+        {
+            var sessions = refused.Count < count ? refused : deferred;
+            sessions.Add(new(BinaryPrimitives.ReadInt64LittleEndian(bytes)));
+        }
         return true;
     }
 }

@@ -8,8 +8,8 @@ namespace Quorate.Kernel.Fronts;
 /// sent when a confirmation round that began later has shown that the leader was still the leader (docs/design.md#confirmed-pongs). After a
 /// leader has proposed to close a session, it confirms nothing to it any more (docs/design.md#touches-at-append).
 /// <para>
-/// A touch cannot be recorded while the log has no space for the entry that it needs, or while the session is being closed. Then its pong
-/// or sync is kept and tried again until there is space, the session has ended, or there is another leader.
+/// A touch does not count until the entry that ends its session's silence is applied, or while the session is being closed. Then its pong
+/// or sync is kept and tried again. Other sessions do not wait for it.
 /// </para>
 /// </remarks>
 internal sealed class Touches(IProposer proposer, Machine machine, Expiry expiry, TouchReports reports)
@@ -17,10 +17,13 @@ internal sealed class Touches(IProposer proposer, Machine machine, Expiry expiry
     /// <summary>The round of a pong or sync whose touch is not recorded yet.</summary>
     private const ulong Unrecorded = ulong.MaxValue;
 
-    private readonly Ring<Waiter> _waiters = new(int.MaxValue);      // in the order of rounds
+    private readonly Ring<Waiter> _pongs = new(int.MaxValue), _syncs = new(int.MaxValue);   // each in the order of rounds
     private readonly Ring<Waiter> _unrecorded = new(int.MaxValue);
-    private ulong _confirmed;
+    private ulong _confirmed, _confirmedForPongs;
     private int _notedRow = Sessions.None, _notedTimeout;
+
+    /// <summary>Whether pongs or syncs wait for <see cref="RecordRest"/>.</summary>
+    public bool HasUnrecorded => _unrecorded.Count > 0;
 
     /// <summary>Records a touch of an established session: on the leader at once, on other members for the next report.</summary>
     public void Heard(Connection connection, ClockReading now)
@@ -64,6 +67,13 @@ internal sealed class Touches(IProposer proposer, Machine machine, Expiry expiry
     /// </summary>
     public bool Appended(SessionId session, UInt128 password, ClockReading now) => IsOwner(session, password) && Appended(session, now);
 
+    /// <summary>Keeps the session of an appended attach alive until its entry is applied, if the password is right.</summary>
+    public void AwaitAttach(SessionId session, UInt128 password, LogIndex entry)
+    {
+        if (IsOwner(session, password))
+            expiry.AwaitAttach(machine.Sessions.Find(session), entry);
+    }
+
     /// <summary>Handles a touch that another member reports for a session attached to it.</summary>
     public TouchReportResult TouchReported(in TouchReport report, ClockReading now)
     {
@@ -74,27 +84,29 @@ internal sealed class Touches(IProposer proposer, Machine machine, Expiry expiry
             return report.Attachment < machine.Sessions[row].Attachment ? TouchReportResult.Refused : TouchReportResult.NotYet;
         if (expiry.IsClosing(row))
             return TouchReportResult.Refused;
-        return Touch(row, report.Session, report.IsFirst, now) ? TouchReportResult.Touched : TouchReportResult.NotYet;
+        var counts = Touch(row, report.Session, report.IsFirst, now) && !expiry.MaySeemSilent(row, machine.AppliedIndex);
+        return counts ? TouchReportResult.Touched : TouchReportResult.NotYet;
     }
 
     /// <summary>Handles a change of leader: touches or reports the sessions of all waiting pongs and syncs again.</summary>
     public void LeaderChanged(ClockReading now)
     {
-        for (var left = _waiters.Count; left > 0; left--)
+        PostponeUnless(connection =>
         {
-            var waiter = _waiters.Dequeue();
-            if (waiter.Connection.IsGone)
-                continue;
-            Heard(waiter.Connection, now);
-            if (IsRecorded(waiter.Connection))
-                _waiters.Enqueue(waiter);
-            else
-                Postpone(waiter);
-        }
+            Heard(connection, now);
+            return IsRecorded(connection);
+        });
         RecordRest(now);
     }
 
-    /// <summary>Tries again to record the touches that failed because the log had no space or the session was being closed.</summary>
+    /// <summary>Takes the pongs and syncs of sessions out of their rounds, because the leader has deferred their touches.</summary>
+    public void Deferred(List<SessionId> sessions)
+    {
+        var deferred = new HashSet<SessionId>(sessions);
+        PostponeUnless(connection => !deferred.Contains(connection.Session));
+    }
+
+    /// <summary>Tries again to record the touches that did not count.</summary>
     public void RecordRest(ClockReading now)
     {
         for (var left = _unrecorded.Count; left > 0; left--)
@@ -158,15 +170,27 @@ internal sealed class Touches(IProposer proposer, Machine machine, Expiry expiry
     /// <summary>Whether a round is confirmed.</summary>
     public bool IsConfirmed(ulong round) => round <= _confirmed;
 
-    /// <summary>Marks all rounds up to this one as confirmed.</summary>
-    public void Confirm(ulong round) => _confirmed = Math.Max(_confirmed, round);
+    /// <summary>Marks all rounds up to this one as confirmed, and what was committed before them as applied.</summary>
+    public void Confirm(ulong round)
+    {
+        _confirmed = Math.Max(_confirmed, round);
+        ConfirmPongs(round);
+    }
+
+    /// <summary>Marks all rounds up to this one as confirmed. That suffices for pongs, which promise nothing about the tree.</summary>
+    public void ConfirmPongs(ulong round) => _confirmedForPongs = Math.Max(_confirmedForPongs, round);
 
     /// <summary>Takes the oldest pong or sync whose round is confirmed.</summary>
     public bool TryTake(out Waiter waiter)
     {
-        var ready = _waiters.Count > 0 && IsConfirmed(_waiters[0].Round);
-        waiter = ready ? _waiters.Dequeue() : default;
-        return ready;
+        var hasPong = _pongs.Count > 0 && _pongs[0].Round <= _confirmedForPongs;
+        var hasSync = _syncs.Count > 0 && IsConfirmed(_syncs[0].Round);
+        waiter = default;
+        if (!hasPong && !hasSync)
+            return false;
+        var isPongFirst = !hasSync || (hasPong && _pongs[0].Round < _syncs[0].Round);
+        waiter = isPongFirst ? _pongs.Dequeue() : _syncs.Dequeue();
+        return true;
     }
 
     /// <summary>
@@ -198,7 +222,8 @@ internal sealed class Touches(IProposer proposer, Machine machine, Expiry expiry
     /// <summary>Clears the waiting pongs and syncs, because all connections were closed.</summary>
     public void Clear()
     {
-        _waiters.Clear();
+        _pongs.Clear();
+        _syncs.Clear();
         _unrecorded.Clear();
     }
 
@@ -226,7 +251,7 @@ internal sealed class Touches(IProposer proposer, Machine machine, Expiry expiry
 
     /// <summary>Whether the last touch of a connection counts: it is recorded, or will be in the next report.</summary>
     private bool IsRecorded(Connection connection) =>
-        !proposer.Leads || !(expiry.IsClosing(connection.Row) || expiry.IsLogged(connection.Row));
+        !proposer.Leads || !(expiry.IsClosing(connection.Row) || expiry.MaySeemSilent(connection.Row, machine.AppliedIndex));
 
     /// <summary>Registers a pong or sync for a confirmation round, or keeps it until its touch is recorded.</summary>
     private ulong Register(in Waiter waiter)
@@ -237,12 +262,33 @@ internal sealed class Touches(IProposer proposer, Machine machine, Expiry expiry
             return Unrecorded;
         }
         var round = proposer.RequestReadIndex();
-        Invariant.Holds(round > _confirmed);
-        _waiters.Enqueue(waiter with { Round = round });
+        Invariant.Holds(round > _confirmedForPongs);
+        var waiters = waiter.IsPong ? _pongs : _syncs;
+        waiters.Enqueue(waiter with { Round = round });
         return round;
     }
 
-    /// <summary>Keeps a pong or sync whose touch must be recorded again after a change of leader, until that is possible.</summary>
+    private void PostponeUnless(Predicate<Connection> keepsRound)
+    {
+        PostponeUnless(keepsRound, _pongs);
+        PostponeUnless(keepsRound, _syncs);
+    }
+
+    private void PostponeUnless(Predicate<Connection> keepsRound, Ring<Waiter> waiters)
+    {
+        for (var left = waiters.Count; left > 0; left--)
+        {
+            var waiter = waiters.Dequeue();
+            if (waiter.Connection.IsGone)
+                continue;
+            if (keepsRound(waiter.Connection))
+                waiters.Enqueue(waiter);
+            else
+                Postpone(waiter);
+        }
+    }
+
+    /// <summary>Keeps a pong or sync whose touch must be recorded again, until that is possible.</summary>
     private void Postpone(in Waiter waiter)
     {
         if (!waiter.IsPong)
@@ -268,7 +314,7 @@ internal enum TouchReportResult : byte
     Touched,
     /// <summary>The session has ended, is being closed, or has moved to another member.</summary>
     Refused,
-    /// <summary>This leader cannot decide yet; the touch must be reported again.</summary>
+    /// <summary>The touch does not count yet, and must be reported again.</summary>
     NotYet,
 }
 

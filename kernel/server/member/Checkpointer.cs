@@ -24,12 +24,15 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
     /// <summary>The bytes touched that count as a byte of the log. Ordinary entries stay below it.</summary>
     private const int WorkPerByte = 32;
 
+    private const double GoldenRatio = 1.618034;
+
     private const int VisitsPerBatch = 1024, VisitsPerEntry = 16, VisitsMax = 4 * 1024;
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(1);
 
     private readonly Raft _raft = context.Raft;
     private readonly Settings _settings = context.Settings;
     private readonly SnapshotWriter _writer = new(context.Limits.SnapshotBytesInFlight, context.Tickets);
+    private readonly double _stagger = StaggerOf(context.Settings.Id);
     private Digest _digestAtStart;
     private byte[] _membershipAtStart = [];
     private Instant _begunAt;
@@ -55,8 +58,10 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
     /// </summary>
     private bool IsDue =>
         IsRequested || HasManyShortSegments ||
-        ((_entries >= _settings.SnapshotEveryEntries || _bytes >= _settings.SnapshotEveryBytes) &&
-            _bytes >= _lastSnapshotBytes - SmallSnapshot);
+        (HasReachedInterval && _bytes * _stagger >= _lastSnapshotBytes - SmallSnapshot);
+
+    private bool HasReachedInterval =>
+        _entries >= _settings.SnapshotEveryEntries * _stagger || _bytes >= _settings.SnapshotEveryBytes * _stagger;
 
     private bool HasManyShortSegments =>
         _entries > 0 && context.HardState.State.Snapshot.Position.Index is var named
@@ -89,6 +94,12 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
         if (context.SetAside.DeleteIfContained(context.Journal.FlushedIndex, effects))
             context.Trace.Note(NoteLevel.Information, 0, RecoveryText.SetAsideDeleted);
     }
+
+    /// <summary>
+    /// Returns the factor, from 3/4 to 1, by which a member's interval differs from the configured one, so that members take their
+    /// snapshots at different times. Multiples of the golden ratio spread any range of ids evenly.
+    /// </summary>
+    private static double StaggerOf(ServerId id) => 1 - (id.Value - 1) * GoldenRatio % 1 / 4;
 
     private void Begin()
     {

@@ -28,6 +28,7 @@ internal sealed class LeaderUpkeep(ServerContext context, Proposer proposer)
     /// <summary>Appends the entries that are due, after the inputs of a batch: closed sessions and deleted containers.</summary>
     public void Advance(BacklogState backlog)
     {
+        context.Front.Expiry.AppliedThrough(_raft.Applied);
         context.Front.Expiry.InputsDelivered(backlog, context.Now);
         if (!_raft.IsEstablishedLeader || context.State is not ServerState.Serving)
             return;

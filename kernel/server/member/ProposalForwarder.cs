@@ -67,6 +67,9 @@ internal sealed class ProposalForwarder(ServerContext context, OperatorNotes not
         if (_proposals.IsEmpty || !context.FollowsAnother)
             return;
         var now = context.Now.Instant;
+        // The leader holds entries back from a member whose disk is stuck. So nothing shows a loss, and copies would fill the log.
+        if (now >= _proposals.Since + _raft.ElectionTimeout && _raft.IsDiskStuck(context.Now))
+            _proposals.WaitAgain(now);
         if (!_proposals.HasUnsent && _proposals.IsUnderWay
             && (now >= _proposals.Since + _raft.ElectionTimeout || _raft.Takes(Failpoint.ResendNow)))
             _proposals.ResendUnlogged(now);

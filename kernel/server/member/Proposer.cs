@@ -118,7 +118,7 @@ internal sealed class Proposer(
         CommandCodec.Write(body, command, Rules, command.Incarnation == context.Incarnation ? forwarder.NextTicket() : 0);
         Appended(body.Length);
         if (command.Kind == CommandKind.Touched)
-            readIndex.WaitForLastEntry();
+            NoteSilenceEnd(command.Session);
         else if (command.Kind == CommandKind.Membership)
             _raft.Adopt(
                 _raft.Log.Last, Membership.Decode(ReconfigDecision.Read(command.ReconfigDecision).Membership), context.Now);
@@ -147,12 +147,20 @@ internal sealed class Proposer(
 
     /// <summary>
     /// Records a touch of the session whose request was appended (docs/design.md#touches-at-append). If the request ends a silence recorded
-    /// in the log, further touches count only after the entry is applied.
+    /// in the log, further touches of this session count only after the entry is applied.
     /// </summary>
     private void NoteTouch(in Command command)
     {
+        if (command.Kind == CommandKind.Attach)
+            context.Front.AwaitAttach(command, _raft.Log.Last);
         if (context.Front.Appended(command, context.Now))
-            readIndex.WaitForLastEntry();
+            NoteSilenceEnd(command.Session);
+    }
+
+    private void NoteSilenceEnd(SessionId session)
+    {
+        context.Front.Expiry.SetSilenceEnd(context.Machine.Sessions.Find(session), _raft.Log.Last);
+        _raft.Failpoints?.Pass(Failpoint.SilenceEnded);
     }
 
     /// <summary>

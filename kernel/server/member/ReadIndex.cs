@@ -1,12 +1,13 @@
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Fronts;
+using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Members;
 
 /// <summary>
 /// Read index requests. Pongs and syncs wait until a quorum has confirmed that the leader still led after it recorded the touch
 /// (docs/design.md#confirmed-pongs). The leader requests a read index itself. Another member sends the leader one touch report for all its
-/// clients.
+/// clients. Only syncs also wait for the entries that were committed before (docs/design.md#slow-disks).
 /// </summary>
 internal sealed class ReadIndex(ServerContext context)
 {
@@ -16,10 +17,11 @@ internal sealed class ReadIndex(ServerContext context)
     private readonly record struct LeaderRequest(ulong Local, ulong Round, LogIndex Index);
 
     /// <summary>A touch report of another member that waits for its read index.</summary>
-    private readonly record struct PendingReport(ServerId From, ulong Number, ulong Round, LogIndex Index, SessionId[] Refused);
+    private readonly record struct PendingReport(
+        ServerId From, ulong Number, ulong Round, LogIndex Index, SessionId[] Refused, SessionId[] Deferred);
 
     /// <summary>A read index confirmed by the leader, waiting until this member has applied the entry.</summary>
-    private readonly record struct ConfirmedRequest(ulong Local, LogIndex Index);
+    private readonly record struct ConfirmedRequest(ulong Local, LogIndex Index, Instant At);
 
     private readonly Raft _raft = context.Raft;
     private readonly Settings _settings = context.Settings;
@@ -27,9 +29,10 @@ internal sealed class ReadIndex(ServerContext context)
     private readonly Ring<PendingReport> _reportsToAnswer = new(int.MaxValue);
     private readonly Ring<ConfirmedRequest> _toApply = new(int.MaxValue);
     private readonly List<TouchReport> _reported = [];
-    private readonly List<SessionId> _refused = [];
+    private readonly List<SessionId> _refused = [], _deferred = [];
     private ulong _requested, _sentToQuorum;
-    private LogIndex _touchedThrough;   // the last entry that ended a recorded silence of a session: touches count after it is applied
+    private LogIndex _retryAfter;       // touches that did not count are tried again when a later entry is applied,
+    private Instant _retryAt;           // or at this time, which keeps their sessions alive
     private Instant _reportAt = Instant.Origin;
     private Instant _pipelineAt;        // when a further report may follow outstanding ones; never after an answer was overdue
 
@@ -44,6 +47,9 @@ internal sealed class ReadIndex(ServerContext context)
 
     /// <summary>Leader only: the number of requests that are not confirmed, those of other members included.</summary>
     public int Pending => _requests.Count + _reportsToAnswer.Count;
+
+    /// <summary>When the touches that did not count are tried again.</summary>
+    public Instant RetryDeadline => context.Front.HasUnrecordedTouches ? _retryAt : Instant.Never;
 
     /// <summary>When the next touch report is due, or an answer is overdue.</summary>
     public Instant Deadline
@@ -65,19 +71,11 @@ internal sealed class ReadIndex(ServerContext context)
     private TimeSpan ReportTimeout =>
         _raft.ElectionTimeout < _settings.MinSessionTimeout / 3 ? _raft.ElectionTimeout : _settings.MinSessionTimeout / 3;
 
-    /// <summary>The entry that must be applied before a confirmation. A sync must see everything committed when it started.</summary>
-    private LogIndex IndexToApply => _touchedThrough > _raft.Committed ? _touchedThrough : _raft.Committed;
+    /// <summary>The entry that must be applied before a sync is answered. It must see everything committed when it started.</summary>
+    private LogIndex IndexToApply => _raft.Committed;
 
     /// <summary>Requests a read index and returns its number. It is confirmed when <see cref="Confirmed"/> reaches it.</summary>
     public ulong Request() => ++_requested;
-
-    /// <summary>Records that the last entry of the log ended a silence. Later confirmations wait until it is applied.</summary>
-    public void WaitForLastEntry()
-    {
-        Invariant.Holds(_raft.Role == Role.Leader);
-        _touchedThrough = _raft.Log.Last;
-        _raft.Failpoints?.Pass(Failpoint.SilenceEnded);
-    }
 
     /// <summary>Starts anew with another leader or in another term. Requests that are not confirmed are made again.</summary>
     public void Restart()
@@ -85,17 +83,32 @@ internal sealed class ReadIndex(ServerContext context)
         _requests.Clear();
         _reportsToAnswer.Clear();
         _toApply.Clear();
-        _touchedThrough = LogIndex.Zero;   // another leader may have truncated that entry
         _sentToQuorum = Confirmed;
     }
 
     /// <summary>Requests read indexes from the quorum, and releases what waited for confirmed ones.</summary>
     public void Advance(Effects effects)
     {
+        RetryTouches();
         if (_raft.IsEstablishedLeader)
             AdvanceAsLeader(effects);
         while (_toApply.Count > 0 && _toApply[0].Index <= _raft.Applied)
             Confirm(_toApply.Dequeue().Local, effects);
+        // A member that stays behind sends no more pongs, so that its clients move to one with newer data.
+        if (_toApply.Count > 0 && context.Now.Instant < _toApply[0].At + Raft.DiskPatience)
+            context.Front.PongsConfirmed(_toApply[_toApply.Count - 1].Local, effects);
+    }
+
+    private void RetryTouches()
+    {
+        var now = context.Now.Instant;
+        if (context.Front.HasUnrecordedTouches)
+        {
+            if (_raft.Applied <= _retryAfter && now < _retryAt)
+                return;
+            context.Front.RetryTouches(context.Now);
+        }
+        (_retryAfter, _retryAt) = (_raft.Applied, now + _settings.HeartbeatInterval);
     }
 
     private void AdvanceAsLeader(Effects effects)
@@ -106,9 +119,12 @@ internal sealed class ReadIndex(ServerContext context)
             _requests.Enqueue(new(_requested, _raft.RequestReadIndex(), IndexToApply));
         }
         var confirmed = _raft.ConfirmedRound;
-        while (_requests.Count > 0 && _requests[0].Round <= confirmed && _requests[0].Index <= _raft.Applied)
-            Confirm(_requests.Dequeue().Local, effects);
-        while (_reportsToAnswer.Count > 0 && _reportsToAnswer[0].Round <= confirmed && _reportsToAnswer[0].Index <= _raft.Applied)
+        while (_requests.Count > 0 && _requests[0].Round <= confirmed)
+        {
+            var request = _requests.Dequeue();
+            _toApply.Enqueue(new(request.Local, request.Index, context.Now.Instant));
+        }
+        while (_reportsToAnswer.Count > 0 && _reportsToAnswer[0].Round <= confirmed)
             Answer(_reportsToAnswer.Dequeue(), effects);
     }
 
@@ -125,7 +141,7 @@ internal sealed class ReadIndex(ServerContext context)
         if (!_raft.IsEstablishedLeader || !TouchReports.TryRead(body, out var number, _reported))
             return;
         _refused.Clear();
-        var isComplete = true;
+        _deferred.Clear();
         foreach (var report in _reported)
             switch (context.Front.TouchReported(report, context.Now))
             {
@@ -133,20 +149,19 @@ internal sealed class ReadIndex(ServerContext context)
                     _refused.Add(report.Session);
                     break;
                 case TouchReportResult.NotYet:
-                    isComplete = false;   // the other sessions are touched nevertheless
+                    _deferred.Add(report.Session);
                     break;
             }
-        if (!isComplete)
+        if (_deferred.Count > 0 && context.Format < FormatVersion.DeferredTouches)
             return;   // the member will report all of them again
-        _reportsToAnswer.Enqueue(
-            new(from, number, _raft.RequestReadIndex(), IndexToApply, _refused.Count == 0 ? [] : _refused.ToArray()));
+        _reportsToAnswer.Enqueue(new(from, number, _raft.RequestReadIndex(), IndexToApply, _refused.ToArray(), _deferred.ToArray()));
     }
 
     private void Answer(in PendingReport report, Effects effects)
     {
-        Invariant.Holds(_raft.IsEstablishedLeader && report.Index <= _raft.Applied);
+        Invariant.Holds(_raft.IsEstablishedLeader && report.Index <= _raft.Committed);
         context.PeerBody.Clear();
-        TouchReports.WriteAnswer(context.PeerBody, report.Number, report.Index, report.Refused);
+        TouchReports.WriteAnswer(context.PeerBody, report.Number, report.Index, report.Refused, report.Deferred);
         context.SendPeer(report.From, PeerKind.Confirmed, context.PeerBody.Written, effects);
     }
 
@@ -154,13 +169,20 @@ internal sealed class ReadIndex(ServerContext context)
     public void AnswerReceived(ReadOnlySpan<byte> body, Effects effects)
     {
         var reports = context.Front.TouchReports;
-        if (!TouchReports.TryReadAnswer(body, out var number, out var index, _refused) || number == 0 || number != reports.Number)
+        if (!TouchReports.TryReadAnswer(body, out var number, out var index, _refused, _deferred))
+            return;
+        if (number == 0 || number != reports.Number)
             return;   // the answer is late, or an earlier report has none
         foreach (var session in _refused)
             context.Front.Refused(session, effects);
+        if (_deferred.Count > 0)
+        {
+            context.Front.Deferred(_deferred);
+            _retryAfter = index;
+        }
         if (reports.Round != 0)
-            _toApply.Enqueue(new(reports.Round, index));
-        reports.Answered();
+            _toApply.Enqueue(new(reports.Round, index, context.Now.Instant));
+        reports.Answered(isComplete: _deferred.Count == 0);
     }
 
     /// <summary>Sends the next touch report if there is something to report, or repeats the touches whose answer is overdue.</summary>

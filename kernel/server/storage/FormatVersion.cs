@@ -15,6 +15,9 @@ internal static class FormatVersion
     /// <summary>The first version whose members all know the entry and the frame that postpone expiry.</summary>
     public const uint PostponedExpiry = 4;
 
+    /// <summary>The first version in which the answer to a touch report can defer single sessions.</summary>
+    public const uint DeferredTouches = 4;
+
     /// <summary>
     /// The newest version that this program reads and writes. Version 4 has the layouts of version 3. It guarantees that all members follow
     /// the version of their ensemble.

@@ -34,6 +34,7 @@ internal sealed class SimDisk(
     private RandomStream _chance = chance;
     private readonly List<(FaultCue Cue, DiskFileKind Kind, Func<bool> Then)> _awaited = [];
     private bool _hasFailed;
+    private TrueTime _stalledUntil;
 
     /// <summary>The factor by which all requests are slower.</summary>
     public int Slowness { get; set; } = 1;
@@ -63,7 +64,8 @@ internal sealed class SimDisk(
     public bool HasUnflushed => _open.Count > 0 || _files.Exists(static file => file.Unflushed > 0);
 
     /// <summary>Whether the disk works at full speed and without errors.</summary>
-    public bool IsHealthy => Slowness == 1 && !IsFull && FailingWrites == 0 && FailingFlushes == 0 && FailingReads == 0;
+    public bool IsHealthy =>
+        Slowness == 1 && _stalledUntil <= events.Now && !IsFull && FailingWrites == 0 && FailingFlushes == 0 && FailingReads == 0;
 
     /// <summary>The longest time that a request has taken, apart from faults.</summary>
     public TimeSpan LongestRequest { get; private set; }
@@ -87,10 +89,18 @@ internal sealed class SimDisk(
     /// <summary>Calls a function once, before or after a flush of a kind of file. If it returns true, the power fails then.</summary>
     public void AwaitFlush(FaultCue cue, DiskFileKind kind, Func<bool> then) => _awaited.Add((cue, kind, then));
 
+    /// <summary>Lets the flushes that are requested from now on begin no earlier than at a time.</summary>
+    public void StallUntil(TrueTime end)
+    {
+        counts.Fired(FaultClass.DiskStall);
+        _stalledUntil = TrueTime.Later(_stalledUntil, end);
+    }
+
     /// <summary>Starts a request, at once or after a delay.</summary>
     public void Take(in Effect request, ReadOnlySpan<byte> bytes, TimeSpan after = default)
     {
-        var at = events.Now + after + Duration(request);
+        var begin = request.Kind == EffectKind.DiskFlush ? TrueTime.Later(events.Now + after, _stalledUntil) : events.Now + after;
+        var at = begin + Duration(request);
         if (request.Kind != EffectKind.DiskList)
         {
             // An empty file counts as missing. It exists only to keep the requests on it in order.

@@ -181,6 +181,7 @@ internal sealed class FrontWorld : IProposer
 
     public void Pump()
     {
+        Front.RetryTouches(Now);
         Front.Pump(_effects);
         while (MayPropose && Front.HasWaitingConnections)
             Front.ProposeNext(_effects);

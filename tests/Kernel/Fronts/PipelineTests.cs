@@ -285,13 +285,14 @@ public class PipelineTests
     }
 
     [Fact]
-    public void While_the_log_is_full_writes_wait_in_order_and_their_connections_are_held()
+    public void While_the_log_is_full_writes_wait_in_order_and_only_light_sessions_are_read()
     {
         var (a, b) = (_world.Client(), _world.Client());
         _world.MayPropose = false;
-        a.Send(RequestFrames.Create(1, "/a"), RequestFrames.Read(2, OpCode.Exists, "/a"), RequestFrames.Create(3, "/a/b"));
+        var large = RequestFrames.Create(3, "/a/b", new string('x', 4096));
+        a.Send(RequestFrames.Create(1, "/a"), RequestFrames.Read(2, OpCode.Exists, "/a"), large);
         b.Send(RequestFrames.Read(1, OpCode.Exists, "/"), RequestFrames.Create(2, "/b"));
-        Assert.True(a.IsHeld && b.IsHeld);
+        Assert.Equal((true, false), (a.IsHeld, b.IsHeld));
         _world.AnswerReads();
         Assert.Equal(["1 Ok"], b.TakeAll());
         _world.Pump();

@@ -34,9 +34,9 @@ public class TouchReportsTests
         _reports.Heard(present);
         _reports.Write(_bytes, round: 2, atMost: 10, Instant.Origin);
         Assert.Equal((true, false), (_reports.IsReported(former), _reports.IsReported(present)));
-        _reports.Answered();
+        _reports.Answered(isComplete: true);
         Assert.True(_reports.IsReported(present));
-        _reports.Answered();
+        _reports.Answered(isComplete: true);
         Assert.False(_reports.IsReported(present));
     }
 

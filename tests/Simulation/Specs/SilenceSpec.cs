@@ -8,11 +8,9 @@ namespace Quorate.Tests.Specs;
 /// <param name="Fence">The time until the client stops relying on its session.</param>
 /// <param name="Idle">The time since the last touch, as the leader counts it.</param>
 /// <param name="Tail">The uncommitted entries: a digit for each new silence, and <see cref="SilenceSpec.Close"/>.</param>
-/// <param name="Awaited">How many of them must be committed before the pong.</param>
 /// <param name="Silence">The committed silence.</param>
 /// <param name="IsClosed">Whether the close is committed.</param>
-internal readonly record struct SilenceState(
-    RequestStage Stage, int Age, int Fence, int Idle, string Tail, int Awaited, int Silence, bool IsClosed)
+internal readonly record struct SilenceState(RequestStage Stage, int Age, int Fence, int Idle, string Tail, int Silence, bool IsClosed)
 {
     public bool IsClosing => IsClosed || Tail.EndsWith(SilenceSpec.Close);
 
@@ -20,7 +18,7 @@ internal readonly record struct SilenceState(
 
     public bool HasRoom => Tail.Length < SilenceSpec.Room;
 
-    public bool MayRecord => !IsClosing && (!IsLogged || HasRoom);
+    public bool MayRecord => !IsClosing && !IsLogged && !Tail.Contains('0');
 }
 
 /// <summary>
@@ -33,7 +31,7 @@ internal static class SilenceSpec
 
     public const char Close = 'x';
 
-    public static Spec<SilenceState> Make() => Spec.From(new SilenceState(RequestStage.None, 0, Timeout, 0, "", 0, 0, false))
+    public static Spec<SilenceState> Make() => Spec.From(new SilenceState(RequestStage.None, 0, Timeout, 0, "", 0, false))
         .Action("Second", state => Upkeep(state with
         {
             Age = state.Stage == RequestStage.None ? 0 : Math.Min(Timeout, state.Age + 1),
@@ -43,14 +41,16 @@ internal static class SilenceSpec
         .Action("Ping", state => state.Stage == RequestStage.None, state => Record(state with { Stage = RequestStage.Sent }))
         .Action("Read", Touch)
         .Action("Retry", state => state.Stage == RequestStage.Sent, Record)
-        .Action("Confirm", state => state.Awaited == 0, state => state.Stage == RequestStage.Recorded ? Pong(state) : state)
+        .Action("Confirm", state => state.Stage == RequestStage.Recorded ? Pong(state) : state)
         .Action("Commit", state => state.Tail.Length > 0, Commit)
-        .Action("Elect", state => !state.IsClosed, state => Record(state with { Idle = state.Silence, Tail = "", Awaited = 0 }))
+        .Action("Elect", state => !state.IsClosed, state => Record(state with { Idle = state.Silence, Tail = "" }))
         .Never(FenceSpec.ClosesEarly, "No session is closed before its client's fence.", (_, after) => after.IsClosed && after.Fence > 0)
         .Reachable("CLOSES", "A silent session is closed.", state => state.IsClosed)
-        .Reachable("FULL", "A touch waits for room in the log.", state => state is { Stage: RequestStage.Sent, IsClosing: false })
-        .Fault("a pong before the end of the silence is committed", "Ping", (_, after) => after with { Awaited = 0 })
-        .Fault("a pong without room for the touch", "Ping", (before, _) => !before.IsClosing,
+        .Reachable("FULL", "A touch waits for room in the log.",
+            state => state is { Stage: RequestStage.Sent, IsClosing: false, IsLogged: true, HasRoom: false })
+        .Fault("a pong before the end of the silence is committed", "Ping", (_, after) => !after.IsClosing && !after.IsLogged,
+            (_, after) => after with { Stage = RequestStage.Recorded })
+        .Fault("a pong without room for the touch", "Ping", (_, after) => !after.IsClosing && after.IsLogged,
             (_, after) => after with { Stage = RequestStage.Recorded })
         .Fault("a pong after the close is appended", "Ping", (before, _) => before.IsClosing,
             (_, after) => after with { Stage = RequestStage.Recorded });
@@ -63,7 +63,7 @@ internal static class SilenceSpec
         if (state.Stage == RequestStage.None)
             return state;
         var touched = Touch(state);
-        return state.MayRecord ? touched with { Stage = RequestStage.Recorded, Awaited = touched.Tail.LastIndexOf('0') + 1 } : touched;
+        return touched with { Stage = touched.MayRecord ? RequestStage.Recorded : RequestStage.Sent };
     }
 
     private static SilenceState Pong(SilenceState state) =>
@@ -79,5 +79,5 @@ internal static class SilenceSpec
 
     private static SilenceState Commit(SilenceState state) => state.Tail[0] == Close
         ? state with { Tail = "", IsClosed = true }
-        : state with { Tail = state.Tail[1..], Awaited = Math.Max(0, state.Awaited - 1), Silence = state.Tail[0] - '0' };
+        : state with { Tail = state.Tail[1..], Silence = state.Tail[0] - '0' };
 }

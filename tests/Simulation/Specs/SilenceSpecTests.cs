@@ -58,6 +58,7 @@ public class SilenceSpecTests(ITestOutputHelper output)
             if (!MayPropose)
                 return false;
             _tail += '0';
+            _expiry.SetSilenceEnd(_connection.Row, new(_machine.AppliedIndex.Value + (ulong)_tail.Length));
             return true;
         }
 
@@ -76,6 +77,17 @@ public class SilenceSpecTests(ITestOutputHelper output)
             if (left != TimeSpan.FromSeconds(SilenceSpec.Timeout - transition.After.Idle))
                 return $"the session expires in {left}";
             return _tail == transition.After.Tail ? null : $"the uncommitted entries are '{_tail}'";
+        }
+
+        private void ApplySilence(int seconds)
+        {
+            var command = new Command
+            {
+                Kind = seconds == 0 ? CommandKind.Touched : CommandKind.Silent,
+                Session = _connection.Session,
+                Body = BitConverter.GetBytes(seconds * 1000),
+            };
+            _machine.Apply(new(_machine.AppliedIndex.Next, _machine.AppliedTerm, default), command, new(), new(new Arena(16)));
         }
 
         private void Take(string action)
@@ -105,7 +117,7 @@ public class SilenceSpecTests(ITestOutputHelper output)
                     break;
                 case "Commit":
                     if (_tail[0] != SilenceSpec.Close)
-                        _machine.Sessions.Silence(_connection.Row, (_tail[0] - '0') * 1000);
+                        ApplySilence(seconds: _tail[0] - '0');
                     _tail = _tail[1..];
                     break;
                 case "Elect":

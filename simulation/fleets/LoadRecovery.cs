@@ -1,0 +1,107 @@
+namespace Quorate.Simulation.Checking;
+
+/// <summary>
+/// The checker of metastable failures: a load that was carried before a disturbance is carried again, within a bound that follows from the
+/// work to be done (docs/fleets.md#overload). The load is the clients with a <see cref="Promise"/>.
+/// </summary>
+/// <remarks>A client is carried if it is connected, and none of its requests is overdue. The warm-up measures the work.</remarks>
+internal sealed class LoadRecovery(World world) : Checker
+{
+    /// <summary>The time after which a request is overdue, and the longest back-off of a client.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2), Backoff = TimeSpan.FromSeconds(2);
+
+    private readonly Dictionary<int, ClientPlan> _load =
+        world.Scenario.Processes.Where(static plan => plan.Promise != Promise.None).ToDictionary(static plan => plan.Number);
+    private readonly HashSet<int> _connected = [];
+    private int _changesRead;
+    private bool _hasLostConnections;
+    private TrueTime _carriedAt = TrueTime.Never;
+    private TimeSpan _work;   // of the busiest member, until all clients were first carried
+
+    /// <summary>The share of its time for which the steady load keeps the busiest member at work. Valid after the warm-up.</summary>
+    public double Utilization { get; private set; }
+
+    private History History => world.HistoryCheckers.History;
+
+    private TimeSpan Busy => world.Members.Max(static member => member.Processor.Busy);
+
+    /// <summary>
+    /// The time from the end of the last fault until the load must be carried. Clients that lost their connections must notice that and
+    /// back off, and members may have to elect a leader. The work of connecting may then take twice as long as the free processor needs.
+    /// </summary>
+    private TimeSpan Bound
+    {
+        get
+        {
+            if (!_hasLostConnections)
+                return Patience;
+            var waiting = _load.Values.Max(static plan => plan.SessionTimeout) + Backoff + world.Scenario.Settings.ElectionTimeoutMax;
+            return waiting + 2 * _work / (1 - Utilization);
+        }
+    }
+
+    /// <inheritdoc/>
+    public override void Entered(Phase phase, TrueTime now)
+    {
+        if (phase != Phase.Storm || _load.Count == 0)
+            return;
+        ReadSessionChanges();
+        _hasLostConnections = false;
+        Utilization = _carriedAt < now ? (Busy - _work) / (now - _carriedAt) : 1;
+        if (Utilization >= 1)
+            Report("The load was not carried in the warm-up, so the run cannot show that it is carried again.");
+    }
+
+    /// <inheritdoc/>
+    public override void Inspect(TrueTime now)
+    {
+        if (_load.Count == 0)
+            return;
+        ReadSessionChanges();
+        var uncarried = FindUncarried(now);
+        if (world.Phase == Phase.WarmUp)
+        {
+            if (uncarried is not null)
+                _carriedAt = TrueTime.Never;
+            else if (_carriedAt == TrueTime.Never)
+                (_carriedAt, _work) = (now, Busy);
+            return;
+        }
+        if (Overdue(now).FirstOrDefault(it => it.Request.Op == OpCode.Ping && _load[it.Client].Promise == Promise.Stays) is { } ping)
+            Report($"A pong needs no log, but {ping} has waited since {ping.Called}.");
+        if (uncarried is not null && now > world.LastFault + Bound)
+            Report($"The load was carried before, and no fault has been active for {ScenarioValueText.Span(Bound)}, but {uncarried}.");
+    }
+
+    private void ReadSessionChanges()
+    {
+        for (; _changesRead < History.Sessions.Count; _changesRead++)
+        {
+            var change = History.Sessions[_changesRead];
+            if (!_load.TryGetValue(change.Client, out var plan))
+                continue;
+            if (change.What == SessionChange.Connected)
+                _connected.Add(change.Client);
+            else if (_connected.Remove(change.Client))
+                Disconnected(plan, change);
+        }
+    }
+
+    private void Disconnected(ClientPlan plan, ObservedSession change)
+    {
+        _hasLostConnections = true;
+        if (plan.Promise == Promise.Stays && change.At > _carriedAt)
+            Report($"The disturbance should have cost no connection, but at {change.At}: {change}.");
+    }
+
+    /// <summary>Returns what shows that the load is not carried, or null.</summary>
+    private string? FindUncarried(TrueTime now)
+    {
+        if (_connected.Count < _load.Count)
+            return $"only {_connected.Count} of {_load.Count} clients are connected";
+        return Overdue(now).FirstOrDefault() is { } late ? $"{late} has waited since {late.Called}" : null;
+    }
+
+    private IEnumerable<Operation> Overdue(TrueTime now) =>
+        History.Open.Where(it => it.Called + Patience < now && _load.ContainsKey(it.Client)).OrderBy(static it => it.Number);
+}

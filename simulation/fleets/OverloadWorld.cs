@@ -1,0 +1,91 @@
+using static Quorate.Simulation.Swarm;
+
+namespace Quorate.Simulation;
+
+/// <summary>
+/// The world of the swarm with a steady load of 30 to 70 %, and one trigger that could start a lasting outage
+/// (docs/fleets.md#overload). Its processors are slow, so that a few clients suffice.
+/// </summary>
+internal static class OverloadWorld
+{
+    private const int Providers = 30, Writers = 3;
+
+    private static readonly Func<Scenario, Scenario>[] Triggers = [WithStalledDisks, WithBulkWriters];
+
+    /// <summary>Returns such a world with the seed and the number of members of a scenario.</summary>
+    public static Scenario Draw(Scenario scenario) => Triggers[scenario.Choice("swarm trigger").Below(Triggers.Length)](Steady(scenario));
+
+    /// <summary>Returns a world without faults, with the settings that ship. Providers ping, and a few clients write.</summary>
+    public static Scenario Steady(Scenario scenario)
+    {
+        var client = new ClientPlan
+        {
+            Number = 0,
+            SessionTimeout = TimeSpan.FromSeconds(6),
+            ThinkTime = TimeSpan.FromMilliseconds(400),
+            Start = TimeSpan.FromSeconds(1),
+            Spread = TimeSpan.FromSeconds(4),
+            Promise = Promise.Stays,
+        };
+        var steady = new Scenario
+        {
+            Seed = scenario.Seed,
+            Members = scenario.Members,
+            Slowdown = SlowdownFor(scenario),
+            WarmUp = TimeSpan.FromSeconds(10),
+            Storm = TimeSpan.FromSeconds(14),
+            Clients = [client with { Number = 1, Workload = FleetClient.Provider, Count = Providers }],
+        };
+        return Add(steady, Writers, client with { Workload = Writer.Name });
+    }
+
+    /// <summary>Draws the slowdown at which the steady load takes 30 to 70 % of the busiest processor. A test measures that.</summary>
+    private static int SlowdownFor(Scenario scenario)
+    {
+        var (least, most) = scenario.Members switch
+        {
+            1 => (240, 580),
+            <= 3 => (100, 290),
+            _ => (425 / scenario.Members, 1050 / scenario.Members),
+        };
+        return least + scenario.Choice("swarm steady load").Below(most - least);
+    }
+
+    /// <summary>Stalls all disks, or one. Meanwhile sessions that the log calls silent ping again.</summary>
+    private static Scenario WithStalledDisks(Scenario steady)
+    {
+        var chance = steady.Choice("swarm stalled disks");
+        var targets = steady.Members < 3 ? "others" : Pick(ref chance, "others", "others", "follower");
+        var at = (int)steady.WarmUp.TotalMilliseconds + chance.Below(1000);
+        var latePinger = new ClientPlan { Number = 0, Workload = LatePinger.Name, SessionTimeout = TimeSpan.FromSeconds(4) };
+        return Deployments.WithFaults(Add(steady, 3, latePinger), [$"at {at}ms stall {targets} for {2000 + chance.Below(7500)}ms"]);
+    }
+
+    /// <summary>Adds writers whose data take the disks several seconds, and would all fit into the log at once.</summary>
+    private static Scenario WithBulkWriters(Scenario steady)
+    {
+        const int DiskBytesPerSecond = 300_000;
+        var chance = steady.Choice("swarm bulk writers");
+        var count = Pick(ref chance, 1, 4, 12);
+        var bytes = Pick(ref chance, 2000, 8000);
+        var flooder = new ClientPlan
+        {
+            Number = 0,
+            Workload = Flooder.Name,
+            WriteBytes = bytes,
+            Operations = 5 * DiskBytesPerSecond / count / bytes,
+            ThinkTime = TimeSpan.FromSeconds(3),
+            SessionTimeout = TimeSpan.FromSeconds(40),
+        };
+        return Add(steady, count, flooder) with
+        {
+            Disk = new() { BytesPerSecond = DiskBytesPerSecond },
+            Limits = steady.Limits with { LogRingBytes = 2 << 20, WriteWindowFloor = 4096 },
+        };
+    }
+
+    private static Scenario Add(Scenario scenario, int count, ClientPlan plan) => scenario with
+    {
+        Clients = [.. scenario.Clients, .. Enumerable.Range(scenario.Clients.Count + 1, count).Select(it => plan with { Number = it })],
+    };
+}
