@@ -278,6 +278,10 @@ public sealed partial class ZooClient
             {
                 throw refusal;
             }
+            catch (NoNodeException) when (ancestor.LastIndexOf('/') > 0)
+            {
+                end = 0;   // the znode above was an empty container, and the servers have just deleted it; begin again
+            }
             if (end < 0)
                 return;
         }

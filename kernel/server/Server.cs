@@ -346,6 +346,7 @@ public sealed class Server : IReplica
         _readIndex.Advance(effects);               // releases pongs, syncs and linearizable reads
         if (Backup.Advance())
             _checkpointer.Request();
+        _upkeep.ProposeDeletes();                  // before clients take the room that applied entries have left
         _context.Front.Pump(effects);              // may open the write window
         _proposer.ProposeWaiting(effects);
         _proposer.EndTermIfNecessary();

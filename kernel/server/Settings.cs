@@ -57,11 +57,11 @@ public sealed record Settings
     /// <summary>The time within which a new connection must send its ConnectRequest.</summary>
     public TimeSpan HandshakeTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>The interval between checks for expired containers and TTL znodes.</summary>
+    /// <summary>The longest interval between checks for expired containers and TTL znodes.</summary>
     public TimeSpan ContainerCheckInterval { get; init; } = TimeSpan.FromSeconds(60);
 
-    /// <summary>The largest number of containers and TTL znodes deleted per minute.</summary>
-    public int ContainerDeletesPerMinute { get; init; } = 10_000;
+    /// <summary>The largest number of containers and TTL znodes deleted per minute. By default there is no limit.</summary>
+    public int ContainerDeletesPerMinute { get; init; } = int.MaxValue;
 
     /// <summary>The time after which a container that never had a child is deleted; zero disables this.</summary>
     public TimeSpan ContainerNeverUsed { get; init; }

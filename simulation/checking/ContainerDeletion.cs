@@ -2,18 +2,18 @@ namespace Quorate.Simulation.Checking;
 
 /// <summary>
 /// The checker of the leader's own deletions. It proposes only znodes that are due: without children, and a container that has had some
-/// or is older than the setting, or a TTL znode whose time is over (kernel/docs/semantics.md#containers-and-ttls).
+/// or is older than the setting and keeps no data, or a TTL znode whose time is over (kernel/docs/semantics.md#containers-and-ttls).
 /// </summary>
 /// <remarks>The leader judges by the entries that it has applied, so the znode may have been due at any earlier zxid of its term.</remarks>
 internal sealed class ContainerDeletion(CommittedHistory history, ServiceRules rules) : CommittedHistoryChecker(history)
 {
     internal override void EntryCommitted(CommittedEntry entry)
     {
-        if (entry.Kind != CommandKind.DeleteContainer)
+        if (entry.Kind is not (CommandKind.DeleteUnused or CommandKind.DeleteContainer))
             return;
         for (var back = 1u; back <= Math.Min(entry.Zxid.Counter, 1 << 20); back++)
-            if (CommittedHistory.Model.Find(entry.Path, new(entry.Zxid.Value - back)) is { Children.Count: 0 } znode
-                && IsDue(znode, age: entry.Time.Milliseconds - znode.Mtime))
+            if (CommittedHistory.Model.Find(entry.Path, new(entry.Zxid.Value - back)) is { Children.Count: 0, IsKeptContainer: false } znode
+                && (entry.Czxid is null || entry.Czxid == znode.Czxid) && IsDue(znode, age: entry.Time.Milliseconds - znode.Mtime))
                 return;
         Report($"Member {entry.Origin} deletes {entry.Path} in entry {entry.Index}, but it is no container or TTL znode that is due.");
     }

@@ -15,6 +15,11 @@ internal static class SwarmWorlds
         {
             scenario = WithClients(scenario, LatePinger.Name, Pick(ref chance, 0, 0, 1, 3));
             scenario = WithClients(scenario, Pick(ref chance, TtlRenewer.Name, Intruder.Name), chance.Below(8) == 0 ? 1 : 0);
+            if (scenario.Choice("swarm containers").Below(16) == 0)
+                scenario = WithClients(scenario, ContainerUser.Name, 1) with
+                {
+                    Settings = scenario.Settings with { ContainerCheckInterval = TimeSpan.FromMilliseconds(170) },
+                };
             if (scenario.Choice("swarm held events") is var pace && pace.Below(4) == 0)
                 scenario = WithClients(scenario, "listers", 3) with
                 {

@@ -180,7 +180,7 @@ internal static class ConfigKeys
             static (s, v) => s with { ReconfigEnabled = v.Boolean() }),
         Setting("znode.container.checkIntervalMs", "milliseconds between deletions of empty containers and expired TTL znodes (60000)",
             static (s, v) => s with { ContainerCheckInterval = TimeSpan.FromMilliseconds(v.Number(1, int.MaxValue, "milliseconds")) }),
-        Setting("znode.container.maxPerMinute", "maximum number of containers and TTL znodes deleted per minute (10000)",
+        Setting("znode.container.maxPerMinute", "maximum number of containers and TTL znodes deleted per minute (no limit)",
             static (s, v) => s with { ContainerDeletesPerMinute = v.Number(1, int.MaxValue, "znodes") }),
         Setting("znode.container.maxNeverUsedIntervalMs", "milliseconds after which an unused container is deleted; 0 for never (0)",
             static (s, v) =>

@@ -7,7 +7,7 @@ namespace Quorate.Kernel.Consensus;
 /// may leave one behind. With other members they also leave the size of one entry, because the gap before the end of a follower's ring may
 /// be larger.
 /// <para>
-/// Proposals also leave room for upkeep: entries that the leader itself appends about sessions (silent, touched, expired) and containers.
+/// Proposals also leave room for upkeep: entries that the leader itself appends about sessions (silent, touched, expired).
 /// These must not wait behind clients that keep the log full. The room is a number of small entries beyond the bound. When it is used up,
 /// upkeep waits for applied entries like everything else. But no proposal is accepted before this room is free again, so every applied
 /// entry makes room for upkeep first.
@@ -30,7 +30,7 @@ internal sealed partial class Raft
     /// </summary>
     public bool HasRoom(int length) =>
         Role == Role.Leader && _transferTo == default
-        && Log.MakeRoom(length + UpkeepEntries * EntryLog.SmallBytes + ReservedBytes, Droppable, UpkeepEntries + OpeningEntries)
+        && HasRoomBesideUpkeep(length)
         && Log.BytesAfter(Committed) < limits.UncommittedBytes && !SeemsFull(Failpoint.LogFull) && !SeemsFull(Failpoint.UpkeepFull);
 
     /// <summary>
@@ -39,6 +39,10 @@ internal sealed partial class Raft
     public bool HasRoomForUpkeep(int length) =>
         Role == Role.Leader && _transferTo == default && Log.MakeRoom(length + ReservedBytes, Droppable, OpeningEntries)
         && !SeemsFull(Failpoint.UpkeepFull);
+
+    /// <summary>Returns whether the ring can take an entry and still leave all the room for upkeep.</summary>
+    public bool HasRoomBesideUpkeep(int length) =>
+        Log.MakeRoom(length + UpkeepEntries * EntryLog.SmallBytes + ReservedBytes, Droppable, UpkeepEntries + OpeningEntries);
 
     /// <summary>Returns whether the simulator makes the log full. As with a real limit, applied entries make room again.</summary>
     private bool SeemsFull(Failpoint branch) => Applied < Log.Last && Takes(branch);

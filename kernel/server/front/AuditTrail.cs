@@ -41,7 +41,8 @@ internal sealed class AuditTrail(ITrace trace)
             Written(command, outcome, reply);
         else if (isOwn && command.Kind == CommandKind.ExpireSession)
             Report(server, OpCode.CloseSession, default, outcome.Error);
-        if (isOwn && command.Kind is CommandKind.CloseSession or CommandKind.ExpireSession or CommandKind.DeleteContainer)
+        var isCleaning = command.Kind is CommandKind.DeleteUnused or CommandKind.DeleteContainer;
+        if (isOwn && (isCleaning || command.Kind is CommandKind.CloseSession or CommandKind.ExpireSession))
             for (var i = 0; i < changes.Count; i++)
                 Report(server, OpCode.Delete, machine.Tree.PathAt(changes[i].Path), ErrorCode.Ok);
         if (outcome.Error == ErrorCode.Ok && command.Kind is CommandKind.Attach or CommandKind.CloseSession or CommandKind.ExpireSession)

@@ -27,6 +27,12 @@ internal sealed class Changes
 
     public int Count { get; private set; }
 
+    /// <summary>The number of changes that have created a znode.</summary>
+    public int CreatedCount { get; private set; }
+
+    /// <summary>The slots of the containers and TTL znodes that have lost their last child. Later changes may have freed them.</summary>
+    public List<int> Emptied { get; } = [];
+
     public Zxid Zxid { get; set; }
 
     public ref readonly Change this[int position] => ref _changes[position];
@@ -36,7 +42,13 @@ internal sealed class Changes
         if (Count == _changes.Length)
             Array.Resize(ref _changes, Count * 2);
         _changes[Count++] = new(kind, path, acl, parentAcl);
+        if (kind == ChangeKind.Created)
+            CreatedCount++;
     }
 
-    public void Clear() => Count = 0;
+    public void Clear()
+    {
+        Count = CreatedCount = 0;
+        Emptied.Clear();
+    }
 }

@@ -19,7 +19,7 @@ internal enum CommandKind : byte
     ExpireSession = 6,
     /// <summary>A client's write, numbered by the session. The body is the unchanged request record.</summary>
     Write = 7,
-    /// <summary>Deletes an empty container or an expired TTL znode; proposed by the leader. The body is the path.</summary>
+    /// <summary>What format version 3 has in place of <see cref="DeleteUnused"/>. The body is the path.</summary>
     DeleteContainer = 8,
     /// <summary>
     /// Records for later leaders how long a session has been silent (docs/design.md#silence-in-the-log). The body has the time in
@@ -37,6 +37,11 @@ internal enum CommandKind : byte
     Imported = 12,
     /// <summary>Stops all changes of znodes and sessions for good, before an export. Takes no zxid.</summary>
     StopWrites = 13,
+    /// <summary>
+    /// Deletes an empty container or an expired TTL znode; proposed by the leader. The body is an <see cref="UnusedZnode"/>. Since format
+    /// version 4.
+    /// </summary>
+    DeleteUnused = 14,
     /// <summary>
     /// Records a silence as <see cref="Silent"/> does, and that the leader has postponed the expiry of the session once more
     /// (docs/design.md#postponed-expiry). Takes no zxid.

@@ -19,6 +19,7 @@ internal static class CommandChecks
         {
             CommandKind.Open or CommandKind.CloseSession or CommandKind.ExpireSession or CommandKind.DeleteContainer
                 or CommandKind.Touched or CommandKind.StopWrites => true,
+            CommandKind.DeleteUnused => command.Body.Length > UnusedZnode.HeaderLength,
             CommandKind.Imported => ZooKeeperReplay.CanApply(command.Body),
             CommandKind.Limits => command.Body.Length == ReplicatedLimits.Length,
             CommandKind.CreateSession or CommandKind.Attach =>

@@ -260,8 +260,11 @@ internal sealed partial class Machine
 
     private void Remove(int slot, Zxid zxid, Changes changes)
     {
-        changes.Add(ChangeKind.Deleted, Tree.StoredPathOf(slot), Tree.AclOf(slot), Tree.AclOf(Tree.ParentOf(slot)));
+        var parent = Tree.ParentOf(slot);
+        changes.Add(ChangeKind.Deleted, Tree.StoredPathOf(slot), Tree.AclOf(slot), Tree.AclOf(parent));
         Tree.Delete(slot, zxid);
+        if (EphemeralType.IsDeletedByServer(Tree.OwnerOf(parent)) && Tree.ChildCountOf(parent) == 0)
+            changes.Emptied.Add(parent);
     }
 
     private bool Allowed(in RequestContext requester, int slot, Permissions permission) =>

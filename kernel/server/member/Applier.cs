@@ -84,6 +84,8 @@ internal sealed class Applier(
         divergence.Applied(entry.Index, outcome.Zxid);
         front.Applied(command, outcome, _changes, _reply[outcome.Body], context.Now, effects);
         forwarder.Applied(command, outcome);
+        if (_raft.IsEstablishedLeader)
+            context.ContainerCleaner.Applied(command.Kind, outcome.Error, _changes);
         _raft.AppliedThrough(entry.Index);
         _workInBatch += context.Machine.Work + front.Work - work;
         if (command.Kind == CommandKind.Membership)

@@ -1,5 +1,6 @@
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Machines;
+using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Members;
 
@@ -7,10 +8,22 @@ namespace Quorate.Kernel.Members;
 internal sealed class LeaderUpkeep(ServerContext context, Proposer proposer)
 {
     private readonly Raft _raft = context.Raft;
+    private readonly Arena _deletion = new();
 
     /// <summary>When the next session expires or the next container is checked.</summary>
     public Instant Deadline => proposer.MayUpkeep(EntryLog.SmallBytes)
-        ? Instant.Earlier(context.Front.Expiry.NextDeadline, context.ContainerCleaner.NextDeadline) : Instant.Never;
+        ? Instant.Earlier(context.Front.Expiry.NextDeadline, CleaningDeadline) : Instant.Never;
+
+    private Instant CleaningDeadline
+    {
+        get
+        {
+            var due = context.ContainerCleaner.NextDeadline;
+            if (due > context.Now.Instant)
+                return due;
+            return MayDelete(proposer.LargestEntry) ? context.Now.Instant : Instant.Never;
+        }
+    }
 
     /// <summary>Begins to serve as the leader, after the first entry of its term was applied.</summary>
     public void Begin()
@@ -25,7 +38,7 @@ internal sealed class LeaderUpkeep(ServerContext context, Proposer proposer)
             $"Serving: leads term {_raft.Term} with {context.Machine.Tree.Count} znodes and {context.Machine.Sessions.Count} sessions.");
     }
 
-    /// <summary>Appends the entries that are due, after the inputs of a batch: closed sessions and deleted containers.</summary>
+    /// <summary>Appends the entries about sessions that are due, after the inputs of a batch.</summary>
     public void Advance(BacklogState backlog)
     {
         context.Front.Expiry.AppliedThrough(_raft.Applied);
@@ -33,7 +46,7 @@ internal sealed class LeaderUpkeep(ServerContext context, Proposer proposer)
         if (!_raft.IsEstablishedLeader || context.State is not ServerState.Serving)
             return;
         ProposeExpired();
-        ProposeDeletes();
+        context.ContainerCleaner.BeginBatch();
     }
 
     /// <summary>Closes a session at the request of an operator.</summary>
@@ -78,19 +91,31 @@ internal sealed class LeaderUpkeep(ServerContext context, Proposer proposer)
         _raft.Failpoints?.Pass(Failpoint.SilenceAppended);
     }
 
-    private void ProposeDeletes()
+    /// <summary>Appends the deletions of containers and TTL znodes that are due.</summary>
+    public void ProposeDeletes()
     {
-        while (context.ContainerCleaner.NextDeadline <= context.Now.Instant && proposer.MayUpkeep(EntryLog.SmallBytes)
-            && context.ContainerCleaner.TryTake(context.Now, out var slot))
+        if (!_raft.IsEstablishedLeader)
+            return;
+        var cleaner = context.ContainerCleaner;
+        while (CleaningDeadline <= context.Now.Instant && cleaner.TryTake(context.Now, out var slot))
         {
-            var command = new Command
-            {
-                Kind = CommandKind.DeleteContainer,
-                Origin = context.Settings.Id,
-                Body = context.Machine.Tree.PathOf(slot),
-            };
-            if (proposer.MayUpkeep(CommandCodec.Length(command)))   // otherwise the next check finds it again
-                proposer.Propose(command);
+            var command = DeletionOf(slot);
+            if (!MayDelete(CommandCodec.Length(command)))
+                continue;   // the next round finds it again
+            proposer.Propose(command);
+            cleaner.Proposed(context.Now);
         }
+    }
+
+    private bool MayDelete(int length) => proposer.MayUpkeep(length) && _raft.HasRoomBesideUpkeep(length);
+
+    private Command DeletionOf(int slot)
+    {
+        var tree = context.Machine.Tree;
+        if (context.Format < FormatVersion.DeleteUnused)
+            return new() { Kind = CommandKind.DeleteContainer, Origin = context.Settings.Id, Body = tree.PathOf(slot) };
+        _deletion.Clear();
+        new UnusedZnode(tree.CzxidOf(slot), tree.PathOf(slot)).Write(_deletion);
+        return new() { Kind = CommandKind.DeleteUnused, Origin = context.Settings.Id, Body = _deletion.Written };
     }
 }

@@ -114,7 +114,7 @@ internal sealed class ServerContext(Settings settings, Limits limits, SeededRand
     /// <summary>Creates the front for the present state of the machine. It has no client connections yet.</summary>
     public void OpenFront(IProposer proposer)
     {
-        ContainerCleaner = new(Settings, Machine.Tree);
+        ContainerCleaner = new(Settings, Limits, Machine.Tree);
         Front = new(new(Settings, Limits, Machine, proposer, Incarnation, new(), new(Trace)), Random, Trace);
         IsReadOnly = false;   // offered to clients of the new state again if there is still no leader
     }

@@ -18,6 +18,9 @@ internal static class FormatVersion
     /// <summary>The first version in which the answer to a touch report can defer single sessions.</summary>
     public const uint DeferredTouches = 4;
 
+    /// <summary>The first version whose members all check the czxid and the data of a container when they apply its deletion.</summary>
+    public const uint DeleteUnused = 4;
+
     /// <summary>
     /// The newest version that this program reads and writes. Version 4 has the layouts of version 3. It guarantees that all members follow
     /// the version of their ensemble.

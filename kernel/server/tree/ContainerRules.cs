@@ -13,8 +13,17 @@ internal static class ContainerRules
     /// <param name="now">The current time.</param>
     /// <param name="neverUsed">The age at which a container that never had a child is deleted; zero if it is never deleted.</param>
     public static bool IsDue(Tree tree, int slot, WallTime now, TimeSpan neverUsed) =>
-        MayDelete(tree, slot, now)
+        MayDelete(tree, slot, now) && !KeepsData(tree, slot)
         && (EphemeralType.IsTtl(tree.OwnerOf(slot)) || WasUsed(tree, slot) || IsOlder(tree, slot, now, neverUsed));
+
+    /// <summary>Whether a znode is a container whose data were set after its creation and are not empty.</summary>
+    /// <remarks>The data of the creation do not count, because some clients give every znode a default, such as their address.</remarks>
+    public static bool KeepsData(Tree tree, int slot)
+    {
+        // A multi can create and set with one zxid, and the version can wrap.
+        var wasSet = tree.VersionOf(slot) != 0 || tree.MzxidOf(slot) != tree.CzxidOf(slot);
+        return wasSet && tree.OwnerOf(slot) == EphemeralType.Container && !tree.DataOf(slot, out _).IsEmpty;
+    }
 
     /// <summary>Whether a proposed deletion still applies: the znode is a container or an expired TTL znode, and has no children.</summary>
     public static bool MayDelete(Tree tree, int slot, WallTime now)

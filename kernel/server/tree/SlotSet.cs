@@ -29,6 +29,24 @@ internal sealed class SlotSet
         return true;
     }
 
+    /// <summary>Adds all slots of another set, 64 at a time.</summary>
+    public void UnionWith(SlotSet other)
+    {
+        if (other._chunks.Length > _chunks.Length)
+            Array.Resize(ref _chunks, other._chunks.Length);
+        for (var chunk = 0; chunk < other._chunks.Length; chunk++)
+        {
+            if (other._chunks[chunk] is not { } added)
+                continue;
+            var words = _chunks[chunk] ??= new ulong[ChunkWords];
+            for (var at = 0; at < ChunkWords; at++)
+            {
+                Count += BitOperations.PopCount(added[at] & ~words[at]);
+                words[at] |= added[at];
+            }
+        }
+    }
+
     public void Remove(int slot)
     {
         Invariant.Holds(Contains(slot));

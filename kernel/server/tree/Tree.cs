@@ -125,6 +125,8 @@ internal sealed partial class Tree : IBlobOwners
     /// <summary>Returns the stored owner; see <see cref="EphemeralType"/>.</summary>
     public long OwnerOf(int slot) => _slots[slot].Owner;
 
+    public Zxid CzxidOf(int slot) => _slots[slot].Czxid;
+
     public Zxid MzxidOf(int slot) => _slots[slot].Mzxid;
 
     public Zxid PzxidOf(int slot) => _slots[slot].Pzxid;
@@ -157,8 +159,8 @@ internal sealed partial class Tree : IBlobOwners
 
     public IEnumerable<SessionId> EphemeralOwners() => _ephemerals.Owners();
 
-    /// <summary>Returns the next container or TTL znode in slot order, or <see cref="None"/>. The container cleaner uses it.</summary>
-    public int NextContainerOrTtl(int after) => _containersAndTtls.Next(after);
+    /// <summary>The slots of all containers and TTL znodes. Only the tree changes the set.</summary>
+    public SlotSet ContainersAndTtls => _containersAndTtls;
 
     /// <summary>
     /// Frees the paths, data and ACLs that changes have left unused, and compacts the rest. Until then, watch events and the snapshot in

@@ -17,8 +17,11 @@ internal sealed class CommittedEntry
     /// <summary>The client's request, or null if the entry has none.</summary>
     public Request? Request { get; init; }
 
-    /// <summary>The path of the znode, for <see cref="CommandKind.DeleteContainer"/>.</summary>
+    /// <summary>The path of the znode, for a deletion by the leader.</summary>
     public string Path { get; init; } = "";
+
+    /// <summary>The zxid that created this znode, for <see cref="CommandKind.DeleteUnused"/>.</summary>
+    public Zxid? Czxid { get; init; }
 
     /// <summary>The limits, for <see cref="CommandKind.Limits"/>.</summary>
     public ReplicatedLimits Limits { get; init; }
@@ -66,7 +69,13 @@ internal sealed class CommittedEntry
                 CommandKind.CloseSession => new Request.Plain(OpCode.CloseSession),
                 _ => null,
             },
-            Path = command.Kind == CommandKind.DeleteContainer ? RequestReader.Text(command.Body) : "",
+            Path = command.Kind switch
+            {
+                CommandKind.DeleteContainer => RequestReader.Text(command.Body),
+                CommandKind.DeleteUnused => RequestReader.Text(UnusedZnode.Read(command.Body).Path),
+                _ => "",
+            },
+            Czxid = command.Kind == CommandKind.DeleteUnused ? UnusedZnode.Read(command.Body).Czxid : null,
             Limits = command.Kind == CommandKind.Limits ? ReplicatedLimits.Read(command.Body) : default,
             Timeout = isSession ? TimeSpan.FromMilliseconds(SessionCommand.Read(command.Body).TimeoutMilliseconds) : default,
             Answer = applied.Answer,

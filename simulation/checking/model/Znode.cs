@@ -34,6 +34,9 @@ internal sealed record Znode
 
     public int DataLength => Data?.Length ?? 0;
 
+    /// <summary>Whether this is a container that the leader must not delete, because a client has written data to it.</summary>
+    public bool IsKeptContainer => Kind == ZnodeKind.Container && Version > 0 && DataLength > 0;
+
     public Stat Stat => new()
     {
         Czxid = Czxid,

@@ -94,7 +94,11 @@ internal sealed partial class ZnodeModel
                 return null;
             case CommandKind.ExpireSession:
                 return Current(entry.Session) is null ? null : Close(entry.Session, Take());
-            case CommandKind.DeleteContainer:
+            case CommandKind.DeleteUnused when Current(entry.Path)?.Czxid != entry.Czxid:
+                return new(ErrorCode.NoNode, Take());
+            case CommandKind.DeleteUnused when Current(entry.Path)!.IsKeptContainer:
+                return new(ErrorCode.NotEmpty, Take());
+            case CommandKind.DeleteUnused or CommandKind.DeleteContainer:
                 return DeleteContainer(entry.Path, entry.Time, Take());
             case CommandKind.Write or CommandKind.CloseSession:
                 return IsNext(entry, out var refusal) ? Perform(entry, Take()) : refusal;

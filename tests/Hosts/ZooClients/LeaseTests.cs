@@ -49,6 +49,21 @@ public class LeaseTests
     }
 
     [Fact]
+    public async Task A_path_is_created_although_the_servers_delete_its_parent_in_between()
+    {
+        var results = new Queue<ErrorCode>([ErrorCode.NodeExists, ErrorCode.NoNode, ErrorCode.Ok, ErrorCode.Ok]);
+        var server = new ScriptedServer
+        {
+            Answer = (xid, op) => op == OpCode.Create
+                ? ScriptedServer.Reply(xid, (int)results.Dequeue()).ToArray()
+                : ScriptedServer.Reply(xid).ToArray(),
+        };
+        await using var client = await ZooClient.ConnectAsync(new ZooClientOptions { ConnectionString = "a", Transport = server }, Cancel);
+        await client.EnsureExistsAsync("/jobs/nightly", Cancel);
+        Assert.Empty(results);
+    }
+
+    [Fact]
     public async Task Disposing_a_client_ends_its_leases_with_the_session_and_not_at_the_fence()
     {
         using var ensemble = MemoryEnsemble.Start();

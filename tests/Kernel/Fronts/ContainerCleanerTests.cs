@@ -2,6 +2,7 @@ using System.Text;
 using CsCheck;
 using Quorate.Kernel;
 using Quorate.Kernel.Fronts;
+using Quorate.Kernel.Machines;
 using Quorate.Kernel.Trees;
 
 namespace Quorate.Tests.Fronts;
@@ -75,8 +76,7 @@ public class ContainerCleanerTests
     public void No_znode_is_checked_before_the_interval_has_passed()
     {
         Create("/t", EphemeralType.Ttl(1));
-        var cleaner = new ContainerCleaner(new(), _tree);
-        Assert.Equal(Instant.Never, cleaner.NextDeadline);
+        var cleaner = new ContainerCleaner(new(), new(), _tree);
         cleaner.Begin(Now);
         Assert.Equal(Now.Instant + TimeSpan.FromMinutes(1), cleaner.NextDeadline);
         _time += Minute - 1;
@@ -102,7 +102,7 @@ public class ContainerCleanerTests
             steps++;
         }
         Assert.InRange(steps, 3, 4);
-        Assert.Equal(Enumerable.Range(0, 3 * ContainerCleaner.Portion).Where(i => i % 2 == 0).Select(i => $"/t{i}").Order(), taken.Order());
+        Assert.Equal(Enumerable.Range(0, 3 * ContainerCleaner.Portion).Where(i => i % 2 == 0).Select(i => $"/t{i}"), taken);
         Assert.Equal(Now.Instant + TimeSpan.FromMinutes(1), cleaner.NextDeadline);
     }
 
@@ -167,7 +167,7 @@ public class ContainerCleanerTests
 
     private ContainerCleaner Begun(Settings settings)
     {
-        var cleaner = new ContainerCleaner(settings, _tree);
+        var cleaner = new ContainerCleaner(settings, new(), _tree);
         cleaner.Begin(Now);
         return cleaner;
     }
@@ -182,8 +182,13 @@ public class ContainerCleanerTests
     private List<string> Take(ContainerCleaner cleaner)
     {
         var taken = new List<string>();
+        cleaner.BeginBatch();
         while (cleaner.TryTake(Now, out var slot))
+        {
             taken.Add(Encoding.UTF8.GetString(_tree.PathOf(slot)));
+            cleaner.Proposed(Now);
+            cleaner.Applied(CommandKind.DeleteUnused, ErrorCode.NotEmpty, new());
+        }
         return taken;
     }
 

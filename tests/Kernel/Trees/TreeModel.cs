@@ -138,7 +138,7 @@ internal sealed class TreeModel
             Assert.Equal([.. session], tree.Ephemerals(session.Key));
         }
         var upkeep = new List<string>();
-        for (var slot = tree.NextContainerOrTtl(Tree.None); slot != Tree.None; slot = tree.NextContainerOrTtl(slot))
+        for (var slot = tree.ContainersAndTtls.Next(Tree.None); slot != Tree.None; slot = tree.ContainersAndTtls.Next(slot))
             upkeep.Add(tree.Text(slot));
         Assert.Equal(_order.Where(p => EphemeralType.IsDeletedByServer(_nodes[p].Owner)).Order(), upkeep.Order());
     }

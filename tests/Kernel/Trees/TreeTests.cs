@@ -69,9 +69,9 @@ public class TreeTests
         Assert.Equal(unchecked((long)0xff00000005265c00), _tree.OwnerOf(ttl));
         Assert.Equal(86_400_000, EphemeralType.TtlOf(_tree.OwnerOf(ttl)));
         Assert.False(EphemeralType.IsTtl(EphemeralType.Container));
-        Assert.Equal(container, _tree.NextContainerOrTtl(Tree.None));
-        Assert.Equal(ttl, _tree.NextContainerOrTtl(container));
-        Assert.Equal(Tree.None, _tree.NextContainerOrTtl(ttl));
+        Assert.Equal(container, _tree.ContainersAndTtls.Next(Tree.None));
+        Assert.Equal(ttl, _tree.ContainersAndTtls.Next(container));
+        Assert.Equal(Tree.None, _tree.ContainersAndTtls.Next(ttl));
     }
 
     [Fact]
