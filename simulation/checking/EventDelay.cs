@@ -2,22 +2,27 @@ namespace Quorate.Simulation.Checking;
 
 /// <summary>
 /// The checker of held events. A member sends an event when it applies the change. It may hold only a child event of a large directory
-/// that has changed in the second before, and for at most a second.
+/// that has changed in the second before, and for at most a second. It holds none for the first contender in that directory.
 /// </summary>
 internal sealed class EventDelay(World world) : Checker
 {
     private static readonly TimeSpan HoldMax = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<ServerId, Dictionary<Zxid, Instant>> _applied = [];
+    private readonly Dictionary<ServerId, (Instant At, Zxid Zxid, Zxid Before)> _newest = [];
 
     /// <inheritdoc/>
     public override void Started(ServerId member) => _applied[member] = [];
 
     /// <inheritdoc/>
-    public override void Applied(ServerId member, in AppliedEntry entry) => _applied[member].TryAdd(entry.Zxid, ClockOf(member));
+    public override void Applied(ServerId member, in AppliedEntry entry)
+    {
+        _applied[member].TryAdd(entry.Zxid, ClockOf(member));
+        _newest[member] = (ClockOf(member), entry.Zxid, AppliedBeforeNow(member));
+    }
 
     /// <summary>Checks the events among the frames that a member sends to a client.</summary>
-    public void Sends(MemberComputer member, ReadOnlySpan<byte> frames)
+    public void Sends(MemberComputer member, SessionId? session, ReadOnlySpan<byte> frames)
     {
         for (var all = new JuteReader(frames); !all.Rest.IsEmpty && !all.Failed;)
         {
@@ -28,12 +33,12 @@ internal sealed class EventDelay(World world) : Checker
             var sent = NotificationView.Read(ref frame);
             if (_applied[member.Id].TryGetValue(zxid, out var at) && at < ClockOf(member.Id)
                 && RequestReader.Text(sent.Path) is var path and not PathRules.Config
-                && FaultOf(member, sent.Event, path, zxid, at) is { } fault)
+                && FaultOf(member, session, sent.Event, path, zxid, at) is { } fault)
                 Report($"Member {member.Id} held {sent.Event} {path} at {zxid} for {ClockOf(member.Id) - at}, {fault}.");
         }
     }
 
-    private string? FaultOf(MemberComputer member, WatchEvent what, string path, Zxid zxid, Instant at)
+    private string? FaultOf(MemberComputer member, SessionId? session, WatchEvent what, string path, Zxid zxid, Instant at)
     {
         var model = world.HistoryCheckers.CommittedHistory.Model;
         var listBytes = model.Find(path, zxid)?.Children.Sum(static name => sizeof(int) + Encoding.UTF8.GetByteCount(name));
@@ -42,8 +47,29 @@ internal sealed class EventDelay(World world) : Checker
         if (model.Find(path, new(zxid.Value - 1)) is { } before && _applied[member.Id].TryGetValue(before.Pzxid, out var changed)
             && at - changed > HoldMax)
             return "but the directory had been quiet";
+        if (session is not null && FirstContenderIn(path, AppliedBeforeNow(member.Id)) == session)
+            return "but its session owned the first ephemeral sequential child";
         // A paused member is late without a fault of its own. So it is the deadline that counts.
         return member.BeforeBatch.Deadline - at > HoldMax ? "and did not ask to be called within a second" : null;
+    }
+
+    private SessionId? FirstContenderIn(string path, Zxid at)
+    {
+        var model = world.HistoryCheckers.CommittedHistory.Model;
+        var owners = from name in model.Find(path, at)?.Children ?? []
+                     where name.Length >= 10 && name[^10..].All(char.IsAsciiDigit)
+                     let child = model.Find($"{path.TrimEnd('/')}/{name}", at)!
+                     where child.Owner != SessionId.None
+                     orderby child.Czxid.Value
+                     select (SessionId?)child.Owner;
+        return owners.FirstOrDefault();
+    }
+
+    /// <summary>Returns the last zxid that a member applied before the present instant.</summary>
+    private Zxid AppliedBeforeNow(ServerId member)
+    {
+        var (at, zxid, before) = _newest.GetValueOrDefault(member);
+        return at == ClockOf(member) ? before : zxid;
     }
 
     private Instant ClockOf(ServerId member) => world.Members[world.NodeOf(member)].Clock.Read(world.Now).Instant;

@@ -526,7 +526,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         public void Reply(ConnectionId to, ReadOnlySpan<byte> frames)
         {
             World.Digest.Add(member.Node, (int)EffectKind.Reply, to.Value, 0, frames);
-            World.EventDelay?.Sends(member, frames);
+            World.EventDelay?.Sends(member, member._connections.GetValueOrDefault(to.Value)?.Session, frames);
             if (!member._connections.TryGetValue(to.Value, out var link))
                 return;
             World.StoppedWrites.Replies(member);

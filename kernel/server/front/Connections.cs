@@ -255,7 +255,8 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
         statistics.Requests.Add(latency);
     }
 
-    private void SendHeldEvents(Connection connection, Effects effects)
+    /// <summary>Appends the held events of a connection to its output, if it has any.</summary>
+    public void SendHeldEvents(Connection connection, Effects effects)
     {
         if (TakeHeldEvents(connection) is { } frames)
             foreach (var frame in frames)

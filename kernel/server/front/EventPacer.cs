@@ -19,6 +19,10 @@ internal sealed class EventPacer(Limits limits)
     /// <summary>Until this time <see cref="Changed"/> must be called also for a change that nobody watches.</summary>
     public Instant BusyUntil { get; private set; }
 
+    /// <summary>Whether events of the directory in this slot may be held now.</summary>
+    public bool IsHolding(int directory, Instant now) =>
+        (_recent.TryGetValue(directory, out var pace) || _older.TryGetValue(directory, out pace)) && now < pace.EndsAt;
+
     /// <summary>Records a change of the children of a large directory.</summary>
     /// <param name="directory">The slot of the directory.</param>
     /// <param name="listBytes">The size of its list after the change.</param>

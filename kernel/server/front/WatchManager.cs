@@ -31,6 +31,7 @@ internal sealed class WatchManager(WatchTable table, Connections connections, Ma
     private readonly record struct TriggeredEvent(WatchEvent What, Blob Path, int Acl, Instant? HeldUntil = null);
 
     private readonly EventPacer _pacer = new(limits);
+    private readonly List<int> _heldDirectories = [];   // whose first contender may have a held event after the present transaction
     private ulong _event;
     private long _aclEntriesUntil, _workUntil;
     private int _notifications;   // of the present transaction
@@ -106,6 +107,35 @@ internal sealed class WatchManager(WatchTable table, Connections connections, Ma
                     break;
             }
         }
+        if (_heldDirectories.Count > 0)
+            WakeFirstContenders(effects);
+    }
+
+    /// <summary>Sends the held events of the sessions whose turn it is in a lock. An earlier change may have caused these events.</summary>
+    private void WakeFirstContenders(Effects effects)
+    {
+        _heldDirectories.Sort();
+        var previous = Tree.None;
+        foreach (var directory in _heldDirectories)
+        {
+            if (directory != previous && FirstContenderIn(directory) is { } connection)
+                connections.SendHeldEvents(connection, effects);
+            previous = directory;
+        }
+        _heldDirectories.Clear();
+    }
+
+    /// <summary>Returns the connection that owns the oldest ephemeral sequential child, if this member has it.</summary>
+    private Connection? FirstContenderIn(int directory)
+    {
+        var tree = machine.Tree;
+        for (var child = tree.FirstChild(directory); child != Tree.None; child = tree.NextSibling(child))
+        {
+            table.Work.Visit();
+            if (tree.IsContender(child))
+                return connections.FindBySession(EphemeralType.Session(tree.OwnerOf(child)));
+        }
+        return null;
     }
 
     /// <summary>
@@ -127,9 +157,13 @@ internal sealed class WatchManager(WatchTable table, Connections connections, Ma
         var (tree, now, parent) = (machine.Tree, connections.Now.Instant, ParentOf(change.Path));
         var path = tree.PathAt(parent);
         table.Work.Touch(path.Length);
-        var due = tree.Find(path) is var slot and not Tree.None && tree.ListBytesOf(slot) >= limits.PacedListBytes
+        var slot = tree.Find(path);
+        var due = slot != Tree.None && tree.ListBytesOf(slot) >= limits.PacedListBytes
             ? _pacer.Changed(slot, tree.ListBytesOf(slot), table.OneShotChildWatchesOn(path), now)
             : now;
+        var holdsNewEvents = due > now && table.OneShotChildWatchesOn(path) > 0;
+        if (holdsNewEvents || (change.WasContender && _pacer.IsHolding(slot, now)))
+            _heldDirectories.Add(slot);
         return new(WatchEvent.NodeChildrenChanged, parent, change.ParentAcl, due > now ? due : null);
     }
 

@@ -18,7 +18,8 @@ internal enum ChangeKind : byte
 /// <param name="Path">The znode's path, for <see cref="Tree.PathAt"/>; valid until the next entry is applied.</param>
 /// <param name="Acl">The znode's ACL (for a deletion, its last one); valid until the next entry is applied.</param>
 /// <param name="ParentAcl">The parent's ACL, for events about children.</param>
-internal readonly record struct Change(ChangeKind Kind, Blob Path, int Acl, int ParentAcl);
+/// <param name="WasContender">Whether a deleted znode was ephemeral and sequential.</param>
+internal readonly record struct Change(ChangeKind Kind, Blob Path, int Acl, int ParentAcl, bool WasContender);
 
 /// <summary>The changes of an applied entry that can trigger watches. Empty if the entry failed, even in the middle of a multi.</summary>
 internal sealed class Changes
@@ -37,11 +38,11 @@ internal sealed class Changes
 
     public ref readonly Change this[int position] => ref _changes[position];
 
-    public void Add(ChangeKind kind, Blob path, int acl, int parentAcl)
+    public void Add(ChangeKind kind, Blob path, int acl, int parentAcl, bool wasContender = false)
     {
         if (Count == _changes.Length)
             Array.Resize(ref _changes, Count * 2);
-        _changes[Count++] = new(kind, path, acl, parentAcl);
+        _changes[Count++] = new(kind, path, acl, parentAcl, wasContender);
         if (kind == ChangeKind.Created)
             CreatedCount++;
     }

@@ -261,7 +261,7 @@ internal sealed partial class Machine
     private void Remove(int slot, Zxid zxid, Changes changes)
     {
         var parent = Tree.ParentOf(slot);
-        changes.Add(ChangeKind.Deleted, Tree.StoredPathOf(slot), Tree.AclOf(slot), Tree.AclOf(parent));
+        changes.Add(ChangeKind.Deleted, Tree.StoredPathOf(slot), Tree.AclOf(slot), Tree.AclOf(parent), Tree.IsContender(slot));
         Tree.Delete(slot, zxid);
         if (EphemeralType.IsDeletedByServer(Tree.OwnerOf(parent)) && Tree.ChildCountOf(parent) == 0)
             changes.Emptied.Add(parent);

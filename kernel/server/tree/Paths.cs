@@ -25,6 +25,10 @@ internal static class Paths
         return true;
     }
 
+    /// <summary>Whether a path ends with ten digits, as that of a sequential znode does. No znode stores that it is sequential.</summary>
+    public static bool HasSuffix(ReadOnlySpan<byte> path) =>
+        path.Length > 10 && !path[^10..].ContainsAnyExceptInRange((byte)'0', (byte)'9');
+
     /// <summary>Checks the requested path of a create, before the parent is searched.</summary>
     public static bool MayBeCreated(ReadOnlySpan<byte> path) => path.Contains((byte)'/') && !path.Contains((byte)0);
 

@@ -125,6 +125,9 @@ internal sealed partial class Tree : IBlobOwners
     /// <summary>Returns the stored owner; see <see cref="EphemeralType"/>.</summary>
     public long OwnerOf(int slot) => _slots[slot].Owner;
 
+    /// <summary>Whether a znode is ephemeral and sequential, as that of a contender for a lock is.</summary>
+    public bool IsContender(int slot) => _slots[slot].IsEphemeral && Paths.HasSuffix(PathOf(slot));
+
     public Zxid CzxidOf(int slot) => _slots[slot].Czxid;
 
     public Zxid MzxidOf(int slot) => _slots[slot].Mzxid;

@@ -29,6 +29,27 @@ public class HeldEventTests
         Assert.InRange(total, last, 8 * last);
     }
 
+    /// <summary>Each waiter watches the children. The directory also has older children that are no contenders.</summary>
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public void The_next_holder_of_a_lock_hears_of_a_release_at_once(bool isEventHeldAlready)
+    {
+        var registry = new Registry(watchers: 6, children: 100);
+        var waiters = registry.Watchers;
+        foreach (var waiter in waiters)
+        {
+            waiter.Send(RequestFrames.Create(1, "/d/lock-", flags: 3));
+            registry.World.Settle();
+        }
+        registry.ListAll();
+        if (isEventHeldAlready)
+            registry.Add();
+        Assert.False(waiters[1].HasReceived);
+        Assert.Equal(ErrorCode.Ok, registry.Writer.Call(RequestFrames.Delete(1, "/d/lock-0000000100")).Error);
+        Assert.Equal([Changed], waiters[1].TakeAll());
+        Assert.DoesNotContain(waiters[2..], static waiter => waiter.HasReceived);
+    }
+
     [Fact]
     public void The_first_change_goes_out_at_once_and_so_does_the_first_after_a_quiet_second()
     {
