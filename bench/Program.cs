@@ -18,6 +18,8 @@ switch (args.FirstOrDefault())
         return await ClientLoad.Run(args[1..]);
     case "recipes":
         return await RecipeLatency.Run(args[1..]);
+    case "locks":
+        return await LockLoad.Run(args[1..]);
     case "discovery":
         return await FailedCalls.Run(args[1..]);
     case OrdersInstance.Verb:
