@@ -451,6 +451,12 @@ internal enum Mutants
     ServesWithoutLeader,
     [Planted("Settings in the log", 3, "The leader deletes containers that have never had a child.")]
     UnusedContainerDeleted,
+    [Planted("The container cleaner", 3, "A deletion hits a container that was created again since it was proposed.")]
+    RecreatedContainerDeleted,
+    [Planted("The container cleaner", 3, "A deletion hits a container whose data were set since it was proposed.")]
+    ContainerDataNotRechecked,
+    [Planted("The container cleaner", 3, "The leader proposes to delete containers to which clients have written data.")]
+    WrittenContainerProposed,
     [Planted("Lost appends", 3, "After a lost append, each answer of the follower begins another confirmation round.")]
     RoundsNeverEnd,
     [Planted("Late hosts", 1, "Each pause restarts the time to read, so a leader with regular pauses closes no session.")]
@@ -499,6 +505,8 @@ internal enum Mutants
     SmallDirectoryHeld,
     [Planted("Held events", 3, "The deletion of a watched znode, for which the next holder of a lock waits, is held like a child event.")]
     LockWaiterHeld,
+    [Planted("Held events", 3, "An event is held for the owner of the directory's first ephemeral sequential child.")]
+    FirstContenderHeld,
     [Planted("Large replies", 3, "A cached list or cached data are used for another version of the same length.")]
     CachedVersionIgnored,
     [Planted("The fence", 3, "A witness takes a process that /proc hides for another one with the same pid.")]
