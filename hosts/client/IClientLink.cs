@@ -15,7 +15,7 @@ public interface IClientLink
 
 /// <summary>
 /// The receiver of a connection's events: first <see cref="Opened"/>, then any number of <see cref="Received"/>, finally
-/// <see cref="Closed"/>, which can come at any time. Calls for the same connection do not overlap.
+/// <see cref="Closed"/>, which can come at any time. Calls for the same connection do not overlap, and must not block.
 /// </summary>
 public interface ILinkOwner
 {

@@ -31,6 +31,10 @@ public sealed partial class ZooClient
             {
                 Fail(problem);
             }
+            finally
+            {
+                PostDueCallbacks();
+            }
         if (!_completions.IsEmpty || !_stateChanges.IsEmpty)
             _pump.Schedule();
     }

@@ -57,6 +57,8 @@ public sealed partial class ZooClient : IAsyncDisposable
         Callbacks = new(options.CallbackFailed, _transport);
         _chrootBytes = Encoding.UTF8.GetByteCount(_servers.Chroot);
         _pump = new(this);
+        if (OwnThreads.IsRealTime(_transport.Time))
+            _callbackThreads = new(static run => OwnThreads.Start("Quorate tokens", run));
         StateChanged += Count;
         var settings = new ClientSettings
         {
@@ -65,12 +67,13 @@ public sealed partial class ZooClient : IAsyncDisposable
             SessionTimeout = options.SessionTimeout,
             AcceptsReadOnly = options.AcceptsReadOnly,
             ClockDrift = options.ClockDrift,
+            FenceLead = FenceLead,
             MaxOutstandingRequests = options.MaxOutstandingRequests,
             FrameBytes = options.MaxRequestBytes,
             SetWatchesBytes = Math.Min(RearmingBytes, options.MaxRequestBytes),
         };
         _client = new(settings, options.Seed ?? BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));
-        _timer = _transport.Time.CreateTimer(_ => Process(Tick), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _timer = CreateDeadline(() => Process(Tick));
     }
 
     /// <summary>Opens a session.</summary>
@@ -136,7 +139,7 @@ public sealed partial class ZooClient : IAsyncDisposable
     /// it may have expired. The fence advances with each request that a leader confirms. If <see cref="ArePongsConfirmed"/> is false, only
     /// writes advance it; once there has been an election or a lock, the client sends such writes itself.
     /// </summary>
-    internal Instant FenceAt => _failure is null ? Ask(static client => client.FenceAt) : Instant.Origin;
+    internal Instant FenceAt => _failure is null ? Ask(static client => client.FenceAt) + FenceLead : Instant.Origin;
 
     /// <summary>
     /// Whether a pong proves that the current leader has renewed the session. Quorate servers announce that in the handshake. ZooKeeper
@@ -187,6 +190,7 @@ public sealed partial class ZooClient : IAsyncDisposable
                 return;
         }
         Process(EndRecipes);
+        await WaitForCallbacks().ConfigureAwait(IsSimulated);
         var told = new TaskCompletionSource<bool>();
         Deliver(new TaskResult<bool>(told, true));   // after the completions for the holders
         await told.Task.ConfigureAwait(IsSimulated);

@@ -11,7 +11,7 @@ internal static class HostConnector
     public const string NoNameServer = "no name server answers";
 
     /// <summary>How long a name server or an address may be silent before the last answer or the next address is used.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(250);
+    public static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(250);
 
     private static readonly ConcurrentDictionary<string, IPAddress[]> Former = new(StringComparer.OrdinalIgnoreCase);
     private static readonly ConcurrentDictionary<string, CachedLookup<IPAddress[]>> Names = new(StringComparer.OrdinalIgnoreCase);
@@ -72,21 +72,38 @@ internal static class HostConnector
         return IPAddress.TryParse(host, out _) || Former.ContainsKey(host);
     }
 
+    /// <summary>Resolves a name, and blocks the thread until it has addresses. It gets them also while the pool is starved.</summary>
+    /// <exception cref="SocketException">The name has no address.</exception>
+    public static IEnumerable<IPAddress> ResolveBlocking(string host, CancellationToken cancel)
+    {
+        var lookup = Resolve(host, cancel);
+        _ = lookup.ContinueWith(static lookup => lookup.Exception, TaskScheduler.Default);
+        // The task ends in the pool, but the thread of the lookup records the addresses itself.
+        while (Task.WaitAny([lookup], (int)Patience.TotalMilliseconds, cancel) < 0)
+        {
+            var hasNoAddress = Names[host].Last is [];
+            if (!hasNoAddress && Former.TryGetValue(host, out var former))
+                return InOrder(former);
+        }
+        return lookup.GetAwaiter().GetResult();
+    }
+
     /// <summary>Runs a call on its own thread. A dead name server or a disk that hangs would block those of the pool.</summary>
     public static Task<T> OnOwnThread<T>(Func<T> call) => Task.Factory.StartNew(
         call, default, TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously, TaskScheduler.Default);
 
-    /// <summary>Returns the addresses, the preferred family first. Within it the order is random: they may be several servers.</summary>
     private static async Task<IEnumerable<IPAddress>> Resolve(string host, CancellationToken cancel)
     {
         if (IPAddress.TryParse(host, out var literal))
             return [literal];
         var lookup = Names.GetOrAdd(host, static name => new(() => OnOwnThread(() => AddressesOf(name)), Patience));
-        var all = await lookup.Get(TimeSpan.Zero, cancel).ConfigureAwait(false);
-        return all is [var preferred, ..]
-            ? all.Shuffle().OrderBy(address => address.AddressFamily != preferred.AddressFamily)
-            : throw new SocketException((int)SocketError.HostNotFound);
+        return InOrder(await lookup.Get(TimeSpan.Zero, cancel).ConfigureAwait(false));
     }
+
+    /// <summary>Returns the addresses, the preferred family first. Within it the order is random: they may be several servers.</summary>
+    private static IEnumerable<IPAddress> InOrder(IPAddress[] all) => all is [var preferred, ..]
+        ? all.Shuffle().OrderBy(address => address.AddressFamily != preferred.AddressFamily)
+        : throw new SocketException((int)SocketError.HostNotFound);
 
     private static IPAddress[] AddressesOf(string name)
     {

@@ -34,6 +34,12 @@ internal enum Race
     PumpEndsAfterLooking,
     /// <summary>Callers are completed before the next run is scheduled, so a caller that blocks delays the others.</summary>
     CompleteWithoutNextRun,
+    /// <summary>A timer becomes the earliest, and the thread of the deadlines goes on waiting for a later one.</summary>
+    DeadlineWakesNobody,
+    /// <summary>The thread of the deadlines finds no timer, releases the lock, and only then records its end.</summary>
+    DeadlinesEndAfterLooking,
+    /// <summary>A callback of a token runs before there is a thread for the callbacks behind it.</summary>
+    CallbackWithoutNextThread,
 }
 
 /// <summary>The active race.</summary>

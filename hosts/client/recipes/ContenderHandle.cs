@@ -1,17 +1,20 @@
+using System.Diagnostics.CodeAnalysis;
+
 namespace Quorate;
 
 /// <summary>A contender for a lock or a leadership, with the caller that waits for it to be acquired, lost or released.</summary>
-internal sealed class ContenderHandle : ICompletion, IDisposable
+[SuppressMessage("Design", "CA1001", Justification = "The token sources have no timers, so they hold nothing to dispose of.")]
+internal sealed class ContenderHandle
 {
     private readonly string _queue;
     private readonly TaskCompletionSource<ContenderHandle?> _acquired = new();
     private readonly TaskCompletionSource<ContenderHandle> _left = new();
-    private readonly CancellationTokenSource _ended = new();
+    private readonly LeaseTokenSource _ended = new(), _lost = new();   // not linked: a link is a callback, and can be late
     private CancellationToken _cancellation;
     private bool _isAcquired;   // set under the lock of ZooClient
     private bool _isClosedByOwner;
     private LeaseEndReason _ending;
-    private int _isReleased, _isEndReported;
+    private int _isReleased;
 
     /// <summary>Creates a contender. <see cref="WaitForTurn"/> waits until it has acquired the lock.</summary>
     /// <param name="client">The session of the contender.</param>
@@ -21,7 +24,7 @@ internal sealed class ContenderHandle : ICompletion, IDisposable
     /// <param name="timeout">How long to wait; null for no limit.</param>
     public ContenderHandle(ZooClient client, string queue, LockMode mode, LeaseOptions options, TimeSpan? timeout)
     {
-        (Client, _queue, Ended) = (client, queue, _ended.Token);
+        (Client, _queue) = (client, queue);
         Contender = new(options.Settings(client, queue, mode, timeout), client.NewSeed());
     }
 
@@ -62,7 +65,14 @@ internal sealed class ContenderHandle : ICompletion, IDisposable
 
     private Instant EndedAt { get; set; } = Instant.Never;
 
-    public CancellationToken Ended { get; }
+    /// <summary>Fires when the lease has ended, for any reason.</summary>
+    public CancellationToken Ended => _ended.Token;
+
+    /// <summary>Fires when the lease has ended without a release.</summary>
+    public CancellationToken Lost => _lost.Token;
+
+    /// <summary>The source of the token for a leader's work. It is cancelled when the lease ends, if not before.</summary>
+    public LeaseTokenSource Work { get; } = new();
 
     public bool MayAct => Volatile.Read(ref _isReleased) == 0 && Client.MayAct(Contender);
 
@@ -93,13 +103,31 @@ internal sealed class ContenderHandle : ICompletion, IDisposable
     /// Releases the lock. Before the delete request is sent, the caller may no longer act on the lock, and <see cref="Ended"/> has fired.
     /// Waits for the service to confirm, for a limited time; the client retries until the session has ended.
     /// </summary>
-    public async ValueTask Release()
+    public ValueTask Release()
     {
         if (Interlocked.Exchange(ref _isReleased, 1) == 0)
         {
-            ReportEnd();
+            var stopsWork = Work.TrySignal();   // both tokens show the end before any callback can block
+            Client.CancelHere(_ended);
+            if (stopsWork)
+                Client.RunCallbacks(Work);
             Client.Stop(this);
         }
+        return WaitUntilLeft();
+    }
+
+    /// <summary>Releases the lock from a timer of <see cref="ZooClient.CreateDeadline"/>, which cannot wait for callbacks.</summary>
+    public void ReleaseFromDeadline()
+    {
+        if (Interlocked.Exchange(ref _isReleased, 1) != 0)
+            return;
+        Client.CancelFromDeadline(_ended);
+        Client.Stop(this);
+        _ = WaitUntilLeft().AsTask();
+    }
+
+    private async ValueTask WaitUntilLeft()
+    {
         try
         {
             await _left.Task.WaitAsync(Client.CloseTimeout, Client.Time).ConfigureAwait(IsSimulated);
@@ -110,8 +138,6 @@ internal sealed class ContenderHandle : ICompletion, IDisposable
         }
         Client.Withdraw(this);
     }
-
-    public void Dispose() => _ended.Dispose();
 
     /// <summary>Handles an effect other than a request. Runs inside the client's lock; the completion pump notifies the caller.</summary>
     public void Handle(in RecipeEffect effect)
@@ -145,9 +171,15 @@ internal sealed class ContenderHandle : ICompletion, IDisposable
         _isClosedByOwner = reason == LeaseEndReason.SessionOver && Client.IsClosing;
         _ending = reason;
         if (!_isAcquired)
+        {
             Client.Deliver(
                 why is null ? new TaskResult<ContenderHandle?>(_acquired, null) : new TaskFailure<ContenderHandle?>(_acquired, why));
-        Client.Deliver(this);
+            return;
+        }
+        if (Volatile.Read(ref _isReleased) == 0)
+            Client.CancelInEvent(_lost);
+        Client.CancelInEvent(_ended);
+        Client.CancelInEvent(Work);
     }
 
     /// <summary>Returns the exception for a caller that waits; null if others held the lock until its timeout.</summary>
@@ -160,15 +192,4 @@ internal sealed class ContenderHandle : ICompletion, IDisposable
         LeaseEndReason.Refused => ClientErrors.Of(effect.Error, OpCode.Create, _queue),
         _ => Client.ContenderGone(_queue),
     };
-
-    /// <summary>Fires <see cref="Ended"/> once, and disposes its source.</summary>
-    private void ReportEnd()
-    {
-        if (Interlocked.Exchange(ref _isEndReported, 1) != 0)
-            return;
-        Client.Callbacks.Call(static ended => ended.Cancel(), _ended);
-        Dispose();
-    }
-
-    void ICompletion.Complete() => ReportEnd();
 }

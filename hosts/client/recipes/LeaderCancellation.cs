@@ -4,7 +4,7 @@ namespace Quorate;
 internal sealed class LeaderCancellation : IAsyncDisposable
 {
     private readonly ContenderHandle _lease;
-    private readonly CancellationTokenSource _source;
+    private readonly CancellationTokenRegistration _stopping;
     private readonly ITimer _timer;
     private readonly TimeSpan _margin;
 
@@ -12,20 +12,19 @@ internal sealed class LeaderCancellation : IAsyncDisposable
     {
         // A client leaves a silent server a third of the timeout before the deadline. It keeps most of that time to find another server.
         (_lease, _margin) = (lease, lease.Client.SessionTimeout / 10);
-        _source = CancellationTokenSource.CreateLinkedTokenSource(lease.Ended, stopping);
-        Token = _source.Token;
-        _timer = lease.Client.Time.CreateTimer(_ => Check(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _stopping = stopping.UnsafeRegister(_ => lease.Client.CancelHere(lease.Work), null);
+        _timer = lease.Client.CreateDeadline(Check);
         Check();
     }
 
-    public CancellationToken Token { get; }
+    public CancellationToken Token => _lease.Work.Token;
 
     /// <summary>Cancels the token, which stops tasks that failed work has left behind.</summary>
-    public async ValueTask DisposeAsync()
+    public ValueTask DisposeAsync()
     {
-        Cancel();
-        await _timer.DisposeAsync().ConfigureAwait(IsSimulated);
-        _source.Dispose();
+        _stopping.Unregister();
+        _lease.Client.CancelHere(_lease.Work);
+        return _timer.DisposeAsync();
     }
 
     private void Check()
@@ -40,22 +39,6 @@ internal sealed class LeaderCancellation : IAsyncDisposable
             return;
         }
         _lease.IsNearDeadline = true;
-        Cancel();
-    }
-
-    public void Cancel()
-    {
-        try
-        {
-            _source.Cancel();
-        }
-        catch (ObjectDisposedException)
-        {
-            // Not all timers wait for their callback when they are disposed.
-        }
-        catch (AggregateException problem)
-        {
-            _lease.Client.Callbacks.Report(problem);
-        }
+        _lease.Client.CancelFromDeadline(_lease.Work);
     }
 }

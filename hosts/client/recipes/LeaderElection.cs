@@ -127,7 +127,6 @@ public sealed partial class LeaderElection : IAsyncDisposable
         await using var releasing = leadership.ConfigureAwait(IsSimulated);
         var cancellation = new LeaderCancellation(leadership.Handle, stopping);
         await using var cancelling = cancellation.ConfigureAwait(IsSimulated);
-        leadership.Resigned = cancellation.Cancel;
         try
         {
             cancellation.Token.ThrowIfCancellationRequested();

@@ -14,9 +14,6 @@ public sealed class Leadership : Lease
     /// <summary>Why this leader has resigned; null if it has not.</summary>
     public Exception? Resignation => Volatile.Read(ref _resignation);
 
-    /// <summary>Cancels the work of <see cref="LeaderElection.RunAsync"/>.</summary>
-    internal Action? Resigned { get; set; }
-
     /// <summary>
     /// Sets a deadline for progress: the leader resigns with a <see cref="TimeoutException"/> unless you call this again within
     /// <paramref name="timeout"/>. Call it before each step of the work. <see cref="Timeout.InfiniteTimeSpan"/> removes the deadline.
@@ -27,11 +24,7 @@ public sealed class Leadership : Lease
         {
             if (CancellationToken.IsCancellationRequested)
                 return;
-            if (_progress is null)
-            {
-                _progress = Handle.Client.Time.CreateTimer(_ => Overdue(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-                CancellationToken.UnsafeRegister(static timer => ((ITimer)timer!).Dispose(), _progress);
-            }
+            _progress ??= CreateDeadline(Overdue);
             _progressTimeout = timeout;
             _progress.Change(timeout, Timeout.InfiniteTimeSpan);
         }
@@ -46,18 +39,25 @@ public sealed class Leadership : Lease
         ArgumentNullException.ThrowIfNull(reason);
         if (CancellationToken.IsCancellationRequested || Interlocked.CompareExchange(ref _resignation, reason, null) is not null)
             return;
-        _ = ReleaseSoon();
-        Resigned?.Invoke();
+        CreateDeadline(ReleaseIfHeld).Change(Handle.Client.SessionTimeout / 10, Timeout.InfiniteTimeSpan);
+        Handle.Client.CancelFromDeadline(Handle.Work);
     }
 
     private void Overdue() => Resign(new TimeoutException(
         $"The leader of {ZnodePath.Parent(Path)} made no progress for {_progressTimeout.TotalSeconds:0.###} s. " +
         "Find out what its work waits for, or pass a longer time to ResignAfter."));
 
-    private async Task ReleaseSoon()
+    private void ReleaseIfHeld()
     {
-        await Task.Delay(Handle.Client.SessionTimeout / 10, Handle.Client.Time).ConfigureAwait(IsSimulated);
         if (!CancellationToken.IsCancellationRequested)
-            await Handle.Release().ConfigureAwait(IsSimulated);
+            Handle.ReleaseFromDeadline();
+    }
+
+    /// <summary>Creates a timer that ends with the lease.</summary>
+    private ITimer CreateDeadline(Action callback)
+    {
+        var timer = Handle.Client.CreateDeadline(callback);
+        CancellationToken.UnsafeRegister(static timer => ((ITimer)timer!).Dispose(), timer);
+        return timer;
     }
 }

@@ -45,6 +45,10 @@ public abstract class Lease : IAsyncDisposable
     /// session ends. If the computer is suspended at the deadline, the token fires within a second after it resumes; <see cref="MayAct"/>
     /// is false immediately.
     /// </summary>
+    /// <remarks>
+    /// Neither a starved thread pool nor a callback delays the token. Its callbacks, and so linked tokens, run on threads of the client, or
+    /// on the thread that releases the lease. A callback that blocks can delay other callbacks.
+    /// </remarks>
     public CancellationToken CancellationToken => Handle.Ended;
 
     /// <summary>

@@ -5,19 +5,9 @@ namespace Quorate;
 /// <summary>A lock or permit that was acquired through a <see cref="QuorateDistributedSynchronizationProvider"/>.</summary>
 public sealed class QuorateSynchronizationHandle : IDistributedSynchronizationHandle
 {
-    // Never disposed: it has no timer, and the lease can end at the same time as the release.
-    private readonly CancellationTokenSource _lost = new();
     private volatile bool _isDisposed;
 
-    internal QuorateSynchronizationHandle(LockLease lease)
-    {
-        Lease = lease;
-        lease.CancellationToken.Register(() =>
-        {
-            if (lease.EndReason != LeaseEndReason.Released)
-                _lost.Cancel();
-        });
-    }
+    internal QuorateSynchronizationHandle(LockLease lease) => Lease = lease;
 
     /// <summary>The lease, with its fencing token.</summary>
     public LockLease Lease { get; }
@@ -27,7 +17,7 @@ public sealed class QuorateSynchronizationHandle : IDistributedSynchronizationHa
     /// the servers can grant the lock to another client.
     /// </summary>
     /// <exception cref="ObjectDisposedException">The handle is disposed.</exception>
-    public CancellationToken HandleLostToken => _isDisposed ? throw new ObjectDisposedException(GetType().Name) : _lost.Token;
+    public CancellationToken HandleLostToken => _isDisposed ? throw new ObjectDisposedException(GetType().Name) : Lease.Handle.Lost;
 
     /// <inheritdoc cref="Lease.DisposeAsync"/>
     public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();

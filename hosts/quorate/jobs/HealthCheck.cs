@@ -33,7 +33,7 @@ internal sealed class HealthCheck(Uri url, bool isHttp)
         }
     }
 
-    private Task<Socket> Connect(CancellationToken cancel) => new TcpTransport().Open(new(url.IdnHost, url.Port), cancel);
+    private Task<Socket> Connect(CancellationToken cancel) => TcpTransport.Open(new(url.IdnHost, url.Port), cancel);
 
     private async Task<string?> FaultOf(HttpClient? http, CancellationToken cancel)
     {

@@ -76,7 +76,7 @@ internal sealed partial class ClientSession
     /// with each request confirmed by a leader, and goes back only if a server grants a shorter timeout. With servers that do not confirm
     /// pongs, it keeps advancing only after <see cref="ClientInputKind.UseFence"/>.
     /// </summary>
-    public Instant FenceAt => _timers.FenceAt;
+    public Instant FenceAt => _timers.FenceAt + -_settings.FenceLead;
 
     /// <summary>
     /// Whether the last server confirms pongs: it sends one only after the current leader has recorded the touch of the session.

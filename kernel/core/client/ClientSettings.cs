@@ -17,6 +17,9 @@ internal sealed record ClientSettings
     /// </summary>
     public int ClockDrift { get; init; } = 1000;
 
+    /// <summary>By how much the fence is brought forward, for a host whose timers can be late.</summary>
+    public TimeSpan FenceLead { get; init; }
+
     /// <summary>Whether a member without a leader may serve the session. Such a session is only good for reads of any age.</summary>
     public bool AcceptsReadOnly { get; init; }
 

@@ -7,26 +7,30 @@ namespace Quorate;
 /// <summary>Connections over TCP, optionally with TLS.</summary>
 public sealed class TcpTransport : ClientTransport
 {
-    private readonly ConcurrentDictionary<IPEndPoint, long> _tried = new();
     private readonly SslClientAuthenticationOptions? _tls;
-    private readonly Func<ServerAddress, CancellationToken, Task<Socket>> _open;
+    private readonly Func<ServerAddress, CancellationToken, Socket> _open;
 
     /// <summary>Creates the transport.</summary>
     /// <param name="tls">The TLS options; null for plain TCP. If TargetHost is not set, the name of the server is used.</param>
-    public TcpTransport(SslClientAuthenticationOptions? tls = null) => (_tls, _open, ResolvesNames) = (tls, Open, true);
+    public TcpTransport(SslClientAuthenticationOptions? tls = null) =>
+        (_tls, _open, ResolvesNames) = (tls, new BlockingConnector().Connect, true);
 
-    internal TcpTransport(string? folder, Func<ServerAddress, CancellationToken, Task<Socket>> open) => (Folder, _open) = (folder, open);
+    internal TcpTransport(string? folder, Func<ServerAddress, CancellationToken, Task<Socket>> open) =>
+        (Folder, _open) = (folder, (server, closed) => open(server, closed).GetAwaiter().GetResult());
 
     /// <inheritdoc/>
     public override TimeProvider Time => BootTime.Instance;
 
     internal bool ResolvesNames { get; }
 
+    /// <summary>Whether connections use the <see cref="ReceiveThread"/>. If not, each receives on its own thread.</summary>
+    internal bool SharesReceiveThread { get; init; } = OperatingSystem.IsLinux();
+
     /// <summary>The data folder whose socket takes the place of the servers, for messages; otherwise null.</summary>
     internal string? Folder { get; }
 
     /// <summary>Creates a transport over sockets that you open, such as Unix sockets, or connections through a proxy.</summary>
-    /// <param name="open">Returns a socket that is connected to the server.</param>
+    /// <param name="open">Returns a socket that is connected to the server. The transport owns it from then on.</param>
     public static TcpTransport Over(Func<ServerAddress, CancellationToken, Task<Socket>> open) => new(folder: null, open);
 
     /// <inheritdoc/>
@@ -34,10 +38,10 @@ public sealed class TcpTransport : ClientTransport
     {
         ArgumentNullException.ThrowIfNull(owner);
         var link = new TcpLink(server, owner, _open, _tls);
-        link.Start();
+        link.Start(SharesReceiveThread);
         return link;
     }
 
-    internal Task<Socket> Open(ServerAddress server, CancellationToken cancellationToken) =>
-        HostConnector.Connect(server.Host, server.Port, Timeout.InfiniteTimeSpan, _tried, cancellationToken);
+    internal static Task<Socket> Open(ServerAddress server, CancellationToken cancellationToken) =>
+        HostConnector.Connect(server.Host, server.Port, Timeout.InfiniteTimeSpan, tried: null, cancellationToken);
 }

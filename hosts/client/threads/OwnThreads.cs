@@ -1,0 +1,27 @@
+namespace Quorate;
+
+/// <summary>The threads that the clients of a process have outside the thread pool.</summary>
+internal static class OwnThreads
+{
+    public static DeadlineThread Deadlines { get; } =
+        new(static () => BootTime.Instance.GetElapsedTime(0), static run => Start("Quorate timers", run));
+
+    /// <summary>Whether a thread can wait for this clock. A simulated or manual clock runs its timers itself.</summary>
+    public static bool IsRealTime(TimeProvider time) => time is BootTime || time == TimeProvider.System;
+
+    /// <summary>Runs an action on a new background thread, without the execution context of the caller.</summary>
+    /// <param name="name">The name of the thread. Linux shows 15 characters.</param>
+    /// <param name="run">The action.</param>
+    public static void Start(string name, Action run)
+    {
+        try
+        {
+            new Thread(run.Invoke) { Name = name, IsBackground = true }.UnsafeStart();
+        }
+        catch (OutOfMemoryException)
+        {
+            // A starved pool grows until the process has reached its limit of threads. Late is then better than never.
+            ThreadPool.UnsafeQueueUserWorkItem(static run => run(), run, preferLocal: false);
+        }
+    }
+}

@@ -1,0 +1,70 @@
+namespace Quorate;
+
+// Deadlines, and the tokens that they cancel. In real time, neither needs the thread pool. With any other clock, no thread is started.
+public sealed partial class ZooClient
+{
+    private static readonly TimeSpan FenceLeadMax = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan CallbacksTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly CallbackThreads? _callbackThreads;   // null unless the clock is the real one
+    private readonly List<Action> _dueCallbacks = [];
+
+    /// <summary>How long before its deadline a lease ends. A real timer is always a little late, and the token must not be.</summary>
+    private TimeSpan FenceLead =>
+        _callbackThreads is null ? TimeSpan.Zero : new(Math.Min(_options.SessionTimeout.Ticks / 100, FenceLeadMax.Ticks));
+
+    /// <summary>Creates a timer without a period, which is not set yet. Its callback must not block, or call the application.</summary>
+    internal ITimer CreateDeadline(Action callback) => _callbackThreads is null
+        ? Time.CreateTimer(_ => callback(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan)
+        : OwnThreads.Deadlines.CreateTimer(callback);
+
+    /// <summary>Cancels a token, and runs its callbacks on this thread.</summary>
+    internal void CancelHere(LeaseTokenSource source)
+    {
+        if (source.TrySignal())
+            RunCallbacks(source);
+    }
+
+    /// <summary>Cancels a token from a timer of <see cref="CreateDeadline"/>, outside the client's lock.</summary>
+    internal void CancelFromDeadline(LeaseTokenSource source)
+    {
+        if (_callbackThreads is null)
+            CancelHere(source);
+        else if (source.TrySignal())
+            _callbackThreads.Post([() => RunCallbacks(source)]);
+    }
+
+    /// <summary>Cancels a token inside the client's lock. Its callbacks run after the current event.</summary>
+    internal void CancelInEvent(LeaseTokenSource source)
+    {
+        if (source.IsCancellationRequested)
+            return;
+        if (_callbackThreads is null)
+            Deliver(new Cancellation(this, source));
+        else if (source.TrySignal())
+            _dueCallbacks.Add(() => RunCallbacks(source));
+    }
+
+    internal void RunCallbacks(LeaseTokenSource source) => Callbacks.Call(static source => source.RunCallbacks(), source);
+
+    /// <summary>Hands over the callbacks of an event together, so that no token has to wait for the start of a thread.</summary>
+    private void PostDueCallbacks()
+    {
+        if (_dueCallbacks.Count == 0)
+            return;
+        _callbackThreads!.Post(_dueCallbacks);
+        _dueCallbacks.Clear();
+    }
+
+    /// <summary>Waits for the callbacks of cancelled tokens. The time is limited, because one of them may be the caller.</summary>
+    private async Task WaitForCallbacks()
+    {
+        if (_callbackThreads is not null)
+            await _callbackThreads.WhenIdle().WaitAsync(CallbacksTimeout, Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private sealed class Cancellation(ZooClient client, LeaseTokenSource source) : ICompletion
+    {
+        public void Complete() => client.CancelHere(source);
+    }
+}
