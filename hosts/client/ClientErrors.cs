@@ -54,6 +54,22 @@ internal static class ClientErrors
         };
     }
 
+    /// <summary>Creates the exception for a request that has timed out. The cause is empty, or sentences after a space.</summary>
+    public static ZooException TimedOut(RequestOutcome outcome, OpCode op, string? path, TimeSpan timeout, string cause)
+    {
+        var what = $"{Describe(op, path)} timed out after {timeout.TotalSeconds:0.###} s (ZooClientOptions.RequestTimeout)";
+        return outcome == RequestOutcome.Unknown
+            ? new UnknownOutcomeException(ErrorCode.ConnectionLoss, op, path, $"{what}, and was sent before") { IsTimeout = true }
+            : new ConnectionLossException(op, path, $"{what}, and has changed nothing.{cause}") { IsTimeout = true };
+    }
+
+    /// <summary>Creates the exception for a write that was queued behind one that has timed out unsent.</summary>
+    public static ConnectionLossException BehindGap(OpCode op, string? path, string cause) =>
+        new(op, path, $"{Describe(op, path)} was not sent, because an earlier write timed out before it was sent.{cause}")
+        {
+            IsTimeout = true,
+        };
+
     /// <summary>Creates the exception for a transaction whose lock or leadership ended first.</summary>
     public static ZooException LockLost(RequestOutcome outcome, ClientOperation operation)
     {

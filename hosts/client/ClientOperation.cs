@@ -25,8 +25,14 @@ internal abstract class ClientOperation : ICompletion
     /// <summary>Runs when the server has granted the operation, in the order of the replies; registers a watch.</summary>
     public Action<ErrorCode>? Granted { get; set; }
 
-    /// <summary>Whether the caller has its result, or no longer waits.</summary>
-    public abstract bool IsCompleted { get; }
+    /// <summary>Whether the operation was cancelled because <see cref="RequiredLock"/> has ended.</summary>
+    public bool HasLostLock { get; set; }
+
+    /// <summary>The instant from which the timeout counts; <see cref="Instant.Never"/> if there is no timeout.</summary>
+    public Instant CalledAt { get; set; } = Instant.Never;
+
+    /// <summary>Returns whether nobody wants the request any more, so that it must not be sent.</summary>
+    public abstract bool CheckAbandoned();
 
     /// <summary>Reads the reply. Does not complete the caller's task.</summary>
     public abstract void Answered(in ServerReply answer);
@@ -58,11 +64,17 @@ internal sealed class ClientOperation<T>(OperationPool<T> pool) : ClientOperatio
     private ErrorCode _accepted;
     private int _holders, _isCompleted;
 
-    public override bool IsCompleted => Volatile.Read(ref _isCompleted) != 0;
+    public override bool CheckAbandoned()
+    {
+        if (_cancel.IsCancellationRequested)
+            GiveUp();   // the callback of the token may still wait behind others
+        return Volatile.Read(ref _isCompleted) != 0;
+    }
 
     public void Begin(OpCode op, string? path, ReplyReader<T> reader, ErrorCode accepted)
     {
         (Op, Path, IsSequential, _reader, _accepted) = (op, path, false, reader, accepted);
+        HasLostLock = false;
         _holders = Holders;
         _isCompleted = 0;
     }

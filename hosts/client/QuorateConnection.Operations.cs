@@ -2,57 +2,65 @@ namespace Quorate;
 
 public sealed partial class QuorateConnection
 {
+    private CancellationTokenSource _gap = new();   // fires, and is replaced, when a write has timed out without a session
+    private volatile string _lastFault = "";
+
+    /// <summary>The timeout as a timer accepts it. An invalid one is left to the attempt to open a session, which names it.</summary>
+    internal TimeSpan RequestTimeout =>
+        Options.RequestTimeout > TimeSpan.Zero ? ZooClientOptions.Counted(Options.RequestTimeout) : Timeout.InfiniteTimeSpan;
+
     /// <inheritdoc cref="ZooClient.CreateAsync"/>
     public ValueTask<CreatedZnode> CreateAsync(
         string path, ReadOnlyMemory<byte> data = default, ZnodeKind kind = ZnodeKind.Persistent, IReadOnlyList<AclRule>? acl = null,
         TimeSpan? timeToLive = null, CancellationToken cancellationToken = default) =>
-        Request(client => client.CreateAsync(path, data, kind, acl, timeToLive, cancellationToken), cancellationToken);
+        Request(OpCode.Create, path, client => client.CreateAsync(path, data, kind, acl, timeToLive, cancellationToken), cancellationToken);
 
     /// <inheritdoc cref="ZooClient.EnsureExistsAsync"/>
     public ValueTask EnsureExistsAsync(string path, CancellationToken cancellationToken = default) =>
-        RequestPlain(client => client.EnsureExistsAsync(path, cancellationToken), cancellationToken);
+        RequestPlain(OpCode.Create, path, client => client.EnsureExistsAsync(path, cancellationToken), cancellationToken);
 
     /// <inheritdoc cref="ZooClient.DeleteAsync"/>
     public ValueTask DeleteAsync(string path, int version = ZooClient.AnyVersion, CancellationToken cancellationToken = default) =>
-        RequestPlain(client => client.DeleteAsync(path, version, cancellationToken), cancellationToken);
+        RequestPlain(OpCode.Delete, path, client => client.DeleteAsync(path, version, cancellationToken), cancellationToken);
 
     /// <inheritdoc cref="ZooClient.ExistsAsync"/>
     public ValueTask<Stat?> ExistsAsync(string path, CancellationToken cancellationToken = default) =>
-        Request(client => client.ExistsAsync(path, cancellationToken), cancellationToken);
+        Request(OpCode.Exists, path, client => client.ExistsAsync(path, cancellationToken), cancellationToken);
 
     /// <inheritdoc cref="ZooClient.GetDataAsync"/>
     public ValueTask<ZnodeData> GetDataAsync(string path, CancellationToken cancellationToken = default) =>
-        Request(client => client.GetDataAsync(path, cancellationToken), cancellationToken);
+        Request(OpCode.GetData, path, client => client.GetDataAsync(path, cancellationToken), cancellationToken);
 
     /// <inheritdoc cref="ZooClient.SetDataAsync"/>
     public ValueTask<Stat> SetDataAsync(
         string path, ReadOnlyMemory<byte> data, int version = ZooClient.AnyVersion, CancellationToken cancellationToken = default) =>
-        Request(client => client.SetDataAsync(path, data, version, cancellationToken), cancellationToken);
+        Request(OpCode.SetData, path, client => client.SetDataAsync(path, data, version, cancellationToken), cancellationToken);
 
     /// <inheritdoc cref="ZooClient.GetChildrenAsync"/>
     public ValueTask<ZnodeChildren> GetChildrenAsync(string path, CancellationToken cancellationToken = default) =>
-        Request(client => client.GetChildrenAsync(path, cancellationToken), cancellationToken);
+        Request(OpCode.GetChildren, path, client => client.GetChildrenAsync(path, cancellationToken), cancellationToken);
 
     /// <inheritdoc cref="ZooClient.SyncAsync"/>
     public ValueTask SyncAsync(CancellationToken cancellationToken = default) =>
-        RequestPlain(client => client.SyncAsync(cancellationToken), cancellationToken);
+        RequestPlain(OpCode.Sync, null, client => client.SyncAsync(cancellationToken), cancellationToken);
 
     /// <inheritdoc cref="ZooClient.WatchAsync"/>
     /// <remarks>The watch ends with its session. A <see cref="TreeCache"/> continues in the next one.</remarks>
     public ValueTask<ZnodeWatch> WatchAsync(string path, bool isRecursive = false, CancellationToken cancellationToken = default) =>
-        Request(client => client.WatchAsync(path, isRecursive, cancellationToken), cancellationToken);
+        Request(OpCode.AddWatch, path, client => client.WatchAsync(path, isRecursive, cancellationToken), cancellationToken);
 
     /// <inheritdoc cref="ZooClient.Transaction"/>
     public ZooTransaction Transaction() => new(new(this), _chroot);
 
-    internal async ValueTask<T> Request<T>(Func<ZooClient, ValueTask<T>> send, CancellationToken cancellationToken)
+    internal async ValueTask<T> Request<T>(OpCode op, string? path, Func<ZooClient, ValueTask<T>> send, CancellationToken cancellationToken)
     {
+        var calledAt = ZooClient.NowOf(Time);
         while (true)
         {
-            var client = await GetSessionAsync(cancellationToken).ConfigureAwait(IsSimulated);
+            var client = LiveSession() ?? await WaitForSession(op, path, calledAt, cancellationToken).ConfigureAwait(IsSimulated);
             try
             {
-                return await send(client).ConfigureAwait(IsSimulated);
+                return await CallTime.Since(calledAt, send, client).ConfigureAwait(IsSimulated);
             }
             catch (Exception ended) when (ended is SessionExpiredException or ObjectDisposedException)
             {
@@ -62,8 +70,40 @@ public sealed partial class QuorateConnection
         }
     }
 
-    private async ValueTask RequestPlain(Func<ZooClient, ValueTask> send, CancellationToken cancellationToken) =>
-        await Request(async client =>
+    /// <summary>Waits for a session until the request times out. A write that does so takes the other waiting writes with it.</summary>
+    private async Task<ZooClient> WaitForSession(OpCode op, string? path, Instant calledAt, CancellationToken cancellationToken)
+    {
+        var isWrite = Operations.Changes(op);
+        var gap = isWrite ? Volatile.Read(ref _gap).Token : CancellationToken.None;
+        using var late = new CancellationTokenSource(TimeLeft(calledAt), Time);
+        using var givenUp = CancellationTokenSource.CreateLinkedTokenSource(late.Token, gap, cancellationToken);
+        try
+        {
+            return await GetSessionAsync(givenUp.Token).ConfigureAwait(IsSimulated);
+        }
+        catch (OperationCanceledException) when (givenUp.IsCancellationRequested)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            var cause = $" There is no session with '{Options.ConnectionString}'.{_lastFault} Check that these are the servers' client " +
+                "ports, and that they run. Client and port must both use TLS, or neither.";
+            if (gap.IsCancellationRequested)
+                throw ClientErrors.BehindGap(op, path, cause);
+            if (isWrite)
+                Interlocked.Exchange(ref _gap, new()).Cancel();
+            throw ClientErrors.TimedOut(RequestOutcome.NotExecuted, op, path, RequestTimeout, cause);
+        }
+    }
+
+    private TimeSpan TimeLeft(Instant calledAt)
+    {
+        if (RequestTimeout == Timeout.InfiniteTimeSpan)
+            return RequestTimeout;
+        var now = ZooClient.NowOf(Time);
+        return Instant.Later(calledAt + RequestTimeout, now) - now;
+    }
+
+    private async ValueTask RequestPlain(OpCode op, string? path, Func<ZooClient, ValueTask> send, CancellationToken cancellationToken) =>
+        await Request(op, path, async client =>
         {
             await send(client).ConfigureAwait(IsSimulated);
             return true;

@@ -7,6 +7,7 @@ namespace Quorate;
 /// <remarks>
 /// A read or write waits for a session, and fails as <see cref="GetSessionAsync"/> does if none can be opened. If its session ends before
 /// it is carried out, it is sent in the next one. No write is carried out twice. Calls that overlap can be carried out in any order.
+/// <see cref="ZooClientOptions.RequestTimeout"/> counts from the call, across sessions.
 /// <para>
 /// Ephemeral znodes and watches end with their session: set them up for each of <see cref="GetSessionsAsync"/>. For a write that needs a
 /// lock, use <see cref="Lease.Transaction"/>.
@@ -100,8 +101,7 @@ public sealed partial class QuorateConnection : IAsyncDisposable
         Task<ZooClient> attempt;
         lock (_gate)
         {
-            Open();
-            if (_session.Client is { Ended.IsCompleted: false } client)
+            if (LiveSession() is { } client)
                 return client;
             attempt = _attempt.Task;
         }
@@ -157,6 +157,13 @@ public sealed partial class QuorateConnection : IAsyncDisposable
     /// <summary>Creates another connection with the same identity, which also accepts a read-only member.</summary>
     internal QuorateConnection AcceptingReadOnly() => new(Options with { AcceptsReadOnly = true, Seed = NewRandom().Next() }, _prepare);
 
+    /// <summary>Begins to connect, and returns the current session; null if there is none, or it has ended.</summary>
+    private ZooClient? LiveSession()
+    {
+        Open();
+        return Current is { Ended.IsCompleted: false } client ? client : null;
+    }
+
     private async Task RunLoop(CancellationToken stopping)
     {
         // Do not start the work inside the caller's lock.
@@ -188,7 +195,7 @@ public sealed partial class QuorateConnection : IAsyncDisposable
 
     private async Task<ZooClient> Open(CancellationToken stopping)
     {
-        var options = Options with { Seed = NewRandom().Next(), CallerClosesPredecessors = true };
+        var options = Options with { Seed = NewRandom().Next(), CallerClosesPredecessors = true, LinkFailed = fault => _lastFault = fault };
         var client = await ZooClient.ConnectAsync(options, stopping).ConfigureAwait(IsSimulated);
         try
         {

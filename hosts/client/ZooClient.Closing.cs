@@ -41,7 +41,7 @@ public sealed partial class ZooClient
     {
         try
         {
-            await AddAuthAsync(scheme, credential, CancellationToken.None).ConfigureAwait(IsSimulated);
+            await CallTime.WithoutTimeout(() => AddAuthAsync(scheme, credential, CancellationToken.None)).ConfigureAwait(IsSimulated);
         }
         catch (ZooException)
         {

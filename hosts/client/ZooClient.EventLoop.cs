@@ -41,12 +41,14 @@ public sealed partial class ZooClient
 
     private void TakeSubmitted()
     {
+        if (!_submitted.IsEmpty && _client.Outstanding >= _options.MaxOutstandingRequests)
+            WithdrawAbandoned();
         var now = Now;
         while (_submitted.TryDequeue(out var operation))
         {
             if (_failure is not null)
                 operation.Failed(ClientErrors.ClientFailed(operation.Op, operation.Path, _failure));
-            if (_failure is not null || operation.IsCompleted)
+            if (_failure is not null || operation.CheckAbandoned())
             {
                 _completions.Enqueue(operation);
                 continue;
@@ -62,7 +64,32 @@ public sealed partial class ZooClient
     }
 
     private void Request(ClientOperation operation, ReadOnlySpan<byte> record, Instant now) => _client.Step(
-        new() { Now = now, Kind = ClientInputKind.Request, Subject = TicketOf(operation), Op = operation.Op, Bytes = record }, _effects);
+        new()
+        {
+            Now = now,
+            Kind = ClientInputKind.Request,
+            Subject = TicketOf(operation),
+            Op = operation.Op,
+            Bytes = record,
+            CalledAt = operation.CalledAt,
+        },
+        _effects);
+
+    /// <summary>
+    /// Withdraws the requests that wait for a connection, and that nobody wants any more. This must precede the answer to a handshake,
+    /// which would send them. Other calls only free their room. A search at each cancellation would take quadratic time.
+    /// </summary>
+    private void WithdrawAbandoned()
+    {
+        if (_client.State == SessionState.Connected)
+            return;
+        List<ulong> tickets = [];
+        for (var ticket = 0; ticket < _underWay.Count; ticket++)
+            if (_underWay[ticket] is { } operation && operation.CheckAbandoned())
+                tickets.Add((ulong)ticket);
+        if (tickets.Count > 0)
+            _client.Step(new() { Now = Now, Kind = ClientInputKind.WithdrawUnsent, Tickets = tickets.ToArray() }, _effects);
+    }
 
     private ulong TicketOf(ClientOperation operation)
     {
@@ -77,6 +104,7 @@ public sealed partial class ZooClient
 
     private void Tick()
     {
+        WithdrawAbandoned();
         if (!ReadsFirst())
             _client.Step(new() { Now = Now, Kind = ClientInputKind.Tick }, _effects);
     }
@@ -125,6 +153,7 @@ public sealed partial class ZooClient
     {
         if (link != _link)
             return;
+        WithdrawAbandoned();
         var now = Now;
         while (link.Inbox.TryTake(ref bytes, out var frame))
             _client.Step(new() { Now = now, Kind = ClientInputKind.Frame, Subject = link.Number, Bytes = frame }, _effects);
@@ -197,7 +226,7 @@ public sealed partial class ZooClient
     private void HangUp(Link link)
     {
         if (_client.Fault != LinkFault.None)
-            _lastFault = $"{Folder ?? $"{link.Server}"}: {ClientErrors.Of(_client.Fault)}";
+            RecordFault(link, ClientErrors.Of(_client.Fault));
         Close(link);
         _link = null;
     }
@@ -217,8 +246,15 @@ public sealed partial class ZooClient
     /// <summary>Closes a connection. Its events are ignored from here on.</summary>
     private void Lose(Link link, string reason)
     {
-        (_link, _lastFault) = (null, $"{Folder ?? $"{link.Server}"}: {reason}");
+        _link = null;
+        RecordFault(link, reason);
         _client.Step(new() { Now = Now, Kind = ClientInputKind.Closed, Subject = link.Number }, _effects);
+    }
+
+    private void RecordFault(Link link, string reason)
+    {
+        _lastFault = $"{Folder ?? $"{link.Server}"}: {reason}";
+        _options.LinkFailed?.Invoke(LastFault);
     }
 
     private void Complete(in ClientEffect effect)
@@ -236,7 +272,7 @@ public sealed partial class ZooClient
             return;
         }
         if (effect is { Outcome: not RequestOutcome.Answered, Error: ErrorCode.OperationTimeout })
-            operation.Failed(ClientErrors.LockLost(effect.Outcome, operation));
+            operation.Failed(TimeoutOf(operation, effect.Outcome));
         else if (effect.Outcome != RequestOutcome.Answered)
             operation.Failed(ClientErrors.Unanswered(effect.Outcome, effect.Error, operation.Op, operation.Path, _client.State, LastFault));
         else
@@ -250,6 +286,16 @@ public sealed partial class ZooClient
                 operation.Failed(ClientErrors.Undecodable(operation.Op, operation.Path, problem));
             }
         _completions.Enqueue(operation);
+    }
+
+    private ZooException TimeoutOf(ClientOperation operation, RequestOutcome outcome)
+    {
+        if (operation.HasLostLock)
+            return ClientErrors.LockLost(outcome, operation);
+        var cause = _client.State == SessionState.Connected ? "" : LastFault;
+        return Now < operation.CalledAt + RequestTimeout
+            ? ClientErrors.BehindGap(operation.Op, operation.Path, cause)
+            : ClientErrors.TimedOut(outcome, operation.Op, operation.Path, RequestTimeout, cause);
     }
 
     private void Become(SessionState state)

@@ -34,7 +34,7 @@ public sealed partial class ZooClient
     /// <param name="timeToLive">
     /// For the two kinds with a time to live: the znode is deleted after this time without changes and without children.
     /// </param>
-    /// <param name="cancellationToken">Ends the wait. The znode may still be created.</param>
+    /// <param name="cancellationToken">Ends the wait. If the request was sent, the znode may still be created.</param>
     /// <exception cref="NodeExistsException">The znode exists already.</exception>
     /// <exception cref="NoNodeException">The parent does not exist.</exception>
     /// <exception cref="UnknownOutcomeException">The connection was lost. The znode may have been created.</exception>
@@ -249,12 +249,22 @@ public sealed partial class ZooClient
     }
 
     /// <summary>Creates a container and its ancestors, unless they exist. They may be deleted soon, so call this before each use.</summary>
-    internal Task EnsureContainers(string path, CancellationToken cancellationToken) => RecipeRetries.Retry(async () =>
+    /// <exception cref="ConnectionLossException">A request has timed out. A container that it may have made is harmless.</exception>
+    internal async Task EnsureContainers(string path, CancellationToken cancellationToken)
     {
-        Check(path);
-        await CreateAncestors(_servers.Chroot, path, ZnodeKind.Container, cancellationToken).ConfigureAwait(IsSimulated);
-        return true;
-    });
+        while (true)
+            try
+            {
+                Check(path);
+                await CreateAncestors(_servers.Chroot, path, ZnodeKind.Container, cancellationToken).ConfigureAwait(IsSimulated);
+                return;
+            }
+            catch (ZooException lost) when (lost.Code == ErrorCode.ConnectionLoss)
+            {
+                if (lost.IsTimeout)
+                    throw new ConnectionLossException(lost.Operation, lost.Path, lost.Message) { IsTimeout = true };
+            }
+    }
 
     /// <summary>Creates a znode and all ancestors that do not exist.</summary>
     private async ValueTask CreateAncestors(string chroot, string path, ZnodeKind kind, CancellationToken cancellationToken)

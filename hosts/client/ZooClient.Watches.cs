@@ -174,7 +174,7 @@ public sealed partial class ZooClient
                 OpCode.RemoveWatches, watch.Path, static (in _, ref _) => default, acceptedError: ErrorCode.NoWatcher);
             ZnodePath.Write(operation.Writer, _servers.Chroot, watch.Path);   // not Named, which refuses once disposal has begun
             operation.Writer.Int((int)type);
-            return Begin(operation, CancellationToken.None).AsTask();
+            return CallTime.WithoutTimeout(() => Begin(operation, CancellationToken.None).AsTask());
         }
     }
 

@@ -11,8 +11,8 @@ namespace Quorate;
 /// carry out decisions made under the old one. Paths begin with a slash, and are below the chroot.
 /// <para>
 /// Requests are carried out in the order of the calls. Without a connection they wait for the next one. Requests that were outstanding when
-/// a connection was lost fail with <see cref="ConnectionLossException"/>, or with <see cref="UnknownOutcomeException"/> if they may have
-/// been carried out.
+/// a connection was lost, or reach <see cref="ZooClientOptions.RequestTimeout"/>, fail with <see cref="ConnectionLossException"/>, or with
+/// <see cref="UnknownOutcomeException"/> if they may have been carried out.
 /// </para>
 /// </remarks>
 public sealed partial class ZooClient : IAsyncDisposable
@@ -65,6 +65,7 @@ public sealed partial class ZooClient : IAsyncDisposable
             Servers = _servers.Servers.Count,
             HasAddress = Prefetch,
             SessionTimeout = options.SessionTimeout,
+            RequestTimeout = _options.RequestTimeout,
             AcceptsReadOnly = options.AcceptsReadOnly,
             ClockDrift = options.ClockDrift,
             FenceLead = FenceLead,
@@ -201,7 +202,7 @@ public sealed partial class ZooClient : IAsyncDisposable
         try
         {
             var closing = _plainOperations.Rent(OpCode.CloseSession, null, static (in _, ref _) => default);
-            await Begin(closing, CancellationToken.None).ConfigureAwait(IsSimulated);
+            await CallTime.WithoutTimeout(() => Begin(closing, CancellationToken.None)).ConfigureAwait(IsSimulated);
             DeleteSessionFile();
         }
         catch (ZooException)
@@ -238,6 +239,8 @@ public sealed partial class ZooClient : IAsyncDisposable
                 "Client and port must both use TLS, or neither. For a host name, also check the name servers.");
         }
     }
+
+    internal TimeSpan RequestTimeout => _options.RequestTimeout;
 
     private string? Folder => (_transport as TcpTransport)?.Folder;
 
@@ -276,6 +279,7 @@ public sealed partial class ZooClient : IAsyncDisposable
     /// <returns>The token for the caller's ValueTask.</returns>
     private short Submit<T>(ClientOperation<T> operation, CancellationToken cancellationToken)
     {
+        operation.CalledAt = RequestTimeout == Timeout.InfiniteTimeSpan ? Instant.Never : CallTime.Current ?? Now;
         var token = operation.Register(this, cancellationToken);
         _submitted.Enqueue(operation);
         _pump.Schedule();

@@ -15,6 +15,13 @@ public sealed record ZooClientOptions
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>
+    /// How long a read or write may take, with its wait for a connection; <see cref="Timeout.InfiniteTimeSpan"/> for no limit. It then
+    /// fails with <see cref="ConnectionLossException"/>, or with <see cref="UnknownOutcomeException"/> if it is a write that was sent. A
+    /// wait for a lock or an event is no request.
+    /// </summary>
+    public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(30);
+
+    /// <summary>
     /// How long <see cref="ZooClient.DisposeAsync"/> waits for the server to close the session. After that, the session ends by its
     /// timeout.
     /// </summary>
@@ -75,6 +82,9 @@ public sealed record ZooClientOptions
     /// <summary>Whether the caller closes the sessions of predecessors, once it has added the identities that this may need.</summary>
     internal bool CallerClosesPredecessors { get; init; }
 
+    /// <summary>Receives the reason of each connection that has failed, as a sentence. Runs inside the client's lock.</summary>
+    internal Action<string>? LinkFailed { get; init; }
+
     /// <summary>The longest time that a timer supports, seven weeks. Longer timeouts count as infinite.</summary>
     private static readonly TimeSpan LongestTimer = TimeSpan.FromMilliseconds(uint.MaxValue - 1);
 
@@ -88,12 +98,20 @@ public sealed record ZooClientOptions
         Demand(
             ConnectTimeout > TimeSpan.Zero || ConnectTimeout == Timeout.InfiniteTimeSpan, nameof(ConnectTimeout),
             "must be positive, or infinite");
+        Demand(
+            RequestTimeout > TimeSpan.Zero || RequestTimeout == Timeout.InfiniteTimeSpan, nameof(RequestTimeout),
+            "must be positive, or infinite");
         Demand(CloseTimeout >= TimeSpan.Zero || CloseTimeout == Timeout.InfiniteTimeSpan, nameof(CloseTimeout), "must not be negative");
         Demand(MaxReplyBytes >= 1024, nameof(MaxReplyBytes), "must be at least 1024");
         Demand(SessionFolder is not "", nameof(SessionFolder), "must name a folder, or be null");
         Demand(LockDelay >= TimeSpan.Zero && LockDelay <= SessionFile.LockDelayMax, nameof(LockDelay), "must be from zero to a minute");
         Demand(MaxQueuedEvents >= 1, nameof(MaxQueuedEvents), "must be at least 1");
-        return this with { ConnectTimeout = Counted(ConnectTimeout), CloseTimeout = Counted(CloseTimeout) };
+        return this with
+        {
+            ConnectTimeout = Counted(ConnectTimeout),
+            RequestTimeout = Counted(RequestTimeout),
+            CloseTimeout = Counted(CloseTimeout),
+        };
     }
 
     internal ClientTransport TransportTo(ConnectionString servers) =>

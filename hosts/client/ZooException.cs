@@ -24,6 +24,9 @@ public class ZooException : Exception
     /// needs no other condition.
     /// </summary>
     public virtual bool IsTransient => false;
+
+    /// <summary>Whether the request timeout is the cause.</summary>
+    internal bool IsTimeout { get; init; }
 }
 
 /// <summary>The znode, or the parent of a znode to be created, does not exist.</summary>
@@ -120,8 +123,8 @@ public sealed class ReconfigRefusedException(ErrorCode code)
 }
 
 /// <summary>
-/// There was no connection, or it was lost. The request was not carried out and will not be. The session may still be alive; the client
-/// continues to reconnect.
+/// There was no connection, it was lost, or the request timed out. The request has changed nothing, and will not. The session may still be
+/// alive; the client continues to reconnect.
 /// </summary>
 public sealed class ConnectionLossException(OpCode operation, string? path, string message)
     : ZooException(ErrorCode.ConnectionLoss, operation, path, message)
@@ -131,8 +134,8 @@ public sealed class ConnectionLossException(OpCode operation, string? path, stri
 }
 
 /// <summary>
-/// A write was sent, but there was no valid reply. It may have been carried out; until the session is connected again, it may still be.
-/// Read the data before you repeat the write, or it may be carried out twice.
+/// A write was sent, but there was no valid reply in time. It may have been carried out, or may still be until the session has the reply to
+/// a later request. Read the data before you repeat the write, or it may be carried out twice.
 /// </summary>
 /// <remarks>Not derived from <see cref="ConnectionLossException"/>, so that a retry policy for that does not repeat the write.</remarks>
 public sealed class UnknownOutcomeException : ZooException

@@ -61,8 +61,8 @@ public sealed class ZooTransaction
         var paths = string.Join(", ", _operations.Take(NamedPathsMax).Select(static operation => operation.Path));
         if (_operations.Count > NamedPathsMax)
             paths += $" and {_operations.Count - NamedPathsMax} more";
-        var results = await _sessions
-            .Request(client => client.CommitAsync(_record.Written, paths, _requiredLock, cancellationToken), cancellationToken)
+        var results = await _sessions.Request(
+            OpCode.Multi, paths, client => client.CommitAsync(_record.Written, paths, _requiredLock, cancellationToken), cancellationToken)
             .ConfigureAwait(IsSimulated);
         for (var i = 0; i < results.Count; i++)
             if (results[i].Error is not (ErrorCode.Ok or ErrorCode.RuntimeInconsistency))

@@ -77,6 +77,7 @@ internal static class CommandLines
             "in quorate. For more, raise jute.maxbuffer of the servers, and use a client library.", StringComparison.Ordinal)
         .Replace("TLS, or neither.", "TLS, or neither. With TLS, the server may need a certificate that it trusts (--tls-cert); its log "
             + "says so.", StringComparison.Ordinal)
+        .Replace(" (ZooClientOptions.RequestTimeout)", "", StringComparison.Ordinal)
         .Replace("(ZooClientOptions.ConnectTimeout)", "(--wait)", StringComparison.Ordinal);
 
     /// <summary>Exit code 1 of simulate means a violated property, and that of a job is its program's. They fail with others.</summary>

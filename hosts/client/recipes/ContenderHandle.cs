@@ -79,6 +79,9 @@ internal sealed class ContenderHandle
     /// <summary>Whether it is too late to cancel.</summary>
     public bool IgnoresLeave => _isAcquired && Volatile.Read(ref _isReleased) == 0;
 
+    /// <summary>Whether the wait or the lease has ended. The znode may still have to be deleted.</summary>
+    public bool HasEnded => _ending != LeaseEndReason.None;
+
     /// <summary>Whether the last refused request was refused by this client, not by a server.</summary>
     public bool IsRefusedHere { get; set; }
 

@@ -20,35 +20,37 @@ public sealed class DistributedBarrier
     /// <exception cref="UnknownOutcomeException">
     /// The connection was lost. The barrier may have been raised; it is safe to retry.
     /// </exception>
-    public ValueTask<bool> RaiseAsync(CancellationToken cancellationToken = default) => new(_sessions.Run(async client =>
-    {
-        try
+    public ValueTask<bool> RaiseAsync(CancellationToken cancellationToken = default) =>
+        new(_sessions.Call(OpCode.Create, _path, async (client, _) =>
         {
-            await client.CreateBelowContainers(_path, default, ZnodeKind.Persistent, cancellationToken).ConfigureAwait(IsSimulated);
-            return true;
-        }
-        catch (NodeExistsException)
-        {
-            return false;
-        }
-    }, cancellationToken));
+            try
+            {
+                await client.CreateBelowContainers(_path, default, ZnodeKind.Persistent, cancellationToken).ConfigureAwait(IsSimulated);
+                return true;
+            }
+            catch (NodeExistsException)
+            {
+                return false;
+            }
+        }, cancellationToken));
 
     /// <summary>Lifts the barrier, which releases all callers that wait. Returns false if it was not raised.</summary>
     /// <exception cref="UnknownOutcomeException">
     /// The connection was lost. The barrier may have been lifted; it is safe to retry.
     /// </exception>
-    public ValueTask<bool> LiftAsync(CancellationToken cancellationToken = default) => new(_sessions.Run(async client =>
-    {
-        try
+    public ValueTask<bool> LiftAsync(CancellationToken cancellationToken = default) =>
+        new(_sessions.Call(OpCode.Delete, _path, async (client, _) =>
         {
-            await client.DeleteAsync(_path, cancellationToken: cancellationToken).ConfigureAwait(IsSimulated);
-            return true;
-        }
-        catch (NoNodeException)
-        {
-            return false;
-        }
-    }, cancellationToken));
+            try
+            {
+                await client.DeleteAsync(_path, cancellationToken: cancellationToken).ConfigureAwait(IsSimulated);
+                return true;
+            }
+            catch (NoNodeException)
+            {
+                return false;
+            }
+        }, cancellationToken));
 
     /// <summary>
     /// Waits until the barrier is lifted. Returns only after a server has reported that the znode does not exist. An event alone is not

@@ -128,7 +128,7 @@ public sealed class DistributedDoubleBarrier(ZooClient client, string path, int 
     {
         try
         {
-            await transaction.CommitAsync(cancellationToken).ConfigureAwait(IsSimulated);
+            await CallTime.WithoutTimeout(() => transaction.CommitAsync(cancellationToken)).ConfigureAwait(IsSimulated);
         }
         catch (Exception known) when (known is TransactionFailedException or ConnectionLossException or UnknownOutcomeException)
         {

@@ -36,11 +36,13 @@ public sealed class DistributedQueue
     /// <exception cref="UnknownOutcomeException">The connection was lost. The item may have been added.</exception>
     /// <exception cref="ConnectionLossException">The connection was lost. The item was not added.</exception>
     public ValueTask<string> EnqueueAsync(ReadOnlyMemory<byte> item, CancellationToken cancellationToken = default) =>
-        new(_sessions.Run(client => Enqueue(client, item, cancellationToken), cancellationToken));
+        new(_sessions.Call(OpCode.Create, _items, (client, _) => Enqueue(client, item, cancellationToken), cancellationToken));
 
     /// <summary>Returns the number of items.</summary>
     public ValueTask<int> CountAsync(CancellationToken cancellationToken = default) =>
-        new(_sessions.Run(async client => (await Items(client, cancellationToken).ConfigureAwait(IsSimulated)).Count, cancellationToken));
+        new(_sessions.Call(
+            OpCode.GetChildren, _items, async (client, givenUp) => (await Items(client, givenUp).ConfigureAwait(IsSimulated)).Count,
+            cancellationToken));
 
     /// <summary>Takes the first item. Returns null if the queue is empty.</summary>
     /// <param name="cancellationToken">Cancels the call. If an item is being taken already, the call completes and returns it.</param>
@@ -48,7 +50,7 @@ public sealed class DistributedQueue
     /// The connection was lost while an item was taken, and the item is gone: this call or another client has taken it.
     /// </exception>
     public ValueTask<byte[]?> TryDequeueAsync(CancellationToken cancellationToken = default) =>
-        new(_sessions.Run(client => TryDequeue(client, cancellationToken), cancellationToken));
+        new(_sessions.Call(OpCode.GetChildren, _items, TryDequeue, cancellationToken));
 
     /// <summary>Takes the first item. If the queue is empty, waits for one.</summary>
     /// <param name="cancellationToken">Cancels the wait. If an item is being taken already, the call completes and returns it.</param>
@@ -83,7 +85,7 @@ public sealed class DistributedQueue
         await using var disposingTurn = turn.ConfigureAwait(IsSimulated);
         while (true)
         {
-            var changed = await WatchItems(client, cancellationToken).ConfigureAwait(IsSimulated);
+            var changed = await RecipeRetries.Retry(() => WatchItems(client, cancellationToken)).ConfigureAwait(IsSimulated);
             if (await TryDequeue(client, cancellationToken).ConfigureAwait(IsSimulated) is { } item)
                 return item;
             await changed.WaitForChange(cancellationToken).ConfigureAwait(IsSimulated);
@@ -118,7 +120,7 @@ public sealed class DistributedQueue
     }
 
     /// <summary>Watches the list of items. Creates it if necessary, since the servers delete empty containers.</summary>
-    private async Task<Task> WatchItems(ZooClient client, CancellationToken cancellationToken)
+    private async ValueTask<Task> WatchItems(ZooClient client, CancellationToken cancellationToken)
     {
         while (true)
             try
@@ -128,10 +130,6 @@ public sealed class DistributedQueue
             catch (NoNodeException)
             {
                 await client.EnsureContainers(_items, cancellationToken).ConfigureAwait(IsSimulated);
-            }
-            catch (ConnectionLossException)
-            {
-                // Retry: the next attempt waits for the connection.
             }
     }
 
@@ -158,7 +156,7 @@ public sealed class DistributedQueue
         while (true)
             try
             {
-                await client.DeleteAsync(item).ConfigureAwait(IsSimulated);
+                await CallTime.WithoutTimeout(() => client.DeleteAsync(item)).ConfigureAwait(IsSimulated);
                 return;
             }
             catch (UnknownOutcomeException)

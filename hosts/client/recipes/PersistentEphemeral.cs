@@ -157,7 +157,7 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
     {
         try
         {
-            var (stat, data) = await Perform(client, registration).ConfigureAwait(IsSimulated);
+            var (stat, data) = await CallTime.WithoutTimeout(() => Perform(client, registration)).ConfigureAwait(IsSimulated);
             registration.Answered(RequestOutcome.Answered, stat is null ? ErrorCode.NoNode : ErrorCode.Ok, stat.GetValueOrDefault(), data);
         }
         catch (ZooException loss) when (loss.Code == ErrorCode.ConnectionLoss)

@@ -3,9 +3,12 @@ namespace Quorate;
 /// <summary>A request of a recipe. No caller awaits it.</summary>
 internal sealed class RecipeRequest : ClientOperation
 {
+    private readonly bool _joinsQueue;   // a write after the end of the contender is its clean-up
+
     public RecipeRequest(ContenderHandle run, ulong ticket, OpCode op, ReadOnlySpan<byte> record)
     {
         (Run, Ticket, Op) = (run, ticket, op);
+        _joinsQueue = !run.HasEnded && Operations.Changes(op);
         if (op == OpCode.GetData)
             WatchedPath = new JuteReader(record).NonNull().ToArray();
     }
@@ -18,7 +21,7 @@ internal sealed class RecipeRequest : ClientOperation
     /// <summary>The number that the recipe gave the request.</summary>
     public ulong Ticket { get; }
 
-    public override bool IsCompleted => true;
+    public override bool CheckAbandoned() => _joinsQueue && Run.HasEnded;
 
     public override void Answered(in ServerReply answer) { }
 

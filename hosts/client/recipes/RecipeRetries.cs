@@ -2,7 +2,7 @@ namespace Quorate;
 
 /// <summary>
 /// Retries of recipes after a lost connection. They repeat only what is safe to repeat, on the same session. Each attempt waits for a
-/// connection.
+/// connection, without a timeout.
 /// </summary>
 internal static class RecipeRetries
 {
@@ -12,7 +12,7 @@ internal static class RecipeRetries
         while (true)
             try
             {
-                return await ask().ConfigureAwait(IsSimulated);
+                return await CallTime.WithoutTimeout(ask).ConfigureAwait(IsSimulated);
             }
             catch (ZooException lost) when (lost.Code == ErrorCode.ConnectionLoss)
             {
@@ -44,7 +44,8 @@ internal static class RecipeRetries
         while (true)
             try
             {
-                await client.DeleteAsync(path, cancellationToken: cancellationToken).ConfigureAwait(IsSimulated);
+                await CallTime.WithoutTimeout(() => client.DeleteAsync(path, cancellationToken: cancellationToken))
+                    .ConfigureAwait(IsSimulated);
                 return;
             }
             catch (NoNodeException)
@@ -82,8 +83,9 @@ internal static class RecipeRetries
         while (true)
             try
             {
-                return (await client.CreateBelowContainers(path, default, ZnodeKind.Ephemeral, cancellationToken)
-                .ConfigureAwait(IsSimulated)).Stat;
+                var creating =
+                    CallTime.WithoutTimeout(() => client.CreateBelowContainers(path, default, ZnodeKind.Ephemeral, cancellationToken));
+                return (await creating.ConfigureAwait(IsSimulated)).Stat;
             }
             catch (NodeExistsException)
             {

@@ -22,9 +22,33 @@ internal sealed class SessionSource
     public Task<T> Run<T>(Func<ZooClient, Task<T>> operation, CancellationToken cancellationToken) =>
         _client is null ? RunAcrossSessions(operation, cancellationToken) : operation(_client);
 
+    /// <summary>Runs an operation as <see cref="Run"/> does, but one that waits for no lock or event, and so can time out.</summary>
+    /// <param name="op">What the operation does, for the error.</param>
+    /// <param name="path">Its znode, for the error.</param>
+    /// <param name="operation">
+    /// The operation. Its token also fires at the timeout, and is for reads only: a write must time out by itself to tell its outcome.
+    /// </param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    public async Task<T> Call<T>(
+        OpCode op, string path, Func<ZooClient, CancellationToken, Task<T>> operation, CancellationToken cancellationToken)
+    {
+        var timeout = _client?.RequestTimeout ?? Connection!.RequestTimeout;
+        using var late = new CancellationTokenSource(timeout, Time);
+        using var givenUp = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
+        try
+        {
+            return await Run(client => operation(client, givenUp.Token), givenUp.Token).ConfigureAwait(IsSimulated);
+        }
+        catch (OperationCanceledException ended) when (ended.CancellationToken == givenUp.Token)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            throw ClientErrors.TimedOut(RequestOutcome.NotExecuted, op, path, timeout, " Check that the servers run.");
+        }
+    }
+
     /// <summary>Sends a request of the application. Unlike <see cref="Run"/>, it fails if an attempt to open a session does.</summary>
-    public ValueTask<T> Request<T>(Func<ZooClient, ValueTask<T>> send, CancellationToken cancellationToken) =>
-        _client is null ? Connection!.Request(send, cancellationToken) : send(_client);
+    public ValueTask<T> Request<T>(OpCode op, string path, Func<ZooClient, ValueTask<T>> send, CancellationToken cancellationToken) =>
+        _client is null ? Connection!.Request(op, path, send, cancellationToken) : send(_client);
 
     private async Task<T> RunAcrossSessions<T>(Func<ZooClient, Task<T>> operation, CancellationToken cancellationToken)
     {

@@ -25,30 +25,33 @@ public sealed class SharedCounter
     /// <summary>Returns the current value.</summary>
     /// <exception cref="InvalidDataException">The znode does not contain a number.</exception>
     public ValueTask<long> GetAsync(CancellationToken cancellationToken = default) =>
-        new(_sessions.Run(async client => (await Read(client, cancellationToken).ConfigureAwait(IsSimulated)).Value, cancellationToken));
+        new(_sessions.Call(
+            OpCode.GetData, _path, async (client, givenUp) => (await Read(client, givenUp).ConfigureAwait(IsSimulated)).Value,
+            cancellationToken));
 
     /// <summary>Adds to the value, and returns the sum. Retries if other clients change the value at the same time.</summary>
     /// <exception cref="UnknownOutcomeException">The connection was lost. The value may have been changed.</exception>
     /// <exception cref="ConnectionLossException">The connection was lost. The value was not changed.</exception>
     /// <exception cref="OverflowException">The sum is too large or too small.</exception>
     /// <exception cref="InvalidDataException">The znode does not contain a number.</exception>
-    public ValueTask<long> AddAsync(long difference, CancellationToken cancellationToken = default) => new(_sessions.Run(async client =>
-    {
-        while (true)
+    public ValueTask<long> AddAsync(long difference, CancellationToken cancellationToken = default) =>
+        new(_sessions.Call(OpCode.SetData, _path, async (client, _) =>
         {
-            var (value, version) = await Read(client, cancellationToken).ConfigureAwait(IsSimulated);
-            var sum = checked(value + difference);
-            if (await TryWrite(client, sum, version, cancellationToken).ConfigureAwait(IsSimulated))
-                return sum;
-        }
-    }, cancellationToken));
+            while (true)
+            {
+                var (value, version) = await Read(client, cancellationToken).ConfigureAwait(IsSimulated);
+                var sum = checked(value + difference);
+                if (await TryWrite(client, sum, version, cancellationToken).ConfigureAwait(IsSimulated))
+                    return sum;
+            }
+        }, cancellationToken));
 
     /// <summary>Sets the value if it is <paramref name="expected"/>. Returns false if it is not.</summary>
     /// <exception cref="UnknownOutcomeException">The connection was lost. The value may have been changed.</exception>
     /// <exception cref="ConnectionLossException">The connection was lost. The value was not changed.</exception>
     /// <exception cref="InvalidDataException">The znode does not contain a number.</exception>
     public ValueTask<bool> TrySetAsync(long expected, long value, CancellationToken cancellationToken = default) =>
-        new(_sessions.Run(async client =>
+        new(_sessions.Call(OpCode.SetData, _path, async (client, _) =>
         {
             while (true)
             {

@@ -204,7 +204,8 @@ public sealed class TreeCache : IAsyncDisposable
         ZnodeWatch? watch = null;
         try
         {
-            watch = await client.WatchAsync(Path, isRecursive: true, _disposing.Token).ConfigureAwait(IsSimulated);
+            watch = await CallTime.WithoutTimeout(() => client.WatchAsync(Path, isRecursive: true, _disposing.Token))
+                .ConfigureAwait(IsSimulated);
             watch.ReportsResumption = true;
             _isAllDue = true;
             await Follow(client, watch).ConfigureAwait(IsSimulated);

@@ -19,7 +19,10 @@ public sealed partial class ZooClient
     private void WithdrawGuarded(Instant now, ContenderHandle? under = null)
     {
         for (var ticket = 0; _guarded > 0 && ticket < _underWay.Count; ticket++)
-            if (_underWay[ticket] is { RequiredLock: { } handle } && (under is null || under == handle))
+            if (_underWay[ticket] is { RequiredLock: { } handle } operation && (under is null || under == handle))
+            {
+                operation.HasLostLock = true;
                 _client.Step(new() { Now = now, Kind = ClientInputKind.Cancel, Subject = (ulong)ticket }, _effects);
+            }
     }
 }

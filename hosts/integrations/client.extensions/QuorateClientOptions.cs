@@ -20,6 +20,9 @@ public sealed class QuorateClientOptions
     /// <summary>How long each attempt to open a session may take.</summary>
     public TimeSpan ConnectTimeout { get; set; } = TimeSpan.FromSeconds(30);
 
+    /// <inheritdoc cref="ZooClientOptions.RequestTimeout"/>
+    public TimeSpan RequestTimeout { get; set; } = TimeSpan.FromSeconds(30);
+
     /// <summary>Whether to create the chroot if it does not exist.</summary>
     public bool CreateChroot { get; set; }
 
@@ -104,6 +107,7 @@ public sealed class QuorateClientOptions
             ConnectionString = ConnectionString,
             SessionTimeout = SessionTimeout,
             ConnectTimeout = ConnectTimeout,
+            RequestTimeout = RequestTimeout,
             CreateChroot = CreateChroot,
             SessionFolder = SessionFolder is "" ? null : SessionFolder,
             LockDelay = LockDelay,

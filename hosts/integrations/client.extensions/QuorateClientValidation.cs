@@ -9,6 +9,8 @@ internal sealed class QuorateClientValidation : IValidateOptions<QuorateClientOp
         CheckConnectionString($"ConnectionStrings:{options.ConnectionName}", options.ConnectionString, faults);
         CheckSpan(nameof(options.SessionTimeout), options.SessionTimeout, "00:00:10", faults);
         CheckSpan(nameof(options.ConnectTimeout), options.ConnectTimeout, "00:00:30", faults);
+        if (options.RequestTimeout != Timeout.InfiniteTimeSpan)
+            CheckSpan(nameof(options.RequestTimeout), options.RequestTimeout, "00:00:30", faults);
         CheckSpan(nameof(options.HealthCheckPeriod), options.HealthCheckPeriod, "00:00:02", faults);
         if (options.DrainTime != TimeSpan.Zero)
             CheckSpan(nameof(options.DrainTime), options.DrainTime, "00:00:03", faults);

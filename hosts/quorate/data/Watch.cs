@@ -28,7 +28,7 @@ internal static class Watch
             return null;
         try
         {
-            return (await client.GetDataAsync(change.Path, cancel)).Data;
+            return (await CallTime.WithoutTimeout(() => client.GetDataAsync(change.Path, cancel))).Data;
         }
         catch (Exception e) when (e is NoNodeException or NoAuthException)
         {

@@ -25,6 +25,11 @@ internal enum ClientInputKind : byte
     /// </summary>
     Cancel,
     /// <summary>
+    /// Withdraws those of <see cref="ClientInput.Tickets"/> that wait for a connection. They are completed as after a lost connection, and
+    /// never sent.
+    /// </summary>
+    WithdrawUnsent,
+    /// <summary>
     /// The caller relies on the fence from now on. ZooKeeper servers do not confirm pongs, so only writes advance the fence. The client
     /// then sends a write without effect whenever a quarter of the timeout has passed without a write.
     /// </summary>
@@ -46,4 +51,8 @@ internal readonly ref struct ClientInput
     public OpCode Op { get; init; }
     /// <summary>The frame, or the record of the request as written by <see cref="RequestRecord"/>.</summary>
     public ReadOnlySpan<byte> Bytes { get; init; }
+    /// <summary>When the caller made the request. Without it, or with <see cref="Instant.Never"/>, it never times out.</summary>
+    public Instant? CalledAt { get; init; }
+    /// <summary>The numbers of requests in ascending order, for <see cref="ClientInputKind.WithdrawUnsent"/>.</summary>
+    public ReadOnlySpan<ulong> Tickets { get; init; }
 }

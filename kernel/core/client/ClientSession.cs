@@ -91,7 +91,9 @@ internal sealed partial class ClientSession
     public LinkFault Fault { get; private set; }
 
     /// <summary>The latest instant at which a tick is due.</summary>
-    public Instant NextDeadline => _phase switch
+    public Instant NextDeadline => _phase == Phase.Ended ? Instant.Never : Instant.Earlier(ConnectionDeadline, NextTimeout);
+
+    private Instant ConnectionDeadline => _phase switch
     {
         Phase.Ended => Instant.Never,
         Phase.Connected => Instant.Earlier(Instant.Earlier(_timers.PingAt, _timers.FenceWriteAt), _timers.DisconnectAt),
@@ -109,10 +111,13 @@ internal sealed partial class ClientSession
                 Tick(effects);
                 break;
             case ClientInputKind.Request:
-                HandleRequest(input.Subject, input.Op, input.Bytes, effects);
+                HandleCall(input, effects);
                 break;
-            case ClientInputKind.Cancel when _requests.TryCancel(input.Subject, out var request):
-                effects.Complete(input.Subject, request.Op, OutcomeOf(request), ErrorCode.OperationTimeout);
+            case ClientInputKind.Cancel:
+                Cancel(input.Subject, effects);
+                break;
+            case ClientInputKind.WithdrawUnsent:
+                WithdrawUnsent(input.Tickets, effects);
                 break;
             case ClientInputKind.UseFence:
                 _timers.UseFence(_now);
@@ -132,7 +137,8 @@ internal sealed partial class ClientSession
 
     private void Tick(ClientEffects effects)
     {
-        if (_now < NextDeadline)
+        TimeOutRequests(effects);
+        if (_now < ConnectionDeadline)
             return;
         if (_phase == Phase.Disconnected)
             Connect(effects);
@@ -187,17 +193,17 @@ internal sealed partial class ClientSession
             return;
         _fenceWrite.Clear();
         RequestRecord.Versioned(new(_fenceWrite), "/quorate-fence"u8, int.MinValue);
-        Send(Requests.NoTicket, OpCode.Delete, _fenceWrite.Written, effects);
+        Send(Requests.NoTicket, OpCode.Delete, _fenceWrite.Written, Instant.Never, effects);
     }
 
-    private void HandleRequest(ulong ticket, OpCode op, ReadOnlySpan<byte> record, ClientEffects effects)
+    private void HandleRequest(ulong ticket, OpCode op, ReadOnlySpan<byte> record, Instant timesOutAt, ClientEffects effects)
     {
         Invariant.Holds(!Operations.IsInternal(op));
         var refusal = Validate(op, record);
         if (refusal != ErrorCode.Ok)
             effects.Complete(ticket, op, RequestOutcome.NotExecuted, refusal);
         else if (op == OpCode.Auth)
-            AddCredential(ticket, record, effects);
+            AddCredential(ticket, record, timesOutAt, effects);
         else if (op == OpCode.CloseSession && _phase != Phase.Connected)
         {
             // The outcome is ignored: the session ends by its timeout.
@@ -205,9 +211,9 @@ internal sealed partial class ClientSession
             End(SessionState.Closed, ErrorCode.SessionExpired, effects);
         }
         else if (_phase == Phase.Connected)
-            Send(ticket, op, record, effects);
+            Send(ticket, op, record, timesOutAt, effects);
         else
-            _requests.Wait(ticket, op, record);
+            _requests.Wait(ticket, op, record, timesOutAt);
     }
 
     /// <summary>Checks a request. A refused request is never sent.</summary>
@@ -227,7 +233,7 @@ internal sealed partial class ClientSession
         return isTooMany || isWatchTooMany ? ErrorCode.ThrottledOp : ErrorCode.Ok;
     }
 
-    private void Send(ulong ticket, OpCode op, ReadOnlySpan<byte> record, ClientEffects effects)
+    private void Send(ulong ticket, OpCode op, ReadOnlySpan<byte> record, Instant timesOutAt, ClientEffects effects)
     {
         Invariant.Holds(_phase == Phase.Connected);
         if (op == OpCode.CloseSession)
@@ -236,13 +242,13 @@ internal sealed partial class ClientSession
             _timers.EndFence();   // before it is sent: from here on the server may execute it
         }
         var start = effects.Arena.Length;
-        _requests.Send(ticket, op, record, _now, effects.Writer);
+        _requests.Send(ticket, op, record, timesOutAt, _now, effects.Writer);
         effects.Send(_link, start);
     }
 
-    private void AddCredential(ulong ticket, ReadOnlySpan<byte> record, ClientEffects effects)
+    private void AddCredential(ulong ticket, ReadOnlySpan<byte> record, Instant timesOutAt, ClientEffects effects)
     {
-        _credentials.Add(ticket, record);
+        _credentials.Add(ticket, record, timesOutAt);
         if (_phase == Phase.Connected)
             SendCredential(record, effects);
     }
@@ -268,6 +274,7 @@ internal sealed partial class ClientSession
     /// <returns>The error of the connection, if any.</returns>
     private LinkFault HandleConnectResponse(ReadOnlySpan<byte> frame, ClientEffects effects)
     {
+        TimeOutRequests(effects);   // after a pause of the process, the answer can come before the tick
         if (!ConnectResponseView.TryRead(frame, out var answer))
             return LinkFault.Unreadable;
         if (_sessionCheck == SessionCheck.NewSession)
@@ -291,7 +298,7 @@ internal sealed partial class ClientSession
         SetState(SessionState.Connected, effects);
         Resume(effects);
         if (_onlyCloses)
-            Send(Requests.NoTicket, OpCode.CloseSession, [], effects);
+            Send(Requests.NoTicket, OpCode.CloseSession, [], Instant.Never, effects);
         return LinkFault.None;
     }
 

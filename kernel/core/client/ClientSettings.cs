@@ -17,6 +17,9 @@ internal sealed record ClientSettings
     /// </summary>
     public int ClockDrift { get; init; } = 1000;
 
+    /// <summary>How long after <see cref="ClientInput.CalledAt"/> a request times out.</summary>
+    public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(30);
+
     /// <summary>By how much the fence is brought forward, for a host whose timers can be late.</summary>
     public TimeSpan FenceLead { get; init; }
 

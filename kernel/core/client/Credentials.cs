@@ -13,7 +13,7 @@ internal sealed class Credentials(int max)
     private readonly List<Credential> _credentials = [];
     private int _answered;
 
-    private readonly record struct Credential(ulong Ticket, byte[] Record, bool IsCompleted);
+    private readonly record struct Credential(ulong Ticket, byte[] Record, Instant TimesOutAt, bool IsCompleted);
 
     public bool IsFull => _credentials.Count >= max;
 
@@ -21,7 +21,39 @@ internal sealed class Credentials(int max)
 
     public ReadOnlySpan<byte> this[int position] => _credentials[position].Record;
 
-    public void Add(ulong ticket, ReadOnlySpan<byte> record) => _credentials.Add(new(ticket, record.ToArray(), IsCompleted: false));
+    /// <summary>When the first request times out that is not complete yet.</summary>
+    public Instant FirstTimeout
+    {
+        get
+        {
+            var first = Instant.Never;
+            foreach (var credential in _credentials)
+                if (!credential.IsCompleted)
+                    first = Instant.Earlier(first, credential.TimesOutAt);
+            return first;
+        }
+    }
+
+    public void Add(ulong ticket, ReadOnlySpan<byte> record, Instant timesOutAt) =>
+        _credentials.Add(new(ticket, record.ToArray(), timesOutAt, IsCompleted: false));
+
+    /// <summary>Removes the credentials whose requests have timed out, and returns whether there were any.</summary>
+    public bool TimeOut(Instant now, ClientEffects effects)
+    {
+        var before = Count;
+        for (var i = Count - 1; i >= 0; i--)
+            if (_credentials[i].TimesOutAt <= now)
+                RemoveUnanswered(i, ErrorCode.OperationTimeout, effects);
+        return Count < before;
+    }
+
+    /// <summary>Removes the credentials of these requests, unless they are complete.</summary>
+    public void Withdraw(ReadOnlySpan<ulong> tickets, ClientEffects effects)
+    {
+        for (var i = Count - 1; i >= 0; i--)
+            if (tickets.Contains(_credentials[i].Ticket))
+                RemoveUnanswered(i, ErrorCode.ConnectionLoss, effects);
+    }
 
     /// <summary>Starts over for a new connection.</summary>
     public void Restart() => _answered = 0;
@@ -48,5 +80,14 @@ internal sealed class Credentials(int max)
             if (!credential.IsCompleted)
                 effects.Complete(credential.Ticket, OpCode.Auth, RequestOutcome.NotExecuted, error);
         _credentials.Clear();
+    }
+
+    /// <summary>Removes a credential between two connections. During one, its answer would be taken for that of the next.</summary>
+    private void RemoveUnanswered(int position, ErrorCode error, ClientEffects effects)
+    {
+        if (_credentials[position].IsCompleted)
+            return;
+        effects.Complete(_credentials[position].Ticket, OpCode.Auth, RequestOutcome.NotExecuted, error);
+        _credentials.RemoveAt(position);
     }
 }

@@ -11,6 +11,7 @@ internal struct Request
     /// <summary>Whether the reply sets or removes a watch.</summary>
     public bool IsAboutWatch;
     public Instant Sent;
+    public Instant TimesOutAt;
     /// <summary>The position of the record, if it is kept.</summary>
     public long Position;
     public int Length;
@@ -30,7 +31,7 @@ internal sealed class Requests(ClientSettings settings)
     private const int OwnRequestsMax = 4;
 
     private readonly Ring<Request> _queue = new(settings.MaxOutstandingRequests + OwnRequestsMax);
-    private readonly ByteQueue _records = new();
+    private ByteQueue _records = new();
     private int _lastXid;
     private int _watches;
     private int _waitingBytes;
@@ -39,6 +40,12 @@ internal sealed class Requests(ClientSettings settings)
 
     /// <summary>The request whose reply must come next.</summary>
     public ref readonly Request Oldest => ref _queue[0];
+
+    /// <summary>The request at a position, counted from the oldest.</summary>
+    public ref readonly Request this[int position] => ref _queue[position];
+
+    /// <summary>The bytes that are kept for records.</summary>
+    public int KeptBytes => _records.Length;
 
     /// <summary>The length of the longest record that was sent and not answered.</summary>
     public int LongestSent
@@ -69,17 +76,17 @@ internal sealed class Requests(ClientSettings settings)
     public ReadOnlySpan<byte> RecordOf(in Request request) => _records.Read(request.Position, request.Length);
 
     /// <summary>Adds a request that waits for a connection.</summary>
-    public void Wait(ulong ticket, OpCode op, ReadOnlySpan<byte> record)
+    public void Wait(ulong ticket, OpCode op, ReadOnlySpan<byte> record, Instant timesOutAt)
     {
         _waitingBytes += record.Length;
-        Enqueue(ticket, op, record);
+        Enqueue(ticket, op, record, timesOutAt);
         StoreRecord(ref _queue[Count - 1], record);
     }
 
     /// <summary>Adds a request and writes its frame.</summary>
-    public void Send(ulong ticket, OpCode op, ReadOnlySpan<byte> record, Instant now, JuteWriter writer)
+    public void Send(ulong ticket, OpCode op, ReadOnlySpan<byte> record, Instant timesOutAt, Instant now, JuteWriter writer)
     {
-        Enqueue(ticket, op, record);
+        Enqueue(ticket, op, record, timesOutAt);
         ref var request = ref _queue[Count - 1];
         Write(ref request, record, now, writer);
         if (request.IsAboutWatch)
@@ -103,28 +110,34 @@ internal sealed class Requests(ClientSettings settings)
             _records.DropTo(oldest.Position + oldest.Length);
     }
 
-    /// <summary>Cancels a request. If it was sent, its reply is still expected; otherwise it is removed.</summary>
-    /// <returns>Whether the request exists.</returns>
-    public bool TryCancel(ulong ticket, out Request withdrawn)
+    /// <summary>Marks a request that was completed without its reply. Call <see cref="RemoveAbandoned"/> after the last one.</summary>
+    public void Abandon(int position) => _queue[position].Ticket = NoTicket;
+
+    /// <summary>Removes the abandoned requests that wait for a connection. Those that were sent stay, since their replies come.</summary>
+    public void RemoveAbandoned()
     {
-        withdrawn = default;
-        var isFound = false;
-        for (var left = _queue.Count; left > 0; left--)
+        if (Count == 0 || Oldest.IsSent)
+            return;
+        for (var left = Count; left > 0; left--)
         {
             var request = _queue.Dequeue();
-            if (request.Ticket == ticket)
-            {
-                (withdrawn, isFound) = (request, true);
-                if (!request.IsSent)
-                {
-                    Forget(request);
-                    continue;
-                }
-                request.Ticket = NoTicket;
-            }
-            _queue.Enqueue(request);
+            Invariant.Holds(!request.IsSent);
+            if (request.Ticket == NoTicket)
+                Forget(request);
+            else
+                _queue.Enqueue(request);
         }
-        return isFound;
+        if (KeptBytes > 2L * _waitingBytes)
+            CompactRecords();
+    }
+
+    /// <summary>Frees the records of removed requests. In a long outage, they would pile up behind one that keeps waiting.</summary>
+    private void CompactRecords()
+    {
+        var former = _records;
+        _records = new();
+        for (var i = 0; i < Count; i++)
+            StoreRecord(ref _queue[i], former.Read(_queue[i].Position, _queue[i].Length));
     }
 
     /// <summary>Removes a request from the counters.</summary>
@@ -137,12 +150,13 @@ internal sealed class Requests(ClientSettings settings)
         Invariant.Holds(_watches >= 0 && _waitingBytes >= 0);
     }
 
-    private void Enqueue(ulong ticket, OpCode op, ReadOnlySpan<byte> record)
+    private void Enqueue(ulong ticket, OpCode op, ReadOnlySpan<byte> record, Instant timesOutAt)
     {
         var isAboutWatch = WatchRequests.SetsOrClears(op, record);
         if (isAboutWatch)
             _watches++;
-        _queue.Enqueue(new() { Ticket = ticket, Op = op, IsAboutWatch = isAboutWatch, RecordBytes = record.Length });
+        _queue.Enqueue(
+            new() { Ticket = ticket, Op = op, IsAboutWatch = isAboutWatch, RecordBytes = record.Length, TimesOutAt = timesOutAt });
     }
 
     private void StoreRecord(ref Request request, ReadOnlySpan<byte> record)
