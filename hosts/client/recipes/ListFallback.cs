@@ -1,6 +1,3 @@
-using System.Text.Json;
-using System.Text.Json.Serialization;
-
 namespace Quorate;
 
 /// <summary>
@@ -15,12 +12,9 @@ internal sealed class ListFallback : IDisposable
     private readonly Lock _gate = new();
     private readonly ServiceRegistry _registry;
     private readonly Action<Dictionary<string, byte[]>> _use;
-    private readonly Func<bool> _isCurrent;
     private readonly CancellationTokenSource _needless = new();
-    private readonly string? _file;
-    private readonly ITimer? _timer;
-    private Dictionary<string, byte[]>? _confirmed;
-    private bool _isUnsaved, _isSaving, _hasFailed, _isRefused, _isDisposed;
+    private readonly CacheFile? _file;
+    private bool _isConfirmed, _isRefused, _isDisposed;
 
     /// <param name="registry">The registry.</param>
     /// <param name="path">The path of the znode.</param>
@@ -29,13 +23,11 @@ internal sealed class ListFallback : IDisposable
     /// <param name="isCurrent">Returns whether the last confirmed list still follows changes.</param>
     public ListFallback(ServiceRegistry registry, string path, bool hasData, Action<Dictionary<string, byte[]>> use, Func<bool> isCurrent)
     {
-        (_registry, _use, _isCurrent) = (registry, use, isCurrent);
+        (_registry, _use) = (registry, use);
         if (registry.CacheDirectory is { } directory)
         {
-            // A hash, because paths can be too long for a file name, or differ only in case.
-            var key = Encoding.UTF8.GetBytes(ConnectionString.Parse(registry.Connection.Options.ConnectionString).Chroot + path);
-            _file = Path.Combine(directory, $"{Convert.ToHexStringLower(SHA256.HashData(key), 0, 16)}.json");
-            _timer = Time.CreateTimer(_ => Save(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            var key = ConnectionString.Parse(registry.Connection.Options.ConnectionString).Chroot + path;
+            _file = new(directory, key, Time) { MaxAge = registry.CacheMaxAge, IsCurrent = isCurrent, Report = Report };
         }
         _ = Search(path, hasData);
     }
@@ -46,10 +38,9 @@ internal sealed class ListFallback : IDisposable
     public void Confirmed(Dictionary<string, byte[]> list)
     {
         lock (_gate)
-            (_confirmed, _isUnsaved, _isRefused) = (list, true, false);
+            (_isConfirmed, _isRefused) = (true, false);
         _needless.Cancel();
-        // The age of a list counts from when it was last current, so an unchanged one is saved again now and then.
-        _timer?.Change(TimeSpan.Zero, TimeSpan.FromSeconds(Math.Clamp(_registry.CacheMaxAge.TotalSeconds / 10, 0.1, 600)));
+        _file?.Confirmed(list);
     }
 
     /// <summary>Reports, once until the next list, that the last list stays in use.</summary>
@@ -63,7 +54,7 @@ internal sealed class ListFallback : IDisposable
     {
         Volatile.Write(ref _isDisposed, true);
         _needless.Cancel();
-        _timer?.Change(TimeSpan.Zero, Timeout.InfiniteTimeSpan);   // the last list may be unsaved
+        _file?.Dispose();
     }
 
     private async Task Search(string path, bool hasData)
@@ -71,7 +62,7 @@ internal sealed class ListFallback : IDisposable
         try
         {
             await Task.Delay(Patience, Time, _needless.Token).ConfigureAwait(IsSimulated);
-            var saved = Load();
+            var saved = _file?.Load(static name => ZnodePath.NameFault(name) is null);
             if (saved is not null)
                 Offer(saved);
             while (_registry.Connection.Current is { State: SessionState.Connected })
@@ -89,89 +80,9 @@ internal sealed class ListFallback : IDisposable
     private void Offer(Dictionary<string, byte[]> list)
     {
         lock (_gate)
-            if (_confirmed is null && !_isDisposed)
+            if (!_isConfirmed && !_isDisposed)
                 _use(list);
-    }
-
-    private Dictionary<string, byte[]>? Load()
-    {
-        try
-        {
-            if (!File.Exists(_file) || new FileInfo(_file) is not { LinkTarget: null, Length: > 0 })   // a pipe has no length
-                return null;
-            var saved = JsonSerializer.Deserialize(File.ReadAllBytes(_file), SavedLists.Default.SavedList);
-            if (saved is null || saved.Children.Any(static child => child.Value is null || ZnodePath.NameFault(child.Key) is not null))
-                throw new JsonException("It contains null, or a name that no znode can have.");
-            return (Time.GetUtcNow() - saved.CurrentAt).Duration() <= _registry.CacheMaxAge ? saved.Children : null;
-        }
-        catch (Exception problem) when (problem is IOException or UnauthorizedAccessException or JsonException)
-        {
-            Report($"Cannot read the saved list {_file}. {problem.Message} It is replaced when a server answers.");
-            return null;
-        }
-    }
-
-    /// <summary>Writes the newest list. A slow disk holds up one thread, and no change of the view.</summary>
-    private void Save()
-    {
-        for (var isFirst = true; ; isFirst = false)
-        {
-            Dictionary<string, byte[]> list;
-            lock (_gate)
-            {
-                if (isFirst && _isSaving)
-                    return;
-                _isSaving = _confirmed is not null && (_isUnsaved || (isFirst && _isCurrent() && !_isDisposed));
-                if (!_isSaving)
-                    return;
-                (list, _isUnsaved) = (_confirmed!, false);
-            }
-            Write(list);
-        }
-    }
-
-    private void Write(Dictionary<string, byte[]> list)
-    {
-        var temporary = $"{_file}.{Guid.NewGuid():n}";   // several processes may share the directory
-        try
-        {
-            _ = OperatingSystem.IsWindows() ? Directory.CreateDirectory(_registry.CacheDirectory!) : Directory.CreateDirectory(
-                _registry.CacheDirectory!, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-            var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-            if (!OperatingSystem.IsWindows())
-                options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;   // an ACL may protect the znodes
-            using (var stream = new FileStream(temporary, options))
-            {
-                JsonSerializer.Serialize(stream, new(Time.GetUtcNow(), list), SavedLists.Default.SavedList);
-                stream.Flush(flushToDisk: true);
-            }
-            File.Move(temporary, _file!, overwrite: true);
-            _hasFailed = false;
-        }
-        catch (Exception problem) when (problem is IOException or UnauthorizedAccessException or ArgumentException)
-        {
-            if (!Interlocked.Exchange(ref _hasFailed, true))
-                Report($"Cannot save a list to {_file}. {problem.Message} Check that the cache directory is writable and has space.");
-            try
-            {
-                File.Delete(temporary);
-            }
-            catch (Exception another) when (another is IOException or UnauthorizedAccessException or ArgumentException)
-            {
-                // It was never created.
-            }
-        }
     }
 
     private void Report(string message) => _registry.Connection.Callbacks.Call(_registry.CacheFailed, message);
 }
-
-/// <summary>The file of a list.</summary>
-/// <param name="CurrentAt">When the list was last known to be current.</param>
-/// <param name="Children">The data of each child, by its name.</param>
-internal sealed record SavedList(DateTimeOffset CurrentAt, Dictionary<string, byte[]> Children);
-
-[JsonSourceGenerationOptions(
-    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
-[JsonSerializable(typeof(SavedList))]
-internal sealed partial class SavedLists : JsonSerializerContext;

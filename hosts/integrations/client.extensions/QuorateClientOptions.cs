@@ -53,7 +53,7 @@ public sealed class QuorateClientOptions
     /// <summary>Services to follow from the application's start. A name with a dot is looked up only if it is listed.</summary>
     public IList<string> Services { get; } = [];
 
-    /// <summary>A folder for the last known instances, from which the application can start during an outage. Null for none.</summary>
+    /// <summary>A folder for the last known instances and settings, for a start during an outage. Null for none.</summary>
     public string? ServicesCacheDirectory { get; set; }
 
     /// <summary>The age from which a list in <see cref="ServicesCacheDirectory"/> is ignored.</summary>

@@ -7,7 +7,8 @@ public static class QuorateConfiguration
 {
     /// <summary>
     /// Adds the znodes below <paramref name="path"/> to the configuration. The key is the path below it: <c>PATH/Orders/Limit</c> has the
-    /// key <c>Orders:Limit</c>. The values are read when the configuration is built, and updated after each change.
+    /// key <c>Orders:Limit</c>. The values are read when the configuration is built, and updated after each change. With
+    /// <see cref="QuorateClientOptions.ServicesCacheDirectory"/>, an application that starts during an outage has the last known values.
     /// </summary>
     /// <param name="builder">
     /// The configuration. It must contain the servers (<c>ConnectionStrings:quorate</c>) unless <paramref name="configure"/> sets them.

@@ -12,9 +12,16 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan OptionalTimeout = TimeSpan.FromSeconds(1);
 
+    /// <summary>How long required settings wait before the saved ones are used. Code that reads them once would keep old values.</summary>
+    private static readonly TimeSpan SavedTimeout = TimeSpan.FromSeconds(3);
+
+    private readonly Lock _gate = new();
     private readonly CancellationTokenSource _disposing = new();
     private readonly TaskCompletionSource _first = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task? _loop;
+    private CacheFile? _file;
+    private volatile TreeCache? _followed;
+    private bool _hasValues;
 
     /// <summary>The log for errors while the application runs.</summary>
     public SettingsLog Log { get; } = new(path);
@@ -27,8 +34,18 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
     {
         if (_loop is not null)
             return;
+        _file = OpenFile();
+        var saved = _file?.Load(static key => key.Length > 0);
         _loop = Task.Run(Follow);
-        if (WaitForFirst() is not { } problem || (optional && problem is ConnectionLossException or TimeoutException))
+        if (WaitForFirst(FirstTimeout(hasSaved: saved is not null)) is not { } problem)
+            return;
+        var isOutage = problem is ConnectionLossException or TimeoutException;   // a refusal must not be hidden by saved values
+        if (isOutage && saved is not null)
+        {
+            UseSaved(saved);
+            return;
+        }
+        if (isOutage && optional)
             return;
         _disposing.Cancel();
         throw new InvalidOperationException(
@@ -38,12 +55,44 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
 
     public void Dispose() => _disposing.Cancel();
 
+    private CacheFile? OpenFile()
+    {
+        if (options.ServicesCacheDirectory is not { } directory)
+            return null;
+        var key = $"settings {options.ConnectionName} {ConnectionString.Parse(options.ConnectionString).Chroot}{path}";
+        return new(directory, key, transport?.Time ?? TimeProvider.System)
+        {
+            MaxAge = options.ServicesCacheMaxAge,
+            IsCurrent = () => _followed is { IsCurrent: true },
+            Report = Log.CacheNote,
+        };
+    }
+
+    private TimeSpan FirstTimeout(bool hasSaved)
+    {
+        if (!optional && !hasSaved)
+            return options.ConnectTimeout;
+        var patience = optional ? OptionalTimeout : SavedTimeout;
+        return patience < options.ConnectTimeout ? patience : options.ConnectTimeout;
+    }
+
+    private void UseSaved(Dictionary<string, byte[]> saved)
+    {
+        lock (_gate)
+        {
+            if (_hasValues)
+                return;
+            foreach (var (key, value) in saved)
+                Data[key] = Encoding.UTF8.GetString(value);
+        }
+        Log.CacheNote("No server has answered at the start. The saved values are used until one does.");
+    }
+
     /// <summary>Waits for the first values, and returns why there are none; null if there are. Later values count as changes.</summary>
-    private Exception? WaitForFirst()
+    private Exception? WaitForFirst(TimeSpan timeout)
     {
         try
         {
-            var timeout = optional && options.ConnectTimeout > OptionalTimeout ? OptionalTimeout : options.ConnectTimeout;
             if (!_first.Task.Wait(timeout))
                 Fail(new TimeoutException($"no answer within {timeout.TotalSeconds:0.#} s."));
             _first.Task.Wait();   // completed already: throws its exception
@@ -73,6 +122,10 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
         {
             // The provider is disposed.
         }
+        finally
+        {
+            _file?.Dispose();
+        }
     }
 
     /// <summary>Follows the znodes until an error occurs.</summary>
@@ -82,6 +135,7 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
         {
             var cache = await TreeCache.OpenAsync(connection, path, cancellationToken: _disposing.Token).ConfigureAwait(false);
             await using var disposingCache = cache.ConfigureAwait(false);
+            _followed = cache;
             await foreach (var snapshot in cache.ReadSnapshotsAsync(_disposing.Token).ConfigureAwait(false))
                 Take(snapshot);
         }
@@ -102,7 +156,11 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
 
     private void Take(TreeSnapshot snapshot)
     {
-        Data = Values(snapshot, path);
+        var values = Values(snapshot, path);
+        if (snapshot.IsConsistent)
+            _file?.Confirmed(values.ToDictionary(static value => value.Key, static value => Encoding.UTF8.GetBytes(value.Value!)));
+        lock (_gate)
+            (Data, _hasValues) = (values, true);
         if (_first.TrySetResult())
             return;
         try

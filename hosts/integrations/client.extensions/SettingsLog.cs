@@ -1,13 +1,15 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 
 namespace Quorate;
 
 /// <summary>
 /// Log messages about configuration values from znodes. The configuration exists before the application's log; until then messages go to
-/// the trace.
+/// the trace, and those about the cache wait.
 /// </summary>
 internal sealed partial class SettingsLog(string path)
 {
+    private readonly ConcurrentQueue<string> _cacheNotes = new();
     private volatile ILogger? _logger;
 
     /// <summary>Connects the providers of a configuration to the application's log.</summary>
@@ -15,7 +17,10 @@ internal sealed partial class SettingsLog(string path)
     {
         if (settings is IConfigurationRoot root)
             foreach (var provider in root.Providers.OfType<QuorateConfigurationProvider>())
+            {
                 provider.Log._logger = logger;
+                provider.Log.WriteCacheNotes();
+            }
     }
 
     /// <summary>Logs an exception that a listener for configuration changes has thrown.</summary>
@@ -23,6 +28,26 @@ internal sealed partial class SettingsLog(string path)
 
     /// <summary>Logs that the znodes cannot be followed.</summary>
     public void NotFollowed(Exception problem) => Write(problem, Lost, "cannot watch them for changes");
+
+    /// <summary>Logs that the saved values are in use, or cannot be read or written.</summary>
+    public void CacheNote(string message)
+    {
+        _cacheNotes.Enqueue(message);
+        WriteCacheNotes();
+    }
+
+    private void WriteCacheNotes()
+    {
+        try
+        {
+            while (_logger is { } logger && _cacheNotes.TryDequeue(out var message))
+                Cached(logger, path, message);
+        }
+        catch (Exception)
+        {
+            // The log itself has failed.
+        }
+    }
 
     private void Write(Exception problem, Action<ILogger, string, Exception> log, string what)
     {
@@ -46,4 +71,7 @@ internal sealed partial class SettingsLog(string path)
     [LoggerMessage(22, LogLevel.Error,
         "Cannot watch the settings below {Path} at present. Their last known values stay in use. Retrying.")]
     private static partial void Lost(ILogger logger, string path, Exception problem);
+
+    [LoggerMessage(23, LogLevel.Warning, "Settings below {Path}: {Message}")]
+    private static partial void Cached(ILogger logger, string path, string message);
 }
