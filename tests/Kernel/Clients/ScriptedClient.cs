@@ -99,6 +99,17 @@ internal sealed class ScriptedClient(ClientSettings settings, ulong seed = 1, in
     public ScriptedClient Ask(ulong ticket, OpCode op, byte[] record) =>
         Step(new() { Now = Now, Kind = ClientInputKind.Request, Subject = ticket, Op = op, Bytes = record });
 
+    /// <summary>Makes a request that can time out.</summary>
+    public ScriptedClient Call(ulong ticket, OpCode op, string path = "/a", double secondsAgo = 0) => Step(new()
+    {
+        Now = Now,
+        Kind = ClientInputKind.Request,
+        Subject = ticket,
+        Op = op,
+        Bytes = Record(op, path, watch: false),
+        CalledAt = Now + TimeSpan.FromSeconds(-secondsAgo),
+    });
+
     public ScriptedClient Reply(int xid, long zxid, ErrorCode error = ErrorCode.Ok, Action<JuteWriter>? body = null) => Frame(w =>
     {
         var frame = w.BeginFrame();

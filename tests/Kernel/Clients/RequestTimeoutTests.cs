@@ -1,0 +1,99 @@
+using CsCheck;
+using Quorate.Kernel;
+using Quorate.Kernel.Clients;
+
+namespace Quorate.Tests.Clients;
+
+/// <summary>Requests that time out, after 30 s unless a test says otherwise.</summary>
+public class RequestTimeoutTests
+{
+    [Fact]
+    public void An_unsent_write_takes_the_later_writes_with_it_but_no_read_and_no_request_of_a_recipe()
+    {
+        var client = new ScriptedClient().Attached().Closed().Call(1, OpCode.Create, "/first").Advance(20);
+        client.Call(2, OpCode.GetData, "/read").Ask(3, OpCode.Delete, "/release").Call(4, OpCode.SetData, "/second");
+        Assert.Empty(Done(client.Advance(9.5)));
+        Assert.Equal(
+            ["done 1: Create NotExecuted OperationTimeout", "done 4: SetData NotExecuted OperationTimeout"], Done(client.Advance(0.5)));
+        Assert.Equal(["/read", "/release", "/retry"], Paths(client.Call(1, OpCode.Create, "/retry").Reconnect()));
+    }
+
+    [Fact]
+    public void A_read_that_times_out_takes_no_write_with_it()
+    {
+        var client = new ScriptedClient().Attached().Closed().Call(1, OpCode.GetData).Advance(20).Call(2, OpCode.Create, "/write");
+        Assert.Equal(["done 1: GetData NotExecuted OperationTimeout"], Done(client.Advance(10)));
+        Assert.Equal(["/write"], Paths(client.Reconnect()));
+    }
+
+    [Fact]
+    public void A_sent_write_has_an_unknown_outcome_and_its_late_reply_is_ignored()
+    {
+        var client = new ScriptedClient(new() { RequestTimeout = TimeSpan.FromSeconds(2) }).Attached();
+        client.Call(1, OpCode.Create).Advance(1).Call(2, OpCode.Create);
+        Assert.Equal(["done 1: Create Unknown OperationTimeout"], Done(client.Advance(1)));
+        Assert.Empty(Done(client.Reply(1, 5)));
+        Assert.StartsWith("done 2", Assert.Single(Done(client.Reply(2, 6))), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Writes_that_waited_in_the_host_leave_no_gap()
+    {
+        var client = new ScriptedClient().Attached();
+        client.Call(1, OpCode.Create, "/late", secondsAgo: 30).Call(2, OpCode.Create, "/behind", secondsAgo: 1);
+        Assert.Equal(["/new"], Paths(client.Call(3, OpCode.Create, "/new")));
+    }
+
+    [Fact]
+    public void An_identity_that_times_out_is_not_sent_and_neither_are_the_writes_that_need_it()
+    {
+        var client = new ScriptedClient().Attached().Closed().Call(1, OpCode.Auth).Advance(20).Call(2, OpCode.Create);
+        Assert.Equal(2, Done(client.Advance(10)).Length);
+        client.Frames.Clear();
+        Assert.Single(client.Reconnect().Frames);   // the handshake
+    }
+
+    /// <summary>The last pause has no ticks, and lies between the handshake and its answer.</summary>
+    [Fact]
+    public void A_write_is_sent_unless_it_or_one_before_it_timed_out_while_it_waited() =>
+        Gen.Select(Gen.Int[1, 20].Array[1, 12], Gen.Int[0, 40]).Sample(static (pauses, lastPause) =>
+        {
+            var client = new ScriptedClient().Attached().Closed();
+            var waiting = new List<(string Path, Instant CalledAt)>();
+            void DropIfFirstIsLate()
+            {
+                if (waiting.Count > 0 && client.Now - waiting[0].CalledAt >= TimeSpan.FromSeconds(30))
+                    waiting.Clear();
+            }
+            foreach (var (number, pause) in pauses.Index())
+            {
+                waiting.Add(($"/{number}", client.Now));
+                client.Call((ulong)number, OpCode.Create, $"/{number}").Advance(pause);
+                DropIfFirstIsLate();
+            }
+            client.Closed().Advance(ServerList.BackoffMax).Opened().Sleep(lastPause).Granted();
+            DropIfFirstIsLate();
+            Assert.Equal(waiting.Select(static write => write.Path), Paths(client));
+        });
+
+    [Fact]
+    public void Records_do_not_pile_up_behind_a_request_that_keeps_waiting()
+    {
+        var requests = new Requests(new());
+        requests.Wait(1, OpCode.Delete, "kept"u8, Instant.Never);
+        for (var i = 0; i < 100; i++)
+        {
+            requests.Wait(2, OpCode.SetData, new byte[1000], Instant.Origin);
+            requests.Abandon(1);
+            requests.RemoveAbandoned();
+        }
+        Assert.Equal(4, requests.KeptBytes);
+        Assert.Equal("kept"u8, requests.RecordOf(requests.Oldest));
+    }
+
+    private static string[] Done(ScriptedClient client) =>
+        [.. client.TakeEffects().Where(static line => line.StartsWith("done", StringComparison.Ordinal))];
+
+    private static string[] Paths(ScriptedClient client) =>
+        [.. client.TakeEffects().SelectMany(static line => line.Split(' ')).Where(static word => word.StartsWith('/'))];
+}
