@@ -81,7 +81,11 @@ internal sealed class SubtreeDeletion(ZooClient client, string root, int version
     {
         var trials = Enumerable.Reverse(paths).DistinctBy(static path => path[..path.LastIndexOf('/')]);
         foreach (var some in trials.Chunk(TrialsAtOnce))
-            await Task.WhenAll(some.Select(CheckDelete));
+        {
+            // In order, so that the error names the highest znode. WhenAll would throw the error that happened to be completed first.
+            foreach (var trial in Array.ConvertAll(some, CheckDelete))
+                await trial;
+        }
     }
 
     /// <summary>Throws what the server has against a delete. The transaction changes nothing: no znode can be deleted twice.</summary>
