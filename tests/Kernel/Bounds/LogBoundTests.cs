@@ -53,7 +53,7 @@ public class LogBoundTests
     [Fact]
     public void A_batch_applies_a_bounded_number_of_changes()
     {
-        var world = World.Serving();
+        var world = World.Serving(limits: new() { WriteWindowFloor = 1 << 20 });
         var client = world.Client();
         client.Create("/a").SendAll().Take();
         world.SlowDisk = true;
