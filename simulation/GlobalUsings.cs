@@ -7,6 +7,7 @@ global using System.Runtime.InteropServices;
 global using System.Text;
 global using System.Text.Json;
 global using Quorate.Kernel;
+global using Quorate.Kernel.Admission;
 global using Quorate.Kernel.Clients;
 global using Quorate.Kernel.Consensus;
 global using Quorate.Kernel.Fronts;

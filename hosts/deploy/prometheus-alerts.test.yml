@@ -68,6 +68,8 @@ tests:
       - { series: 'connection_rejected{instance="b"}', values: '10x20' }
       - { series: 'quorate_certificate_expiry_timestamp_seconds{instance="a"}', values: '864000x20' }
       - { series: 'quorate_certificate_expiry_timestamp_seconds{instance="b"}', values: '8640000x20' }
+      - { series: 'quorate_admission_queue_delay_ms{instance="a"}', values: '3000x20' }
+      - { series: 'quorate_admission_queue_delay_ms{instance="b"}', values: '0x13 3000 3000 0x4' }
       - { series: 'quorate_refused_reloads{instance="a"}', values: '1x20' }
       - { series: 'quorate_refused_reloads{instance="b"}', values: '0x20' }
     promql_expr_test:
@@ -75,6 +77,7 @@ tests:
         eval_time: 15m
         exp_samples:
           - { labels: '{alertname="QuorateCertificateExpires", instance="a"}', value: 1 }
+          - { labels: '{alertname="QuorateClientsWait", instance="a"}', value: 1 }
           - { labels: '{alertname="QuorateDescriptors", instance="a"}', value: 1 }
           - { labels: '{alertname="QuorateDiskFull", instance="a"}', value: 1 }
           - { labels: '{alertname="QuorateMemberBehind", instance="a"}', value: 1 }

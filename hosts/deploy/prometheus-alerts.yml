@@ -96,6 +96,15 @@ groups:
           summary: "{{ $labels.instance }} refuses connections because of a limit."
           description: The log names the limit. A single address may have maxClientCnxns connections.
 
+      - alert: QuorateClientsWait
+        expr: quorate_admission_queue_delay_ms > 1000
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} keeps new connections waiting."
+          description: Restart nothing. If it does not catch up, give the members more CPU, or find the clients that keep connecting.
+
       - alert: QuorateCertificateExpires
         expr: quorate_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels:

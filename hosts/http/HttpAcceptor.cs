@@ -14,7 +14,7 @@ internal sealed class HttpAcceptor(Socket socket, int? reservedDescriptors) : IC
 
     /// <summary>The latest connections with reserved descriptors. Without them, clients could make a probe restart the server.</summary>
     private readonly FairSlots<Socket> _inReserve =
-        new(Math.Max(1, FileDescriptors.Reserve(reservedDescriptors, FileDescriptors.Max ?? 0) / 16), timeoutWhenFull: TimeSpan.Zero);
+        new(Math.Max(1, FileDescriptors.Reserve(reservedDescriptors, FileDescriptors.Max ?? 0) / 16));
 
     public EndPoint EndPoint { get; } = socket.LocalEndPoint!;
 
@@ -26,9 +26,8 @@ internal sealed class HttpAcceptor(Socket socket, int? reservedDescriptors) : IC
             try
             {
                 var accepted = await socket.AcceptAsync(cancellationToken);
-                if (FileDescriptors.Refuse(accepted, reservedDescriptors) is not null && accepted.RemoteEndPoint is IPEndPoint caller
-                    && _inReserve.TryTake(accepted, caller.Address, SystemClock.Instant(), isNext: true, out var evicted))
-                    evicted?.Dispose();
+                if (FileDescriptors.Refuse(accepted, reservedDescriptors) is not null && accepted.RemoteEndPoint is IPEndPoint caller)
+                    _inReserve.Take(accepted, caller.Address)?.Dispose();
                 return _connections.Create(accepted);
             }
             catch (Exception e) when (e is SocketException or ObjectDisposedException)

@@ -45,7 +45,7 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IListener
         socket.NoDelay = true;   // accepted sockets inherit both
         socket.SendBufferSize = 4 * WriteBytes;
         (_find, _log, _unreadMax) = (find, log, limits.UnreadBytes);
-        _slots = new(limits.HttpConnections, timeoutWhenFull: TimeSpan.Zero);
+        _slots = new(limits.HttpConnections);
         Endpoint = (IPEndPoint)socket.LocalEndPoint!;
         _isLocal = IPAddress.IsLoopback(Endpoint.Address);
         var options = new KestrelServerOptions { AddServerHeader = false };
@@ -122,7 +122,7 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IListener
     /// <summary>Serves a connection. At the limit an old one is closed: after refused probes, Kubernetes ends the server.</summary>
     private async Task Serve(ConnectionContext connection, ConnectionDelegate next, Limits limits)
     {
-        _slots.TryTake(connection, ((IPEndPoint)connection.RemoteEndPoint!).Address, SystemClock.Instant(), isNext: true, out var evicted);
+        var evicted = _slots.Take(connection, ((IPEndPoint)connection.RemoteEndPoint!).Address);
         evicted?.Abort();
         if (evicted is not null && _logLimiter.Allows(nameof(HttpLog.Evicted)))
             HttpLog.Evicted(_log, evicted.RemoteEndPoint, limits.HttpConnections);

@@ -11,6 +11,9 @@ if (Environment.GetFolderPath(Environment.SpecialFolder.UserProfile, Environment
 // .NET looks into the home folder at each handshake. That can be a network volume that hangs, and the server needs nothing there.
 if (args is ["serve" or "import", ..] && OperatingSystem.IsLinux())
     Environment.SetEnvironmentVariable("HOME", "/");
+// An idle thread of the pool spins before it sleeps. Under a CPU limit, the clients lack that time.
+if (args is ["serve" or "import", ..])
+    AppContext.SetData("System.Threading.ThreadPool.UnfairSemaphoreSpinLimit", "0");
 
 Terminal.ReserveStreams();
 // Each job waits for its guard, which needs none of the other commands.

@@ -92,7 +92,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         string[] hosts = [.. settings.Ensemble.Select(static it => PeerAddress.TryParse(it.PeerAddress, out var peer) ? peer.Host : "")];
         var tls = options.Tls is null ? null : new TlsAcceptor(
             options.Tls with { OwnHosts = () => MemberListPorts.OwnHosts(options, _links?.OwnHost), MemberHosts = hosts },
-            settings.HandshakeTimeout, options.Limits.TlsHandshakes, _clientLog);
+            settings.HandshakeTimeout, _clientLog);
         _folder = new(options.DataDir, options.DataLogDir ?? options.DataDir, options.ConfigFile, options.Peers is not null);
         foreach (var note in _folder.Notes)
             HostLog.Note(log, note.Level, note.Text);
@@ -108,6 +108,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
             value => RestartCheck.IsSuperseded(value, options));
         var services = new ClientServices(_mailbox, _budget, options.Limits.FrameBytes, _clientLog)
         {
+            Gate = ClientServices.CreateGate(settings, options.Limits, _mailbox),
             IsListedDigest = digests is null ? null : id => digests.Current.Contains(id),
             Requests = new(options.Limits.PartialRequestBytes),
             ReservedDescriptors = options.Limits.ReservedDescriptors,
@@ -146,7 +147,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         }
         await TakePorts(runner, cancellationToken);
         var host = new HostReporter(_folder, files, Files, [.. _listeners.All, .. HttpListeners], _links, _mailbox, options, _listeners,
-            _connectionLimiter, Audit, Queries);
+            _connectionLimiter, services.Gate, Audit, Queries);
         _ = host.Run(_kernel.Ended);
         var collector = new StatusCollector(Queries, _mailbox, _folder, host, options, _listeners, _links, Files);
         Operators = new(Queries, _mailbox, _folder, collector);

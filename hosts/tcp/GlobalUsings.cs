@@ -16,3 +16,4 @@ global using System.Text.RegularExpressions;
 global using Microsoft.Extensions.Logging;
 global using Microsoft.Win32.SafeHandles;
 global using Quorate.Kernel;
+global using Quorate.Kernel.Admission;

@@ -1,3 +1,5 @@
+using Quorate.Kernel.Admission;
+
 namespace Quorate.Kernel;
 
 /// <summary>The services that a host provides to its <see cref="ClientScheduler{TPorts}"/>. Spans are valid only during the call.</summary>
@@ -127,7 +129,7 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
     /// Gives each waiting connection a turn until the batch is full, and tells the server whether inputs remain. Call it after all other
     /// inputs of the batch.
     /// </summary>
-    /// <param name="taken">The inputs of all kinds that this batch took from the host's own queue.</param>
+    /// <param name="taken">The inputs of all kinds that this batch took from the host's own queue, unless they passed older ones.</param>
     /// <param name="queued">The inputs that remain in that queue.</param>
     /// <returns>The number of inputs that were delivered or dropped.</returns>
     public int Serve(int taken, int queued)
@@ -138,8 +140,9 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
             var connection = _scheduled.Dequeue();
             Invariant.Holds(connection.IsScheduled);
             connection.IsScheduled = false;
-            var isLost = IsLost(connection);
-            if (!isLost && MustWait(connection))
+            var isAbandoned = IsAbandoned(connection);
+            var isLost = IsLost(connection) || (isAbandoned && connection.HasEnd);
+            if (!isLost && (isAbandoned || MustWait(connection)))
                 continue;
             frames += isLost ? DropFrames(connection) : TakeTurn(connection);
             Schedule(connection);
@@ -147,6 +150,21 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
         if (_backlog.Count(taken, queued, turns, _scheduled.Count) is var backlog and not BacklogState.Empty)
             _ports.Deliver(null, new() { Now = _now, Kind = InputKind.Backlog, Subject = (ulong)backlog });
         return frames;
+    }
+
+    /// <summary>
+    /// Whether a client has given up before the turn of its ConnectRequest. The request would take the session from the client's next
+    /// connection. If the end is still on its way, the connection waits for it, since real requests may come first.
+    /// </summary>
+    private static bool IsAbandoned(ScheduledConnection connection)
+    {
+        if (connection.HasDeliveredFirst)
+            return false;
+        var endsAfterFirst = connection.HasEnd
+            ? connection.Waiting.Count == 2
+            : connection is { Waiting.Count: 1, IsHeldForAll: false } && connection.IsEndOnItsWay();
+        var (kind, buffer, length) = connection.Waiting.Peek();
+        return endsAfterFirst && kind == InputKind.ClientFrame && FirstBytes.AskOnlyForSession(buffer.AsSpan(0, length));
     }
 
     /// <summary>

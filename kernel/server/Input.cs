@@ -46,6 +46,8 @@ public enum InputKind : byte
     /// ensemble postpones the expiry of sessions (docs/design.md#postponed-expiry).
     /// </summary>
     ClientsWait,
+    /// <summary>The state of the host's admission gate, for the metrics; the bytes are an internal record.</summary>
+    Admission,
 }
 
 /// <summary>The requests that an operator can send to a running server.</summary>

@@ -30,8 +30,8 @@ public sealed record Limits
     public int ConnectionsPerAddress { get; init; } = 60;
 
     /// <summary>
-    /// TLS handshakes of clients at a time. At the limit, the oldest is ended if it takes too long, otherwise the new one. Limit of the
-    /// host.
+    /// TLS handshakes of clients at a time. At the limit, the oldest is ended if it takes too long, otherwise the new one waits. Limit of
+    /// the host.
     /// </summary>
     public int TlsHandshakes { get; init; } = 512;
 

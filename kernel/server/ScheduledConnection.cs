@@ -48,6 +48,9 @@ public abstract class ScheduledConnection(ConnectionId id)
     /// <summary>Whether the end of the connection was delivered. No input may follow it.</summary>
     internal bool HasDeliveredEnd { get; set; }
 
+    /// <summary>Returns whether the client has ended the connection, although the host has not read up to that end yet.</summary>
+    internal virtual bool IsEndOnItsWay() => false;
+
     /// <summary>Stops or resumes reading from the connection. A call may repeat the present state.</summary>
     public abstract void Pause(bool pause);
 

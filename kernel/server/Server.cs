@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+using Quorate.Kernel.Admission;
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Fronts;
 using Quorate.Kernel.Machines;
@@ -272,6 +274,9 @@ public sealed class Server : IReplica
                 break;
             case InputKind.ClientsWait:
                 _waitingClients.Changed(areHere: input.Subject != 0);
+                break;
+            case InputKind.Admission when MemoryMarshal.TryRead(input.Bytes, out AdmissionReport report):
+                front?.Statistics.Count(report);
                 break;
             case InputKind.ClientStalled:
                 front?.Stalled(connection);

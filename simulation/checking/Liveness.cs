@@ -72,7 +72,7 @@ internal sealed class Liveness(World world) : Checker
         var (member, at, term) = (link.Member, world.Now, link.Member.Term);
         if (member.ReadsBeforeExpiry)
         {
-            world.HistoryCheckers.Expiry.TouchArrived(link.Session, member.Id, member.Taken + member.InboxCount);
+            world.HistoryCheckers.Expiry.TouchArrived(link.Session, member.Id, member.Posted);
             world.HistoryCheckers.Expiry.PingArrived(link, () => at, leader => leader == member.Id && member.Term == term);
         }
         else if (!member.Leads)
@@ -88,7 +88,7 @@ internal sealed class Liveness(World world) : Checker
     {
         world.HistoryCheckers.Expiry.TouchReported(session, mayBeLate: SettledSince(from) + Second > world.Now);
         if (leader.ReadsBeforeExpiry)
-            world.HistoryCheckers.Expiry.TouchArrived(session, leader.Id, leader.Taken + leader.InboxCount);
+            world.HistoryCheckers.Expiry.TouchArrived(session, leader.Id, leader.Posted);
     }
 
     /// <summary>Records that a member reads a frame of another. A long silence of leader or follower justifies a longer timeout.</summary>

@@ -77,6 +77,8 @@ internal enum FaultKind
     Swap,
     /// <summary>Makes a disk complete no flush until the end.</summary>
     Stall,
+    /// <summary>Resets the connections of a client, or those of all clients at a member, as a proxy does when it restarts.</summary>
+    Reset,
 }
 
 /// <summary>The flush that a crash or a kill waits for after its start time.</summary>
@@ -238,7 +240,8 @@ internal sealed record Fault
 
     public bool Lasts =>
         Kind is not (FaultKind.Restart or FaultKind.Jump or FaultKind.Rot or FaultKind.Misdirect or FaultKind.Snapshot or FaultKind.Transfer
-        or FaultKind.Reconfig or FaultKind.Restore or FaultKind.Backup or FaultKind.Import or FaultKind.Tamper or FaultKind.Ask);
+        or FaultKind.Reconfig or FaultKind.Restore or FaultKind.Backup or FaultKind.Import or FaultKind.Tamper or FaultKind.Ask
+        or FaultKind.Reset);
 
     /// <summary>Returns the line of the fault in a scenario.</summary>
     public override string ToString() => FaultText.Print(this);

@@ -148,6 +148,7 @@ internal sealed class Nemesis(World world) : IEventTarget
             world.Counts[FaultClass.Kill] + world.Counts[FaultClass.Crash] + world.Counts[FaultClass.ClientCrash],
         FaultKind.Restart => world.Counts[FaultClass.Restart],
         FaultKind.Cut => world.Counts[FaultClass.Cut],
+        FaultKind.Reset => world.Counts[FaultClass.Break],
         FaultKind.Clog => world.Counts[FaultClass.Clog],
         FaultKind.Jump => world.Counts[FaultClass.ClockJump],
         FaultKind.Rate => world.Counts[FaultClass.ClockRate],
@@ -207,6 +208,10 @@ internal sealed class Nemesis(World world) : IEventTarget
                 lasting.FormerDrifts.Add(computer.Clock.Drift);
                 computer.Clock.SetDrift(world.Now, fault.Amount);
                 computer.ClockChanged();
+                break;
+            case FaultKind.Reset:
+                foreach (var link in (computer as ClientComputer)?.Links ?? world.Network.Clients.Where(link => link.Member == computer))
+                    link.Reset();
                 break;
             case FaultKind.Lookup:
                 computer.LookupTime += TimeSpan.FromMilliseconds(fault.Amount);

@@ -21,6 +21,7 @@ internal sealed class FleetClient(ClientPlan plan, IActorPorts ports) : Protocol
     private readonly ServerId[] _members =
         [.. ports.Members.Select(id => (id, Key: ports.Random.Next())).ToArray().OrderBy(static it => it.Key).Select(static it => it.id)];
     private int _dials, _failures;
+    private bool _isTrying;
     private Request? _outstanding, _watching;
     private Zxid _replied;
     private Instant _releaseAt = Instant.Never;
@@ -38,6 +39,9 @@ internal sealed class FleetClient(ClientPlan plan, IActorPorts ports) : Protocol
 
     /// <summary>The time until the next ping, or until the release if that is earlier.</summary>
     private TimeSpan IdleTime => Instant.Earlier(Now + Timeout / 3, _releaseAt) - Now;
+
+    /// <summary>How long the client waits for a connection, and then again for its session.</summary>
+    private TimeSpan Patience => Plan.SessionTimeout / _members.Length;
 
     private string Home => HomeOf(Workload);
 
@@ -59,16 +63,31 @@ internal sealed class FleetClient(ClientPlan plan, IActorPorts ports) : Protocol
 
     public override void Start() => Reconnect();
 
-    public override void Connected() => RequestSession();
+    public override void Connected()
+    {
+        Sleep(Patience);
+        RequestSession();
+    }
 
+    /// <summary>Begins an attempt, or gives up one that has taken too long. The Java client backs off after that, too.</summary>
     protected override void Reconnect()
     {
-        Pause(Plan.SessionTimeout / _members.Length);
+        if (_isTrying)
+        {
+            Ports.Close();
+            Closed();
+            return;
+        }
+        _isTrying = true;
+        Pause(Patience);
         Ports.Connect(_members[_dials++ % _members.Length]);
     }
 
-    protected override TimeSpan Backoff() =>
-        Ports.Random.Between(TimeSpan.Zero, BackoffMax) + (++_failures % (_members.Length + 1) == 0 ? BackoffMax : TimeSpan.Zero);
+    protected override TimeSpan Backoff()
+    {
+        _isTrying = false;
+        return Ports.Random.Between(TimeSpan.Zero, BackoffMax) + (++_failures % (_members.Length + 1) == 0 ? BackoffMax : TimeSpan.Zero);
+    }
 
     protected override void Act()
     {

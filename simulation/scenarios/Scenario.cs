@@ -65,6 +65,18 @@ internal sealed record Scenario
     /// <summary>The additional time for 1,000 bytes of counted work (kernel/docs/design.md#work).</summary>
     public TimeSpan WorkTime { get; init; } = TimeSpan.FromTicks(2);
 
+    /// <summary>The time to accept a client's connection and to close it. Each attempt costs that, also one that is abandoned.</summary>
+    public TimeSpan AcceptTime { get; init; } = TimeSpan.FromMicroseconds(15);
+
+    /// <summary>The time to open a connection that the gate admits. Its session and requests cost their batches.</summary>
+    public TimeSpan ConnectionTime { get; init; } = TimeSpan.FromMicroseconds(30);
+
+    /// <summary>The additional time for a handshake of mutual TLS, in two steps with a round trip between them.</summary>
+    public TimeSpan TlsTime { get; init; } = TimeSpan.FromMicroseconds(3560);
+
+    /// <summary>Whether clients connect with TLS.</summary>
+    public bool Tls { get; init; }
+
     /// <summary>The factor by which the processors of members need longer than these times.</summary>
     public int Slowdown { get; init; } = 1;
 

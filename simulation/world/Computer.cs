@@ -13,9 +13,10 @@ internal readonly record struct Message(int Kind, ulong Subject, DiskOutcome Out
 /// </remarks>
 internal abstract class Computer(World world, string name, int node, DriftingClock clock) : IEventTarget
 {
-    private readonly Queue<Message> _inbox = new();
+    private readonly InputQueue<Message> _inbox = new();
     private TrueTime _scheduledAt = TrueTime.Never;
     private TrueTime _freeAt;
+    private TimeSpan _batchTime;
     private RandomStream _lateness = new(world.Seed, "lateness " + name);
 
     public World World { get; } = world;
@@ -41,8 +42,14 @@ internal abstract class Computer(World world, string name, int node, DriftingClo
     /// <summary>How long the computer waits for its name server before it opens a connection.</summary>
     public TimeSpan LookupTime { get; set; }
 
-    /// <summary>The number of messages that have left the inbox, and so the position of the oldest one in it.</summary>
-    public long Taken { get; private set; }
+    /// <summary>The position of the oldest message in the inbox. All before it have left.</summary>
+    public long Taken => _inbox.OldestPosition;
+
+    /// <summary>The position of the next message that arrives.</summary>
+    public long Posted => _inbox.Added;
+
+    /// <inheritdoc cref="InputQueue{T}.TakenInOrder"/>
+    protected long TakenInOrder => _inbox.TakenInOrder;
 
     /// <summary>Whether all messages in the inbox arrived during a pause. A real host would have them in its sockets, unseen.</summary>
     protected bool IsInboxUnseen { get; set; }
@@ -64,7 +71,21 @@ internal abstract class Computer(World world, string name, int node, DriftingClo
     /// <summary>Processes the inbox or a deadline. Returns how long that takes.</summary>
     protected abstract TimeSpan Process(in ClockReading now);
 
+    /// <summary>Returns whether a message passes the others in the inbox.</summary>
+    protected virtual bool HasPriority(in Message message) => false;
+
     public abstract void Start();
+
+    /// <summary>Shares the processor with work that another thread begins now. Returns by how much each delays the other.</summary>
+    public TimeSpan ShareProcessor(TimeSpan work)
+    {
+        if (_freeAt <= World.Now || PausedUntil > World.Now)
+            return TimeSpan.Zero;
+        var overlap = TrueTime.Earlier(_freeAt, World.Now + work) - World.Now;
+        _freeAt += overlap;
+        CountWait(_batchTime + overlap);
+        return overlap;
+    }
 
     /// <summary>Ends a fault that kept the computer down.</summary>
     public void AllowUp()
@@ -81,7 +102,7 @@ internal abstract class Computer(World world, string name, int node, DriftingClo
             World.Pool.Return(message.Bytes);
             return;
         }
-        _inbox.Enqueue(message);
+        _inbox.Enqueue(message, HasPriority(message));
         InboxBytes += message.Bytes.Length;
     }
 
@@ -139,10 +160,11 @@ internal abstract class Computer(World world, string name, int node, DriftingClo
 
     protected bool TryDequeue(out Message message)
     {
-        if (!_inbox.TryDequeue(out message))
+        message = default;
+        if (_inbox.Count == 0)
             return false;
+        message = _inbox.Dequeue();
         InboxBytes -= message.Bytes.Length;
-        Taken++;
         return true;
     }
 
@@ -168,8 +190,14 @@ internal abstract class Computer(World world, string name, int node, DriftingClo
     {
         var busy = Process(Clock.Read(World.Now));
         _freeAt = TrueTime.Later(_freeAt, World.Now + busy);
-        LongestWait = new(Math.Max(LongestWait.Ticks, busy.Ticks * (1 + _inbox.Count / World.Scenario.BatchInputs)));
+        CountWait(busy);
         ScheduleNext();
+    }
+
+    private void CountWait(TimeSpan batchTime)
+    {
+        _batchTime = batchTime;
+        LongestWait = new(Math.Max(LongestWait.Ticks, batchTime.Ticks * (1 + _inbox.Count / World.Scenario.BatchInputs)));
     }
 
     private void ScheduleNext()

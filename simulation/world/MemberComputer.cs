@@ -8,6 +8,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     private readonly List<TouchReport> _reported = [];
     private Driver<SimPorts>? _driver;
     private ClientScheduler<SimPorts>? _scheduler;
+    private MembersFirst _membersFirst;
     private RandomStream _seeds;
     private RandomStream _crashChance;
     private TrueTime _snapshotUntil;  // how long it counts as receiving a snapshot
@@ -35,6 +36,9 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     public SimDisk Disk { get; }
 
     public Processor Processor { get; }
+
+    /// <summary>The admission gate of the current process, or null.</summary>
+    public SimGate? Gate { get; private set; }
 
     /// <summary>The command that follows ZooKeeper; null once the member has taken over, or if it never had to.</summary>
     public ZooKeeperFollower? Follower { get; private set; }
@@ -140,6 +144,8 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         Follower?.Import();
         _driver = new(new(Settings with { FollowsZooKeeper = Follower is not null }, limits, _seeds.Next(), this), new(this));
         _scheduler = new(Settings, limits, new(this));
+        Gate = new(this);
+        _membersFirst = default;
         World.Checkers.Started(Id);
         ClientsWaitSince = TrueTime.Never;
         Begin();
@@ -274,6 +280,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
             && TouchReports.TryRead(frame.Span[PeerCodec.HeaderBytes..], out _, _reported))
             foreach (var touch in _reported)
                 World.Liveness.TouchReported(touch.Session, this, World.Members[World.NodeOf(from)]);
+        _membersFirst.FrameArrived();
         Post(new((int)InputKind.PeerFrame, from.Value, default, frame));
     }
 
@@ -286,6 +293,8 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
             base.HandleEvent(what, subject, bytes);
     }
 
+    protected override bool HasPriority(in Message message) => ((InputKind)message.Kind).HasPriority();
+
     protected override TimeSpan Process(in ClockReading now)
     {
         var server = _driver!.Server;
@@ -296,17 +305,22 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         var isDue = server.NextDeadline <= now.Instant;
         if (InboxCount == 0 || isDue)
             Deliver(new() { Now = now, Kind = InputKind.Tick });
+        var knowsThatClientsWait = ClientsWaitSince != TrueTime.Never;
+        if (Gate!.Rules.IsOverloaded != knowsThatClientsWait)
+            Deliver(new() { Now = now, Kind = InputKind.ClientsWait, Subject = knowsThatClientsWait ? 0 : 1u });
         _scheduler!.BeginBatch(now);
         // After a pause, a timer can wake the server before the host has polled its sockets.
         var hasPolled = !isDue || !IsInboxUnseen;
+        var takenBefore = TakenInOrder;
         var inputs = hasPolled ? DeliverInbox(now) : 0;
-        var frames = _scheduler.Serve(inputs, hasPolled ? InboxCount : 0);
+        var frames = _scheduler.Serve((int)(TakenInOrder - takenBefore), hasPolled ? InboxCount : 0);
         IsInboxUnseen = false;
         Switches.Collect(server.Raft);
         var work = new StepWork(server, inputBytes: 0);
         _driver.EndBatch();
         Switches.Collect(server.Raft);
         var time = Processor.EndBatch();
+        time += Gate.ShareProcessor(time);
         Check(work, input: null);
         CheckIdling(server, now, inputs + frames);
         World.FormatRule.Check(this);
@@ -343,6 +357,8 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         for (; inputs < World.Scenario.BatchInputs && TryDequeue(out var message); inputs++)
         {
             var (kind, bytes) = ((InputKind)message.Kind, message.Bytes);
+            if (!_membersFirst.MayTake(kind))
+                World.Checkers.Report(nameof(MembersFirst), $"A frame of another member waits behind the clients of member {Id}.");
             switch (kind)
             {
                 case InputKind.ClientFrame or InputKind.ClientFourLetterWord or InputKind.ClientClosed:
@@ -437,7 +453,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     private void Stop(bool powered)
     {
         End(powered);
-        (_driver, _scheduler) = (null, null);
+        (_driver, _scheduler, Gate) = (null, null, null);
         World.Checkers.Ended(Id);
         World.Network.Ended(this);
         World.QuorumHealth.Update();

@@ -8,7 +8,7 @@ internal sealed class Processor(Scenario scenario)
     private long _workBefore;
     private int _inputs;
 
-    /// <summary>The time of all batches so far, of all servers on this computer.</summary>
+    /// <summary>The time of all batches and new connections so far, of all servers on this computer.</summary>
     public TimeSpan Busy { get; private set; }
 
     public TimeSpan LongestBatch { get; private set; }
@@ -24,6 +24,14 @@ internal sealed class Processor(Scenario scenario)
 
     /// <summary>Counts a socket. A host writes to each at most once in a batch.</summary>
     public void CountSend(ulong socket) => _sockets.Add(socket);
+
+    /// <summary>Counts work outside of batches, and returns the time that it takes on this processor alone.</summary>
+    public TimeSpan Spend(TimeSpan work)
+    {
+        var time = new TimeSpan(scenario.Slowdown * work.Ticks);
+        Busy += time;
+        return time;
+    }
 
     public TimeSpan EndBatch()
     {

@@ -97,7 +97,7 @@ public class InlineBatchScenarios
 
         private bool HasAllInputs => _next.Sum() == Producers * InputsEach;
 
-        public void Run(ReadOnlySpan<QueuedInput> inputs, int queued)
+        public void Run(ReadOnlySpan<QueuedInput> inputs, int inOrder, int queued)
         {
             Specification.Assert(Interlocked.Increment(ref _running) == 1, "a batch is out of order: two of them overlap");
             Specification.Assert(!HasEnded && !_hasThrown, "a batch runs after the end");

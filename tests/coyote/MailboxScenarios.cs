@@ -7,7 +7,7 @@ namespace Quorate.Tests.Coyote;
 [Slow]
 public class MailboxScenarios
 {
-    private readonly record struct Item(int Number) : IQueueItem
+    private readonly record struct Item(int Number, bool HasPriority = false) : IQueueItem
     {
         public int MemorySize => 1;
     }

@@ -10,7 +10,7 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
     public static void ReadSecurityFiles(ServerOptions options)
     {
         if (options.Tls is not null)
-            _ = new TlsAcceptor(options.Tls, options.Settings.HandshakeTimeout, 1, NullLogger.Instance);
+            _ = new TlsAcceptor(options.Tls, options.Settings.HandshakeTimeout, NullLogger.Instance);
         if (options.Sasl is not null)
             _ = SaslAccounts.Read(options.Sasl);
         if (options.DigestFile is not null)

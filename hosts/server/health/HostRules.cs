@@ -38,6 +38,11 @@ internal static class HostRules
             .WhileChanging("maxCnxns");
     }
 
+    /// <summary>Judges the longest wait at the admission gate. The text has no numbers, so that the report seldom changes.</summary>
+    public static Problem? JudgeQueueDelay(TimeSpan delay) => delay <= TimeSpan.FromSeconds(1) ? null : ProblemKinds.ClientsWait.With(
+        "New connections wait for more than a second until the server admits them.",
+        "Restart nothing while it catches up. If that lasts, give the members more CPU, or find the clients that keep connecting.");
+
     public static Problem Judge(FileWarning warning)
     {
         var (fault, what, remedy) = warning;

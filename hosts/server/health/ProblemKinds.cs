@@ -58,6 +58,7 @@ internal static class ProblemKinds
     public static readonly ProblemKind AddressLost = new("address-lost", Severity.Error);
     public static readonly ProblemKind LoopbackName = new("loopback-name", Severity.Error);
     public static readonly ProblemKind ClientsRefused = new("clients-refused", Severity.Error);
+    public static readonly ProblemKind ClientsWait = new("clients-wait", Severity.Error);
     public static readonly ProblemKind AuditLogStalled = new("audit-log-stalled", Severity.Error);
     public static readonly ProblemKind AuditLinesDropped = new("audit-lines-dropped", Severity.Note);
 

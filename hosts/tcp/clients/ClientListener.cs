@@ -11,18 +11,44 @@ internal sealed class ClientListener(
     /// </summary>
     private const int SendBufferBytes = 256 << 10, ReceiveBufferBytes = 128 << 10;
 
+    private const int RoomMin = 16;
+
+    /// <summary>Enough bytes for a ConnectRequest.</summary>
+    private const int PeekBytes = 64;
+
     /// <summary>How long a failed handshake counts for maxClientCnxns. Otherwise one address could take all CPU time with them.</summary>
     private static readonly TimeSpan FailurePenalty = TimeSpan.FromSeconds(2);
 
-    private readonly FairSlots<Socket> _beforeTls = new(int.MaxValue, timeoutWhenFull: TimeSpan.FromSeconds(2));
+    /// <summary>How long a client may take for its first byte on a port that has only TLS.</summary>
+    private static readonly TimeSpan TlsSilenceMax = TimeSpan.FromSeconds(3);
+
+    private readonly int _backlogMax = backlog < 0 ? int.MaxValue : Math.Max(1, backlog);
+    private int? _pacedBacklog;
 
     /// <summary>Whether a port with TLS also accepts clients without it.</summary>
     public bool AcceptsPlain { get; init; }
+
+    private bool NeedsTls => tls is not null && !AcceptsPlain;
+
+    private TimeSpan Timeout => services.Gate.Limits.Timeout;
+
+    private TimeSpan SilenceMax => NeedsTls && TlsSilenceMax < Timeout ? TlsSilenceMax : Timeout;
 
     public override async Task Run()
     {
         HostLog.Listening(services.Log, tls is null ? Local.ToString() : $"{Local} ({(AcceptsPlain ? "plain and TLS" : "TLS")})");
         await Accept(Admit);
+    }
+
+    protected override Task Pace(Socket listening, TimeSpan time)
+    {
+        if (!OperatingSystem.IsLinux())
+            return Task.CompletedTask;   // other systems keep the first length of a backlog, or refuse the clients beyond it
+        var mayAccept = services.Gate.Accepted(time, out var paced);
+        if (paced != _pacedBacklog)
+            listening.Listen(Math.Min(paced ?? int.MaxValue, _backlogMax));
+        _pacedBacklog = paced;
+        return mayAccept;
     }
 
     /// <exception cref="StartRefusedException">The port is in use, or the address does not belong to this machine.</exception>
@@ -39,48 +65,52 @@ internal sealed class ClientListener(
         var remote = Unmapped(socket.RemoteEndPoint);
         var shortage = FileDescriptors.Refuse(socket, services.ReservedDescriptors);
         if (shortage is not null)
-            limiter.NoteShortage();
-        if ((shortage ?? MakeRoomForTls(socket, remote.Address) ?? limiter.Enter(remote.Address)) is { } reason)
         {
-            _beforeTls.Release(socket);
-            HostLog.ConnectionRefused(services.Log, remote, reason);
-            services.Refused.Add();
-            socket.Dispose();
+            limiter.NoteShortage();
+            Refuse(socket, remote, shortage);
+            return;
+        }
+        if (limiter.Enter(remote.Address) is { } limit)
+        {
+            Refuse(socket, remote, limit);
             return;
         }
         HostMeters.Connections.Add(1);
-        _ = Serve(socket, remote);
+        _ = Serve(new(services.Gate, socket, remote.Address, SilenceMax), remote);
     }
 
-    /// <summary>Limits unfinished handshakes to half of the available connections. Returns why a socket is refused, or null.</summary>
-    private string? MakeRoomForTls(Socket socket, IPAddress address)
+    private void Refuse(Socket socket, IPEndPoint remote, string reason)
+    {
+        HostLog.ConnectionRefused(services.Log, remote, reason);
+        services.Refused.Add();
+        socket.Dispose();
+    }
+
+    /// <summary>Returns how many connections may be before the end of their TLS handshake: as many as are still free.</summary>
+    private int? Room()
     {
         if (tls is null)
             return null;
         var descriptors = FileDescriptors.Max is { } max ? max - FileDescriptors.Reserve(services.ReservedDescriptors, max) : int.MaxValue;
-        var free = Math.Max(16, Math.Min(limiter.Max, descriptors) - limiter.Count);
-        var hasRoom = _beforeTls.TryTake(socket, address, SystemClock.Instant(), isNext: true, out var stalled, free);
-        stalled?.Dispose();
-        return hasRoom ? null : "unfinished TLS handshakes take half of the room for connections (maxCnxns, ulimit -n)";
+        return (int)Math.Max(RoomMin, Math.Min(limiter.Max, descriptors) - limiter.Count);
     }
 
     /// <summary>Starts the receive loop. It does not wait for the end, since each waiting method takes memory for each client.</summary>
-    private async Task Serve(Socket socket, IPEndPoint remote)
+    private async Task Serve(SocketApplicant applicant, IPEndPoint remote)
     {
-        var penalty = TimeSpan.Zero;
+        var socket = applicant.Socket;
+        var plain = !NeedsTls && services.Mailbox.Poller is { } poller ? new PolledTransport(socket, poller) : new PlainTransport(socket);
         try
         {
-            socket.NoDelay = true;
-            var connection = tls is null || (AcceptsPlain && !await tls.IsWanted(socket))
-                ? (services.Mailbox.Poller is { } poller ? new PolledTransport(socket, poller) : new PlainTransport(socket), default)
-                : await tls.Handshake(socket, remote, services.Refused);
-            if (connection is var (transport, verifiedIdentities))
+            if (applicant.TryEnter(Room()) && await Open(applicant, plain, remote) is { } client)
             {
-                _beforeTls.Release(socket);
-                _ = new ClientSocket(transport, remote, verifiedIdentities, services) { Ended = Release }.Run();
+                // A receive of .NET can complete at once, again and again. The loop would then keep a worker of the gate.
+                if (applicant.NeedsSlot || plain is not PolledTransport)
+                    await Task.Yield();
+                client.Ended = () => Release(socket, remote, TimeSpan.Zero);
+                _ = client.Run();
                 return;
             }
-            penalty = FailurePenalty;
         }
         catch (Exception e) when (Transport.IsEnd(e))
         {
@@ -90,14 +120,75 @@ internal sealed class ClientListener(
         {
             HostLog.ConnectionBroke(services.Log, e, remote);
         }
-        _beforeTls.Release(socket);
-        Release();
+        applicant.Leave();
+        ReportDismissal(applicant, remote);
+        plain.Dispose();
+        Release(socket, remote, applicant is { NeedsSlot: true, Steps: > 0 } ? FailurePenalty : TimeSpan.Zero);
+    }
 
-        void Release()
+    /// <summary>Takes a connection through the gate. Returns null if it has ended there.</summary>
+    private async ValueTask<ClientSocket?> Open(SocketApplicant applicant, PlainTransport plain, IPEndPoint remote)
+    {
+        var socket = applicant.Socket;
+        if (socket.Available == 0)
+            await WaitForBytes(applicant, plain);
+        var first = SocketPeek.Unread(socket, stackalloc byte[PeekBytes]);
+        if (first.IsEmpty)
+            return null;
+        var isTls = NeedsTls || (tls is not null && first[0] == HandshakeStream.HandshakeRecord);
+        var kind = isTls ? FrameKind.NeedMore : FirstBytes.KindOf(first);
+        applicant.NeedsSlot = isTls;
+        // Operators and probes need their answers most while others wait.
+        if (kind != FrameKind.FourLetterWord && !await applicant.TakeTurn())
+            return null;
+        socket.NoDelay = true;
+        var connection = isTls ? await tls!.Handshake(applicant, remote) : (plain, default);
+        if (connection is not var (transport, verifiedIdentities) || !applicant.TryOpen())
+            return null;
+        if (kind == FrameKind.Frame)
+            applicant.Asked();   // in this step, or the gate would open all others before the first is read
+        return new(transport, remote, verifiedIdentities, services) { Applicant = applicant };
+    }
+
+    /// <summary>Waits for the first bytes or the end. A socket that has once waited in .NET wakes its thread for each request.</summary>
+    private async ValueTask WaitForBytes(SocketApplicant applicant, PlainTransport plain)
+    {
+        if (tls is not null || plain is not PolledTransport)
         {
-            socket.Dispose();
-            _ = limiter.Leave(remote.Address, penalty);
-            HostMeters.Connections.Add(-1);
+            await HandshakeStream.Begins(applicant.Socket, applicant.Dismissed);
+            return;
         }
+        using var ending = applicant.Dismissed.UnsafeRegister(static plain => _ = ((Transport)plain!).Shutdown().AsTask(), plain);
+        do
+            await plain.Receive(Memory<byte>.Empty);
+        while (!applicant.Socket.Poll(0, SelectMode.SelectRead));
+    }
+
+    private void ReportDismissal(SocketApplicant applicant, IPEndPoint remote)
+    {
+        switch (applicant.Dismissal)
+        {
+            case Dismissal.Silent or Dismissal.Slow:
+                var task = NeedsTls || applicant.NeedsSlot ? "complete the TLS handshake" : "request a session";
+                var time = applicant.Dismissal == Dismissal.Silent ? SilenceMax : Timeout;
+                HostLog.ClientRefused(
+                    services.Log, remote, string.Create(CultureInfo.InvariantCulture, $"it did not {task} within {time.TotalSeconds} s"));
+                break;
+            case Dismissal.NoSlot:
+                services.Refused.Add();
+                HostLog.ClientRefused(services.Log, remote,
+                    $"the limit of {services.Gate.Limits.Handshakes} TLS handshakes is reached (quorate.maxTlsHandshakes)");
+                break;
+            case Dismissal.NoRoom:
+                Refuse(applicant.Socket, remote, "unfinished TLS handshakes take half of the room for connections (maxCnxns, ulimit -n)");
+                break;
+        }
+    }
+
+    private void Release(Socket socket, IPEndPoint remote, TimeSpan penalty)
+    {
+        socket.Dispose();
+        _ = limiter.Leave(remote.Address, penalty);
+        HostMeters.Connections.Add(-1);
     }
 }

@@ -10,6 +10,9 @@ internal sealed record ClientServices(Mailbox<QueuedInput> Mailbox, OutputBudget
     /// <summary>The limit for the memory of incomplete requests.</summary>
     public RequestBudget Requests { get; init; } = new(long.MaxValue);
 
+    /// <summary>The admission gate of all ports for clients.</summary>
+    public SocketGate Gate { get; init; } = CreateGate(new(), new(), Mailbox);
+
     /// <summary>The connections that were refused because of a limit.</summary>
     public RefusedConnections Refused { get; } = new(Mailbox);
 
@@ -18,4 +21,11 @@ internal sealed record ClientServices(Mailbox<QueuedInput> Mailbox, OutputBudget
 
     /// <summary>Returns whether the operator has listed a digest id; null if there is no list.</summary>
     public Func<string, bool>? IsListedDigest { get; init; }
+
+    /// <summary>Creates a gate that leaves one processor to the clients that are served, and wakes the kernel with its reports.</summary>
+    public static SocketGate CreateGate(Settings settings, Limits limits, Mailbox<QueuedInput> mailbox) =>
+        new("quorate gate", AdmissionLimits.ForClients(settings, limits, workers: Math.Max(1, Environment.ProcessorCount - 1)))
+        {
+            Reported = () => mailbox.PutUrgent(QueuedInput.WakeUp with { Kind = InputKind.Admission }),
+        };
 }

@@ -78,6 +78,9 @@ internal sealed class ClientSocket : ScheduledConnection
 
     public override bool IsOutputOver => Output.IsOver;
 
+    /// <summary>The connection at the admission gate; null after the first reply, and if it came through no gate.</summary>
+    public SocketApplicant? Applicant { get; set; }
+
     /// <summary>Called once, when the connection is released.</summary>
     public Action? Ended { get; set; }
 
@@ -102,11 +105,21 @@ internal sealed class ClientSocket : ScheduledConnection
         }
         if (fault.Length > 0)
             HostLog.ClientRefused(_services.Log, Remote, fault);
+        Applicant?.Leave(byClient: !_hungUp);
         var closed = QueuedInput.Of(InputKind.ClientClosed, this);
         if (!_services.Mailbox.TryProcessInline([closed]) && !_services.Mailbox.PutUrgent(closed))
             Output.End();
         EndDirection();
     }
+
+    /// <summary>Tells the gate of the first reply. Kernel thread only.</summary>
+    public void EndAdmission()
+    {
+        Applicant?.Answered();
+        Applicant = null;
+    }
+
+    internal override bool IsEndOnItsWay() => Applicant is { } applicant && SocketPeek.HasEnded(applicant.Socket);
 
     public override void Pause(bool pause) => Hold(Output.IsOver ? PauseReasons.All : PauseReasons.Kernel, pause);
 
@@ -192,6 +205,8 @@ internal sealed class ClientSocket : ScheduledConnection
                     buffer.AsSpan(whole, held - whole).CopyTo(next);
                     held -= whole;
                     var isWord = kind == FrameKind.FourLetterWord;
+                    if (!isWord)
+                        Applicant?.Asked();
                     var length = whole;
                     if (isWord && buffer.AsSpan(0, whole).SequenceEqual("mntr"u8))
                     {

@@ -5,6 +5,8 @@ internal readonly record struct DiskRequest(EffectKind Kind, DiskTicket Ticket, 
 {
     public int MemorySize => Buffer is null ? 0 : Buffer.Length;
 
+    public bool HasPriority => false;
+
     public ReadOnlyMemory<byte> Bytes => Buffer.AsMemory(0, Place.Length);
 
     /// <summary>Whether this write begins where another write to the same file ends.</summary>

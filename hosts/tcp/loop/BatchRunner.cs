@@ -17,6 +17,7 @@ internal sealed class BatchRunner : IBatchRunner
     private readonly Action<MemberList> _listChanged;
     private readonly ClientScheduler<ClientPorts> _scheduler;
     private readonly RefusedConnections _refused;
+    private readonly SocketGate _gate;
     private readonly SaslExchanges? _sasl;
     private readonly Clients _clients = new();
     private readonly Peers _peers = new();
@@ -26,6 +27,7 @@ internal sealed class BatchRunner : IBatchRunner
     private IReadOnlyList<EnsembleMember> _contacts = [];
     private readonly bool _waitsForOthers;
     private MemberList? _list;
+    private bool _clientsWait;
 
     /// <summary>Connects a kernel with the parts of the host.</summary>
     /// <remarks>
@@ -46,6 +48,7 @@ internal sealed class BatchRunner : IBatchRunner
         _waitsForOthers = links is not null || settings.FollowsZooKeeper;
         _listChanged = listChanged;
         _refused = services.Refused;
+        _gate = services.Gate;
         _sasl = sasl;
     }
 
@@ -63,17 +66,18 @@ internal sealed class BatchRunner : IBatchRunner
 
     public Instant NextDeadline => _scheduler.HasWork ? Instant.Origin : Instant.Earlier(_server.NextDeadline, _meters.NextPublish);
 
-    public void Run(ReadOnlySpan<QueuedInput> inputs, int queued)
+    public void Run(ReadOnlySpan<QueuedInput> inputs, int inOrder, int queued)
     {
         var now = SystemClock.Now();
         var isServing = _server.State is ServerState.Serving;   // recovery may take long, and no client waits for it
         _load.BeginBatch(now.Instant);
         if (inputs.IsEmpty)
             Deliver(InputKind.Tick, now, 0, []);
+        ReportWaitingClients(now);
         _scheduler.BeginBatch(now);
         foreach (ref readonly var input in inputs)
             Receive(in input, now);
-        _scheduler.Serve(inputs.Length, queued);
+        _scheduler.Serve(inOrder, queued);
         _driver.EndBatch();
         Flush();
         UpdateMembers();
@@ -88,6 +92,7 @@ internal sealed class BatchRunner : IBatchRunner
     public void Close(bool afterException)
     {
         _queries.End();
+        _gate.Stop();
         foreach (var client in _clients.All().ToArray())
         {
             if (afterException)
@@ -97,6 +102,14 @@ internal sealed class BatchRunner : IBatchRunner
         }
         // The end of the links tells the other members that this one no longer leads.
         _peers.CloseAll(atOnce: afterException);
+    }
+
+    private void ReportWaitingClients(ClockReading now)
+    {
+        if (_clientsWait == _gate.IsOverloaded)
+            return;
+        _clientsWait = !_clientsWait;
+        Deliver(InputKind.ClientsWait, now, _clientsWait ? 1u : 0, []);
     }
 
     /// <summary>Applies a change of the member list: connects to the members, and listens on the ports that the others use.</summary>
@@ -125,6 +138,9 @@ internal sealed class BatchRunner : IBatchRunner
                 break;
             case InputKind.ClientsRefused:
                 Deliver(input.Kind, now, _refused.Take(), []);
+                break;
+            case InputKind.Admission:
+                Deliver(input.Kind, now, 0, MemoryMarshal.AsBytes([_gate.Report]));
                 break;
             case InputKind.PeerFrame:
                 DeliverFrames(in input, now);

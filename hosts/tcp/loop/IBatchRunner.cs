@@ -20,8 +20,9 @@ internal interface IBatchRunner
 
     /// <summary>Runs a batch. Without inputs, the server gets a tick.</summary>
     /// <param name="inputs">The inputs of the batch.</param>
+    /// <param name="inOrder">How many of them have not passed an older input.</param>
     /// <param name="queued">The number of inputs that wait behind them.</param>
-    void Run(ReadOnlySpan<QueuedInput> inputs, int queued);
+    void Run(ReadOnlySpan<QueuedInput> inputs, int inOrder, int queued);
 
     /// <summary>Closes the connections of all clients and members.</summary>
     /// <param name="afterException">Whether the last batch has thrown. Its replies may be wrong, so they are not sent.</param>

@@ -38,7 +38,7 @@ internal sealed class KernelThread(IBatchRunner runner, Mailbox<QueuedInput> mai
             var count = mailbox.Take(_batch, timeout, runner.AllowsInline ? this : null);
             if (HasEnded)
                 break;   // in an inline batch
-            RunBatch(_batch.AsSpan(0, count), queued: count < BatchInputs ? 0 : mailbox.Count);
+            RunBatch(_batch.AsSpan(0, count), mailbox.TakenInOrder, queued: count < BatchInputs ? 0 : mailbox.Count);
             Array.Clear(_batch, 0, count);
             _waitsUntil = runner.NextDeadline;
             if (!HasEnded && runner.HasStarted)
@@ -57,15 +57,15 @@ internal sealed class KernelThread(IBatchRunner runner, Mailbox<QueuedInput> mai
 
     bool IInlineConsumer<QueuedInput>.Process(ReadOnlySpan<QueuedInput> items)
     {
-        RunBatch(items, queued: 0);
+        RunBatch(items, items.Length, queued: 0);
         return !HasEnded && runner.AllowsInline && runner.NextDeadline >= _waitsUntil;
     }
 
-    private void RunBatch(ReadOnlySpan<QueuedInput> inputs, int queued)
+    private void RunBatch(ReadOnlySpan<QueuedInput> inputs, int inOrder, int queued)
     {
         try
         {
-            runner.Run(inputs, queued);
+            runner.Run(inputs, inOrder, queued);
         }
         catch (Exception e)
         {

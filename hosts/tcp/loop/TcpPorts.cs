@@ -17,6 +17,7 @@ internal readonly struct TcpPorts(
     {
         if (clients.Find(to) is not { } client)
             return;
+        client.EndAdmission();
         if (budget.IsExhausted)
         {
             unflushed.Flush();   // early, since only a send shows which clients do not read

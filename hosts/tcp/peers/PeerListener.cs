@@ -7,11 +7,6 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
 {
     private const int Backlog = 128;
 
-    /// <summary>The timeout of a handshake while others wait, so that unauthenticated peers cannot block members.</summary>
-    private static readonly TimeSpan TimeoutWhenFull = TimeSpan.FromMilliseconds(200);
-
-    private readonly HandshakeLimiter _handshakes = new(services.Limits.PeerHandshakes, TimeoutWhenFull);
-
     /// <summary>A stranger can vary the reason of its refusal, as by the name in its certificate.</summary>
     private readonly RateLimitedLogger _refusals = new(services.Log, linesMax: 20, TimeSpan.FromSeconds(10));
 
@@ -25,8 +20,6 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
 
     private async Task Serve(Socket socket)
     {
-        // Do not run the handshake on the accept loop, since it needs CPU time.
-        await Task.Yield();
         using (socket)
             if (await Authenticated(socket) is { } link)
                 await link.Receive();
@@ -35,18 +28,17 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
     private async Task<PeerSocket?> Authenticated(Socket socket)
     {
         var caller = "";
-        HandshakeSlot? turn = null;
+        SocketApplicant? applicant = null;
         try
         {
             if (FileDescriptors.Refuse(socket, services.Limits.ReservedDescriptors, isFromMember: true) is { } shortage)
                 return Refuse("anyone", shortage);
-            turn = _handshakes.Begin(socket);
-            if (turn is null)
+            applicant = services.ApplicantOf(socket);
+            if (!applicant.TryEnter(room: services.Limits.PeerHandshakes))
                 return Refuse("anyone", PeerFaults.Describe(PeerFault.TooManyHandshakes));
             caller = Unmapped(socket.RemoteEndPoint).ToString();
-            using var late = new CancellationTokenSource(PeerOptions.HandshakeTimeout);
-            using var cut = late.Token.UnsafeRegister(static socket => ((Socket)socket!).Dispose(), socket);
-            return await Handshake(socket, caller);
+            using var cut = applicant.Dismissed.UnsafeRegister(static socket => ((Socket)socket!).Dispose(), socket);
+            return await Handshake(applicant, caller);
         }
         catch (Exception e) when (e is AuthenticationException || Transport.IsEnd(e))
         {
@@ -59,17 +51,18 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
         }
         finally
         {
-            _handshakes.End(turn);
+            applicant?.Leave();
         }
     }
 
-    private async Task<PeerSocket?> Handshake(Socket socket, string place)
+    private async Task<PeerSocket?> Handshake(SocketApplicant applicant, string place)
     {
+        var socket = applicant.Socket;
         services.Prepare(socket);
         var isNear = PeerServices.IsLocal(socket);
         var (transport, tls) = services.Tls is not null
-            && (!services.AcceptsPlain || await HandshakeStream.Begins(socket, PeerOptions.HandshakeTimeout))
-            ? await services.Tls.Authenticate(socket, host: null)
+            && (!services.AcceptsPlain || await HandshakeStream.Begins(socket, applicant.Dismissed))
+            ? await services.Tls.Authenticate(applicant, host: null)
             : (new PlainTransport(socket), null);
         var greeting = new PeerHandshake(services.Self, transport);
         var fault = await greeting.Respond(

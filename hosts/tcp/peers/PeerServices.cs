@@ -25,6 +25,11 @@ internal sealed record PeerServices(
 {
     private const int LinuxTcp = 6, LinuxUserTimeout = 18;
 
+    /// <summary>Its connections need room but no slots. So they share one worker, which is all that strangers can take.</summary>
+    private readonly SocketGate _gate = new("quorate members", new(
+        TlsWorkers: 0, Handshakes: 0, PeerOptions.HandshakeTimeout, TimeoutWhenFull: TimeSpan.FromMilliseconds(200),
+        WaitMax: PeerOptions.HandshakeTimeout));
+
     /// <summary>The secrets if they come from a file.</summary>
     public Reloadable<PeerSecrets>? SecretFile { get; init; }
 
@@ -38,8 +43,25 @@ internal sealed record PeerServices(
     public bool Authenticates => Self.Secrets.HasSecret || (Tls is not null && !AcceptsPlain);
 
     /// <summary>Returns the transport of a connection to a member, after the TLS handshake if there is one.</summary>
-    public async Task<(Transport Transport, TlsHandshake? Tls)> Dial(Socket socket, string host) =>
-        Tls is null || DialsPlain ? (new PlainTransport(socket), null) : await Tls.Authenticate(socket, host);
+    public async Task<(Transport Transport, TlsHandshake? Tls)> Dial(Socket socket, string host)
+    {
+        if (Tls is null || DialsPlain)
+            return (new PlainTransport(socket), null);
+        var applicant = ApplicantOf(socket);
+        applicant.TryEnter(room: null);   // strangers cannot take its room
+        try
+        {
+            return await Tls.Authenticate(applicant, host);
+        }
+        finally
+        {
+            applicant.Leave();
+        }
+    }
+
+    /// <summary>Prepares a connection for the gate of the members.</summary>
+    public SocketApplicant ApplicantOf(Socket socket) =>
+        new(_gate, socket, SocketListener.Unmapped(socket.RemoteEndPoint).Address, PeerOptions.HandshakeTimeout);
 
     /// <summary>Creates a link. It ends when the secret or the certificate with which it began is no longer accepted.</summary>
     public PeerSocket Link(PeerHandshake greeting, string place, Transport transport, TlsHandshake? tls)

@@ -5,6 +5,9 @@ internal sealed class PeerTls
 {
     private static readonly TimeSpan RevocationInterval = TimeSpan.FromSeconds(15);
 
+    /// <summary>In the thread pool, a frame for a member would wait behind the replies to all clients with TLS.</summary>
+    private static readonly WorkerThreads Senders = new("quorate links", Environment.ProcessorCount);
+
     private readonly CachedLookup<string> _revocation;
     private readonly TlsOptions _options;
     private readonly bool _verifyHosts;
@@ -64,22 +67,21 @@ internal sealed class PeerTls
     /// <summary>Runs the TLS handshake on a connection: to a host, or an accepted one if that is null.</summary>
     /// <exception cref="InvalidCredentialException">This side has refused the certificate of the other.</exception>
     /// <exception cref="AuthenticationException">The handshake failed otherwise; the message says why.</exception>
-    public async Task<(Transport Transport, TlsHandshake? Tls)> Authenticate(Socket socket, string? host)
+    public async Task<(Transport Transport, TlsHandshake? Tls)> Authenticate(SocketApplicant applicant, string? host)
     {
-        var below = new HandshakeStream(socket);
+        var below = new HandshakeStream(applicant);
         var (stream, handshake) = (new SslStream(below), new TlsHandshake(_options, Certificates));
-        using var late = new CancellationTokenSource(PeerOptions.HandshakeTimeout);
         try
         {
             await handshake.Run(() => host is null
                 ? stream.AuthenticateAsServerAsync(handshake.AuthenticationOptions())
                 : stream.AuthenticateAsClientAsync(handshake.OptionsFor(host)));
-            below.IsEstablished = true;
+            below.EndHandshake();
             if (host is not null && !IsFor(handshake.Certificate!, [new(host, 0)]))
                 throw handshake.Refuse($"its certificate {handshake.Certificate!.Subject} does not name the host of its server line "
                     + "(ssl.quorum.hostnameVerification)");
-            await handshake.Complete(client: null, PeerOptions.HandshakeTimeout, late.Token);
-            return (new TlsTransport(socket, stream), handshake);
+            await handshake.Complete(client: null, PeerOptions.HandshakeTimeout, applicant.Dismissed);
+            return (new TlsTransport(applicant.Socket, stream, Senders), handshake);
         }
         catch (Exception e) when (e is AuthenticationException or CryptographicException || Transport.IsEnd(e))
         {

@@ -9,7 +9,8 @@ namespace Quorate.Hosts.Tcp;
 /// <para>
 /// Both the number of items and their memory are limited. A producer that finds the queue full waits without blocking a thread. It
 /// continues when half of the queue is free, so that there are few wake-ups at the limit too. <see cref="PutUrgent"/> ignores the limit: it
-/// is for items that are limited elsewhere (disk completions, the end of a connection) and must never wait behind clients.
+/// is for items that are limited elsewhere (disk completions, the end of a connection) and must never wait for room.
+/// Items with priority pass the others, and only other such items count against their limits.
 /// </para>
 /// <para>
 /// The consumer waits on an event: waking it costs a third of <see cref="Monitor.Wait(object)"/>, and the wake-up is most of the latency of
@@ -17,7 +18,7 @@ namespace Quorate.Hosts.Tcp;
 /// </para>
 /// <para>
 /// While the consumer waits, it can let producers do its work, which needs no wake-up at all: <see cref="TryProcessInline"/>. Only one
-/// thread at a time processes items, and no item overtakes another.
+/// thread at a time processes items, and no inline item overtakes one in the queue.
 /// </para>
 /// <para>With a poller, the consumer waits in that. Before it takes items, it completes the receives of sockets, which add theirs.</para>
 /// </remarks>
@@ -26,9 +27,9 @@ internal sealed class Mailbox<T>(int capacity, long weightMax, SocketPoller? pol
 {
     private readonly object _gate = new();
     private readonly AutoResetEvent _wakeUp = new(false);
-    private readonly Queue<TaskCompletionSource> _waitingProducers = new();
-    private readonly Queue<T> _items = new();
-    private long _weight;
+    private readonly Queue<TaskCompletionSource> _waitingProducers = new(), _waitingWithPriority = new();
+    private readonly InputQueue<T> _items = new();
+    private long _weight, _priorityWeight;
     private IInlineConsumer<T>? _inline;
     private bool _isWaiting;   // the queue is empty, and the consumer has no reason to wake
     private bool _isProcessingInline;
@@ -53,9 +54,12 @@ internal sealed class Mailbox<T>(int capacity, long weightMax, SocketPoller? pol
         get
         {
             lock (_gate)
-                return _items.Count + _waitingProducers.Count;
+                return _items.Count + _waitingProducers.Count + _waitingWithPriority.Count;
         }
     }
+
+    /// <summary>How many items of the last <see cref="Take"/> have not passed an older one. Consumer only.</summary>
+    public int TakenInOrder { get; private set; }
 
     /// <summary>Adds an item; waits while the queue is full. Returns false if the queue is closed.</summary>
     public ValueTask<bool> Put(in T item) => TryPut(in item, out var room) ? new(true) : PutLater(item, room);
@@ -142,10 +146,13 @@ internal sealed class Mailbox<T>(int capacity, long weightMax, SocketPoller? pol
         {
             if (_closed)
                 return false;
-            if (_items.Count >= capacity || _weight >= weightMax)
+            var (count, weight, producers) = item.HasPriority
+                ? (_items.PriorityCount, _priorityWeight, _waitingWithPriority)
+                : (_items.Count, _weight, _waitingProducers);
+            if (count >= capacity || weight >= weightMax)
             {
                 var turn = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-                _waitingProducers.Enqueue(turn);
+                producers.Enqueue(turn);
                 room = turn.Task;
                 return false;
             }
@@ -215,7 +222,8 @@ internal sealed class Mailbox<T>(int capacity, long weightMax, SocketPoller? pol
     /// <summary>Adds an item. Returns whether the consumer must be signalled; one signal is enough for any number of items.</summary>
     private bool Add(in T item)
     {
-        _items.Enqueue(item);
+        _items.Enqueue(in item, item.HasPriority);
+        _priorityWeight += item.HasPriority ? item.MemorySize : 0;
         _weight += item.MemorySize;
         var signals = _isWaiting && !_isProcessingInline;
         _isWaiting = false;
@@ -225,22 +233,30 @@ internal sealed class Mailbox<T>(int capacity, long weightMax, SocketPoller? pol
     private int RemoveInto(T[] into)
     {
         var taken = Math.Min(into.Length, _items.Count);
+        var before = _items.TakenInOrder;
         for (var i = 0; i < taken; i++)
             into[i] = Remove();
-        if (_waitingProducers.Count > 0 && _items.Count <= capacity / 2 && _weight <= weightMax / 2)
+        TakenInOrder = (int)(_items.TakenInOrder - before);
+        if (_items.Count <= capacity / 2 && _weight <= weightMax / 2)
             ReleaseProducers(capacity - _items.Count);
+        else if (_items.PriorityCount <= capacity / 2 && _priorityWeight <= weightMax / 2)
+            ReleaseProducers(atMost: 0);
         return taken;
     }
 
     private T Remove()
     {
         var item = _items.Dequeue();
+        _priorityWeight -= item.HasPriority ? item.MemorySize : 0;
         _weight -= item.MemorySize;
         return item;
     }
 
+    /// <summary>Releases the few producers with priority, and some of the others.</summary>
     private void ReleaseProducers(int atMost)
     {
+        while (_waitingWithPriority.TryDequeue(out var first))
+            first.SetResult();
         for (; atMost > 0 && _waitingProducers.TryDequeue(out var turn); atMost--)
             turn.SetResult();
     }

@@ -17,6 +17,8 @@ internal readonly record struct QueuedInput(
 
     public int MemorySize => Buffer is null ? 0 : Buffer.Length;
 
+    public bool HasPriority => Kind.HasPriority();
+
     public ReadOnlySpan<byte> Bytes => Buffer.AsSpan(0, Length);
 
     public static QueuedInput Of(InputKind kind, ScheduledConnection client, byte[]? buffer = null, int length = 0) =>

@@ -18,20 +18,32 @@ internal abstract class SocketListener(Socket[] sockets, ILogger log) : IListene
     public static IPEndPoint Unmapped(EndPoint? end) =>
         end is IPEndPoint { Address.IsIPv4MappedToIPv6: true } mapped ? new(mapped.Address.MapToIPv4(), mapped.Port) : (IPEndPoint)end!;
 
+    /// <summary>Returns the number by which an address gets its fair share. A stranger cannot choose that of another address.</summary>
+    public static ulong KeyOf(IPAddress address) => (uint)HashCode.Combine(address);
+
     /// <summary>Passes on each new connection until the listener is disposed.</summary>
     protected Task Accept(Action<Socket> admit) => Task.WhenAll(sockets.Select(socket => Accept(socket, admit)));
+
+    /// <summary>Waits until the next connection may be accepted, after one that has taken the given time.</summary>
+    protected virtual Task Pace(Socket listening, TimeSpan time) => Task.CompletedTask;
 
     private async Task Accept(Socket socket, Action<Socket> admit)
     {
         for (var ready = 0; ;)
             try
             {
+                var begun = SystemClock.Instant();
                 var accepting = socket.AcceptAsync();
+                var wasReady = accepting.IsCompleted;
                 // A new connection runs batches inline. So a series of them must not keep the thread that polls all sockets, and the
                 // first must not run under the lock of the caller. A busy pool delays each yield, so a thread of it accepts several.
-                if (accepting.IsCompleted && (ready++ % AcceptsPerTurn == 0 || !Thread.CurrentThread.IsThreadPoolThread))
+                if (wasReady && (ready++ % AcceptsPerTurn == 0 || !Thread.CurrentThread.IsThreadPoolThread))
                     await Task.Yield();
-                admit(await accepting);
+                var accepted = await accepting;
+                if (!wasReady)
+                    begun = SystemClock.Instant();
+                admit(accepted);
+                await Pace(socket, SystemClock.Instant() - begun);
             }
             catch (SocketException e) when (e.SocketErrorCode is not (SocketError.OperationAborted or SocketError.NotSocket))
             {

@@ -2,7 +2,10 @@ namespace Quorate.Hosts.Tcp;
 
 /// <summary>A TLS session over a TCP connection, after its handshake.</summary>
 /// <remarks>TrySend sends nothing, since it runs on the kernel thread, which must not spend its time on encryption.</remarks>
-internal sealed class TlsTransport(Socket socket, SslStream stream) : Transport
+/// <param name="socket">The connection.</param>
+/// <param name="stream">The session.</param>
+/// <param name="senders">The threads that encrypt; null for the thread pool.</param>
+internal sealed class TlsTransport(Socket socket, SslStream stream, WorkerThreads? senders = null) : Transport
 {
     private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(2);
 
@@ -12,7 +15,10 @@ internal sealed class TlsTransport(Socket socket, SslStream stream) : Transport
 
     public override async ValueTask<int> Send(ReadOnlyMemory<byte> bytes)
     {
-        await Task.Yield();
+        if (senders is null)
+            await Task.Yield();
+        else
+            await senders;
         await stream.WriteAsync(bytes);
         return bytes.Length;
     }

@@ -1,3 +1,4 @@
+using Quorate.Kernel.Admission;
 using Quorate.Kernel.Fronts;
 
 namespace Quorate.Kernel;
@@ -78,6 +79,15 @@ internal static class Metrics
         Counter(
             "sessionless_connections_expired", "quorate.handshakes.expired", "Connections closed because their handshake timed out.",
             all => ref all.HandshakesExpired),
+        Gauge(
+            "admission_queue_delay_ms", "quorate.admission.delay", "The longest present wait of a new connection.",
+            view => Milliseconds(view.Statistics.Admission.QueueDelay), "ms", isOwn: true),
+        Gauge(
+            "admission_waiting_connections", "quorate.admission.waiting", "New connections that wait for their turn.",
+            view => view.Statistics.Admission.Waiting, isOwn: true),
+        Counter(
+            "admission_abandoned_connections", "quorate.admission.abandoned", "New connections whose clients gave up waiting.",
+            all => ref all.ConnectionsAbandoned, isOwn: true),
         Counter("stale_sessions_expired", "quorate.sessions.expired", "Sessions expired by this leader.", all => ref all.SessionsExpired),
         Counter("auth_failed_count", "quorate.auth.failures", "Auth packets that failed.", all => ref all.AuthFailures),
         Gauge("throttled_ops", null, "Requests delayed by ZooKeeper's throttling. There are none.", _ => 0),
@@ -115,8 +125,9 @@ internal static class Metrics
         return values;
     }
 
-    private static Metric Gauge(string name, string? instrument, string description, Func<IAdminView, long> read, string? unit = null) =>
-        new(MetricKind.Gauge, name, instrument, description, unit, view => new(read(view)));
+    private static Metric Gauge(
+        string name, string? instrument, string description, Func<IAdminView, long> read, string? unit = null, bool isOwn = false) =>
+        new(MetricKind.Gauge, name, instrument, description, unit, view => new(read(view))) { IsOwn = isOwn };
 
     /// <summary>Creates the row of a gauge that a server has only in an ensemble.</summary>
     private static Metric Member(
@@ -129,8 +140,12 @@ internal static class Metrics
             IsOwn = isOwn,
         };
 
-    private static Metric Counter(string name, string? instrument, string description, Field<long> field, string? unit = null) =>
-        new(MetricKind.Counter, name, instrument, description, unit, view => new(field(view.Statistics)), all => field(all) = 0);
+    private static Metric Counter(
+        string name, string? instrument, string description, Field<long> field, string? unit = null, bool isOwn = false) =>
+        new(MetricKind.Counter, name, instrument, description, unit, view => new(field(view.Statistics)), all => field(all) = 0)
+        {
+            IsOwn = isOwn,
+        };
 
     private static Metric Sizes(
         string name, string instrument, string description, Field<SizeStatistics> field, bool onlyLeader = false) =>
@@ -160,6 +175,7 @@ internal sealed class ServerStatistics
     public long BytesSent;
     public long ConnectionsRejected;
     public long ConnectionsLost;
+    public long ConnectionsAbandoned;
     public long ConnectRequests;
     public long HandshakesExpired;
     public long SessionsExpired;
@@ -177,6 +193,17 @@ internal sealed class ServerStatistics
     public readonly Latencies Flushes = new();
     public readonly Latencies SnapshotTimes = new();
     public readonly Latencies Elections = new();
+
+    /// <summary>The last report of the host's admission gate.</summary>
+    public AdmissionReport Admission { get; private set; }
+
+    /// <summary>Adds what the gate has counted since its last report.</summary>
+    public void Count(in AdmissionReport report)
+    {
+        ConnectionsAbandoned += report.Abandoned - Admission.Abandoned;
+        HandshakesExpired += report.TimedOut - Admission.TimedOut;
+        Admission = report;
+    }
 
     /// <summary>Resets all statistics (srst).</summary>
     public void Reset()

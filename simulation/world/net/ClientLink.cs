@@ -19,9 +19,12 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
 
     private static readonly TimeSpan DetectionDelayMin = TimeSpan.FromMilliseconds(300), DetectionDelayMax = TimeSpan.FromSeconds(20);
 
+    /// <summary>The time after which TCP repeats an attempt that was ignored.</summary>
+    private static readonly TimeSpan DialRetry = TimeSpan.FromSeconds(1);
+
     private enum Segment { Dial, Accept, Data, Close, Reset }
 
-    private const int DetectionTimeout = 1000;
+    private const int DialAgain = 999, DetectionTimeout = 1000;
     private const int EventXid = -1, PingXid = -2, SetWatchesXid = -8;
 
     private readonly bool[] _open = [true, false];
@@ -35,6 +38,9 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     private FrameSplitter _splitter = new(member.Limits.FrameBytes);
     private readonly StreamBuffer _unread = new();
     private bool _isPaused, _isHungUp, _isFrameServed;
+    private SimApplicant? _applicant;   // until the first reply
+    private bool _isAdmitted;
+    private bool _hasAsked;   // bytes that follow an ignored attempt cause a reset
     private long _pendingToClient;
     private bool _stalls;
     private bool _hasSentLastRequest;
@@ -91,6 +97,12 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     /// <summary>The number of bytes that the member's host has received but not delivered.</summary>
     public int Unread => _unread.Length;
 
+    /// <summary>The bytes that have arrived, while the connection is at the gate.</summary>
+    public ReadOnlySpan<byte> UnreadBytes => _unread.Bytes;
+
+    /// <summary>Whether the end of the connection has arrived at the gate. It lies behind the unread bytes.</summary>
+    public bool HasUnreadEnd { get; private set; }
+
     /// <summary>A zxid up to which the client must have got all events, since the server has closed the connection in order.</summary>
     public Zxid CompleteThrough { get; private set; }
 
@@ -100,11 +112,33 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
         Send(0, Segment.Dial, default);
     }
 
+    /// <summary>Passes the connection from the gate to the server.</summary>
+    public void Admit()
+    {
+        _isAdmitted = true;
+        member.Opened(this);
+        Deliver();
+        if (HasUnreadEnd && _open[1])
+            CloseServer();
+    }
+
+    /// <summary>Resets both sides, as a proxy between them does when it restarts.</summary>
+    public void Reset()
+    {
+        world.Counts.Fired(FaultClass.Break);
+        for (var to = 0; to < 2; to++)
+            if (_open[to])
+                Send(1 - to, Segment.Reset, default);
+    }
+
+    internal override bool IsEndOnItsWay() => !_open[1];
+
     /// <summary>Sends bytes from the client.</summary>
     public void Ask(ReadOnlySpan<byte> bytes)
     {
         if (!_open[0])
             return;
+        _hasAsked = true;
         Send(0, Segment.Data, world.Pool.Copy(bytes));
     }
 
@@ -113,6 +147,8 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     {
         if (!_open[1])
             return;
+        _applicant?.Answered();
+        _applicant = null;
         CountReplies(frames);
         _pendingToClient += frames.Length;
         if (_pendingToClient > OutputBytes)
@@ -230,6 +266,11 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
             if (network.IsCutEitherWay(client.Node, member.Node))
                 Break(what - DetectionTimeout);
         }
+        else if (what == DialAgain)
+        {
+            if (_open[0] && !_hasAsked)
+                Send(0, Segment.Dial, default);
+        }
         else if ((what & 1) == 0)
             ArriveAtClient((Segment)(what >> 1), bytes);
         else
@@ -285,15 +326,21 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
 
     private void ArriveAtMember(Segment kind, PooledBytes bytes)
     {
+        if (kind == Segment.Dial && member.IsListening && member.Gate!.IsBacklogFull)
+        {
+            _routes[1]?.Arrived("the backlog is full");
+            world.Events.Add(world.Now + DialRetry, this, DialAgain);
+            return;
+        }
         _routes[1]?.Arrived(_open[1] || (kind == Segment.Dial && member.IsListening) ? null : "not connected");
         if (kind == Segment.Dial && member.IsListening)
         {
             _open[1] = true;
             _processNumber = member.ProcessNumber;
-            member.Opened(this);
+            _applicant = member.Gate!.Add(this);
             Send(1, Segment.Accept, default);
         }
-        else if (!_open[1])
+        else if (!_open[1] || HasUnreadEnd)
         {
             world.Pool.Return(bytes);
             if (kind is Segment.Data or Segment.Dial && member.IsPowered)
@@ -302,6 +349,8 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
         }
         else if (kind == Segment.Data)
             Take(bytes);
+        else if (!_isAdmitted && _unread.Length > 0)
+            HasUnreadEnd = true;
         else
             CloseServer();
         member.Wake();
@@ -313,7 +362,10 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
         ServedAt = HasRequests || !_isPaused ? ServedAt : world.Now;
         _unread.Add(bytes.Span);
         world.Pool.Return(bytes);
-        Deliver();
+        if (_isAdmitted)
+            Deliver();
+        else
+            _applicant!.BytesArrived();
     }
 
     private void Deliver()
@@ -333,6 +385,8 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
             var isHandshake = AskedAt == TrueTime.Never;
             if (isHandshake)
                 world.Cutovers.TranslatePassword(_unread.Bytes.Slice(done + start, length));
+            if (isHandshake && kind == FrameKind.Frame)
+                _applicant!.Asked();
             AskedAt = TrueTime.Earlier(AskedAt, world.Now);
             var frame = _unread.Bytes.Slice(done + start, length);
             // The protocol ends a connection after a closeSession or an unknown type, however long the requests before it take.
@@ -366,7 +420,8 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     private void CloseServer()
     {
         ClosedAt = world.Now;
-        if (member.ProcessNumber == _processNumber)
+        _applicant?.Leave(byClient: !_isHungUp);
+        if (_isAdmitted && member.ProcessNumber == _processNumber)
             member.Post(new((int)InputKind.ClientClosed, Id.Value, default, default));
         Drop(1);
     }

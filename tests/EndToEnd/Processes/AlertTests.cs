@@ -86,11 +86,13 @@ public sealed partial class AlertTests
         Tools.NeedCClient();
         using var files = new TempFolder();
         Assert.Equal(0, await Run(Tools.CCompiler!, "-shared", "-fPIC", "-o", files["slow.so"], files.Write("slow.c", SlowFlushes)));
+        var securePort = ServerProcess.FreePort();
         await using var server = new LimitedProcess(
             new Dictionary<string, string>(ServerSettings.LongSessions)
             {
                 ["dataLogDir"] = files["journal"],
-                ["secureClientPort"] = $"{ServerProcess.FreePort()}",
+                ["secureClientPort"] = $"{securePort}",
+                ["quorate.maxTlsHandshakes"] = "1",
                 ["ssl.clientAuth"] = "none",
                 ["ssl.keyStore.location"] = files.Write("key.pem", Certificates.SelfSignedPem(days: 3)),
             },
@@ -105,6 +107,7 @@ public sealed partial class AlertTests
             await server.Start(cancel);
             files.Write("key.pem", "no key");
             using var client = await RawClient.Connect(server, 60_000, cancel);
+            using var stalled = await StalledHandshakes.Begin(securePort, 20, cancel);
             var silent = Names().Matches(Rules).Select(static name => name.Groups[1].Value).Except(OfEnsembles).ToHashSet();
             for (var waited = Stopwatch.StartNew(); silent.Count > 0; await Task.Delay(100, cancel))
             {

@@ -70,6 +70,7 @@ public sealed class CatalogueTests
         ["address-lost"] = static () => [HostRules.Judge(new PortFault(PortFaultKind.AddressLost, Port, IPAddress.Parse("203.0.113.1")))],
         ["loopback-name"] = static () => [HostRules.Judge(new PortFault(PortFaultKind.NameIsLoopback, Port, IPAddress.Loopback))],
         ["clients-refused"] = static () => [HostRules.Judge(ConnectionShortage.Descriptors)],
+        ["clients-wait"] = static () => [HostRules.JudgeQueueDelay(TimeSpan.FromSeconds(2))],
         ["audit-log-stalled"] = static () => [HostRules.AuditStalled()],
         ["audit-lines-dropped"] = static () => [HostRules.AuditDropped(12)],
         ["certificate-expires"] = static () => Judge(FileFault.ExpiresSoon),

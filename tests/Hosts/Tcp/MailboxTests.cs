@@ -4,9 +4,26 @@ namespace Quorate.Tests.Hosts;
 
 public class MailboxTests
 {
-    private readonly record struct Item(int Number, int MemorySize) : IQueueItem;
+    private readonly record struct Item(int Number, int MemorySize, bool HasPriority = false) : IQueueItem;
 
     private readonly Item[] _taken = new Item[8];
+
+    [Fact]
+    public async Task An_item_with_priority_passes_a_full_queue_and_waits_only_for_its_own_kind()
+    {
+        var box = new Mailbox<Item>(1, 100);
+        box.PutAllUrgent([new(1, 100), new(2, 100)]);
+        Assert.True(box.Put(new(3, 1, HasPriority: true)).AsTask().IsCompleted);
+        var second = box.Put(new(4, 1, HasPriority: true)).AsTask();
+        Assert.False(second.IsCompleted);
+
+        var one = new Item[1];
+        box.Take(one, TimeSpan.Zero);
+        Assert.Equal((3, 0), (one[0].Number, box.TakenInOrder));
+        Assert.True(await second);
+        Assert.Equal([4, 1, 2], _taken[..box.Take(_taken, TimeSpan.Zero)].Select(static item => item.Number));
+        Assert.Equal(2, box.TakenInOrder);
+    }
 
     [Fact]
     public void Messages_are_taken_in_order_and_up_to_the_requested_number()

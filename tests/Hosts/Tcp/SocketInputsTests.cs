@@ -49,6 +49,7 @@ public sealed class SocketInputsTests
         using var listener = new ClientListener(new("127.0.0.1", 0, "clientPort"), -1, new(1, 1), services, tls: null);
         using var client = new TcpClient();
         await client.ConnectAsync(listener.Local, cancel);
+        await client.Client.SendAsync("ruok"u8.ToArray(), cancel);
         lock (consumer.Gate)
             _ = listener.Run();
         Assert.False(await consumer.WasHeld.Task);

@@ -24,11 +24,12 @@ internal static class FolderDependencies
         ["core/client"] = ["core/ground", "core/wire"],
         ["core/discovery"] = ["core/ground"],
         ["core/recipes"] = ["core/ground", "core/wire", "core/client"],
+        ["server/admission"] = ["core/ground", "core/wire", Server],
         ["server/storage"] = ["core/ground", Server],
         ["server/consensus"] = ["core/ground", "core/wire", "server/storage", Server],
         ["server/tree"] = ["core/ground", "core/wire", "server/storage", Server],
         ["server/machine"] = ["core/ground", "core/wire", "server/storage", "server/tree", Server],
-        ["server/front"] = ["core/ground", "core/wire", "server/storage", "server/tree", "server/machine", Server],
+        ["server/front"] = ["core/ground", "core/wire", "server/admission", "server/storage", "server/tree", "server/machine", Server],
         ["server/import"] = ["core/ground", "core/wire", "server/storage", "server/tree", "server/machine", Server],
         ["server/member"] =
         [

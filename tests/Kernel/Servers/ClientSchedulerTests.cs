@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using CsCheck;
 using Quorate.Kernel;
+using Quorate.Tests.Transcripts;
 
 namespace Quorate.Tests.Servers;
 
@@ -73,16 +74,37 @@ public sealed class ClientSchedulerTests
         Assert.True(host.Connections[0].IsEndKnown);
     }
 
+    [Theory]
+    [InlineData(false, 0, 0), InlineData(true, 0, 0), InlineData(true, 1, 2)]
+    public void A_ConnectRequest_is_dropped_if_only_the_end_follows_it(bool isEndUnread, int requests, int delivered)
+    {
+        var host = new Host(1);
+        var connection = host.Connections[0];
+        var request = new JuteBytes().Int(0).Long(0).Int(40_000).Long(0).Buffer(new byte[16]).ToFrame();
+        (connection.Sent, connection.HasUnreadEnd) = (1, isEndUnread);
+        host.Scheduler.Received(connection, InputKind.ClientFrame, request, request.Length);
+        if (isEndUnread)
+            host.Batch();
+        if (requests > 0)
+            host.Do(connection, Step.Send, requests);
+        foreach (var step in (Step[])[Step.End, Step.Batch, Step.Batch])
+            host.Do(connection, step);
+        Assert.Equal((delivered, true), (connection.Delivered, connection.IsEndKnown));
+    }
+
     private sealed class Connection(Host host, int number) : ScheduledConnection(new((ulong)number + 1))
     {
         public int Sent, Delivered, InThisBatch;
         public bool IsPaused, IsThrottled, IsAnswered, HasUnread, IsHungUp, HasEnded, MayLoseFrames, IsEndKnown, IsStallKnown;
+        public bool HasUnreadEnd;
 
         public override bool IsCongested => HasUnread;
 
         public override bool IsClosing => IsHungUp;
 
         public override bool IsOutputOver => false;
+
+        internal override bool IsEndOnItsWay() => HasUnreadEnd;
 
         public override void Pause(bool pause) => IsPaused = pause;
 

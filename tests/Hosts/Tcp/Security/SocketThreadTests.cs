@@ -18,19 +18,19 @@ public sealed class SocketThreadTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Handshakes_of_TLS_and_requests_of_operators_continue_on_the_thread_pool()
+    public async Task Handshakes_of_TLS_and_requests_of_operators_leave_the_thread_that_polls_sockets()
     {
         Assert.SkipWhen(OperatingSystem.IsWindows(), "all sockets continue on the thread pool there");
         await OwnProcess.Run(static async () =>
         {
             await ContinueSocketsInline();
             await using var port = new TlsPort();
-            var outsidePool = new ConcurrentQueue<string>();
+            var elsewhere = new ConcurrentQueue<string>();
             await port.Start();
             port.Log.Written = line =>
             {
-                if (!Thread.CurrentThread.IsThreadPoolThread)
-                    outsidePool.Enqueue(line);
+                if (Thread.CurrentThread is { IsThreadPoolThread: false, Name: not "quorate gate" })
+                    elsewhere.Enqueue(line);
             };
             using var control = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
             await control.ConnectAsync(new UnixDomainSocketEndPoint(port.Folder["data/quorate.sock"]), Cancel);
@@ -41,7 +41,7 @@ public sealed class SocketThreadTests
             await control.SendAsync("backup\n"u8.ToArray(), Cancel);   // only now, so that the server has had to wait for it
             var backup = await port.Log.Has("Creating a backup for an operator", Cancel);
 
-            Assert.Empty(outsidePool.Intersect([refusal, backup]));
+            Assert.Empty(elsewhere.Intersect([refusal, backup]));
         });
     }
 

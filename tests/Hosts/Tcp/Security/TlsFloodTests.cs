@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
@@ -82,6 +83,40 @@ public sealed class TlsFloodTests : IDisposable
         Assert.True(await TlsPort.Serves(server.SecurePort, Options()));
     }
 
+    [Fact]
+    public async Task Operators_see_clients_that_wait_and_that_give_up()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "only Linux shows an end behind unread bytes");
+        using var own = _certificates.Issue("CN=server");
+        await using var server = await RunningServer.Start(_folder["data"], Cancel, options => options with
+        {
+            Limits = options.Limits with { TlsHandshakes = 1 },
+            SecureClients = new("127.0.0.1", 0, "secureClientPort"),
+            Tls = new() { KeyStore = _folder.Write("server.pem", Certificates.Pem(own)), Clients = ClientCertificates.None },
+        }, _log);
+        using (await StalledHandshakes.Begin(server.SecurePort, 30, Cancel))
+        {
+            while (!await HasProblem() || await Metric("queue_delay_ms") < 1000)
+                await Task.Delay(100, Cancel);
+            Assert.InRange(await Metric("waiting_connections"), 1, 29);
+        }
+        while (await HasProblem() || await Metric("waiting_connections") > 0)
+            await Task.Delay(100, Cancel);
+        Assert.InRange(await Metric("abandoned_connections"), 1, 29);
+
+        async Task<bool> HasProblem() => (await server.Server.Operators!.Status()).Problems.Any(static it => it.Code == "clients-wait");
+
+        async Task<int> Metric(string name)
+        {
+            using var client = new TcpClient();
+            await client.ConnectAsync(IPAddress.Loopback, server.Port, Cancel);
+            await client.Client.SendAsync("mntr"u8.ToArray(), Cancel);
+            using var answer = new StreamReader(client.GetStream());
+            var words = (await answer.ReadToEndAsync(Cancel)).Split();
+            return int.Parse(words[Array.IndexOf(words, $"zk_admission_{name}") + 1], CultureInfo.InvariantCulture);
+        }
+    }
+
     /// <summary>The caller never has two connections at once, but each costs the server a signature.</summary>
     [Fact]
     public async Task An_address_that_abandons_one_handshake_after_another_is_refused()
@@ -108,6 +143,7 @@ public sealed class TlsFloodTests : IDisposable
                 await client.ConnectAsync(IPAddress.Loopback, server.SecurePort, Cancel);
                 var stream = client.GetStream();
                 await stream.WriteAsync(hello, Cancel);
+                await client.Client.ReceiveAsync(new byte[1], SocketFlags.Peek, Cancel);   // or the server would compute nothing
                 client.Client.Shutdown(SocketShutdown.Send);
                 await stream.CopyToAsync(answer, Cancel);
             }
@@ -117,63 +153,6 @@ public sealed class TlsFloodTests : IDisposable
             }
             return answer.Length > 0;
         }
-    }
-
-    /// <summary>No time frees the only slot, so the result does not depend on the speed of the machine.</summary>
-    [Fact]
-    public async Task A_silent_connection_takes_no_slot_and_a_client_waits_for_one()
-    {
-        using var own = _certificates.Issue("CN=server");
-        var options = new TlsOptions { KeyStore = _folder.Write("server.pem", Certificates.Pem(own)), Clients = ClientCertificates.None };
-        var acceptor = new TlsAcceptor(options, TimeSpan.FromHours(1), 1, _log) { Handshakes = new(1, TimeSpan.MaxValue) };
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        var silent = await Connect();
-        _ = acceptor.Handshake(silent.Accepted, (IPEndPoint)silent.Caller.LocalEndPoint!, null!);
-        var stalled = acceptor.Handshakes.Begin((await Connect()).Accepted);
-        Assert.NotNull(stalled);
-
-        var (caller, accepted) = await Connect();
-        await using var tls = new SslStream(new NetworkStream(caller));
-        var calling = tls.AuthenticateAsClientAsync(Options(), Cancel);
-        var accepting = acceptor.Handshake(accepted, (IPEndPoint)caller.LocalEndPoint!, null!);
-        while (!acceptor.Handshakes.HasWaiting && !accepting.IsCompleted)
-            await Task.Delay(10, Cancel);
-        Assert.False(accepting.IsCompleted);
-        acceptor.Handshakes.End(stalled);
-        await calling;
-        Assert.NotNull(await accepting);
-
-        async Task<(Socket Caller, Socket Accepted)> Connect()
-        {
-            _silent.Add(new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp));
-            await _silent[^1].ConnectAsync(listener.LocalEndpoint, Cancel);
-            _silent.Add(await listener.AcceptSocketAsync(Cancel));
-            return (_silent[^2], _silent[^1]);
-        }
-    }
-
-    [Fact]
-    public async Task A_long_line_from_one_address_delays_another_address_by_one_turn()
-    {
-        Assert.SkipUnless(OperatingSystem.IsLinux(), "requires a second loopback address");
-        var handshakes = new HandshakeLimiter(1, TimeSpan.MaxValue);
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        using var end = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
-        List<Task<HandshakeSlot>> turns = [];
-        foreach (var address in Enumerable.Repeat("127.0.0.2", 10).Append("127.0.0.1"))
-        {
-            _silent.Add(new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp));
-            _silent[^1].Bind(new IPEndPoint(IPAddress.Parse(address), 0));
-            await _silent[^1].ConnectAsync(listener.LocalEndpoint, Cancel);
-            _silent.Add(await listener.AcceptSocketAsync(Cancel));
-            turns.Add(handshakes.BeginInTurn(_silent[^1], end.Token).AsTask());
-        }
-        handshakes.End(await turns[0]);
-        handshakes.End(await turns[1]);
-        Assert.Same(turns[^1], await Task.WhenAny(turns[2..]));
-        await end.CancelAsync();
     }
 
     [Theory]
@@ -186,41 +165,6 @@ public sealed class TlsFloodTests : IDisposable
         Assert.Equal(isServed, await port.Serves(TlsPort.As(port.Authority.Issue("CN=client"))));
         if (!isServed)
             await port.Log.Has("the TLS handshake failed: it has more than 40 KiB", Cancel);
-    }
-
-    [Fact]
-    public async Task The_handshakes_of_one_address_take_one_thread_and_a_closed_one_takes_none()
-    {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        await using HandshakeStream first = await Accept(), second = await Accept();
-        using var release = new ManualResetEventSlim();
-        var begun = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var busy = Compute(first, () =>
-        {
-            begun.SetResult();
-            release.Wait(Cancel);
-        });
-        await begun.Task;
-        var waiting = Compute(second, static () => Assert.Fail("It has run."));
-        await Task.Delay(100, Cancel);
-        second.Close();
-        release.Set();
-        await busy;
-        await Assert.ThrowsAsync<OperationCanceledException>(() => waiting);
-
-        async Task<HandshakeStream> Accept()
-        {
-            _silent.Add(new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp));
-            await _silent[^1].ConnectAsync(listener.LocalEndpoint, Cancel);
-            return new(await listener.AcceptSocketAsync(Cancel));
-        }
-
-        static async Task Compute(HandshakeStream stream, Action step)
-        {
-            await stream.TakeTurn(Cancel);
-            step();
-        }
     }
 
     /// <summary>Returns the first TLS message of a client.</summary>

@@ -108,24 +108,22 @@ public sealed class TlsTests : IDisposable
     [Fact]
     public async Task A_silent_client_is_disconnected_after_a_while()
     {
-        var gate = Acceptor(ClientCertificates.None, TimeSpan.FromMilliseconds(50));
         using var listener = Listening();
         using var client = new TcpClient();
         await client.ConnectAsync((IPEndPoint)listener.LocalEndPoint!, TestContext.Current.CancellationToken);
         var socket = await listener.AcceptAsync(TestContext.Current.CancellationToken);
-        Assert.Null(await gate.Handshake(socket, (IPEndPoint)socket.RemoteEndPoint!, new(new(1, 1))));
+        Assert.Null(await Handshake(socket, ClientCertificates.None, TimeSpan.FromMilliseconds(50)));
         Assert.Equal(0, await client.GetStream().ReadAsync(new byte[1], TestContext.Current.CancellationToken));
     }
 
     private async Task<(ReadOnlyMemory<byte>? Vouched, Exception? Trouble)> Shake(ClientCertificates asked, X509Certificate2? certificate)
     {
         var cancellation = TestContext.Current.CancellationToken;
-        var gate = Acceptor(asked, TimeSpan.FromSeconds(20));
         using var listener = Listening();
         using var client = new TcpClient();
         await client.ConnectAsync((IPEndPoint)listener.LocalEndPoint!, cancellation);
         var socket = await listener.AcceptAsync(cancellation);
-        var shaking = gate.Handshake(socket, (IPEndPoint)socket.RemoteEndPoint!, new(new(1, 1)));
+        var shaking = Handshake(socket, asked, TimeSpan.FromSeconds(20));
 
         await using var stream = new SslStream(client.GetStream());
         Exception? problem = null;
@@ -155,6 +153,17 @@ public sealed class TlsTests : IDisposable
         return (result?.Vouched, problem);
     }
 
+    private async Task<(Transport, ReadOnlyMemory<byte> Vouched)?> Handshake(Socket socket, ClientCertificates asked, TimeSpan timeout)
+    {
+        var acceptor = Acceptor(asked, timeout);
+        var gate = ClientServices.CreateGate(new() { HandshakeTimeout = timeout }, new(), new(1, 1));
+        var applicant = new SocketApplicant(gate, socket, IPAddress.Loopback, timeout);
+        Assert.True(applicant.TryEnter(room: null));
+        var result = await acceptor.Handshake(applicant, (IPEndPoint)socket.RemoteEndPoint!);
+        applicant.Leave();
+        return result;
+    }
+
     private TlsAcceptor Acceptor(ClientCertificates asked, TimeSpan timeout)
     {
         using var server = _certificates.Issue("CN=server");
@@ -163,7 +172,7 @@ public sealed class TlsTests : IDisposable
             KeyStore = _folder.Write("server.pem", Certificates.Pem(server)),
             TrustStore = _folder.Write("trust.pem", _certificates.Authority.ExportCertificatePem()),
             Clients = asked,
-        }, timeout, handshakesMax: 100, NullLogger.Instance);
+        }, timeout, NullLogger.Instance);
     }
 
     private static Socket Listening()

@@ -1,0 +1,100 @@
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>An <see cref="AdmissionGate"/> with a lock, a clock, and the threads that run its steps. Thread-safe.</summary>
+/// <remarks>The ports for clients share one. The port for members has its own, so neither side waits behind the other.</remarks>
+internal sealed class SocketGate(string name, AdmissionLimits limits)
+{
+    private readonly object _lock = new();
+    private readonly AdmissionGate _gate = new(limits);
+    private volatile StrongBox<AdmissionReport> _report = new();
+    private volatile bool _isOverloaded;
+    private TaskCompletionSource? _mayAccept;
+    private bool _isTicking;
+
+    public AdmissionLimits Limits => limits;
+
+    public WorkerThreads Workers { get; } = new(name, limits.TlsWorkers + 1);
+
+    /// <inheritdoc cref="AdmissionGate.IsOverloaded"/>
+    public bool IsOverloaded => _isOverloaded;
+
+    /// <inheritdoc cref="AdmissionReport"/>
+    public AdmissionReport Report => _report.Value;
+
+    /// <summary>Called under the lock when <see cref="Report"/> or <see cref="IsOverloaded"/> has changed.</summary>
+    public Action? Reported { get; init; }
+
+    /// <summary>Locks the gate until the result is disposed. Then the gate advances.</summary>
+    public Access Lock()
+    {
+        Monitor.Enter(_lock);
+        return new(this, SystemClock.Instant());
+    }
+
+    /// <summary>Counts the time that an accept has taken. The task completes when the port may accept again.</summary>
+    /// <param name="time">The time.</param>
+    /// <param name="backlog">The length that the backlog of the port may have; null for the configured one.</param>
+    public Task Accepted(TimeSpan time, out int? backlog)
+    {
+        using var access = Lock();
+        _gate.CountAccept(time);
+        backlog = _gate.Backlog;
+        if (_gate.MayAccept)
+            return Task.CompletedTask;
+        _mayAccept ??= new(TaskCreationOptions.RunContinuationsAsynchronously);
+        return _mayAccept.Task;
+    }
+
+    /// <inheritdoc cref="AdmissionGate.Stop"/>
+    public void Stop()
+    {
+        using var access = Lock();
+        _gate.Stop();
+    }
+
+    private void Unlock(Instant now)
+    {
+        try
+        {
+            _gate.Advance(now);
+            Publish();
+            if (_gate.MayAccept)
+                Interlocked.Exchange(ref _mayAccept, null)?.SetResult();
+            if (_isTicking || !_gate.NeedsTicks)
+                return;
+            _isTicking = true;
+            _ = TickLater();
+        }
+        finally
+        {
+            Monitor.Exit(_lock);
+        }
+    }
+
+    private async Task TickLater()
+    {
+        await Task.Delay(AdmissionGate.TickInterval).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        using var access = Lock();
+        _isTicking = false;
+        _gate.Tick(access.Now);
+    }
+
+    private void Publish()
+    {
+        if (_gate.Report == Report && _gate.IsOverloaded == IsOverloaded)
+            return;
+        _report = new(_gate.Report);
+        _isOverloaded = _gate.IsOverloaded;
+        Reported?.Invoke();
+    }
+
+    /// <summary>The locked gate, and the time.</summary>
+    public readonly struct Access(SocketGate owner, Instant now) : IDisposable
+    {
+        public AdmissionGate Gate => owner._gate;
+
+        public Instant Now => now;
+
+        public void Dispose() => owner.Unlock(now);
+    }
+}

@@ -1,0 +1,308 @@
+namespace Quorate.Kernel.Admission;
+
+/// <summary>
+/// The choice of the new connection that a host works on next (docs/design.md#the-admission-gate). The TCP host and the simulator share it.
+/// </summary>
+/// <remarks>
+/// The work for a connection consists of steps: one opens a plain connection, and TLS needs one for each message of the client. A host
+/// requests a turn when the bytes for a step have arrived, so a client that sends nothing keeps nobody waiting. After any other calls,
+/// call <see cref="Advance"/>. Calls about a connection that has been dismissed do nothing.
+/// </remarks>
+internal sealed class AdmissionGate
+{
+    /// <summary>The queue delay that a burst may cause. A queue that lasts longer is overload.</summary>
+    public static readonly TimeSpan TargetDelay = TimeSpan.FromMilliseconds(100);
+
+    public static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>The steps of a handshake that go before new connections. Otherwise a stranger would send one byte at a time.</summary>
+    private const int PreferredSteps = 8;
+
+    /// <summary>How often the gate asks whether a waiting client has left. Until then its connection counts for the limits.</summary>
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(2);
+
+    /// <summary>How often a connection passes a full window. Behind TLS, it may be a four-letter word that asks what is wrong.</summary>
+    private static readonly TimeSpan TrickleInterval = TimeSpan.FromSeconds(1);
+
+    private readonly AdmissionLimits _limits;
+    private readonly AdmissionWindow _window = new();
+    private readonly AcceptPacer _pacer = new();
+    private readonly WaitingLine _begun = new(), _plain = new(), _needingSlots = new();
+    private readonly AddressShares<Applicant> _unopened = new(), _room = new(), _slots = new();
+    private readonly HashSet<ulong> _inTlsStep = [], _inPlainStep = [];   // addresses
+    private readonly Queue<Applicant> _toReview = new();
+    private readonly Predicate<Applicant> _mayBegin;
+    private Instant _emptyAt, _admittedAt;
+    private bool _isLineStanding, _isTurnOfPlain, _isStopped;
+    private long _abandoned, _timedOut;
+
+    public AdmissionGate(AdmissionLimits limits) => (_limits, _mayBegin) = (limits, MayBegin);
+
+    /// <summary>Whether clients have been waiting without a break for longer than <see cref="TargetDelay"/>, here or in TCP.</summary>
+    public bool IsOverloaded => _isLineStanding || Backlog is not null;
+
+    /// <inheritdoc cref="AcceptPacer.Backlog"/>
+    public int? Backlog => _pacer.Backlog;
+
+    /// <summary>Whether the host may accept a further connection.</summary>
+    public bool MayAccept => _pacer.MayAccept(Waiting);
+
+    public AdmissionReport Report { get; private set; }
+
+    /// <summary>Whether the host must call <see cref="Tick"/>, once in each <see cref="TickInterval"/>.</summary>
+    public bool NeedsTicks => _toReview.Count > 0 || IsOverloaded || Report != new AdmissionReport(0, TimeSpan.Zero, _abandoned, _timedOut);
+
+    private int Waiting => _plain.Count + _needingSlots.Count;
+
+    /// <summary>Counts the time that the host has taken to accept a connection.</summary>
+    public void CountAccept(TimeSpan time) => _pacer.CountAccept(time);
+
+    /// <summary>Adds a connection that waits for its first bytes, or dismisses it at once.</summary>
+    /// <param name="applicant">The connection.</param>
+    /// <param name="room">How many connections may be unopened, of those that entered with such a limit; null for no limit.</param>
+    /// <param name="now">The time.</param>
+    public void Enter(Applicant applicant, int? room, Instant now)
+    {
+        // A client that comes again has given up its former attempt, which must not count against it.
+        if (_unopened.OldestOf(applicant.Address) is { } former)
+            DismissIfLeft(former, now);
+        if (_isStopped)
+        {
+            Dismiss(applicant, Dismissal.Stop);
+            return;
+        }
+        if (_room.Count >= room && !TryMakeRoom(applicant, now))
+        {
+            Dismiss(applicant, Dismissal.NoRoom);
+            return;
+        }
+        (applicant.State, applicant.EnteredAt) = (ApplicantState.AwaitsClient, now);
+        _unopened.Add(applicant, applicant.Address);
+        _toReview.Enqueue(applicant);
+        if (room is not null)
+            _room.Add(applicant, applicant.Address);
+    }
+
+    /// <summary>Queues a connection whose client has sent the bytes for its next step. Its former step may still be ending.</summary>
+    public void RequestTurn(Applicant applicant, Instant now)
+    {
+        if (applicant.State != ApplicantState.AwaitsClient)
+            return;
+        if (Waiting == 0)
+            _emptyAt = now;
+        (applicant.State, applicant.WaitsSince, applicant.SeenAt) = (ApplicantState.AwaitsTurn, now, now);
+        LineOf(applicant).Add(applicant, isAlone: applicant.Steps == 0 && _unopened.CountOf(applicant.Address) == 1);
+        if (Backlog is not null)
+            DismissIfLeft(applicant, now);   // or it would keep the living behind it in the backlog
+    }
+
+    /// <summary>Frees the worker of a step, whatever has become of its connection.</summary>
+    public void EndStep(Applicant applicant, Instant now)
+    {
+        InStepLike(applicant).Remove(applicant.Address);
+        applicant.Cost += now - applicant.StepBeganAt;
+    }
+
+    /// <summary>Records that the host passes a connection to the server. Returns false if it was dismissed before.</summary>
+    public bool TryOpen(Applicant applicant)
+    {
+        if (applicant.State != ApplicantState.AwaitsClient)
+            return false;
+        Remove(applicant);
+        applicant.State = ApplicantState.Open;
+        return true;
+    }
+
+    /// <summary>Records that the whole ConnectRequest of an open connection has arrived.</summary>
+    public void Asked(Applicant applicant, Instant now)
+    {
+        if (applicant.State != ApplicantState.Open)
+            return;
+        (applicant.State, applicant.WaitsSince) = (ApplicantState.AwaitsAnswer, now);
+        _window.Asked();
+    }
+
+    /// <summary>Records the server's first reply to an open connection, which ends its admission.</summary>
+    public void Answered(Applicant applicant, Instant now)
+    {
+        if (applicant.State == ApplicantState.AwaitsAnswer)
+        {
+            _window.CountCost(applicant.Cost);
+            _window.Answered(now - applicant.WaitsSince, othersWait: Waiting > 0);
+        }
+        applicant.State = ApplicantState.Outside;
+    }
+
+    /// <summary>Forgets a connection that has ended, in any state.</summary>
+    /// <param name="applicant">The connection.</param>
+    /// <param name="byClient">Whether its client has ended it.</param>
+    public void Leave(Applicant applicant, bool byClient)
+    {
+        if (applicant.State == ApplicantState.AwaitsAnswer)
+            _window.Unanswered();
+        if (byClient && applicant.State is ApplicantState.AwaitsAnswer or ApplicantState.AwaitsTurn)
+            _abandoned++;
+        Remove(applicant);
+    }
+
+    /// <summary>Dismisses the connections whose clients have left or are too slow, and renews the <see cref="Report"/>.</summary>
+    public void Tick(Instant now)
+    {
+        var oldest = now;
+        for (var left = _toReview.Count; left > 0; left--)
+        {
+            var applicant = _toReview.Dequeue();
+            Review(applicant, now);
+            if (IsUnopened(applicant))
+                _toReview.Enqueue(applicant);
+            if (applicant.State == ApplicantState.AwaitsTurn)
+                oldest = Instant.Earlier(oldest, applicant.WaitsSince);
+        }
+        _pacer.Tick(Waiting, isBehind: now - oldest > 2 * TickInterval || _abandoned > Report.Abandoned);
+        Report = new(Waiting + _begun.Count, now - oldest, _abandoned, _timedOut);
+    }
+
+    /// <summary>Dismisses all connections that the server does not have, and all later ones.</summary>
+    public void Stop()
+    {
+        _isStopped = true;
+        while (_toReview.TryDequeue(out var applicant))
+            if (IsUnopened(applicant))
+                Dismiss(applicant, Dismissal.Stop);
+    }
+
+    /// <summary>Gives the free workers their steps.</summary>
+    public void Advance(Instant now)
+    {
+        _isLineStanding = Waiting > 0 && now - _emptyAt > TargetDelay;
+        while (Choose(now) is { } applicant)
+            if (!DismissIfLeft(applicant, now))
+                BeginStep(applicant, now);
+        _isLineStanding &= Waiting > 0;
+    }
+
+    private static bool IsUnopened(Applicant applicant) => applicant.State is ApplicantState.AwaitsClient or ApplicantState.AwaitsTurn;
+
+    /// <summary>Time is counted in ticks, so that a pause of the server does not count against the client.</summary>
+    private static bool HasKeptWaiting(Applicant applicant, TimeSpan time) =>
+        (applicant.ClientTicks - 1) * TickInterval.Ticks >= time.Ticks;
+
+    private WaitingLine LineOf(Applicant applicant) => applicant.Steps switch
+    {
+        0 when applicant.NeedsSlot => _needingSlots,
+        > 0 and < PreferredSteps => _begun,
+        _ => _plain,
+    };
+
+    private Applicant? Choose(Instant now)
+    {
+        if (_begun.Choose(newestFirst: false, _mayBegin) is { } begun)
+            return begun;
+        if (!_window.HasRoom && now - _admittedAt < TrickleInterval)
+            return null;
+        var (first, second) = _isTurnOfPlain ? (_plain, _needingSlots) : (_needingSlots, _plain);
+        return ChooseNew(first) ?? ChooseNew(second);
+    }
+
+    /// <summary>Under overload the oldest client is the one that gives up next, and the work for it would be in vain.</summary>
+    private Applicant? ChooseNew(WaitingLine line) =>
+        HasWorker(forTls: line == _needingSlots) ? line.Choose(newestFirst: IsOverloaded, _mayBegin) : null;
+
+    /// <summary>Plain connections have a worker of their own, because a step of TLS can take long, or hang on a file.</summary>
+    private bool HasWorker(bool forTls) => forTls ? _inTlsStep.Count < _limits.TlsWorkers : _inPlainStep.Count == 0;
+
+    private HashSet<ulong> InStepLike(Applicant applicant) => applicant.NeedsSlot ? _inTlsStep : _inPlainStep;
+
+    private bool MayBegin(Applicant applicant)
+    {
+        if (!HasWorker(forTls: applicant.NeedsSlot) || InStepLike(applicant).Contains(applicant.Address))
+            return false;
+        if (LineOf(applicant) != _needingSlots || _slots.Count < _limits.Handshakes)
+            return true;
+        return _slots.IsBelowItsShare(applicant.Address) || HasKeptWaiting(_slots.NextToEvict, _limits.TimeoutWhenFull);
+    }
+
+    private void BeginStep(Applicant applicant, Instant now)
+    {
+        var line = LineOf(applicant);
+        line.Remove(applicant);
+        if (line == _needingSlots)
+            TakeSlot(applicant);
+        if (line != _begun)
+        {
+            _admittedAt = now;
+            _isTurnOfPlain = line != _plain;
+            _pacer.CountAdmission();
+        }
+        (applicant.State, applicant.StepBeganAt) = (ApplicantState.AwaitsClient, now);
+        applicant.Steps++;
+        InStepLike(applicant).Add(applicant.Address);
+        applicant.BeginStep();
+    }
+
+    private void TakeSlot(Applicant applicant)
+    {
+        if (_slots.Count >= _limits.Handshakes)
+            Dismiss(_slots.NextToEvict, Dismissal.NoSlot);
+        _slots.Add(applicant, applicant.Address);
+    }
+
+    private bool TryMakeRoom(Applicant applicant, Instant now)
+    {
+        var oldest = _room.NextToEvict;
+        if (!_room.IsBelowItsShare(applicant.Address) && now - oldest.EnteredAt < _limits.TimeoutWhenFull)
+            return false;
+        Dismiss(oldest, Dismissal.NoRoom);
+        return true;
+    }
+
+    private void Review(Applicant applicant, Instant now)
+    {
+        switch (applicant.State)
+        {
+            case ApplicantState.AwaitsTurn when now - applicant.WaitsSince >= _limits.WaitMax:
+                Dismiss(applicant, Dismissal.Abandoned);
+                break;
+            case ApplicantState.AwaitsTurn when now - applicant.SeenAt >= CheckInterval:
+                DismissIfLeft(applicant, now);
+                break;
+            case ApplicantState.AwaitsClient:
+                applicant.ClientTicks++;
+                if (applicant.Steps == 0 && HasKeptWaiting(applicant, applicant.SilenceMax))
+                    Dismiss(applicant, Dismissal.Silent);
+                else if (HasKeptWaiting(applicant, _limits.Timeout))
+                    Dismiss(applicant, Dismissal.Slow);
+                break;
+        }
+    }
+
+    /// <summary>A handshake that has begun is finished: its last message can have a request and the end right behind it.</summary>
+    private bool DismissIfLeft(Applicant applicant, Instant now)
+    {
+        applicant.SeenAt = now;
+        if (applicant is not { State: ApplicantState.AwaitsTurn, Steps: 0 } || !applicant.HasLeft())
+            return false;
+        Dismiss(applicant, Dismissal.Abandoned);
+        return true;
+    }
+
+    private void Dismiss(Applicant applicant, Dismissal why)
+    {
+        if (why is Dismissal.Abandoned)
+            _abandoned++;
+        else if (why is Dismissal.Silent or Dismissal.Slow)
+            _timedOut++;
+        Remove(applicant);
+        applicant.Dismissal = why;
+        applicant.Dismiss();
+    }
+
+    private void Remove(Applicant applicant)
+    {
+        LineOf(applicant).Remove(applicant);
+        _unopened.Remove(applicant);
+        _room.Remove(applicant);
+        _slots.Remove(applicant);
+        applicant.State = ApplicantState.Outside;
+    }
+}

@@ -1,0 +1,32 @@
+namespace Quorate.Kernel.Admission;
+
+/// <summary>What the first bytes of a client say about its connection.</summary>
+internal static class FirstBytes
+{
+    /// <summary>The number of bytes that a host needs to look at.</summary>
+    public const int Max = 4096;
+
+    /// <summary>Returns whether the bytes begin with a four-letter word, with a whole frame, or with neither.</summary>
+    public static FrameKind KindOf(ReadOnlySpan<byte> bytes) => new FrameSplitter(Max).Next(bytes, out _, out _, out _);
+
+    /// <summary>
+    /// Returns whether the bytes ask for a session and for nothing else: a ConnectRequest, and what libraries send on their own with a
+    /// negative xid, such as auth and setWatches. If the end of the connection follows them, the client has given up.
+    /// </summary>
+    public static bool AskOnlyForSession(ReadOnlySpan<byte> bytes)
+    {
+        var splitter = new FrameSplitter(Max);
+        if (bytes.Length >= Max || splitter.Next(bytes, out var start, out var length, out var consumed) != FrameKind.Frame)
+            return false;
+        if (!ConnectRequest.TryRead(bytes.Slice(start, length), out _))
+            return false;
+        for (bytes = bytes[consumed..]; !bytes.IsEmpty; bytes = bytes[consumed..])
+        {
+            if (splitter.Next(bytes, out start, out length, out consumed) != FrameKind.Frame)
+                return false;
+            if (!RequestHeader.TryRead(bytes.Slice(start, length), out var header, out _) || header.Xid >= 0)
+                return false;
+        }
+        return true;
+    }
+}

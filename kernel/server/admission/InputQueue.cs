@@ -1,0 +1,63 @@
+namespace Quorate.Kernel.Admission;
+
+/// <summary>
+/// The inputs that wait in a host. Those with priority pass the others (docs/design.md#members-first), and each kind keeps its order.
+/// </summary>
+internal sealed class InputQueue<T>
+{
+    /// <summary>The number of inputs that may pass the oldest one. So busy members cannot starve the clients.</summary>
+    public const int PassesMax = 32;
+
+    private readonly Queue<(T Input, long Position)> _priority = new(), _ordinary = new();
+    private int _passes;
+
+    public int Count => _priority.Count + _ordinary.Count;
+
+    public int PriorityCount => _priority.Count;
+
+    /// <summary>The number of inputs so far, and so the position of the next one.</summary>
+    public long Added { get; private set; }
+
+    /// <summary>The position before which all inputs have been taken.</summary>
+    public long OldestPosition => Math.Min(FirstPosition(_priority), FirstPosition(_ordinary));
+
+    /// <summary>
+    /// The number of inputs so far that were the oldest when they were taken. Only these count as taken for the
+    /// <see cref="Backlog"/>: a pass must not end while a ping from before its beginning waits.
+    /// </summary>
+    public long TakenInOrder { get; private set; }
+
+    public void Enqueue(in T input, bool hasPriority)
+    {
+        var lane = hasPriority ? _priority : _ordinary;
+        lane.Enqueue((input, Added++));
+    }
+
+    /// <summary>Takes the next input. The queue must not be empty.</summary>
+    public T Dequeue()
+    {
+        if (FirstPosition(_priority) < FirstPosition(_ordinary))
+        {
+            TakenInOrder++;
+            return _priority.Dequeue().Input;
+        }
+        if (_priority.Count > 0 && _passes < PassesMax)
+        {
+            _passes++;
+            return _priority.Dequeue().Input;
+        }
+        _passes = 0;
+        TakenInOrder++;
+        return _ordinary.Dequeue().Input;
+    }
+
+    private long FirstPosition(Queue<(T Input, long Position)> lane) => lane.TryPeek(out var first) ? first.Position : Added;
+}
+
+/// <summary>The rule that gives an input priority in an <see cref="InputQueue{T}"/>.</summary>
+internal static class InputPriority
+{
+    /// <summary>Returns whether an input comes from an authenticated member, or from the disk, for which members wait too.</summary>
+    public static bool HasPriority(this InputKind kind) =>
+        kind is InputKind.PeerFrame or InputKind.PeerConnected or InputKind.PeerDisconnected or InputKind.DiskDone;
+}

@@ -1,0 +1,88 @@
+namespace Quorate.Kernel.Admission;
+
+/// <summary>Connections that wait for a turn, oldest or newest first, and fair among addresses.</summary>
+/// <remarks>
+/// A stranger with many connections would always have the newest. So, as in FQ-CoDel, an address that comes with one connection is
+/// served by its arrival, and all others in rotation. The two groups alternate.
+/// </remarks>
+internal sealed class WaitingLine
+{
+    /// <summary>The number of addresses of each group that one search examines.</summary>
+    private const int SearchMax = 16;
+
+    private readonly Dictionary<Applicant, LinkedListNode<Applicant>> _places = [];
+    private readonly Dictionary<ulong, LinkedListNode<LinkedList<Applicant>>> _addresses = [];
+    private readonly LinkedList<LinkedList<Applicant>> _byArrival = [], _inRotation = [];
+    private bool _isTurnOfRotation;
+
+    public int Count => _places.Count;
+
+    /// <param name="applicant">The connection.</param>
+    /// <param name="isAlone">Whether this is its first turn, and its address has no other connection at the gate.</param>
+    public void Add(Applicant applicant, bool isAlone)
+    {
+        if (!_addresses.TryGetValue(applicant.Address, out var address))
+            _addresses.Add(applicant.Address, address = _byArrival.AddLast(new LinkedList<Applicant>()));
+        _places.Add(applicant, address.Value.AddLast(applicant));
+        if (!isAlone && address.List == _byArrival)
+            Rotate(address);
+    }
+
+    /// <summary>Removes a connection; does nothing if it is not in this line.</summary>
+    public void Remove(Applicant applicant)
+    {
+        if (!_places.Remove(applicant, out var place))
+            return;
+        var address = _addresses[applicant.Address];
+        address.Value.Remove(place);
+        if (address.Value.Count > 0)
+            return;
+        address.List!.Remove(address);
+        _addresses.Remove(applicant.Address);
+    }
+
+    /// <summary>Returns the connection whose turn it is among those that may begin, or null. It stays in the line.</summary>
+    public Applicant? Choose(bool newestFirst, Predicate<Applicant> mayBegin)
+    {
+        if (_isTurnOfRotation)
+            return ChooseInRotation(newestFirst, mayBegin) ?? ChooseByArrival(newestFirst, mayBegin);
+        return ChooseByArrival(newestFirst, mayBegin) ?? ChooseInRotation(newestFirst, mayBegin);
+    }
+
+    private Applicant? ChooseByArrival(bool newestFirst, Predicate<Applicant> mayBegin)
+    {
+        var address = newestFirst ? _byArrival.Last : _byArrival.First;
+        for (var examined = 0; address is not null && examined < SearchMax; examined++)
+        {
+            var applicant = address.Value.First!.Value;
+            if (mayBegin(applicant))
+            {
+                _isTurnOfRotation = true;
+                return applicant;
+            }
+            address = newestFirst ? address.Previous : address.Next;
+        }
+        return null;
+    }
+
+    private Applicant? ChooseInRotation(bool newestFirst, Predicate<Applicant> mayBegin)
+    {
+        for (var left = Math.Min(_inRotation.Count, SearchMax); left > 0; left--)
+        {
+            var address = _inRotation.First!;
+            Rotate(address);
+            var place = newestFirst ? address.Value.Last! : address.Value.First!;
+            if (!mayBegin(place.Value))
+                continue;
+            _isTurnOfRotation = false;
+            return place.Value;
+        }
+        return null;
+    }
+
+    private void Rotate(LinkedListNode<LinkedList<Applicant>> address)
+    {
+        address.List!.Remove(address);
+        _inRotation.AddLast(address);
+    }
+}

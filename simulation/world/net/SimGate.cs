@@ -1,0 +1,130 @@
+namespace Quorate.Simulation.Net;
+
+/// <summary>The real admission gate of a member's process, and the thread that accepts connections and runs their steps.</summary>
+/// <remarks>The thread has the same processor as the batches. While both have work, each runs at half of the speed.</remarks>
+internal sealed class SimGate(MemberComputer member) : IEventTarget
+{
+    private const int JobEnds = 0, TickIsDue = 1;
+
+    /// <summary>How often a paused thread looks whether the pause was cut short.</summary>
+    private static readonly TimeSpan PauseCheck = TimeSpan.FromMilliseconds(100);
+
+    private readonly Queue<(TimeSpan Work, Action Done)> _jobs = new();
+    private readonly Queue<SimApplicant> _backlog = new();
+    private TrueTime _jobEndsAt;
+    private (AdmissionReport Report, bool IsOverloaded) _published;
+    private bool _isTicking, _isAccepting;
+
+    public AdmissionGate Rules { get; } = new(AdmissionLimits.ForClients(member.Settings, member.Limits, workers: 1));
+
+    public Instant Now => member.Clock.Read(World.Now).Instant;
+
+    /// <summary>Whether the system ignores an attempt to connect.</summary>
+    public bool IsBacklogFull => _backlog.Count > Rules.Backlog;
+
+    private World World => member.World;
+
+    private int AcceptsPerJob => 1 + (int)(SimApplicant.StepTime(World.Scenario).Ticks / (World.Scenario.AcceptTime.Ticks + 1));
+
+    /// <summary>Puts a new connection into the backlog of the port.</summary>
+    public SimApplicant Add(ClientLink link)
+    {
+        var applicant = new SimApplicant(this, link);
+        _backlog.Enqueue(applicant);
+        AcceptNext();
+        return applicant;
+    }
+
+    /// <summary>Queues work for the thread.</summary>
+    public void Run(TimeSpan work, Action done)
+    {
+        _jobs.Enqueue((work, done));
+        if (_jobs.Count == 1)
+            BeginJob();
+    }
+
+    /// <summary>Shares the processor with a batch that begins now. Returns by how much each delays the other.</summary>
+    public TimeSpan ShareProcessor(TimeSpan batch)
+    {
+        if (_jobEndsAt <= World.Now)
+            return TimeSpan.Zero;
+        var overlap = TrueTime.Earlier(_jobEndsAt, World.Now + batch) - World.Now;
+        _jobEndsAt += overlap;
+        return overlap;
+    }
+
+    /// <summary>Lets the gate act on the calls since the last time.</summary>
+    public void Advance()
+    {
+        Rules.Advance(Now);
+        Publish();
+        AcceptNext();
+        if (_isTicking || !Rules.NeedsTicks)
+            return;
+        _isTicking = true;
+        World.Events.Add(World.Now + AdmissionGate.TickInterval, this, TickIsDue);
+    }
+
+    /// <inheritdoc/>
+    public void HandleEvent(int what, ulong subject, PooledBytes bytes)
+    {
+        if (member.Gate != this)
+            return;
+        if (member.PausedUntil > World.Now)
+            World.Events.Add(TrueTime.Earlier(member.PausedUntil, World.Now + PauseCheck), this, what);
+        else if (what == TickIsDue)
+            Tick();
+        else if (_jobEndsAt > World.Now)
+            World.Events.Add(_jobEndsAt, this, JobEnds);
+        else
+            EndJob();
+        member.Wake();
+    }
+
+    /// <summary>Accepts connections for up to the time of a step. A real host has a thread for each of the two.</summary>
+    private void AcceptNext()
+    {
+        if (_isAccepting || _backlog.Count == 0 || !Rules.MayAccept)
+            return;
+        _isAccepting = true;
+        var count = Math.Min(_backlog.Count, AcceptsPerJob);
+        Run(count * World.Scenario.AcceptTime, () =>
+        {
+            Rules.CountAccept(count * World.Scenario.Slowdown * World.Scenario.AcceptTime);
+            for (var i = 0; i < count; i++)
+                _backlog.Dequeue().Accepted();
+            _isAccepting = false;
+        });
+    }
+
+    private void BeginJob()
+    {
+        var time = member.Processor.Spend(_jobs.Peek().Work);
+        _jobEndsAt = World.Now + time + member.ShareProcessor(time);
+        World.Events.Add(_jobEndsAt, this, JobEnds);
+    }
+
+    private void EndJob()
+    {
+        var done = _jobs.Dequeue().Done;
+        if (_jobs.Count > 0)
+            BeginJob();
+        done();
+        Advance();
+    }
+
+    private void Tick()
+    {
+        _isTicking = false;
+        Rules.Tick(Now);
+        Advance();
+    }
+
+    private void Publish()
+    {
+        if (_published == (Rules.Report, Rules.IsOverloaded))
+            return;
+        _published = (Rules.Report, Rules.IsOverloaded);
+        member.Post(new((int)InputKind.Admission, 0, default, World.Pool.Copy(MemoryMarshal.AsBytes([Rules.Report]))));
+    }
+}

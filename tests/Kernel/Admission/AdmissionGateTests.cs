@@ -1,0 +1,269 @@
+using CsCheck;
+using Quorate.Kernel;
+using Quorate.Kernel.Admission;
+
+namespace Quorate.Tests.Admission;
+
+/// <summary>The rules of the admission gate (kernel/docs/design.md#the-admission-gate).</summary>
+public sealed class AdmissionGateTests
+{
+    private const int Slots = 4;
+    private const ulong Stranger = 0;
+
+    private static readonly AdmissionLimits Usual = AdmissionLimits.ForClients(new(), new() { TlsHandshakes = Slots }, workers: 1);
+
+    private readonly Queue<Caller> _running = new();
+    private AdmissionGate _gate = new(Usual);
+    private Instant _now = Instant.Origin;
+    private ulong _addresses;
+
+    [Theory]
+    [InlineData(50, false), InlineData(150, true)]
+    public void The_oldest_goes_first_in_a_burst_and_the_newest_under_overload(int milliseconds, bool isOverload)
+    {
+        var callers = Call(4);
+        _now += TimeSpan.FromMilliseconds(milliseconds);
+        Assert.Same(callers[0], Step());
+        Assert.Equal(isOverload, _gate.IsOverloaded);
+        Assert.Equal(isOverload ? callers[1..].Reverse() : callers[1..], [Step(), Step(), Step()]);
+        Assert.False(_gate.IsOverloaded);
+    }
+
+    [Fact]
+    public void A_handshake_that_has_begun_goes_first_unless_it_comes_byte_by_byte()
+    {
+        var callers = Call(2, tls: true);
+        while (_running.Peek() == callers[0] && callers[0].Steps < 100)
+        {
+            _gate.RequestTurn(callers[0], _now);
+            Step();
+        }
+        Assert.InRange(callers[0].Steps, 4, 10);
+    }
+
+    [Fact]
+    public void Clients_that_have_left_get_no_step_and_are_dismissed_while_they_wait()
+    {
+        var callers = Call(5);
+        callers[1].IsGone = true;
+        Wait(seconds: 2);
+        Assert.Equal(new(Waiting: 3, QueueDelay: TimeSpan.FromSeconds(2), Abandoned: 1, TimedOut: 0), _gate.Report);
+        callers[4].IsGone = true;
+        Assert.Equal([callers[0], callers[3], callers[2]], [Step(), Step(), Step()]);
+        Assert.Equal(Dismissal.Abandoned, callers[4].Dismissal);
+    }
+
+    [Fact]
+    public void A_stranger_who_is_always_the_newest_gets_every_second_turn()
+    {
+        Call(10, Stranger);
+        var clients = Call(5);
+        Wait(seconds: 1);
+        for (var turn = 0; turn < 2 * clients.Length; turn++)
+        {
+            Call(1, Stranger);
+            Step();
+        }
+        Assert.All(clients, static client => Assert.Equal(1, client.Steps));
+    }
+
+    [Fact]
+    public void The_steps_of_one_address_take_one_worker_and_TLS_leaves_one_to_plain_connections()
+    {
+        _gate = new(Usual with { TlsWorkers = 2 });
+        Caller[] firsts = [Call(3, Stranger, tls: true)[0], Call(2, tls: true)[0], Call(2)[0]];
+        Assert.Equal(firsts, _running);
+    }
+
+    [Fact]
+    public void Timeouts_count_neither_the_wait_for_a_turn_nor_a_pause_of_the_server()
+    {
+        var silent = Enter(Stranger);
+        var callers = Call(2, tls: true);
+        _now += TimeSpan.FromSeconds(20);
+        Wait(seconds: 3);
+        Assert.Equal(Dismissal.None, silent.Dismissal);
+        Wait(seconds: 8);
+        Assert.Equal([Dismissal.Silent, Dismissal.Slow, Dismissal.None], [silent.Dismissal, callers[0].Dismissal, callers[1].Dismissal]);
+    }
+
+    [Fact]
+    public void Stalled_handshakes_yield_to_another_address_at_once_and_to_their_own_later()
+    {
+        Enter(Stranger);   // silent, so it takes no slot
+        var stalled = Call(Slots + 1, Stranger, tls: true);
+        for (var i = 0; i < Slots; i++)
+            Step();
+        Assert.Empty(_running);
+        Assert.Same(Call(1, Stranger)[0], Step());
+        Assert.Same(Call(1, tls: true)[0], Step());
+        Assert.Equal([Dismissal.NoSlot, Dismissal.None], [stalled[0].Dismissal, stalled[1].Dismissal]);
+        Wait(seconds: 3);
+        Assert.Same(stalled[Slots], Step());
+        Assert.Equal(Dismissal.NoSlot, stalled[1].Dismissal);
+    }
+
+    [Fact]
+    public void A_stranger_who_fills_the_room_loses_it_to_others()
+    {
+        var silent = Enumerable.Range(0, 4).Select(_ => Enter(Stranger, room: 3)).ToArray();
+        Assert.Equal(Dismissal.None, Enter(address: 1, room: 3).Dismissal);
+        Assert.Equal([Dismissal.NoRoom, Dismissal.None, Dismissal.None, Dismissal.NoRoom], silent.Select(static it => it.Dismissal));
+    }
+
+    [Fact]
+    public void A_server_that_answers_nobody_gets_one_window_and_then_one_connection_a_second()
+    {
+        Call(100);
+        Assert.Equal(32, OpenAll().Count);
+        Wait(seconds: 1);
+        Assert.Single(OpenAll());
+    }
+
+    [Theory]
+    [InlineData(1, 1), InlineData(1, 5), InlineData(500, 1)]
+    public void The_window_keeps_the_server_busy_and_its_queue_short(int latencyMs, int workMs)
+    {
+        const int Clients = 10_000;
+        var (latency, work) = (TimeSpan.FromMilliseconds(latencyMs), TimeSpan.FromMilliseconds(workMs));
+        var answers = new Queue<(Caller Caller, Instant At)>();
+        var freeAt = _now;
+        Call(Clients);
+        for (var answered = 0; answered < Clients; answered++)
+        {
+            foreach (var opened in OpenAll())
+            {
+                freeAt = Instant.Later(freeAt, _now) + work;
+                answers.Enqueue((opened, freeAt + latency));
+            }
+            Assert.InRange(freeAt - _now, -latency, 6 * latency + TimeSpan.FromMilliseconds(1500));
+            (var caller, _now) = answers.Dequeue();
+            _gate.Answered(caller, _now);
+            _gate.Advance(_now);
+        }
+        Assert.InRange(_now - Instant.Origin, Clients * work, 1.3 * Clients * work + 6 * latency);
+    }
+
+    [Theory]
+    [InlineData(1, false), InlineData(10, true)]
+    public void Accepting_is_paced_only_while_it_takes_the_processor_from_a_line_that_stands(int acceptMs, bool isPaced)
+    {
+        List<Caller> callers = [];
+        for (var tick = 0; tick < 5; tick++)
+        {
+            Wait(seconds: 0.5);
+            for (var i = 0; i < 40 && _gate.MayAccept; i++)
+            {
+                _gate.CountAccept(TimeSpan.FromMilliseconds(acceptMs));
+                callers.AddRange(Call(1));
+            }
+        }
+        Assert.Equal((isPaced, !isPaced), (_gate.Backlog is not null, _gate.MayAccept));
+        Step();
+        Assert.True(_gate.MayAccept);
+        callers.ForEach(static caller => caller.IsGone = true);
+        Wait(seconds: 6);
+        Assert.Null(_gate.Backlog);
+    }
+
+    [Fact]
+    public void Whatever_has_happened_the_gate_comes_to_rest_with_its_whole_window() =>
+        Gen.Select(Gen.Int[0, 8], Gen.Int[0, 100]).Array[0, 300].Sample(static events => new AdmissionGateTests().Survive(events));
+
+    private void Survive((int Kind, int Number)[] events)
+    {
+        List<Caller> callers = [Enter(Stranger)];
+        foreach (var (kind, number) in events)
+        {
+            var caller = callers[^(1 + number % Math.Min(callers.Count, 8))];
+            Action happen = kind switch
+            {
+                0 => () => callers.Add(Enter((ulong)number % 3, room: 6, tls: number % 2 == 0)),
+                1 or 2 => () => _gate.RequestTurn(caller, _now),
+                3 when _running.Count > 0 => () => Step(),
+                4 => () => OpenAll(),
+                5 => () => caller.IsGone = true,
+                6 => () => _gate.Leave(caller, byClient: true),
+                _ => () => Wait(seconds: number % 2),
+            };
+            happen();
+            _gate.Advance(_now);
+            Assert.InRange(_running.Count, 0, Usual.TlsWorkers + 1);
+        }
+        callers.ForEach(caller => _gate.Leave(caller, byClient: true));
+        Assert.Empty(OpenAll());
+        Wait(seconds: 1);
+        Assert.False(_gate.NeedsTicks);
+        Call(100, tls: true);
+        Assert.Equal(32, OpenAll().Count);
+    }
+
+    private Caller Enter(ulong address, int? room = null, bool tls = false)
+    {
+        var caller = new Caller(address, _running) { NeedsSlot = tls };
+        _gate.Enter(caller, room, _now);
+        return caller;
+    }
+
+    /// <summary>Adds connections whose first bytes have arrived. Without an address, each has its own.</summary>
+    private Caller[] Call(int count, ulong? address = null, bool tls = false)
+    {
+        var callers = new Caller[count];
+        for (var i = 0; i < count; i++)
+        {
+            callers[i] = Enter(address ?? ++_addresses, tls: tls);
+            _gate.RequestTurn(callers[i], _now);
+            _gate.Advance(_now);
+        }
+        return callers;
+    }
+
+    /// <summary>Ends the oldest step, and returns its connection.</summary>
+    private Caller Step()
+    {
+        var caller = _running.Dequeue();
+        _gate.EndStep(caller, _now);
+        _gate.Advance(_now);
+        return caller;
+    }
+
+    /// <summary>Passes connections and their ConnectRequests to the server for as long as the gate allows it.</summary>
+    private List<Caller> OpenAll()
+    {
+        List<Caller> opened = [];
+        for (; _running.TryPeek(out var caller); Step())
+        {
+            if (_gate.TryOpen(caller))
+                opened.Add(caller);
+            _gate.Asked(caller, _now);
+        }
+        return opened;
+    }
+
+    private void Wait(double seconds)
+    {
+        for (var end = _now + TimeSpan.FromSeconds(seconds); _now < end;)
+        {
+            _now += AdmissionGate.TickInterval;
+            _gate.Tick(_now);
+            _gate.Advance(_now);
+        }
+    }
+
+    private sealed class Caller(ulong address, Queue<Caller> running) : Applicant(address, silenceMax: TimeSpan.FromSeconds(3))
+    {
+        private int _dismissals;
+
+        public bool IsGone { get; set; }
+
+        public override bool HasLeft() => IsGone;
+
+        public override void BeginStep()
+        {
+            Assert.Equal(0, _dismissals);
+            running.Enqueue(this);
+        }
+
+        public override void Dismiss() => Assert.Equal(1, ++_dismissals);
+    }
+}
