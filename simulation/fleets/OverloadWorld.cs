@@ -10,7 +10,7 @@ internal static class OverloadWorld
 {
     private const int Providers = 30, Writers = 3;
 
-    private static readonly Func<Scenario, Scenario>[] Triggers = [WithStalledDisks, WithBulkWriters];
+    private static readonly Func<Scenario, Scenario>[] Triggers = [WithStalledDisks, WithBulkWriters, WithReconnects];
 
     /// <summary>Returns such a world with the seed and the number of members of a scenario.</summary>
     public static Scenario Draw(Scenario scenario) => Triggers[scenario.Choice("swarm trigger").Below(Triggers.Length)](Steady(scenario));
@@ -37,6 +37,20 @@ internal static class OverloadWorld
             Clients = [client with { Number = 1, Workload = FleetClient.Provider, Count = Providers }],
         };
         return Add(steady, Writers, client with { Workload = Writer.Name });
+    }
+
+    /// <summary>Returns the same load from more clients on faster processors, where one handshake fits a client's patience.</summary>
+    public static Scenario Enlarged(Scenario steady)
+    {
+        const int Factor = 4;
+        var clients = steady.Clients.Select(static plan => plan with { Promise = Promise.Recovers }).ToArray();
+        // Heartbeats do not grow with the fleet, so further providers take their share.
+        var providers = clients[0] with { Count = steady.Members == 1 ? 128 : 160 };
+        return steady with
+        {
+            Slowdown = steady.Slowdown / Factor,
+            Clients = [providers, .. clients[1..].Select(static writer => writer with { ThinkTime = writer.ThinkTime / Factor })],
+        };
     }
 
     /// <summary>Draws the slowdown at which the steady load takes 30 to 70 % of the busiest processor. A test measures that.</summary>
@@ -82,6 +96,27 @@ internal static class OverloadWorld
             Disk = new() { BytesPerSecond = DiskBytesPerSecond },
             Limits = steady.Limits with { LogRingBytes = 2 << 20, WriteWindowFloor = 4096 },
         };
+    }
+
+    /// <summary>Makes all clients reconnect at once, mostly with TLS. One client dies meanwhile, and its session must still end.</summary>
+    private static Scenario WithReconnects(Scenario steady)
+    {
+        var chance = steady.Choice("swarm reconnects");
+        var world = Enlarged(steady) with { Tls = chance.Below(4) > 0 };
+        var providers = world.Clients[0];
+        var work = providers.Count * world.Slowdown * (world.Tls ? world.TlsTime : world.ConnectionTime) / world.Members;
+        var ramp = TimeSpan.FromSeconds(Math.Ceiling(2 * work.TotalSeconds));
+        world = world with
+        {
+            Clients = [providers with { Spread = providers.Spread + ramp }, .. world.Clients.Skip(1)],
+            WarmUp = world.WarmUp + 2 * ramp,
+            Storm = TimeSpan.FromSeconds(30),
+            Calm = world.Calm + 4 * ramp,
+        };
+        world = Add(world, 1, new() { Number = 0, Workload = FleetClient.Provider, SessionTimeout = TimeSpan.FromSeconds(4) });
+        var at = (int)world.WarmUp.TotalMilliseconds + chance.Below(1000);
+        var trigger = Pick(ref chance, "reset clients", "reset clients every 2s", "kill others for 1s", "cut clients | others for 8s");
+        return Deployments.WithFaults(world, [$"at {at}ms {trigger}", $"at {at}ms crash c{world.Clients.Count} for 1s"]);
     }
 
     private static Scenario Add(Scenario scenario, int count, ClientPlan plan) => scenario with

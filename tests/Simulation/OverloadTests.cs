@@ -14,6 +14,8 @@ public class OverloadTests
             .OrderBy(static scenario => scenario.Slowdown).ToList();
         var (least, most) = (UtilizationOf(drawn[0]), UtilizationOf(drawn[^1]));
         Assert.True(least is >= 0.3 and <= 0.4 && most is >= 0.6 and <= 0.7, $"The load is {least:P0} to {most:P0}.");
+        (least, most) = (UtilizationOf(OverloadWorld.Enlarged(drawn[0])), UtilizationOf(OverloadWorld.Enlarged(drawn[^1])));
+        Assert.True(least is >= 0.3 and <= 0.4 && most is >= 0.6 and <= 0.7, $"The enlarged load is {least:P0} to {most:P0}.");
     }
 
     [Theory]

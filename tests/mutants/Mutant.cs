@@ -615,6 +615,21 @@ internal enum Mutants
     WritesApplyAfterStop,
     [Planted("Cutover", 3, "An export with stopped writes leaves out the sessions of a probation.")]
     ExportEndsProbationSessions,
+
+    [Planted("Members first", 3, "Frames of members wait in line with those of clients.")]
+    MembersWaitInLine,
+
+    [Planted("The admission gate", 3, "A host works on each new connection at once.")]
+    NoAdmissionGate,
+
+    [Planted("The admission gate", 3, "The gate takes the oldest connection also under overload.")]
+    OldestConnectionFirst,
+
+    [Planted("Postponed expiry", 3, "Sessions expire while their clients wait at the gate.")]
+    ExpiryNotPostponed,
+
+    [Planted("Postponed expiry", 3, "Expiry is postponed for as long as clients wait.")]
+    PostponedWithoutEnd,
 }
 
 /// <summary>The description of a planted bug.</summary>
