@@ -163,8 +163,11 @@ public class UpkeepTests
         var world = World.Serving(new() { ContainerCheckInterval = Second }, new() { LogRingEntries = ring });
         world.Client(timeout: 4000).Ephemeral("/dead").SendAll();
         var watcher = LockAndRelease(world.Client(timeout: 40_000), "/{0}", 0, 2000).AddWatch("/", mode: 1).SendAll();
+        var writer = world.Client(timeout: 40_000);
         watcher.Take();
         world.SlowDisk = true;
+        for (var i = 0; i < 16; i++)
+            writer.Delete("/n").SendAll();
         world.Wait(4.5);
         Assert.Contains(world.Notes, static note => note.Contains("has timed out", StringComparison.Ordinal));
         world.SlowDisk = false;
