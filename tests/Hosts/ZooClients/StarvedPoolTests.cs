@@ -45,7 +45,7 @@ public sealed class StarvedPoolTests(TlsAuthority authority) : IClassFixture<Tls
         WhileStarved(() =>
         {
             hanging.Lease.ResignAfter(TimeSpan.FromMilliseconds(1));
-            Until(() => hanging.Work.IsCancellationRequested && hanging.Lease.EndReason == LeaseEndReason.Released, "a resignation");
+            Until(() => hanging.Work.IsCancellationRequested && hanging.Lease.EndReason == LeaseEndReason.Released, "resignation");
 
             // The first move of the deadline may come from the handshake. The second needs a pong on the new connection.
             plain.Break();
@@ -59,7 +59,7 @@ public sealed class StarvedPoolTests(TlsAuthority authority) : IClassFixture<Tls
 
             plain.Dispose();
             secure.Dispose();
-            Until(() => callbacks.Count == tokens.Length, "the callbacks");
+            Until(() => callbacks.Count == tokens.Length, "callbacks");
         });
         Assert.All(callbacks, static thread => Assert.Equal("Quorate tokens", thread));
         Assert.All(leaders, static leader => Assert.Equal(LeaseEndReason.Fenced, leader.Lease.EndReason));
