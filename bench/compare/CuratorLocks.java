@@ -6,7 +6,7 @@ import org.apache.curator.retry.RetryForever;
 
 /** The loop of verbs/LockLoad.cs with Curator. The arguments: port, sessions, workers, warm-up and duration in s, and fresh keys or not. */
 public class CuratorLocks {
-    private static final int TIMEOUT_MS = 40_000;
+    private static final int TIMEOUT_MS = 40_000, FIRST_LOCKS = 50;
     private static final AtomicLong keys = new AtomicLong(), locks = new AtomicLong();
 
     public static void main(String[] args) throws Exception {
@@ -19,6 +19,10 @@ public class CuratorLocks {
         for (int worker = 0; worker < Integer.parseInt(args[2]); worker++) {
             var client = clients[worker % clients.length];
             new Thread(() -> work(client, Boolean.parseBoolean(args[5]))).start();
+        }
+        // A cold JVM can need longer than the warm-up to let all workers join, and the first releases wait behind them.
+        while (locks.get() < FIRST_LOCKS) {
+            Thread.sleep(100);
         }
         Thread.sleep(1000 * Long.parseLong(args[3]));
         System.out.println("measuring");
