@@ -30,7 +30,8 @@ internal sealed class CostServer
     {
         // A snapshot is paid for by the log before it, not by the request that it interrupts.
         var settings = new Settings { EnforceQuota = true, SnapshotEveryEntries = int.MaxValue, SnapshotEveryBytes = long.MaxValue };
-        _driver = new(new(settings, limits, seed: 1, NullTrace.Instance), new(this));
+        var unwindowed = limits with { WriteWindowFloor = int.MaxValue };   // the worst case: a fast disk has opened the window
+        _driver = new(new(settings, unwindowed, seed: 1, NullTrace.Instance), new(this));
         Deliver(InputKind.Tick, 0, []);
     }
 
