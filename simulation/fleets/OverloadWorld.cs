@@ -69,9 +69,13 @@ internal static class OverloadWorld
     private static Scenario WithStalledDisks(Scenario steady)
     {
         var chance = steady.Choice("swarm stalled disks");
-        var targets = steady.Members < 3 ? "others" : Pick(ref chance, "others", "others", "follower");
+        var targets = steady.Members < 3 ? "others" : Pick(ref chance, "others", "others", "follower", "leader");
         var at = (int)steady.WarmUp.TotalMilliseconds + chance.Below(1000);
         var latePinger = new ClientPlan { Number = 0, Workload = LatePinger.Name, SessionTimeout = TimeSpan.FromSeconds(4) };
+        // With few frames in flight, a stalled follower soon gets no more entries.
+        steady = steady with { Limits = steady.Limits with { InflightFrames = Pick(ref chance, 4, 64) } };
+        if (targets == "leader")   // its clients may have to follow the leadership to another member
+            steady = steady with { Clients = [.. steady.Clients.Select(static plan => plan with { Promise = Promise.Recovers })] };
         return Deployments.WithFaults(Add(steady, 3, latePinger), [$"at {at}ms stall {targets} for {2000 + chance.Below(7500)}ms"]);
     }
 
@@ -94,7 +98,7 @@ internal static class OverloadWorld
         return Add(steady, count, flooder) with
         {
             Disk = new() { BytesPerSecond = DiskBytesPerSecond },
-            Limits = steady.Limits with { LogRingBytes = 2 << 20, WriteWindowFloor = 4096 },
+            Limits = steady.Limits with { LogRingBytes = 2 << 20, RequestBytesPerConnection = 4 << 20, WriteWindowFloor = 4096 },
         };
     }
 
