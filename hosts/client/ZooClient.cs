@@ -58,7 +58,7 @@ public sealed partial class ZooClient : IAsyncDisposable
         _chrootBytes = Encoding.UTF8.GetByteCount(_servers.Chroot);
         _pump = new(this);
         if (OwnThreads.IsRealTime(_transport.Time))
-            _callbackThreads = new(static run => OwnThreads.Start("Quorate tokens", run));
+            _callbackThreads = new(OwnThreads.StartForCallbacks);
         StateChanged += Count;
         var settings = new ClientSettings
         {

@@ -55,7 +55,7 @@ internal sealed class CacheFile : IDisposable
         {
             if (!File.Exists(_file) || new FileInfo(_file) is not { LinkTarget: null, Length: > 0 })   // a pipe has no length
                 return null;
-            var saved = JsonSerializer.Deserialize(File.ReadAllBytes(_file), SavedLists.Default.SavedList);
+            var saved = JsonSerializer.Deserialize(ReadOwnFile(), SavedLists.Default.SavedList);
             if (saved is null || saved.Children.Any(child => child.Value is null || !isName(child.Key)))
                 throw new JsonException("It contains null, or a name that no znode can have.");
             return (_time.GetUtcNow() - saved.CurrentAt).Duration() <= MaxAge ? saved.Children : null;
@@ -65,6 +65,16 @@ internal sealed class CacheFile : IDisposable
             Report($"Cannot read the saved list {_file}. {problem.Message} It is replaced when a server answers.");
             return null;
         }
+    }
+
+    /// <summary>Reads the file, unless another user has put it there, as anybody can in a folder below /tmp.</summary>
+    private byte[] ReadOwnFile()
+    {
+        if (!OperatingSystem.IsLinux())
+            return File.ReadAllBytes(_file);
+        if (Linux.StatusOf(_file) is not { } status || status.User != Linux.User())
+            throw new IOException("It belongs to another user.");
+        return Linux.Read(_file, status);
     }
 
     /// <summary>Writes the newest list. A slow disk holds up one thread, and no change of the view.</summary>

@@ -45,6 +45,8 @@ internal sealed class ContenderHandle
     {
         get
         {
+            if (HasEnded)
+                return _ending;   // without the client's lock, for which the callbacks of tokens must not wait
             var mayAct = MayAct;   // read first: if the lock ends now for another reason, the reason is known below
             if (_ending != LeaseEndReason.None)
                 return _ending;
@@ -152,7 +154,7 @@ internal sealed class ContenderHandle
                 _isAcquired = true;
                 Client.Deliver(new TaskResult<ContenderHandle?>(_acquired, this));
                 break;
-            case RecipeEffectKind.Ended:
+            case RecipeEffectKind.Ended when _ending != LeaseEndReason.Fenced:
                 End(effect.Reason, ReasonOf(effect));
                 break;
             case RecipeEffectKind.Finished:
@@ -160,6 +162,9 @@ internal sealed class ContenderHandle
                 break;
         }
     }
+
+    /// <summary>Ends the lease of a holder that has reached the fence, ahead of the step in which its contender does so.</summary>
+    public void EndAtFence() => End(LeaseEndReason.Fenced, why: null);
 
     /// <summary>Ends the contender after an internal error of the client. The recipe is not stepped any more.</summary>
     public void Fail(Exception problem)

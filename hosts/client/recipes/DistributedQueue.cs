@@ -47,7 +47,7 @@ public sealed class DistributedQueue
     /// <summary>Takes the first item. Returns null if the queue is empty.</summary>
     /// <param name="cancellationToken">Cancels the call. If an item is being taken already, the call completes and returns it.</param>
     /// <exception cref="UnknownOutcomeException">
-    /// The connection was lost while an item was taken, and the item is gone: this call or another client has taken it.
+    /// The connection was lost while an item was taken, and this call may have taken the item.
     /// </exception>
     public ValueTask<byte[]?> TryDequeueAsync(CancellationToken cancellationToken = default) =>
         new(_sessions.Call(OpCode.GetChildren, _items, TryDequeue, cancellationToken));
@@ -55,7 +55,7 @@ public sealed class DistributedQueue
     /// <summary>Takes the first item. If the queue is empty, waits for one.</summary>
     /// <param name="cancellationToken">Cancels the wait. If an item is being taken already, the call completes and returns it.</param>
     /// <exception cref="UnknownOutcomeException">
-    /// The connection was lost while an item was taken, and the item is gone: this call or another client has taken it.
+    /// The connection was lost while an item was taken, and this call may have taken the item.
     /// </exception>
     /// <exception cref="SessionExpiredException">The session of a <see cref="ZooClient"/> has ended.</exception>
     public ValueTask<byte[]> DequeueAsync(CancellationToken cancellationToken = default) =>
@@ -138,7 +138,7 @@ public sealed class DistributedQueue
         try
         {
             var (data, _) = await RecipeRetries.Retry(() => client.GetDataAsync(item, cancellationToken)).ConfigureAwait(IsSimulated);
-            await Delete(client, item).ConfigureAwait(IsSimulated);
+            await Delete(client, item, cancellationToken).ConfigureAwait(IsSimulated);
             return data;
         }
         catch (NoNodeException)
@@ -148,20 +148,21 @@ public sealed class DistributedQueue
     }
 
     /// <summary>
-    /// Deletes an item. Cannot be cancelled, since an item deleted by a cancelled call would be lost. If the outcome is unknown, it checks
-    /// whether the item still exists.
+    /// Deletes an item. The cancellation counts only between two attempts, since an item deleted by a cancelled call would be lost. If
+    /// the outcome is unknown, it checks whether the item still exists.
     /// </summary>
-    private async Task Delete(ZooClient client, string item)
+    private async Task Delete(ZooClient client, string item, CancellationToken cancellationToken)
     {
         while (true)
             try
             {
-                await CallTime.WithoutTimeout(() => client.DeleteAsync(item)).ConfigureAwait(IsSimulated);
+                cancellationToken.ThrowIfCancellationRequested();
+                await client.DeleteAsync(item, cancellationToken: CancellationToken.None).ConfigureAwait(IsSimulated);
                 return;
             }
             catch (UnknownOutcomeException)
             {
-                if (!await IsThere(client, item).ConfigureAwait(IsSimulated))
+                if (!await IsThere(client, item, cancellationToken).ConfigureAwait(IsSimulated))
                     throw;
             }
             catch (ConnectionLossException)
@@ -170,15 +171,15 @@ public sealed class DistributedQueue
             }
     }
 
-    private async Task<bool> IsThere(ZooClient client, string item)
+    private async Task<bool> IsThere(ZooClient client, string item, CancellationToken cancellationToken)
     {
         try
         {
-            return await RecipeRetries.Retry(() => client.ExistsAsync(item)).ConfigureAwait(IsSimulated) is not null;
+            return await RecipeRetries.Retry(() => client.ExistsAsync(item, cancellationToken)).ConfigureAwait(IsSimulated) is not null;
         }
-        catch (Exception problem) when (problem is ZooException or ObjectDisposedException)
+        catch (Exception problem) when (problem is ZooException or ObjectDisposedException or OperationCanceledException)
         {
-            return false;   // the session has ended, so the outcome stays unknown
+            return false;   // the session or the call has ended, so the outcome stays unknown
         }
     }
 }

@@ -82,7 +82,15 @@ public sealed partial class ZooClient
             WithdrawGuarded(now);
         if (RecipesDue > now)
             return;
-        foreach (var run in _runs.TakeDue(now, _client.FenceAt))
+        var due = _runs.TakeDue(now, _client.FenceAt);
+        var tick = Input(RecipeInputKind.Tick, now);
+
+        // All holders stop first. Their steps build requests, which takes too long for the last of many tokens.
+        foreach (var run in due)
+            if (run.Contender.IsHolder && !run.Contender.MayAct(now, tick.FenceAt))
+                run.EndAtFence();
+        PostDueCallbacks();
+        foreach (var run in due)
             Feed(run, Input(RecipeInputKind.Tick, now));
     }
 

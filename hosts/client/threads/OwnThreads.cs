@@ -24,4 +24,15 @@ internal static class OwnThreads
             ThreadPool.UnsafeQueueUserWorkItem(static run => run(), run, preferLocal: false);
         }
     }
+
+    /// <summary>Starts a thread for the callbacks of tokens. Code after an await that a callback ends runs in the pool.</summary>
+    /// <remarks>Otherwise that code would run inside the callback, and linked tokens would stay uncancelled until it returns.</remarks>
+    public static void StartForCallbacks(Action run) => Start("Quorate tokens", () =>
+    {
+        SynchronizationContext.SetSynchronizationContext(new NoInlining());
+        run();
+    });
+
+    /// <summary>A task inlines no await on a thread whose context has a derived type.</summary>
+    private sealed class NoInlining : SynchronizationContext;
 }

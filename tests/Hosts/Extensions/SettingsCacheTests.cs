@@ -74,6 +74,14 @@ public sealed class SettingsCacheTests : IAsyncLifetime
             Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(SavedFile!));
     }
 
+    [Fact]
+    public async Task The_file_of_another_user_is_not_used()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux() && Environment.IsPrivilegedProcess, "only root can give a file away");
+        Assert.Equal(0, (await Script.Run(new("chown", ["12345", SavedFile!]), Cancel)).Exit);
+        Assert.Throws<InvalidOperationException>(() => StartCutOff("/app", optional: false));
+    }
+
     private void Configure(QuorateClientOptions options) =>
         (options.ConnectionString, options.ServicesCacheDirectory) = (_ensemble.ConnectionString, Cache);
 

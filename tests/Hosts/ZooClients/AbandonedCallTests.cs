@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using Quorate.Hosts.Memory;
 
 namespace Quorate.Tests.ZooClients;
@@ -115,6 +116,21 @@ public sealed class AbandonedCallTests : IAsyncLifetime
         await waits.WaitAsync(TestTimeout, Cancel);
     }
 
+    [Fact]
+    public async Task A_dequeue_whose_delete_is_lost_ends_and_takes_no_item_later()
+    {
+        await new DistributedQueue(_client, "/queue").EnqueueAsync("item"u8.ToArray(), Cancel);
+        var transport = new CutAtDelete(_transport);
+        await using var taker = await ZooClient.ConnectAsync(Options with { Transport = transport }, Cancel);
+        var taking = new DistributedQueue(taker, "/queue").TryDequeueAsync(Cancel).AsTask();
+        await transport.HasCut.Task.WaitAsync(TestTimeout, Cancel);
+        _ = taker.Session;   // waits for the event that has sent the delete, and sets its timer
+        Advance(RequestTimeout);
+        await Fails<UnknownOutcomeException>(taking, "timed out");
+        Reconnect();
+        Assert.Equal(1, await new DistributedQueue(_client, "/queue").CountAsync(Cancel));
+    }
+
     private static async Task Fails<T>(Task call, string says) where T : ZooException =>
         Assert.Contains(says, (await Assert.ThrowsAsync<T>(() => call.WaitAsync(TestTimeout, Cancel))).Message, StringComparison.Ordinal);
 
@@ -143,5 +159,33 @@ public sealed class AbandonedCallTests : IAsyncLifetime
         for (var step = 0; step < 400 && _client.State != state; step++)
             Advance(TimeSpan.FromMilliseconds(100));
         Assert.Equal(state, _client.State);
+    }
+
+    /// <summary>A network that fails when a delete is sent.</summary>
+    private sealed class CutAtDelete(MemoryTransport network) : ClientTransport
+    {
+        public TaskCompletionSource HasCut { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public override TimeProvider Time => network.Time;
+
+        public override IClientLink Connect(ServerAddress server, ILinkOwner owner) => new Link(network.Connect(server, owner), Cut);
+
+        private void Cut()
+        {
+            network.CutOff();
+            HasCut.TrySetResult();
+        }
+
+        private sealed class Link(IClientLink inner, Action cut) : IClientLink
+        {
+            public void Send(ReadOnlySpan<byte> bytes)
+            {
+                if (BinaryPrimitives.ReadInt32BigEndian(bytes[8..]) == (int)OpCode.Delete)
+                    cut();
+                inner.Send(bytes);
+            }
+
+            public void Close() => inner.Close();
+        }
     }
 }

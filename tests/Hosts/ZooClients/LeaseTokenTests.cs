@@ -46,6 +46,18 @@ public sealed class LeaseTokenTests
     }
 
     [Fact]
+    public async Task Code_after_a_cancelled_wait_delays_no_linked_token()
+    {
+        using var ensemble = MemoryEnsemble.Start();
+        await using var client = await ZooClient.ConnectAsync(ensemble.ConnectionString, Cancel);
+        var lease = await client.Lock("/l").AcquireAsync(cancellationToken: Cancel);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(lease.CancellationToken);
+        var seesLinkedToken = BlockAfterWait(linked.Token, lease.CancellationToken);
+        await client.DeleteAsync(lease.Path, cancellationToken: Cancel);
+        Assert.True(await seesLinkedToken);
+    }
+
+    [Fact]
     public void A_lease_ends_before_the_fence_by_the_lead_of_its_host()
     {
         var lead = TimeSpan.FromMilliseconds(100);
@@ -70,6 +82,12 @@ public sealed class LeaseTokenTests
         ensemble.Advance(client.SessionTimeout);
         Assert.Same(Thread.CurrentThread, timerThread);
         Assert.True(await isInPool.Task.WaitAsync(TestTimeout, Cancel));
+    }
+
+    private static async Task<bool> BlockAfterWait(CancellationToken linked, CancellationToken ofLease)
+    {
+        await new TaskCompletionSource().Task.WaitAsync(ofLease).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return linked.WaitHandle.WaitOne(TestTimeout);
     }
 
     private static async Task Until(Func<bool> happened)
