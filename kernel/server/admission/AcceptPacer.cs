@@ -1,49 +1,68 @@
 namespace Quorate.Kernel.Admission;
 
-/// <summary>The back-pressure on a port whose clients retry so fast that merely accepting them takes the processor.</summary>
+/// <summary>The back-pressure on the ports while far more clients connect than can be admitted (docs/design.md#paced-accepts).</summary>
 /// <remarks>
-/// The system's backlog is first in, first out. Once it is longer than the clients' patience, each accepted connection is dead. So the
-/// host then accepts little more than the gate admits, from a backlog that holds the connections of one tick. The system ignores further
-/// attempts, and TCP repeats them.
+/// The host then accepts little more than the gate admits, from a backlog that holds the connections of one tick. The system ignores
+/// further attempts, and TCP repeats them.
 /// </remarks>
 internal sealed class AcceptPacer
 {
-    /// <summary>The number of connections by which the line may grow in a tick.</summary>
-    private const int Growth = 8;
+    /// <summary>The number of connections that are accepted in a tick beyond those that are admitted.</summary>
+    private const int Spare = 8;
 
     private const int BusyTicksMin = 2;
+
+    /// <summary>A crowd has so many addresses that turns among them protect nobody, and needs so many ticks that most give up.</summary>
+    private const int CrowdAddresses = 1000, CrowdTicks = 8;
 
     /// <summary>The ticks without a line after which pacing ends. TCP may wait for 2 s before it repeats an attempt.</summary>
     private const int QuietTicksMax = 5;
 
-    /// <summary>The ticks after which pacing needs its reason anew, since the system is not fair among addresses.</summary>
-    private const int PacedTicksMax = 60;
+    /// <summary>The ticks after which pacing ends if it admits mostly strangers, since the system is not fair among addresses.</summary>
+    private const int FruitlessTicksMax = 60;
 
     private TimeSpan _accepting;
-    private int _admitted, _waitingMax, _busyTicks, _quietTicks, _pacedTicks;
+    private int _admitted, _answered, _credit;   // in this tick
+    private int _rate;                           // the recent peak of admissions in a tick
+    private int _busyTicks, _quietTicks, _fruitlessTicks;
 
     /// <summary>The length that the backlog of each port may have; null while accepting is not paced.</summary>
     public int? Backlog { get; private set; }
 
-    public bool MayAccept(int waiting) => Backlog is null || waiting < _waitingMax;
+    public bool MayAccept(int unopened) => Backlog is null || unopened < Backlog || _credit > 0;
 
     public void CountAccept(TimeSpan time) => _accepting += time;
 
-    public void CountAdmission() => _admitted++;
+    public void CountArrival() => _credit--;
 
-    /// <param name="waiting">The length of the line.</param>
-    /// <param name="isBehind">Whether clients wait for long, or have given up since the last tick.</param>
-    public void Tick(int waiting, bool isBehind)
+    /// <summary>Takes back the arrival of a client that had left already. It must not keep the living behind it in the backlog.</summary>
+    public void CountDeadArrival() => _credit++;
+
+    public void CountAdmission()
     {
+        _admitted++;
+        _credit++;
+    }
+
+    public void CountAnswer() => _answered++;
+
+    /// <param name="waitingAddresses">The number of addresses in the line.</param>
+    /// <param name="isBehind">Whether clients wait for long, or have given up since the last tick.</param>
+    public void Tick(int waitingAddresses, bool isBehind)
+    {
+        _rate = Math.Max(_admitted, _rate * 3 / 4);
         var isBusy = 4 * _accepting.Ticks > AdmissionGate.TickInterval.Ticks;
         _busyTicks = isBusy ? _busyTicks + 1 : 0;
-        _quietTicks = waiting == 0 && !isBehind ? _quietTicks + 1 : 0;
-        var hasReason = isBehind && _busyTicks >= BusyTicksMin;
-        _pacedTicks = hasReason ? 0 : _pacedTicks + 1;
-        var goesOn = Backlog is not null && _quietTicks < QuietTicksMax && _pacedTicks < PacedTicksMax;
-        Backlog = hasReason || goesOn ? _admitted + Growth : null;
-        _waitingMax = waiting + Growth;
+        var isCrowded = waitingAddresses >= Math.Max(CrowdAddresses, CrowdTicks * _rate);
+        var hasReason = isBehind && (isCrowded || _busyTicks >= BusyTicksMin);
+
+        _quietTicks = waitingAddresses == 0 && !isBehind ? _quietTicks + 1 : 0;
+        _fruitlessTicks = hasReason || 2 * _answered > _admitted ? 0 : _fruitlessTicks + 1;
+        var goesOn = Backlog is not null && _quietTicks < QuietTicksMax && _fruitlessTicks < FruitlessTicksMax;
+        Backlog = hasReason || goesOn ? _rate + Spare : null;
+
         _accepting = TimeSpan.Zero;
-        _admitted = 0;
+        _admitted = _answered = 0;
+        _credit = Spare;
     }
 }

@@ -45,7 +45,7 @@ internal sealed class AdmissionGate
     public int? Backlog => _pacer.Backlog;
 
     /// <summary>Whether the host may accept a further connection.</summary>
-    public bool MayAccept => _pacer.MayAccept(Waiting);
+    public bool MayAccept => _pacer.MayAccept(_unopened.Count);
 
     public AdmissionReport Report { get; private set; }
 
@@ -77,6 +77,7 @@ internal sealed class AdmissionGate
             return;
         }
         (applicant.State, applicant.EnteredAt) = (ApplicantState.AwaitsClient, now);
+        _pacer.CountArrival();
         _unopened.Add(applicant, applicant.Address);
         _toReview.Enqueue(applicant);
         if (room is not null)
@@ -92,8 +93,8 @@ internal sealed class AdmissionGate
             _emptyAt = now;
         (applicant.State, applicant.WaitsSince, applicant.SeenAt) = (ApplicantState.AwaitsTurn, now, now);
         LineOf(applicant).Add(applicant, isAlone: applicant.Steps == 0 && _unopened.CountOf(applicant.Address) == 1);
-        if (Backlog is not null)
-            DismissIfLeft(applicant, now);   // or it would keep the living behind it in the backlog
+        if (Backlog is not null && DismissIfLeft(applicant, now))
+            _pacer.CountDeadArrival();
     }
 
     /// <summary>Frees the worker of a step, whatever has become of its connection.</summary>
@@ -127,6 +128,7 @@ internal sealed class AdmissionGate
     {
         if (applicant.State == ApplicantState.AwaitsAnswer)
         {
+            _pacer.CountAnswer();
             _window.CountCost(applicant.Cost);
             _window.Answered(now - applicant.WaitsSince, othersWait: Waiting > 0);
         }
@@ -158,7 +160,8 @@ internal sealed class AdmissionGate
             if (applicant.State == ApplicantState.AwaitsTurn)
                 oldest = Instant.Earlier(oldest, applicant.WaitsSince);
         }
-        _pacer.Tick(Waiting, isBehind: now - oldest > 2 * TickInterval || _abandoned > Report.Abandoned);
+        var isBehind = now - oldest > 2 * TickInterval || _abandoned > Report.Abandoned;
+        _pacer.Tick(_plain.AddressCount + _needingSlots.AddressCount, isBehind);
         Report = new(Waiting + _begun.Count, now - oldest, _abandoned, _timedOut);
     }
 

@@ -17,6 +17,8 @@ internal sealed class WaitingLine
 
     public int Count => _places.Count;
 
+    public int AddressCount => _addresses.Count;
+
     /// <param name="applicant">The connection.</param>
     /// <param name="isAlone">Whether this is its first turn, and its address has no other connection at the gate.</param>
     public void Add(Applicant applicant, bool isAlone)

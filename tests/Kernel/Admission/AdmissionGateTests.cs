@@ -166,6 +166,15 @@ public sealed class AdmissionGateTests
         Assert.Null(_gate.Backlog);
     }
 
+    [Theory]
+    [InlineData(null, true), InlineData(Stranger, false)]
+    public void A_long_line_paces_accepting_only_if_it_has_many_addresses(ulong? address, bool isPaced)
+    {
+        Call(2000, address, tls: true);
+        Wait(seconds: 2);
+        Assert.Equal(isPaced, _gate.Backlog is not null);
+    }
+
     [Fact]
     public void Whatever_has_happened_the_gate_comes_to_rest_with_its_whole_window() =>
         Gen.Select(Gen.Int[0, 8], Gen.Int[0, 100]).Array[0, 300].Sample(static events => new AdmissionGateTests().Survive(events));
