@@ -30,6 +30,9 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
     private const int FramesPerBatch = 512;
     private const int FramesPerTurn = 32;
 
+    /// <summary>The buffers of one connection that a host fills without a turn. Beyond them, it may never read up to the end.</summary>
+    private const int ReadAheadBytes = 32 << 10;
+
     private readonly Queue<ScheduledConnection> _scheduled = new();
     private readonly Queue<ScheduledConnection> _stalled = new();
     private readonly Arena _authPacket = new(initial: 256, kept: 4096);
@@ -140,9 +143,10 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
             var connection = _scheduled.Dequeue();
             Invariant.Holds(connection.IsScheduled);
             connection.IsScheduled = false;
-            var isAbandoned = IsAbandoned(connection);
-            var isLost = IsLost(connection) || (isAbandoned && connection.HasEnd);
-            if (!isLost && (isAbandoned || MustWait(connection)))
+            var seemsAbandoned = SeemsAbandoned(connection, out var isFinal);
+            connection.IsAbandoned |= seemsAbandoned && isFinal;
+            var isLost = IsLost(connection) || connection.IsAbandoned;
+            if (!isLost && (seemsAbandoned || MustWait(connection)))
                 continue;
             frames += isLost ? DropFrames(connection) : TakeTurn(connection);
             Schedule(connection);
@@ -156,15 +160,22 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
     /// Whether a client has given up before the turn of its ConnectRequest. The request would take the session from the client's next
     /// connection. If the end is still on its way, the connection waits for it, since real requests may come first.
     /// </summary>
-    private static bool IsAbandoned(ScheduledConnection connection)
+    private static bool SeemsAbandoned(ScheduledConnection connection, out bool isFinal)
     {
-        if (connection.HasDeliveredFirst)
+        isFinal = connection.HasEnd || connection.IsHeldForAll;
+        if (connection.HasDeliveredFirst || !(connection.HasEnd || connection.IsEndOnItsWay()))
             return false;
-        var endsAfterFirst = connection.HasEnd
-            ? connection.Waiting.Count == 2
-            : connection is { Waiting.Count: 1, IsHeldForAll: false } && connection.IsEndOnItsWay();
-        var (kind, buffer, length) = connection.Waiting.Peek();
-        return endsAfterFirst && kind == InputKind.ClientFrame && FirstBytes.AskOnlyForSession(buffer.AsSpan(0, length));
+        var queuedBytes = 0;
+        foreach (var (_, buffer, length) in connection.Waiting)
+        {
+            var bytes = buffer.AsSpan(0, length);
+            var hasNoRequest = queuedBytes == 0 ? FirstBytes.AskOnlyForSession(bytes) : FirstBytes.AreAutomatic(bytes);
+            if (!hasNoRequest)
+                return false;
+            queuedBytes += buffer?.Length ?? 0;
+        }
+        isFinal |= queuedBytes > ReadAheadBytes;
+        return true;
     }
 
     /// <summary>

@@ -37,6 +37,9 @@ public abstract class ScheduledConnection(ConnectionId id)
     /// <summary>Whether the server was told, or will be in the next batch, that the client does not read its replies.</summary>
     internal bool IsStalled { get; set; }
 
+    /// <summary>Whether the client gave up before its ConnectRequest was delivered. All its frames are dropped.</summary>
+    internal bool IsAbandoned { get; set; }
+
     internal bool IsScheduled { get; set; }
 
     /// <summary>Whether a sasl packet is being evaluated. The inputs behind it wait.</summary>

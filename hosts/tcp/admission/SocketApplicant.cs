@@ -62,7 +62,8 @@ internal sealed class SocketApplicant(SocketGate gate, Socket socket, IPAddress 
         if (NeedsSlot)
             return true;   // TLS needs a second message of the client
         Span<byte> buffer = stackalloc byte[FirstBytes.Max];
-        return FirstBytes.AskOnlyForSession(SocketPeek.Unread(socket, buffer));
+        var unread = SocketPeek.Unread(socket, buffer);
+        return unread.Length < buffer.Length && FirstBytes.AskOnlyForSession(unread);   // the scheduler judges longer ones
     }
 
     public override void BeginStep()

@@ -24,6 +24,9 @@ internal sealed class SocketGate(string name, AdmissionLimits limits)
     /// <summary>Called under the lock when <see cref="Report"/> or <see cref="IsOverloaded"/> has changed.</summary>
     public Action? Reported { get; init; }
 
+    /// <summary>Raised under the lock with the length that the backlog of each port may have; null for the configured one.</summary>
+    public event Action<int?>? BacklogChanged;
+
     /// <summary>Locks the gate until the result is disposed. Then the gate advances.</summary>
     public Access Lock()
     {
@@ -32,13 +35,10 @@ internal sealed class SocketGate(string name, AdmissionLimits limits)
     }
 
     /// <summary>Counts the time that an accept has taken. The task completes when the port may accept again.</summary>
-    /// <param name="time">The time.</param>
-    /// <param name="backlog">The length that the backlog of the port may have; null for the configured one.</param>
-    public Task Accepted(TimeSpan time, out int? backlog)
+    public Task Accepted(TimeSpan time, bool wasBacklogEmpty)
     {
         using var access = Lock();
-        _gate.CountAccept(time);
-        backlog = _gate.Backlog;
+        _gate.CountAccept(time, wasBacklogEmpty);
         if (_gate.MayAccept)
             return Task.CompletedTask;
         _mayAccept ??= new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -76,7 +76,10 @@ internal sealed class SocketGate(string name, AdmissionLimits limits)
         await Task.Delay(AdmissionGate.TickInterval).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         using var access = Lock();
         _isTicking = false;
+        var backlog = _gate.Backlog;
         _gate.Tick(access.Now);
+        if (_gate.Backlog != backlog)
+            BacklogChanged?.Invoke(_gate.Backlog);
     }
 
     private void Publish()

@@ -23,10 +23,12 @@ internal sealed class ClientListener(
     private static readonly TimeSpan TlsSilenceMax = TimeSpan.FromSeconds(3);
 
     private readonly int _backlogMax = backlog < 0 ? int.MaxValue : Math.Max(1, backlog);
-    private int? _pacedBacklog;
 
     /// <summary>Whether a port with TLS also accepts clients without it.</summary>
     public bool AcceptsPlain { get; init; }
+
+    /// <summary>Other systems keep the first length of a backlog, or refuse the clients beyond it.</summary>
+    private static bool CanPace => OperatingSystem.IsLinux();
 
     private bool NeedsTls => tls is not null && !AcceptsPlain;
 
@@ -37,19 +39,16 @@ internal sealed class ClientListener(
     public override async Task Run()
     {
         HostLog.Listening(services.Log, tls is null ? Local.ToString() : $"{Local} ({(AcceptsPlain ? "plain and TLS" : "TLS")})");
+        if (CanPace)
+            services.Gate.BacklogChanged += LimitBacklog;
         await Accept(Admit);
+        services.Gate.BacklogChanged -= LimitBacklog;
     }
 
-    protected override Task Pace(Socket listening, TimeSpan time)
-    {
-        if (!OperatingSystem.IsLinux())
-            return Task.CompletedTask;   // other systems keep the first length of a backlog, or refuse the clients beyond it
-        var mayAccept = services.Gate.Accepted(time, out var paced);
-        if (paced != _pacedBacklog)
-            listening.Listen(Math.Min(paced ?? int.MaxValue, _backlogMax));
-        _pacedBacklog = paced;
-        return mayAccept;
-    }
+    protected override Task Pace(TimeSpan time, bool wasBacklogEmpty) =>
+        CanPace ? services.Gate.Accepted(time, wasBacklogEmpty) : Task.CompletedTask;
+
+    private void LimitBacklog(int? length) => SetBacklog(Math.Min(length ?? int.MaxValue, _backlogMax));
 
     /// <exception cref="StartRefusedException">The port is in use, or the address does not belong to this machine.</exception>
     private static Socket Bind(ListenAddress address, int backlog)

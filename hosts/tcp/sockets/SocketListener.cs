@@ -25,7 +25,19 @@ internal abstract class SocketListener(Socket[] sockets, ILogger log) : IListene
     protected Task Accept(Action<Socket> admit) => Task.WhenAll(sockets.Select(socket => Accept(socket, admit)));
 
     /// <summary>Waits until the next connection may be accepted, after one that has taken the given time.</summary>
-    protected virtual Task Pace(Socket listening, TimeSpan time) => Task.CompletedTask;
+    protected virtual Task Pace(TimeSpan time, bool wasBacklogEmpty) => Task.CompletedTask;
+
+    protected void SetBacklog(int length)
+    {
+        try
+        {
+            Array.ForEach(sockets, socket => socket.Listen(length));
+        }
+        catch (Exception e) when (Transport.IsEnd(e))
+        {
+            // The port has been closed.
+        }
+    }
 
     private async Task Accept(Socket socket, Action<Socket> admit)
     {
@@ -43,7 +55,7 @@ internal abstract class SocketListener(Socket[] sockets, ILogger log) : IListene
                 if (!wasReady)
                     begun = SystemClock.Instant();
                 admit(accepted);
-                await Pace(socket, SystemClock.Instant() - begun);
+                await Pace(SystemClock.Instant() - begun, wasBacklogEmpty: !wasReady);
             }
             catch (SocketException e) when (e.SocketErrorCode is not (SocketError.OperationAborted or SocketError.NotSocket))
             {

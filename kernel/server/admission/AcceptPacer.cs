@@ -24,14 +24,19 @@ internal sealed class AcceptPacer
     private TimeSpan _accepting;
     private int _admitted, _answered, _credit;   // in this tick
     private int _rate;                           // the recent peak of admissions in a tick
-    private int _busyTicks, _quietTicks, _fruitlessTicks;
+    private bool _wasBacklogEmpty;
+    private int _busyTicks, _backlogTicks, _quietTicks, _fruitlessTicks;
 
     /// <summary>The length that the backlog of each port may have; null while accepting is not paced.</summary>
     public int? Backlog { get; private set; }
 
     public bool MayAccept(int unopened) => Backlog is null || unopened < Backlog || _credit > 0;
 
-    public void CountAccept(TimeSpan time) => _accepting += time;
+    public void CountAccept(TimeSpan time, bool wasBacklogEmpty)
+    {
+        _accepting += time;
+        _wasBacklogEmpty |= wasBacklogEmpty;
+    }
 
     public void CountArrival() => _credit--;
 
@@ -47,12 +52,15 @@ internal sealed class AcceptPacer
     public void CountAnswer() => _answered++;
 
     /// <param name="waitingAddresses">The number of addresses in the line.</param>
-    /// <param name="isBehind">Whether clients wait for long, or have given up since the last tick.</param>
-    public void Tick(int waitingAddresses, bool isBehind)
+    /// <param name="queueDelay">The longest wait in the line.</param>
+    public void Tick(int waitingAddresses, TimeSpan queueDelay)
     {
         _rate = Math.Max(_admitted, _rate * 3 / 4);
         var isBusy = 4 * _accepting.Ticks > AdmissionGate.TickInterval.Ticks;
         _busyTicks = isBusy ? _busyTicks + 1 : 0;
+        _backlogTicks = isBusy && !_wasBacklogEmpty ? _backlogTicks + 1 : 0;
+        // Only a real wait counts, in the line or in the backlog. Anybody can give up connections at an idle server.
+        var isBehind = queueDelay > BusyTicksMin * AdmissionGate.TickInterval || _backlogTicks >= BusyTicksMin;
         var isCrowded = waitingAddresses >= Math.Max(CrowdAddresses, CrowdTicks * _rate);
         var hasReason = isBehind && (isCrowded || _busyTicks >= BusyTicksMin);
 
@@ -62,6 +70,7 @@ internal sealed class AcceptPacer
         Backlog = hasReason || goesOn ? _rate + Spare : null;
 
         _accepting = TimeSpan.Zero;
+        _wasBacklogEmpty = false;
         _admitted = _answered = 0;
         _credit = Spare;
     }

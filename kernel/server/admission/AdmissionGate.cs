@@ -29,7 +29,7 @@ internal sealed class AdmissionGate
     private readonly AcceptPacer _pacer = new();
     private readonly WaitingLine _begun = new(), _plain = new(), _needingSlots = new();
     private readonly AddressShares<Applicant> _unopened = new(), _room = new(), _slots = new();
-    private readonly HashSet<ulong> _inTlsStep = [], _inPlainStep = [];   // addresses
+    private readonly List<Applicant> _inTlsStep = [], _inPlainStep = [];
     private readonly Queue<Applicant> _toReview = new();
     private readonly Predicate<Applicant> _mayBegin;
     private Instant _emptyAt, _admittedAt;
@@ -54,8 +54,8 @@ internal sealed class AdmissionGate
 
     private int Waiting => _plain.Count + _needingSlots.Count;
 
-    /// <summary>Counts the time that the host has taken to accept a connection.</summary>
-    public void CountAccept(TimeSpan time) => _pacer.CountAccept(time);
+    /// <summary>Counts the time that the host has taken to accept a connection, and whether it had to wait for one.</summary>
+    public void CountAccept(TimeSpan time, bool wasBacklogEmpty) => _pacer.CountAccept(time, wasBacklogEmpty);
 
     /// <summary>Adds a connection that waits for its first bytes, or dismisses it at once.</summary>
     /// <param name="applicant">The connection.</param>
@@ -100,7 +100,7 @@ internal sealed class AdmissionGate
     /// <summary>Frees the worker of a step, whatever has become of its connection.</summary>
     public void EndStep(Applicant applicant, Instant now)
     {
-        InStepLike(applicant).Remove(applicant.Address);
+        InStepLike(applicant).Remove(applicant);
         applicant.Cost += now - applicant.StepBeganAt;
     }
 
@@ -160,8 +160,7 @@ internal sealed class AdmissionGate
             if (applicant.State == ApplicantState.AwaitsTurn)
                 oldest = Instant.Earlier(oldest, applicant.WaitsSince);
         }
-        var isBehind = now - oldest > 2 * TickInterval || _abandoned > Report.Abandoned;
-        _pacer.Tick(_plain.AddressCount + _needingSlots.AddressCount, isBehind);
+        _pacer.Tick(_plain.AddressCount + _needingSlots.AddressCount, queueDelay: now - oldest);
         Report = new(Waiting + _begun.Count, now - oldest, _abandoned, _timedOut);
     }
 
@@ -214,15 +213,25 @@ internal sealed class AdmissionGate
     /// <summary>Plain connections have a worker of their own, because a step of TLS can take long, or hang on a file.</summary>
     private bool HasWorker(bool forTls) => forTls ? _inTlsStep.Count < _limits.TlsWorkers : _inPlainStep.Count == 0;
 
-    private HashSet<ulong> InStepLike(Applicant applicant) => applicant.NeedsSlot ? _inTlsStep : _inPlainStep;
+    private List<Applicant> InStepLike(Applicant applicant) => applicant.NeedsSlot ? _inTlsStep : _inPlainStep;
 
     private bool MayBegin(Applicant applicant)
     {
-        if (!HasWorker(forTls: applicant.NeedsSlot) || InStepLike(applicant).Contains(applicant.Address))
+        if (!HasWorker(forTls: applicant.NeedsSlot) || InStepLike(applicant).Contains(applicant) || HasItsShareOfWorkers(applicant))
             return false;
         if (LineOf(applicant) != _needingSlots || _slots.Count < _limits.Handshakes)
             return true;
         return _slots.IsBelowItsShare(applicant.Address) || HasKeptWaiting(_slots.NextToEvict, _limits.TimeoutWhenFull);
+    }
+
+    /// <summary>A proxy brings all clients from one address. But a stranger's expensive steps must leave a worker to others.</summary>
+    private bool HasItsShareOfWorkers(Applicant applicant)
+    {
+        var workers = 0;
+        foreach (var other in InStepLike(applicant))
+            if (other.Address == applicant.Address)
+                workers++;
+        return workers >= Math.Max(1, _limits.TlsWorkers - 1);
     }
 
     private void BeginStep(Applicant applicant, Instant now)
@@ -239,7 +248,7 @@ internal sealed class AdmissionGate
         }
         (applicant.State, applicant.StepBeganAt) = (ApplicantState.AwaitsClient, now);
         applicant.Steps++;
-        InStepLike(applicant).Add(applicant.Address);
+        InStepLike(applicant).Add(applicant);
         applicant.BeginStep();
     }
 

@@ -15,18 +15,21 @@ internal static class FirstBytes
     /// </summary>
     public static bool AskOnlyForSession(ReadOnlySpan<byte> bytes)
     {
-        var splitter = new FrameSplitter(Max);
-        if (bytes.Length >= Max || splitter.Next(bytes, out var start, out var length, out var consumed) != FrameKind.Frame)
+        if (new FrameSplitter(Max).Next(bytes, out var start, out var length, out var consumed) != FrameKind.Frame)
             return false;
-        if (!ConnectRequest.TryRead(bytes.Slice(start, length), out _))
-            return false;
-        for (bytes = bytes[consumed..]; !bytes.IsEmpty; bytes = bytes[consumed..])
+        return ConnectRequest.TryRead(bytes.Slice(start, length), out _) && AreAutomatic(bytes[consumed..]);
+    }
+
+    /// <summary>Returns whether the bytes are whole frames, each with a negative xid.</summary>
+    public static bool AreAutomatic(ReadOnlySpan<byte> bytes)
+    {
+        var splitter = new FrameSplitter(int.MaxValue);
+        while (splitter.Next(bytes, out var start, out var length, out var consumed) == FrameKind.Frame)
         {
-            if (splitter.Next(bytes, out start, out length, out consumed) != FrameKind.Frame)
-                return false;
             if (!RequestHeader.TryRead(bytes.Slice(start, length), out var header, out _) || header.Xid >= 0)
                 return false;
+            bytes = bytes[consumed..];
         }
-        return true;
+        return bytes.IsEmpty;
     }
 }

@@ -90,7 +90,7 @@ internal sealed class SimGate(MemberComputer member) : IEventTarget
         var count = Math.Min(_backlog.Count, AcceptsPerJob);
         Run(count * World.Scenario.AcceptTime, () =>
         {
-            Rules.CountAccept(count * World.Scenario.Slowdown * World.Scenario.AcceptTime);
+            Rules.CountAccept(count * World.Scenario.Slowdown * World.Scenario.AcceptTime, wasBacklogEmpty: _backlog.Count == count);
             for (var i = 0; i < count; i++)
                 _backlog.Dequeue().Accepted();
             _isAccepting = false;

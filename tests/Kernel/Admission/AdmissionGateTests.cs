@@ -68,10 +68,10 @@ public sealed class AdmissionGateTests
     }
 
     [Fact]
-    public void The_steps_of_one_address_take_one_worker_and_TLS_leaves_one_to_plain_connections()
+    public void An_address_leaves_one_worker_to_others_and_TLS_leaves_one_to_plain_connections()
     {
-        _gate = new(Usual with { TlsWorkers = 2 });
-        Caller[] firsts = [Call(3, Stranger, tls: true)[0], Call(2, tls: true)[0], Call(2)[0]];
+        _gate = new(Usual with { TlsWorkers = 3 });
+        Caller[] firsts = [.. Call(3, Stranger, tls: true)[..2], Call(2, tls: true)[0], Call(2)[0]];
         Assert.Equal(firsts, _running);
     }
 
@@ -154,7 +154,7 @@ public sealed class AdmissionGateTests
             Wait(seconds: 0.5);
             for (var i = 0; i < 40 && _gate.MayAccept; i++)
             {
-                _gate.CountAccept(TimeSpan.FromMilliseconds(acceptMs));
+                _gate.CountAccept(TimeSpan.FromMilliseconds(acceptMs), wasBacklogEmpty: true);
                 callers.AddRange(Call(1));
             }
         }
@@ -173,6 +173,26 @@ public sealed class AdmissionGateTests
         Call(2000, address, tls: true);
         Wait(seconds: 2);
         Assert.Equal(isPaced, _gate.Backlog is not null);
+    }
+
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public void Abandoned_connections_pace_accepting_only_while_the_backlog_stands(bool wasBacklogEmpty)
+    {
+        Abandon(perTick: 400, wasBacklogEmpty);
+        Assert.Equal(!wasBacklogEmpty, _gate.IsOverloaded);
+        Abandon(perTick: 1, wasEmpty: true);
+        Assert.False(_gate.IsOverloaded);
+
+        void Abandon(int perTick, bool wasEmpty)
+        {
+            for (var tick = 0; tick < 5; tick++)
+            {
+                _gate.CountAccept(TimeSpan.FromMilliseconds(perTick), wasEmpty);
+                Array.ForEach(Call(perTick, Stranger), caller => _gate.Leave(caller, byClient: true));
+                Wait(seconds: 0.5);
+            }
+        }
     }
 
     [Fact]

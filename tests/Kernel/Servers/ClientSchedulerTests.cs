@@ -92,6 +92,26 @@ public sealed class ClientSchedulerTests
         Assert.Equal((delivered, true), (connection.Delivered, connection.IsEndKnown));
     }
 
+    [Theory]
+    [InlineData(20), InlineData(5000), InlineData(100_000)]
+    public void Watches_behind_an_abandoned_ConnectRequest_are_dropped_with_it(int bytes)
+    {
+        var host = new Host(1);
+        var connection = host.Connections[0];
+        connection.HasUnreadEnd = true;
+        var request = new JuteBytes().Int(0).Long(0).Int(40_000).Long(0).Buffer(new byte[16]).ToFrame();
+        var watches = new JuteBytes().Int(-8).Int(101).Buffer(new byte[bytes]).ToFrame();
+        foreach (var frame in (byte[][])[request, watches, watches])
+        {
+            host.Scheduler.Received(connection, InputKind.ClientFrame, frame, frame.Length);
+            host.Batch();
+            Assert.False(connection.IsPaused);
+        }
+        host.Do(connection, Step.End);
+        host.Batch();
+        Assert.Equal((0, true), (connection.Delivered, connection.IsEndKnown));
+    }
+
     private sealed class Connection(Host host, int number) : ScheduledConnection(new((ulong)number + 1))
     {
         public int Sent, Delivered, InThisBatch;
