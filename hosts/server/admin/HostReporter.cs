@@ -6,7 +6,8 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>Reports on the disks, certificates and ports of this server. The kernel passes that on to members that ask.</summary>
 internal sealed class HostReporter(
     DataFolder folder, DiskFiles disk, FileReloader files, RebindableListener[] ports, PeerLinks? links, Mailbox<QueuedInput> mailbox,
-    ServerOptions options, ServerListeners listeners, ConnectionLimiter clients, SocketGate admission, AuditCursor audit, KernelQueries queries)
+    ServerOptions options, ServerListeners listeners, ConnectionLimiter clients, SocketGate admission, AuditCursor audit,
+    KernelQueries queries)
 {
     private const long MiB = 1 << 20;
     private const int RoundsPerWrite = 3, RoundsPerLookup = 10;

@@ -48,7 +48,7 @@ internal sealed class ClientListener(
     protected override Task Pace(TimeSpan time, bool wasBacklogEmpty) =>
         CanPace ? services.Gate.Accepted(time, wasBacklogEmpty) : Task.CompletedTask;
 
-    private void LimitBacklog(int? length) => SetBacklog(Math.Min(length ?? int.MaxValue, _backlogMax));
+    private void LimitBacklog(int? length) => SetBacklog(Math.Clamp(length ?? int.MaxValue, 1, _backlogMax));
 
     /// <exception cref="StartRefusedException">The port is in use, or the address does not belong to this machine.</exception>
     private static Socket Bind(ListenAddress address, int backlog)

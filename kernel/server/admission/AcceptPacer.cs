@@ -2,13 +2,13 @@ namespace Quorate.Kernel.Admission;
 
 /// <summary>The back-pressure on the ports while far more clients connect than can be admitted (docs/design.md#paced-accepts).</summary>
 /// <remarks>
-/// The host then accepts little more than the gate admits, from a backlog that holds the connections of one tick. The system ignores
-/// further attempts, and TCP repeats them.
+/// The host then accepts little more than the gate admits, from a backlog that takes a third of a tick. The system ignores further
+/// attempts, and TCP repeats them.
 /// </remarks>
 internal sealed class AcceptPacer
 {
     /// <summary>The number of connections that are accepted in a tick beyond those that are admitted.</summary>
-    private const int Spare = 8;
+    private const int Spare = 4;
 
     private const int BusyTicksMin = 2;
 
@@ -27,10 +27,10 @@ internal sealed class AcceptPacer
     private bool _wasBacklogEmpty;
     private int _busyTicks, _backlogTicks, _quietTicks, _fruitlessTicks;
 
-    /// <summary>The length that the backlog of each port may have; null while accepting is not paced.</summary>
+    /// <summary>The length that the backlog of each port may have (Linux holds one more); null while accepting is not paced.</summary>
     public int? Backlog { get; private set; }
 
-    public bool MayAccept(int unopened) => Backlog is null || unopened < Backlog || _credit > 0;
+    public bool MayAccept(int unopened) => Backlog is null || unopened < _rate || _credit > 0;
 
     public void CountAccept(TimeSpan time, bool wasBacklogEmpty)
     {
@@ -67,7 +67,7 @@ internal sealed class AcceptPacer
         _quietTicks = waitingAddresses == 0 && !isBehind ? _quietTicks + 1 : 0;
         _fruitlessTicks = hasReason || 2 * _answered > _admitted ? 0 : _fruitlessTicks + 1;
         var goesOn = Backlog is not null && _quietTicks < QuietTicksMax && _fruitlessTicks < FruitlessTicksMax;
-        Backlog = hasReason || goesOn ? _rate + Spare : null;
+        Backlog = hasReason || goesOn ? _rate / 3 : null;
 
         _accepting = TimeSpan.Zero;
         _wasBacklogEmpty = false;

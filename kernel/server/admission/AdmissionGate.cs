@@ -141,7 +141,7 @@ internal sealed class AdmissionGate
     public void Leave(Applicant applicant, bool byClient)
     {
         if (applicant.State == ApplicantState.AwaitsAnswer)
-            _window.Unanswered();
+            _window.Unanswered(byClient);
         if (byClient && applicant.State is ApplicantState.AwaitsAnswer or ApplicantState.AwaitsTurn)
             _abandoned++;
         Remove(applicant);

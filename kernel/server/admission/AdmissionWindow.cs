@@ -12,11 +12,14 @@ internal sealed class AdmissionWindow
     /// <summary>The number of connections over which the cost is averaged.</summary>
     private const int CostSamples = 8;
 
+    /// <summary>The number of answers for which the window does not grow after a client has given up.</summary>
+    private const int CautiousAnswers = 32;
+
     /// <summary>The smallest window has the connections that the host opens in this time, so served clients keep the processor.</summary>
-    private static readonly TimeSpan FloorTime = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan FloorTime = TimeSpan.FromMilliseconds(100);
 
     private TimeSpan _cost, _baseDelay;
-    private int _aboveFloor, _unanswered;
+    private int _aboveFloor, _unanswered, _answersUntilGrowth;
 
     public bool HasRoom => _unanswered < Floor + _aboveFloor;
 
@@ -36,17 +39,21 @@ internal sealed class AdmissionWindow
         var isTimely = delay <= _baseDelay + _baseDelay + AdmissionGate.TargetDelay;
         var isHalfUsed = 2 * _unanswered >= Floor + _aboveFloor;
         _unanswered--;
+        _answersUntilGrowth = Math.Max(0, _answersUntilGrowth - 1);
         if (!isTimely || !othersWait)
             Shrink();
-        else if (isHalfUsed)
+        else if (isHalfUsed && _answersUntilGrowth == 0)
             _aboveFloor += 2;
     }
 
-    /// <summary>Counts a connection that has ended without an answer.</summary>
-    public void Unanswered()
+    /// <summary>Counts a connection that ends without an answer. If its client gave up, even a timely answer may be too late.</summary>
+    public void Unanswered(bool byClient)
     {
         _unanswered--;
-        Shrink();
+        if (!byClient)
+            return;
+        _aboveFloor /= 2;
+        _answersUntilGrowth = CautiousAnswers;
     }
 
     private void Shrink() => _aboveFloor = Math.Max(0, _aboveFloor - 1);
