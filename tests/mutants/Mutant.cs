@@ -184,7 +184,7 @@ internal enum Mutants
     [Planted("S-60, S-51", 3, "A lease ends only through an event, not by the client's own clock.")]
     DeposedByEventOnly,
 
-    [Planted("S-44", 3, "A client acquires a lock without checking whether its own session may have expired.")]
+    [Planted("S-44", 1, "A client acquires a lock without checking whether its own session may have expired.")]
     AcquiredAfterExpiry,
 
     [Planted("S-45", 3, "A client that does not know whether its create succeeded creates a second znode.")]
