@@ -231,6 +231,7 @@ public sealed class Server : IReplica
         if (!_context.IsRecovered)
             return;
         _deadline.CheckLateness();
+        _raft.IsSaturated = _context.Front.HasWaitingBulk;
         _raft.Tick(_context.Now, effects);
         _context.Front.Tick(_context.Now, effects);
     }

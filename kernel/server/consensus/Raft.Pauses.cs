@@ -18,6 +18,9 @@ internal sealed partial class Raft
     private Instant _unflushedSince = Instant.Never;
     private Instant _transferAllowedAt;            // proposals wait during a transfer, which may fail, so transfers are limited
 
+    /// <summary>Whether bulk writers wait at this member. They take all the time that it has, and would do so at any leader.</summary>
+    public bool IsSaturated { get; set; }
+
     /// <summary>The silence of the leader, or of a majority, after which another leader is needed.</summary>
     public TimeSpan ElectionTimeout =>
         Role != Role.Leader && _leadersElectionTimeout > _timeout.Value ? _leadersElectionTimeout : _timeout.Value;
@@ -37,7 +40,7 @@ internal sealed partial class Raft
 
     private void TransferToReliable(ClockReading now)
     {
-        if (IsTransferring || now.Instant < _transferAllowedAt || Successor(isPunctual: true) is null)
+        if (IsSaturated || IsTransferring || now.Instant < _transferAllowedAt || Successor(isPunctual: true) is null)
             return;
         _transferAllowedAt = now.Instant + TransferIntervalTimeouts * settings.ElectionTimeout;
         trace.Note(NoteLevel.Warning, 0, "This member pauses repeatedly. Transferring leadership. Check the load of this machine.");

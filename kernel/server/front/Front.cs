@@ -235,6 +235,9 @@ internal sealed class Front
     /// <summary>Whether a connection waits to propose a request.</summary>
     public bool HasWaitingConnections => !_waitingConnections.IsEmpty;
 
+    /// <inheritdoc cref="WaitingConnections.HasBulk"/>
+    public bool HasWaitingBulk => _waitingConnections.HasBulk;
+
     /// <summary>Proposes a request of the connection that has waited longest.</summary>
     public void ProposeNext(Effects effects)
     {

@@ -17,7 +17,10 @@ internal sealed class WaitingConnections(IProposer proposer, Throttle throttle, 
     /// <summary>Whether a connection may propose at once: none waits, and consensus accepts proposals.</summary>
     public bool MayProposeAtOnce => IsEmpty && proposer.MayPropose;
 
-    private bool HasAdmittedBulk => _bulk.Count > 0 && window.HasRoom;
+    /// <summary>Whether bulk writers wait.</summary>
+    public bool HasBulk => _bulk.Count > 0;
+
+    private bool HasAdmittedBulk => HasBulk && window.HasRoom;
 
     /// <summary>Returns whether a connection may propose a write at once. That of a bulk writer must also fit into the window.</summary>
     public bool MayWriteAtOnce(Connection connection) => (window.HasRoom || window.IsLight(connection)) && MayProposeAtOnce;

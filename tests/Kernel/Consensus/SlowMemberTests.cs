@@ -19,6 +19,15 @@ public class SlowMemberTests
     }
 
     [Fact]
+    public void A_leader_that_is_late_because_of_bulk_writers_stays()
+    {
+        var world = new RaftWorld(3);
+        world.Elect(1).Raft.IsSaturated = true;
+        PauseRepeatedly(world, seconds: 10, static member => member.Id.Value == 1);
+        Assert.Equal(1, world.Leader.Id.Value);
+    }
+
+    [Fact]
     public void A_duplicate_request_for_a_vote_does_not_raise_the_timeout()
     {
         var voter = new RaftWorld(3)[2];
