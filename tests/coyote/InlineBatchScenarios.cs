@@ -74,7 +74,7 @@ public class InlineBatchScenarios
         var runner = new CheckingRunner(Ending.Stops);
         Task[] others = [Task.Run(() => mailbox.TryProcessInline([])), Task.Run(mailbox.Close)];
         mailbox.Take(new QueuedInput[1], TimeSpan.MaxValue, new KernelThread(runner, mailbox, NullLogger.Instance));
-        runner.Run([], queued: 0);
+        runner.Run([], inOrder: 0, queued: 0);
         await Task.WhenAll(others);
     }
 
