@@ -148,8 +148,8 @@ public sealed class DistributedQueue
     }
 
     /// <summary>
-    /// Deletes an item. The cancellation counts only between two attempts, since an item deleted by a cancelled call would be lost. If
-    /// the outcome is unknown, it checks whether the item still exists.
+    /// Deletes an item. Cancellation and timeout count only between two attempts, since an item deleted after the end of the call would
+    /// be lost. If the outcome is unknown, it checks whether the item still exists.
     /// </summary>
     private async Task Delete(ZooClient client, string item, CancellationToken cancellationToken)
     {
@@ -157,7 +157,8 @@ public sealed class DistributedQueue
             try
             {
                 cancellationToken.ThrowIfCancellationRequested();
-                await client.DeleteAsync(item, cancellationToken: CancellationToken.None).ConfigureAwait(IsSimulated);
+                await CallTime.WithoutTimeout(() => client.DeleteAsync(item, cancellationToken: CancellationToken.None))
+                    .ConfigureAwait(IsSimulated);
                 return;
             }
             catch (UnknownOutcomeException)

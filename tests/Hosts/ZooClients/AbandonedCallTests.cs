@@ -117,7 +117,7 @@ public sealed class AbandonedCallTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_dequeue_whose_delete_is_lost_ends_and_takes_no_item_later()
+    public async Task A_dequeue_whose_delete_is_lost_ends_with_its_connection_and_takes_no_item_later()
     {
         await new DistributedQueue(_client, "/queue").EnqueueAsync("item"u8.ToArray(), Cancel);
         var transport = new CutAtDelete(_transport);
@@ -126,7 +126,10 @@ public sealed class AbandonedCallTests : IAsyncLifetime
         await transport.HasCut.Task.WaitAsync(TestTimeout, Cancel);
         _ = taker.Session;   // waits for the event that has sent the delete, and sets its timer
         Advance(RequestTimeout);
-        await Fails<UnknownOutcomeException>(taking, "timed out");
+        Assert.False(taking.IsCompleted, "the reply may still come");
+        AdvanceUntil(SessionState.Suspended);
+        Advance(RequestTimeout);
+        await Assert.ThrowsAsync<UnknownOutcomeException>(() => taking.WaitAsync(TestTimeout, Cancel));
         Reconnect();
         Assert.Equal(1, await new DistributedQueue(_client, "/queue").CountAsync(Cancel));
     }
