@@ -68,8 +68,8 @@ tests:
       - { series: 'connection_rejected{instance="b"}', values: '10x20' }
       - { series: 'quorate_certificate_expiry_timestamp_seconds{instance="a"}', values: '864000x20' }
       - { series: 'quorate_certificate_expiry_timestamp_seconds{instance="b"}', values: '8640000x20' }
-      - { series: 'quorate_admission_queue_delay_ms{instance="a"}', values: '3000x20' }
-      - { series: 'quorate_admission_queue_delay_ms{instance="b"}', values: '0x13 3000 3000 0x4' }
+      - { series: 'quorate_admission_queue_delay_seconds{instance="a"}', values: '3x20' }
+      - { series: 'quorate_admission_queue_delay_seconds{instance="b"}', values: '0x13 3 3 0x4' }
       - { series: 'quorate_refused_reloads{instance="a"}', values: '1x20' }
       - { series: 'quorate_refused_reloads{instance="b"}', values: '0x20' }
     promql_expr_test:

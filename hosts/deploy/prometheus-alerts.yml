@@ -97,7 +97,7 @@ groups:
           description: The log names the limit. A single address may have maxClientCnxns connections.
 
       - alert: QuorateClientsWait
-        expr: quorate_admission_queue_delay_ms > 1000
+        expr: quorate_admission_queue_delay_seconds > 1
         for: 2m
         labels:
           severity: warning
