@@ -45,7 +45,7 @@ internal static class OverloadWorld
         const int Factor = 4;
         var clients = steady.Clients.Select(static plan => plan with { Promise = Promise.Recovers }).ToArray();
         // Heartbeats do not grow with the fleet, so further providers take their share.
-        var providers = clients[0] with { Count = steady.Members == 1 ? 131 : 160 };
+        var providers = clients[0] with { Count = steady.Members == 1 ? 135 : 160 };
         return steady with
         {
             Slowdown = steady.Slowdown / Factor,

@@ -9,7 +9,8 @@ public class DeploymentTests
     [Fact]
     public void A_member_is_busy_for_the_work_that_it_counts()
     {
-        const string OnlyWork = "members 1\nclient 1 workload=bulk operations=100\nprocess batch=0s input=0s send=0s";
+        const string OnlyWork =
+            "members 1\nclient 1 workload=bulk operations=100\nprocess batch=0s input=0s send=0s accept=0s connection=0s";
         var member = Run(OnlyWork + " work=1ms").Members[0];
         Assert.InRange(member.Processor.Busy.TotalMicroseconds / member.Server!.Work, 0.95, 1.05);
         Assert.Equal(TimeSpan.Zero, Run(OnlyWork + " work=0s").Members[0].Processor.Busy);
