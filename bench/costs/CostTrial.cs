@@ -37,7 +37,7 @@ internal sealed class CostTrial
     {
         _case = @case;
         var limits = new Limits();
-        var listBytes = limits.ListBytes >> @case[Dimension.ListLimitShift];
+        var listBytes = limits.MultiReadBytes >> @case[Dimension.ListLimitShift];
         _server = new(limits with { ListBytes = listBytes, MultiReadBytes = listBytes });
         _client = _server.Connect(Bytes(Address));
         Authenticate(_client, "u", @case[Dimension.Identities]);

@@ -44,7 +44,7 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IListener
         var socket = address.Bind(backlog: 512);
         socket.NoDelay = true;   // accepted sockets inherit both
         socket.SendBufferSize = 4 * WriteBytes;
-        (_find, _log, _unreadMax) = (find, log, limits.UnreadBytes);
+        (_find, _log, _unreadMax) = (find, log, limits.ClientBytes / 16);
         _slots = new(limits.HttpConnections);
         Endpoint = (IPEndPoint)socket.LocalEndPoint!;
         _isLocal = IPAddress.IsLoopback(Endpoint.Address);
@@ -94,7 +94,7 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IListener
             Interlocked.Add(ref _unread, -size);
             size = 0;
             page = Page.Text(
-                StatusCodes.Status503ServiceUnavailable, "Other callers have not read their pages (quorate.maxUnreadBytes). Try again.");
+                StatusCodes.Status503ServiceUnavailable, "Other callers have not read their pages (quorate.maxClientBytes). Try again.");
         }
         try
         {

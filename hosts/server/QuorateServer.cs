@@ -12,7 +12,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     : IHostedService, IDisposable
 {
     private const int MailboxInputs = 16 << 10;
-    private const long CongestionBytes = 128 << 10;
+    private const long CongestionBytes = 128 << 10, SharedFromBytes = 4 << 20;
 
     private const int ClientLines = 20;
 
@@ -21,7 +21,8 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     private static readonly TimeSpan FramesTimeout = TimeSpan.FromSeconds(1);
 
     private readonly RateLimitedLogger _clientLog = new(log, ClientLines, ClientLinesEvery);
-    private readonly OutputBudget _budget = new(CongestionBytes, options.Limits.UnreadBytesPerConnection, options.Limits.UnreadBytes);
+    private readonly OutputBudget _budget =
+        new(CongestionBytes, HostBuffers.RepliesOfOneMax(options.Limits), options.Limits.ClientBytes) { SharesFrom = SharedFromBytes };
     private readonly KernelMeters _meters = new();
     private ConnectionLimiter? _connectionLimiter;
     private ServerListeners? _listeners;
@@ -110,7 +111,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         {
             Gate = ClientServices.CreateGate(settings, options.Limits, _mailbox),
             IsListedDigest = digests is null ? null : id => digests.Current.Contains(id),
-            Requests = new(options.Limits.PartialRequestBytes),
+            Requests = new(options.Limits.ClientBytes),
             ReservedDescriptors = options.Limits.ReservedDescriptors,
         };
         _listeners = new(options, _links is null ? null : _links.Listen, Listener(services, tls), log);
@@ -131,10 +132,12 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
             Audit.Reported();
         }
         var trace = new LoggerTrace(log, _clientLog, Leaders, options.AuditsRequests ? Audit : null);
-        var server = new Server(settings, options.Limits, SecureRandom.Next(), trace);
+        var connectionBytes = tls is null ? ClientMemory.PlainConnectionBytes : ClientMemory.TlsConnectionBytes;
+        var limits = options.Limits with { ConnectionBytes = connectionBytes };
+        var server = new Server(settings, limits, SecureRandom.Next(), trace);
         Queries = new(_mailbox);
         var runner = new BatchRunner(
-            server, settings, options.Limits, _disk, _meters, _backups, Queries, _links, _listeners.Follow, services, sasl);
+            server, settings, limits, _disk, _meters, _backups, Queries, _links, _listeners.Follow, services, sasl, _connectionLimiter);
         _kernel = new(runner, _mailbox, log, lastRead: () => files.PathOrFolder(_disk.LastRead));
         _disk.Start();
         _kernel.Start();

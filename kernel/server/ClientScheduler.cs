@@ -50,6 +50,9 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
     /// <summary>Whether connections wait for a turn. Then run the next batch at once.</summary>
     public bool HasWork => _scheduled.Count > 0;
 
+    /// <summary>The size of the buffers that wait for a turn, in bytes.</summary>
+    internal long QueuedBytes => _queuedBytes;
+
     /// <summary>Sets the time of the batch, and tells the server which clients have stopped reading their replies.</summary>
     public void BeginBatch(ClockReading now)
     {

@@ -48,6 +48,8 @@ public enum InputKind : byte
     ClientsWait,
     /// <summary>The state of the host's admission gate, for the metrics; the bytes are an internal record.</summary>
     Admission,
+    /// <summary>The memory that the host holds for clients has changed; the bytes are an internal record.</summary>
+    HostBuffers,
 }
 
 /// <summary>The requests that an operator can send to a running server.</summary>

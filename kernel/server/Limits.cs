@@ -66,34 +66,20 @@ public sealed record Limits
     public int RequestsOutstanding { get; init; } = 200_000;
 
     /// <summary>
-    /// Memory for the unanswered requests and the identities of all connections, in bytes, with the unused parts of their buffers. Beyond
-    /// it, the connections that have the most are closed until a quarter of it is free.
+    /// Memory for all clients of this member, in bytes: connections, watches, requests, unread replies and cached replies. Each of them can
+    /// take most of it. Near the limit, large reads wait, and new watches and sessions are refused, unless a connection that holds far more
+    /// than the others can be closed (docs/design.md#the-budget-of-clients).
     /// </summary>
-    public long RequestBufferBytes { get; init; } = 16L << 30;
+    public long ClientBytes { get; init; } = 16L << 30;
+
+    /// <summary>What an idle connection counts towards <see cref="ClientBytes"/>. A host that has sockets sets it.</summary>
+    internal int ConnectionBytes { get; init; }
 
     /// <summary>
     /// Bytes of received requests that wait to be processed, of all connections. Beyond it, the server stops reading from connections that
     /// send until theirs are processed. Limit of the host.
     /// </summary>
     public long QueuedRequestBytes { get; init; } = 64L << 20;
-
-    /// <summary>
-    /// Bytes of large requests that are received in part, of all connections. Beyond it, the connection that has sent nothing for the
-    /// longest time is closed. Limit of the host.
-    /// </summary>
-    public long PartialRequestBytes { get; init; } = 16L << 30;
-
-    /// <summary>
-    /// Bytes of replies and events that a client has not read. At the limit, its connection is closed. The last reply may exceed it. Limit
-    /// of the host.
-    /// </summary>
-    public long UnreadBytesPerConnection { get; init; } = 32L << 20;
-
-    /// <summary>
-    /// Bytes of replies and events that all clients have not read. Beyond it, the connection that has read nothing for the longest time is
-    /// closed. Limit of the host.
-    /// </summary>
-    public long UnreadBytes { get; init; } = 256L << 20;
 
     /// <summary>
     /// Bytes of read replies per connection and batch; the last reply may exceed it. Further reads wait for the next batch. While the
@@ -108,10 +94,13 @@ public sealed record Limits
     public int MultiReadBytes { get; init; } = 16 << 20;
 
     /// <summary>
-    /// Bytes of the names in the reply to getChildren or getEphemerals. A longer list fails with SystemError, since a few requests for it
-    /// would use up the memory. The cache of large replies is emptied when it exceeds these bytes, or 16 MiB.
+    /// Bytes of the names in the reply to getChildren or getEphemerals. A longer list fails with SystemError, since other clients wait
+    /// while it is written. So does a long list for which <see cref="ClientBytes"/> has no room.
     /// </summary>
-    public int ListBytes { get; init; } = 16 << 20;
+    public int ListBytes { get; init; } = 64 << 20;
+
+    /// <summary>Bytes of a list that is answered however little memory is free. Only a getChildren can have a longer one.</summary>
+    internal int ShortListBytes => (int)Math.Min(ListBytes, Math.Max(FrameBytes, Math.Min(ClientBytes / 20, 16 << 20)));
 
     /// <summary>Bytes of a list of children from which it is cached. Only the simulator sets it.</summary>
     internal int CachedListBytes { get; init; } = 1024;
@@ -167,13 +156,8 @@ public sealed record Limits
     /// <summary>The number of sessions. Further sessions are refused. Replicated.</summary>
     public int Sessions { get; init; } = 1_000_000;
 
-    /// <summary>Watches per connection. Beyond it, the connection is closed.</summary>
-    public int WatchesPerConnection { get; init; } = 1_000_000;
-
-    /// <summary>
-    /// Bytes of all watches; each path counts once. Beyond it, the server closes the connection with the most. Its session continues.
-    /// </summary>
-    public long WatchBytes { get; init; } = 1L << 30;
+    /// <summary>Watches per connection; by default as many as fit into the memory. Beyond it, the connection is closed.</summary>
+    public int WatchesPerConnection { get; init; } = int.MaxValue;
 
     /// <summary>
     /// Notifications for one transaction. Beyond it, the connections of further watchers are closed. Their sessions continue, and the
@@ -262,7 +246,7 @@ public sealed record Limits
         Demand(InflightFrames >= 1 && InflightBytes >= 1, "InflightFrames and InflightBytes must be at least 1");
         Demand(LogRingEntries is >= 16 and <= 1 << 24, "LogRingEntries must be 16 to 16777216");
         Demand(RequestBytesPerConnection >= FrameBytes, "RequestBytesPerConnection must hold one frame of FrameBytes");
-        Demand(RequestBufferBytes >= FrameBytes, "RequestBufferBytes must hold one frame of FrameBytes");
+        Demand(ClientBytes >= FrameBytes, "ClientBytes must hold one frame of FrameBytes");
         Demand(WriteWindowFloor >= 1, "WriteWindowFloor must be at least 1");
         Demand(UnflushedBytes >= 0, "UnflushedBytes must not be negative");
         Demand(RequestsPerConnection >= 1, "RequestsPerConnection must be at least 1");
@@ -272,13 +256,11 @@ public sealed record Limits
         Demand(Connections >= 1 && Sessions >= 1 && Znodes >= 16, "Connections, Sessions and Znodes must be positive");
         Demand(PathDepth >= 8 && AclEntries >= 1 && AclBytes >= 0 && BytesPerAcl >= 64,
             "PathDepth must be at least 8, AclEntries at least 1, AclBytes not negative, BytesPerAcl at least 64");
-        Demand(WatchBytes >= FrameBytes, "WatchBytes must hold one path of FrameBytes");
         Demand(ConnectionsPerAddress >= 0 && TlsHandshakes >= 1 && PeerHandshakes >= 1 && ReservedDescriptors is null or >= 0,
             "ConnectionsPerAddress and ReservedDescriptors must not be negative, TlsHandshakes and PeerHandshakes must be at least 1");
         Demand(SaslExchanges >= 1 && HttpConnections >= 1, "SaslExchanges and HttpConnections must be at least 1");
-        Demand(PartialRequestBytes >= FrameBytes, "PartialRequestBytes must hold one frame of FrameBytes");
-        Demand(QueuedRequestBytes >= 1 && UnreadBytesPerConnection >= 1 && UnreadBytes >= 1 && MultiReadBytes >= 1 && ListBytes >= 1,
-            "QueuedRequestBytes, UnreadBytesPerConnection, UnreadBytes, MultiReadBytes and ListBytes must be at least 1");
+        Demand(QueuedRequestBytes >= 1 && MultiReadBytes >= 1 && ListBytes >= 1,
+            "QueuedRequestBytes, MultiReadBytes and ListBytes must be at least 1");
         Demand(EntriesPerBatch >= 1 && WorkPerBatch >= 1 && ListingLines >= 1 && ListingBytes >= 1,
             "EntriesPerBatch, WorkPerBatch, ListingLines and ListingBytes must be at least 1");
         Demand(WatchesPerConnection >= 1 && NotificationsPerTransaction >= 1 && AclEntriesPerTransaction >= 1,

@@ -148,6 +148,12 @@ public sealed class Server : IReplica
     /// <summary>The number of open client connections.</summary>
     internal int ConnectionCount => _context.Front?.ConnectionCount ?? 0;
 
+    /// <summary>The memory of the clients; null until recovery has ended.</summary>
+    internal ClientBudget? ClientBudget => _context.Front?.Budget;
+
+    /// <summary>Whether reads wait until the host reports less in <see cref="InputKind.HostBuffers"/>.</summary>
+    internal bool ReadsAwaitMemory => _context.Front?.ReadsAwaitMemory ?? false;
+
     /// <summary>The number of znodes, system nodes included.</summary>
     internal int ZnodeCount => _context.Machine.Tree.Count;
 
@@ -279,6 +285,9 @@ public sealed class Server : IReplica
             case InputKind.Admission when MemoryMarshal.TryRead(input.Bytes, out AdmissionReport report):
                 front?.Statistics.Count(report);
                 break;
+            case InputKind.HostBuffers when MemoryMarshal.TryRead(input.Bytes, out HostBuffers buffers):
+                front?.Budget.Host = buffers;
+                break;
             case InputKind.ClientStalled:
                 front?.Stalled(connection);
                 break;
@@ -383,7 +392,7 @@ public sealed class Server : IReplica
     }
 
     /// <summary>Tells the server that no effect refers to its cache of large replies any more.</summary>
-    internal void EffectsPerformed() => _context.Front?.Replies.Trim();
+    internal void EffectsPerformed() => _context.Front?.TrimReplies();
 
     /// <summary>Writes the records appended in this batch to the disk in one request. Call it once at the end of a batch.</summary>
     public void EndBatch(Effects effects)

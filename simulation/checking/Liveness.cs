@@ -112,7 +112,7 @@ internal sealed class Liveness(World world) : Checker
         if (link.AwaitsOnlyClose && world.HistoryCheckers.Expiry.IsClosedByClient(link.Session) && !world.Scenario.ChangesMembers
             && member is { Server.State: ServerState.Serving, Disk.HasFailed: false }
             && TrueTime.Later(_roleChangedAt, _installedAt) < world.Now
-            && member.Limits is { WatchBytes: > 1 << 20, NotificationsPerTransaction: > 1000 }
+            && member.Limits is { ClientBytes: > 1 << 20, NotificationsPerTransaction: > 1000 }
                 and { NotificationBytesPerTransaction: > 1000, AclEntriesPerTransaction: > 1000 })   // smaller ones close connections
             world.Checkers.Report("CloseReply", $"Member {member.Id} drops {link.Client.Name} without the reply to its closeSession.");
     }

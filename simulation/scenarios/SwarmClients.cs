@@ -125,7 +125,7 @@ internal static class SwarmClients
                 Connections = Sometimes(scenario.Clients.Count + 1, limits.Connections),
                 RequestsOutstanding = Sometimes(limits.RequestsPerConnection, limits.RequestsOutstanding),
                 WatchesPerConnection = Sometimes(4 + chance.Below(20), limits.WatchesPerConnection),
-                WatchBytes = Sometimes(Math.Max(64 << 10, limits.FrameBytes), limits.WatchBytes),
+                ClientBytes = Sometimes(Math.Max(1 << 20, limits.FrameBytes), limits.ClientBytes),
                 NotificationsPerTransaction = Sometimes(3, limits.NotificationsPerTransaction),
                 NotificationBytesPerTransaction = Sometimes(100, limits.NotificationBytesPerTransaction),
             },

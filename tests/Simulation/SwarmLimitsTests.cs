@@ -11,12 +11,11 @@ public sealed class SwarmLimitsTests
     [
         // Only the TCP host enforces these.
         nameof(Limits.ConnectionsPerAddress), nameof(Limits.TlsHandshakes), nameof(Limits.PeerHandshakes), nameof(Limits.SaslExchanges),
-        nameof(Limits.HttpConnections), nameof(Limits.ReservedDescriptors), nameof(Limits.PartialRequestBytes),
-        nameof(Limits.UnreadBytesPerConnection), nameof(Limits.UnreadBytes),
+        nameof(Limits.HttpConnections), nameof(Limits.ReservedDescriptors), nameof(Limits.ConnectionBytes),
         // No simulated client sends four-letter words, and the guarantees assume forceSync.
         nameof(Limits.ListingLines), nameof(Limits.ListingBytes), nameof(Limits.UnflushedBytes),
-        // These cannot be smaller than a frame, which the requests of a simulated client rarely fill.
-        nameof(Limits.RequestBytesPerConnection), nameof(Limits.RequestBufferBytes),
+        // This cannot be smaller than a frame, which the requests of a simulated client rarely fill.
+        nameof(Limits.RequestBytesPerConnection),
         // This is no limit. A scenario has it beside its limits.
         nameof(Limits.FirstSequenceNumber),
     ];

@@ -174,10 +174,8 @@ internal sealed class ServerOptionsBuilder
         limits = Audit ? limits with { UncommittedBytes = LogPacer.UncommittedBytes } : limits;
         foreach (var change in LimitChanges)
             limits = change(limits);
-        CheckHoldsFrame(limits.WatchBytes, "quorate.maxWatchBytes", "path", frame);
         CheckHoldsFrame(limits.RequestBytesPerConnection, "quorate.maxRequestBytesPerConnection", "request", frame);
-        CheckHoldsFrame(limits.RequestBufferBytes, "quorate.maxRequestBufferBytes", "request", frame);
-        CheckHoldsFrame(limits.PartialRequestBytes, "quorate.maxPartialRequestBytes", "request", frame);
+        CheckHoldsFrame(limits.ClientBytes, "quorate.maxClientBytes", "request", frame);
         if (limits.ReservedDescriptors > FileDescriptors.Max - FileDescriptors.ReserveMin)   // the open files of the server need those
             throw Refused($"quorate.reservedDescriptors ({limits.ReservedDescriptors}) leaves no descriptors for clients: the process may "
                 + $"open {FileDescriptors.Max} files and connections (ulimit -n, LimitNOFILE)");

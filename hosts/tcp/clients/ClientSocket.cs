@@ -24,7 +24,7 @@ internal enum PauseReasons : byte
 internal sealed class ClientSocket : ScheduledConnection
 {
     private const int ReceiveBytesMin = ReceiveBuffers.SmallBytes;
-    private const int ReceiveBytesMax = 32 << 10;
+    private const int ReceiveBytesMax = RequestBudget.ReadAheadBytes;
 
     /// <summary>Stop reading at this many unprocessed bytes; resume at half.</summary>
     private const int QueuedBytesMax = 64 << 10;
@@ -84,6 +84,8 @@ internal sealed class ClientSocket : ScheduledConnection
     /// <summary>Called once, when the connection is released.</summary>
     public Action? Ended { get; set; }
 
+    private bool ReadsAhead => _receiveBytes > ReceiveBuffers.UsualBytes;
+
     /// <summary>Receives until the connection ends.</summary>
     public async Task Run()
     {
@@ -126,7 +128,7 @@ internal sealed class ClientSocket : ScheduledConnection
     public override void Release(byte[] buffer)
     {
         Processed(buffer.Length);
-        ReceiveBuffers.Return(buffer);
+        ReceiveBuffers.Return(buffer, _services.Requests.IsAtPeak);
     }
 
     /// <summary>Pauses or resumes reading. A connection that is being closed is not paused, since the loop must reach its end.</summary>
@@ -184,7 +186,7 @@ internal sealed class ClientSocket : ScheduledConnection
                 if (Volatile.Read(ref _release) is { } release)
                     await release.Task;
                 if (held == buffer.Length)
-                    buffer = ReceiveBuffers.Double(buffer);
+                    buffer = ReceiveBuffers.Double(buffer, _services.Requests.IsAtPeak);
                 if (!_hungUp)   // an evicted connection must not take its memory again
                     Count(buffer.Length);
                 var received = await _inputs.Receive(buffer.AsMemory(held));
@@ -226,15 +228,17 @@ internal sealed class ClientSocket : ScheduledConnection
         }
         finally
         {
-            ReceiveBuffers.Return(buffer);
+            ReceiveBuffers.Return(buffer, dropsLarge: true);
             Count(0);
+            SetReceiveBytes(ReceiveBytesMin);
         }
     }
 
-    /// <summary>Counts the size of the current buffer if it is a large one.</summary>
+    /// <summary>Counts the size of the current buffer if it has grown for a large request.</summary>
     private void Count(int bufferBytes)
     {
-        if (bufferBytes > 2 * ReceiveBytesMax)
+        var countedElsewhere = ReadsAhead ? ReceiveBytesMax : ReceiveBuffers.UsualBytes;
+        if (bufferBytes > countedElsewhere)
             _services.Requests.Set(_largeRequest ??= new() { Evicted = OnRequestEvicted }, bufferBytes);
         else if (_largeRequest is not null)
         {
@@ -308,7 +312,7 @@ internal sealed class ClientSocket : ScheduledConnection
     private void OnRequestEvicted()
     {
         HostLog.ClientRefused(
-            _services.Log, Remote, "the incomplete requests of all clients use too much memory (quorate.maxPartialRequestBytes)");
+            _services.Log, Remote, "the incomplete requests of all clients use too much memory (quorate.maxClientBytes)");
         Abort();
     }
 
@@ -330,9 +334,19 @@ internal sealed class ClientSocket : ScheduledConnection
     private void Adapt(int filled, int room)
     {
         if (filled == room)
-            _receiveBytes = Math.Clamp(_receiveBytes * 2, ReceiveBuffers.UsualBytes, ReceiveBytesMax);
+            SetReceiveBytes(Math.Clamp(_receiveBytes * 2, ReceiveBuffers.UsualBytes, ReceiveBytesMax));
         else if (filled < _receiveBytes / 4)
-            _receiveBytes = Math.Max(_receiveBytes / 2, ReceiveBytesMin);
+            SetReceiveBytes(Math.Max(_receiveBytes / 2, ReceiveBytesMin));
+    }
+
+    private void SetReceiveBytes(int bytes)
+    {
+        var willReadAhead = bytes > ReceiveBuffers.UsualBytes;
+        if (willReadAhead && !ReadsAhead && !_services.Requests.TryBeginReadAhead())
+            return;
+        if (ReadsAhead && !willReadAhead)
+            _services.Requests.EndReadAhead();
+        _receiveBytes = bytes;
     }
 
     private QueuedInput Opened()

@@ -17,10 +17,14 @@ internal sealed class ConnectionLimiter(int perAddressMax, int max)
     private readonly Dictionary<IPAddress, int> _byAddress = [];
     private int _count;
     private long _shortUntil;
+    private long _affordable = long.MaxValue;
 
     public int Count => Volatile.Read(ref _count);
 
-    public int Max => max;
+    public int Max => (int)Math.Min(max, Affordable);
+
+    /// <summary>The number of connections for which there is memory.</summary>
+    public long Affordable { get => Volatile.Read(ref _affordable); set => Volatile.Write(ref _affordable, value); }
 
     /// <summary>Whether the total is reached, or descriptors were missing just now.</summary>
     public ConnectionShortage Shortage
@@ -43,6 +47,8 @@ internal sealed class ConnectionLimiter(int perAddressMax, int max)
         {
             if (_count >= max)
                 return $"the limit of {max} connections is reached (maxCnxns)";
+            if (_count >= Affordable)
+                return "the memory for clients is full (quorate.maxClientBytes)";
             var ofAddress = _byAddress.GetValueOrDefault(address);
             if (perAddressMax > 0 && ofAddress >= perAddressMax)
                 return $"the limit of {perAddressMax} connections from its address is reached (maxClientCnxns)";

@@ -19,6 +19,7 @@ internal sealed class BatchRunner : IBatchRunner
     private readonly RefusedConnections _refused;
     private readonly SocketGate _gate;
     private readonly SaslExchanges? _sasl;
+    private readonly ClientMemory _memory;
     private readonly Clients _clients = new();
     private readonly Peers _peers = new();
     private readonly LoadDetector _load = new();
@@ -36,7 +37,8 @@ internal sealed class BatchRunner : IBatchRunner
     /// </remarks>
     public BatchRunner(
         Server server, Settings settings, Limits limits, DiskThreads disk, KernelMeters meters, BackupRequests backups,
-        KernelQueries queries, PeerLinks? links, Action<MemberList> listChanged, ClientServices services, SaslExchanges? sasl)
+        KernelQueries queries, PeerLinks? links, Action<MemberList> listChanged, ClientServices services, SaslExchanges? sasl,
+        ConnectionLimiter connections)
     {
         (_server, _id) = (server, settings.Id);
         _scheduler = new(settings, limits, new(this)) { IsListedDigest = services.IsListedDigest };
@@ -50,6 +52,7 @@ internal sealed class BatchRunner : IBatchRunner
         _refused = services.Refused;
         _gate = services.Gate;
         _sasl = sasl;
+        _memory = new(settings, limits, services, connections);
     }
 
     /// <summary>Whether the data are those of an ensemble with other voters, although the configuration names no other member.</summary>
@@ -64,7 +67,9 @@ internal sealed class BatchRunner : IBatchRunner
 
     public bool AllowsInline => _server.State is ServerState.Serving && !_load.IsHigh;
 
-    public Instant NextDeadline => _scheduler.HasWork ? Instant.Origin : Instant.Earlier(_server.NextDeadline, _meters.NextPublish);
+    public Instant NextDeadline => _scheduler.HasWork
+        ? Instant.Origin
+        : Instant.Earlier(_server.NextDeadline, Instant.Earlier(_meters.NextPublish, _memory.NextDeadline));
 
     public void Run(ReadOnlySpan<QueuedInput> inputs, int inOrder, int queued)
     {
@@ -74,12 +79,14 @@ internal sealed class BatchRunner : IBatchRunner
         if (inputs.IsEmpty)
             Deliver(InputKind.Tick, now, 0, []);
         ReportWaitingClients(now);
+        ReportBuffers(now);
         _scheduler.BeginBatch(now);
         foreach (ref readonly var input in inputs)
             Receive(in input, now);
         _scheduler.Serve(inOrder, queued);
         _driver.EndBatch();
         Flush();
+        _memory.Enforce(_server, _scheduler.QueuedBytes, now.Instant);
         UpdateMembers();
         if (isServing)
             HostMeters.Batch(inputs.Length, SystemClock.Instant() - now.Instant);
@@ -110,6 +117,13 @@ internal sealed class BatchRunner : IBatchRunner
             return;
         _clientsWait = !_clientsWait;
         Deliver(InputKind.ClientsWait, now, _clientsWait ? 1u : 0, []);
+    }
+
+    private void ReportBuffers(ClockReading now)
+    {
+        var buffers = _memory.Measure(_server, _scheduler.QueuedBytes);
+        if (_server.ClientBudget is { } budget && budget.Host != buffers)
+            Deliver(InputKind.HostBuffers, now, 0, MemoryMarshal.AsBytes([buffers]));
     }
 
     /// <summary>Applies a change of the member list: connects to the members, and listens on the ports that the others use.</summary>

@@ -24,16 +24,10 @@ internal static class MemoryBasedLimits
             AclBytes = Share(256, 0, limits.AclBytes),
             Sessions = (int)Share(10_000, 1000, limits.Sessions),
 
-            Connections = (int)Share(100_000, 100, limits.Connections),
-            WatchBytes = Share(32, frame, limits.WatchBytes),
+            ClientBytes = Math.Max(12L * frame, Math.Min(memory * 3 / 10, limits.ClientBytes)),
             RequestsOutstanding = (int)Share(2000, limits.RequestsPerConnection, limits.RequestsOutstanding),
             RequestBytesPerConnection = (int)perConnection,
-            RequestBufferBytes = Share(8, 8 * perConnection, limits.RequestBufferBytes),
-            QueuedRequestBytes = Share(32, 0, limits.QueuedRequestBytes),
-            PartialRequestBytes = Share(16, 4L * frame, limits.PartialRequestBytes),
-            UnreadBytesPerConnection = Share(32, 2L * frame, limits.UnreadBytesPerConnection),
-            UnreadBytes = Share(16, 4L * frame, limits.UnreadBytes),
-            ListBytes = (int)Share(64, frame, limits.ListBytes),
+            QueuedRequestBytes = Share(64, 0, limits.QueuedRequestBytes),
             MultiReadBytes = (int)Share(64, frame, limits.MultiReadBytes),
             NotificationBytesPerTransaction = Share(64, frame, limits.NotificationBytesPerTransaction),
 

@@ -1,5 +1,12 @@
 namespace Quorate.Hosts.Tcp;
 
+/// <summary>A part of a connection that can wait in an <see cref="EvictionQueue{T}"/>.</summary>
+internal interface IEvictable
+{
+    /// <summary>The <see cref="Environment.TickCount64"/> of its last progress. Only the queue uses it.</summary>
+    long WaitsSince { get; set; }
+}
+
 /// <summary>The connections that hold memory while they wait for their clients, in the order of their last progress. Thread-safe.</summary>
 /// <remarks>
 /// At a limit, the server closes the connection that has waited longest. The size of a request or reply is no guide: a healthy client that
@@ -7,7 +14,7 @@ namespace Quorate.Hosts.Tcp;
 /// </remarks>
 /// <typeparam name="T">The part of a connection that holds the memory.</typeparam>
 internal sealed class EvictionQueue<T>
-    where T : class
+    where T : class, IEvictable
 {
     private readonly object _gate = new();
     private readonly LinkedList<T> _waiting = [];
@@ -18,6 +25,7 @@ internal sealed class EvictionQueue<T>
         lock (_gate)
         {
             connection.List?.Remove(connection);
+            connection.Value.WaitsSince = Environment.TickCount64;
             _waiting.AddLast(connection);
         }
     }
@@ -32,12 +40,12 @@ internal sealed class EvictionQueue<T>
             connection.List?.Remove(connection);
     }
 
-    /// <summary>Removes and returns the connection that has waited longest; null if none waits.</summary>
-    public T? TakeOldest()
+    /// <summary>Removes and returns the connection that has waited longest; null if none has waited for so long.</summary>
+    public T? TakeOldest(TimeSpan atLeast = default)
     {
         lock (_gate)
         {
-            if (_waiting.First is not { } oldest)
+            if (_waiting.First is not { } oldest || Environment.TickCount64 - oldest.Value.WaitsSince < atLeast.TotalMilliseconds)
                 return null;
             _waiting.RemoveFirst();
             return oldest.Value;

@@ -13,6 +13,7 @@ internal static class ReceiveBuffers
     /// <summary>The size for a connection that sends a few requests at a time.</summary>
     public const int UsualBytes = 4 << 10;
 
+    private const int LargeBytes = 64 << 10;
     private const int PooledMax = 4096;
 
     private static readonly Stack<byte[]> Small = new(), Usual = new();
@@ -32,16 +33,19 @@ internal static class ReceiveBuffers
     }
 
     /// <summary>Replaces a full buffer. It grows with the bytes received, since a peer can announce any length at no cost.</summary>
-    public static byte[] Double(byte[] full)
+    public static byte[] Double(byte[] full, bool dropsLarge = false)
     {
         var larger = Rent(full.Length * 2);
         full.CopyTo(larger, 0);
-        Return(full);
+        Return(full, dropsLarge);
         return larger;
     }
 
-    public static void Return(byte[] buffer)
+    /// <summary>Takes a buffer back. With <paramref name="dropsLarge"/>, a large one is left to the garbage collector.</summary>
+    public static void Return(byte[] buffer, bool dropsLarge = false)
     {
+        if (dropsLarge && buffer.Length > LargeBytes)
+            return;
         if (buffer.Length is not (SmallBytes or UsualBytes))
         {
             ArrayPool<byte>.Shared.Return(buffer);

@@ -9,10 +9,11 @@ namespace Quorate.Hosts.Tcp;
 /// without unsent data holds no buffer. For large outputs, buffers stop growing at a certain size and form a queue, so that little memory
 /// is unused.
 /// </remarks>
-internal sealed class SocketOutput(Transport transport, OutputBudget budget)
+internal sealed class SocketOutput(Transport transport, OutputBudget budget) : IEvictable
 {
     private const int FirstBytes = 1 << 10;
     private const int FullBytes = 64 << 10;
+    private const int SegmentsKept = 32;
 
     /// <summary>The size from which a send of its own costs less than copying the bytes.</summary>
     private const int DirectBytes = 32 << 10;
@@ -20,12 +21,16 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget)
     /// <summary>The same for the first frames of a batch. Usually no others follow, so their send replaces that of the flush.</summary>
     private const int FirstDirectBytes = 4 << 10;
 
+    /// <summary>The length and the header of a reply. They differ between the clients that read the same znode.</summary>
+    private const int HeaderBytes = 20;
+
     private readonly object _gate = new();
-    private readonly Queue<byte[]> _full = new(0);
+    private readonly Queue<Segment> _full = new(0);
     private byte[] _filling = [];
     private int _filled;
     private bool _sending;
-    private int _takenBytes;
+    private Segment _taken = Segment.Empty;
+    private byte[]? _sharedInFlight;   // of the thread that sends
     private LinkedListNode<SocketOutput>? _node;
     private bool _ending;
     private bool _over;
@@ -40,6 +45,8 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget)
 
     /// <summary>Called by <see cref="Evict"/> with the number of bytes that were dropped. It must reset the connection.</summary>
     public Action<long>? Evicted { get; init; }
+
+    long IEvictable.WaitsSince { get; set; }
 
     /// <summary>Whether data were appended since the last flush. Kernel thread only.</summary>
     public bool Unflushed { get; set; }
@@ -64,9 +71,11 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget)
     /// <remarks>Large frames are sent at once. Only what the socket does not take is copied.</remarks>
     public bool Append(ReadOnlySpan<byte> frames)
     {
-        if (frames.Length >= (Unflushed ? DirectBytes : FirstDirectBytes))
-            frames = frames[SendDirectly(frames)..];
-        return frames.IsEmpty || Append([], frames);
+        var isDirect = frames.Length >= (Unflushed ? DirectBytes : FirstDirectBytes);
+        var sent = isDirect ? SendDirectly(frames) : 0;
+        if (frames.Length - sent >= DirectBytes && budget.UnsentBytes >= budget.SharesFrom)
+            return AppendShared(frames, sent);
+        return sent == frames.Length || Append([], frames[sent..]);
     }
 
     /// <summary>Appends a header and its body without anything in between. Returns false if the peer is too slow to be kept.</summary>
@@ -153,6 +162,30 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget)
         Evicted?.Invoke(dropped);
     }
 
+    /// <summary>Appends the rest of a large reply. Its chunks begin at the same places for all clients, however much was sent.</summary>
+    private bool AppendShared(ReadOnlySpan<byte> frames, int sent)
+    {
+        var chunksBegun = (sent - HeaderBytes + FullBytes - 1) / FullBytes;
+        var sharedFrom = Math.Min(frames.Length, HeaderBytes + chunksBegun * FullBytes);
+        lock (_gate)
+        {
+            if (_over || _ending)
+                return true;
+            if (!budget.Take(UnsentBytes, frames.Length - sent))
+                return false;
+            Interlocked.Add(ref _unsentBytes, frames.Length - sent);
+            Fill(frames[sent..sharedFrom]);
+            if (_filled > 0)
+                _full.Enqueue(CutFilling());
+            for (var start = sharedFrom; start < frames.Length; start += FullBytes)
+            {
+                var chunk = budget.Shared.Acquire(frames.Slice(start, Math.Min(FullBytes, frames.Length - start)));
+                _full.Enqueue(new(chunk.Bytes, chunk.Bytes.Length, chunk));
+            }
+            return true;
+        }
+    }
+
     /// <summary>Sends bytes without a copy, if all earlier ones can be sent before. Returns how many the socket has taken.</summary>
     private int SendDirectly(ReadOnlySpan<byte> bytes)
     {
@@ -192,7 +225,7 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget)
     /// <summary>Continues after a buffer was sent. Returns the next buffer, or false if nothing is left to send.</summary>
     private bool Next(ref byte[] buffer, ref int length)
     {
-        ArrayPool<byte>.Shared.Return(buffer);
+        Recycle(buffer);
         HostMeters.BytesSent.Add(length);
         int sent;
         bool more, isLast;
@@ -206,6 +239,8 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget)
                 (buffer, length) = Take();
             else
                 budget.Waiting.Remove(_node);
+            if (!more && _full.Capacity > SegmentsKept)
+                _full.TrimExcess();
         }
         Settle(sent);
         if (isLast)
@@ -216,7 +251,7 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget)
     /// <summary>Ends the output after a failed send. The receiving side detects the failure as well.</summary>
     private void Break(byte[] buffer)
     {
-        ArrayPool<byte>.Shared.Return(buffer);
+        Recycle(buffer);
         budget.Waiting.Remove(_node);
         lock (_gate)
         {
@@ -236,9 +271,10 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget)
     /// <summary>Gives the bytes of the buffer that was taken last back to the budget, once. Returns their number.</summary>
     private int ReleaseTaken()
     {
-        var bytes = _takenBytes;
-        _takenBytes = 0;
-        budget.Give(bytes);
+        var bytes = _taken.Length;
+        budget.CountOverhead(-transport.MemoryToSend(bytes));
+        Release(_taken);
+        _taken = Segment.Empty;
         return bytes;
     }
 
@@ -254,21 +290,48 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget)
 
     private (byte[] Buffer, int Length) Take()
     {
-        if (_full.TryDequeue(out var full))
-            return (full, _takenBytes = FullBytes);
-        var taken = (_filling, _takenBytes = _filled);
+        _taken = _full.TryDequeue(out var full) ? full : CutFilling();
+        _sharedInFlight = _taken.Shared?.Bytes;
+        budget.CountOverhead(transport.MemoryToSend(_taken.Length));
+        return (_taken.Buffer, _taken.Length);
+    }
+
+    private Segment CutFilling()
+    {
+        var segment = new Segment(_filling, _filled);
         _filling = [];
         _filled = 0;
-        return taken;
+        return segment;
+    }
+
+    /// <summary>Gives the memory of a segment back to the budget.</summary>
+    private void Release(in Segment segment)
+    {
+        budget.Give(segment.Length);
+        budget.CountOverhead(-segment.UnusedBytes);
+        if (segment.Shared is { } shared)
+            budget.Shared.Release(shared);
+    }
+
+    /// <summary>Returns the buffer of a send that has ended to its pool.</summary>
+    private void Recycle(byte[] buffer)
+    {
+        if (buffer != _sharedInFlight)
+            ArrayPool<byte>.Shared.Return(buffer);
+        _sharedInFlight = null;
     }
 
     private void Forget()
     {
         Settle(ReleaseTaken());
-        while (HasMore)
+        if (_filled > 0)
+            _full.Enqueue(CutFilling());
+        while (_full.TryDequeue(out var segment))
         {
-            ArrayPool<byte>.Shared.Return(Take().Buffer);
-            Settle(ReleaseTaken());
+            if (segment.Shared is null)
+                ArrayPool<byte>.Shared.Return(segment.Buffer);
+            Release(segment);
+            Settle(segment.Length);
         }
     }
 
@@ -277,16 +340,14 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget)
         while (!bytes.IsEmpty)
         {
             if (_filled == FullBytes)
-            {
-                _full.Enqueue(_filling);
-                _filling = [];
-                _filled = 0;
-            }
+                _full.Enqueue(CutFilling());
+            var unusedBefore = new Segment(_filling, _filled).UnusedBytes;
             var part = Math.Min(bytes.Length, FullBytes - _filled);
             if (_filling.Length - _filled < part)
                 Grow(part);
             bytes[..part].CopyTo(_filling.AsSpan(_filled));
             _filled += part;
+            budget.CountOverhead(new Segment(_filling, _filled).UnusedBytes - unusedBefore);
             bytes = bytes[part..];
         }
     }
@@ -298,5 +359,14 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget)
         if (_filling.Length > 0)
             ArrayPool<byte>.Shared.Return(_filling);
         _filling = larger;
+    }
+
+    /// <summary>The first bytes of a pooled buffer, or a shared chunk.</summary>
+    private readonly record struct Segment(byte[] Buffer, int Length, SharedChunks.Chunk? Shared = null)
+    {
+        public static readonly Segment Empty = new([], 0);
+
+        /// <summary>The rest of the buffer. That of the smallest buffer is part of what each connection counts.</summary>
+        public int UnusedBytes => Buffer.Length > FirstBytes ? Buffer.Length - Length : 0;
     }
 }

@@ -13,6 +13,9 @@ internal abstract class Transport : IDisposable
     /// <summary>Sends at least one of <paramref name="bytes"/>; waits if the socket is full. Returns the number of bytes sent.</summary>
     public abstract ValueTask<int> Send(ReadOnlyMemory<byte> bytes);
 
+    /// <summary>Returns the memory that the transport itself holds during a <see cref="Send"/> of so many bytes.</summary>
+    public virtual int MemoryToSend(int bytes) => 0;
+
     /// <summary>Closes both directions in order. A pending receive returns 0. Never throws, even if the peer has closed already.</summary>
     public abstract ValueTask Shutdown();
 

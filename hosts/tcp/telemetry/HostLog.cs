@@ -10,7 +10,7 @@ internal static partial class HostLog
     public static partial void ClientRefused(ILogger log, EndPoint client, string fault);
 
     [LoggerMessage(3, LogLevel.Warning, "Closed the connection of {Client}: it does not read its input, and {Unsent} bytes are unsent "
-        + "(quorate.maxUnreadBytesPerConnection, quorate.maxUnreadBytes).")]
+        + "(quorate.maxClientBytes).")]
     public static partial void SlowReader(ILogger log, EndPoint client, long unsent);
 
     [LoggerMessage(4, LogLevel.Warning, "Refused a connection from {Client}: {Reason}.")]

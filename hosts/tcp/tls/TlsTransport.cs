@@ -11,6 +11,9 @@ internal sealed class TlsTransport(Socket socket, SslStream stream, WorkerThread
 
     public override ValueTask<int> Receive(Memory<byte> buffer) => stream.ReadAsync(buffer);
 
+    /// <summary>The encrypted copy lies in a pooled array, which can be twice as large.</summary>
+    public override int MemoryToSend(int bytes) => 2 * bytes;
+
     public override int TrySend(ReadOnlySpan<byte> bytes) => 0;
 
     public override async ValueTask<int> Send(ReadOnlyMemory<byte> bytes)

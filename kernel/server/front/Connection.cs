@@ -128,13 +128,19 @@ internal sealed class Connection(ConnectionId id, int slot, byte[] endpoint, Wal
     public int ReadBatchBytes { get; set; }
     /// <summary>Whether the connection has used its read bytes of the batch.</summary>
     public bool HasUsedReadBatch { get; set; }
+    /// <summary>Whether its next read is among the <see cref="WaitingReads"/>.</summary>
+    public bool AwaitsMemory { get; set; }
+    /// <summary>Whether its next read has had its turn there.</summary>
+    public bool HasAwaitedMemory { get; set; }
+    /// <summary>The number of its places in the queue of ready reads that are void, because these reads had to wait.</summary>
+    public int WithdrawnReads { get; set; }
     /// <summary>Whether the client does not read its replies.</summary>
     public bool IsStalled { get; set; }
 
     /// <summary>While it is stalled: the requests that were unanswered at the beginning or have come since, and their bytes.</summary>
     public (int Requests, long Bytes) Unread { get; set; }
     /// <summary>The records of requests that could not be served at once.</summary>
-    public ByteQueue Records { get; private set; } = new();
+    public ByteQueue Records { get; set; } = new();
 
     /// <summary>The memory for requests and identities, in bytes. The arena of early frames is at least half full.</summary>
     public long BufferBytes =>
@@ -151,6 +157,9 @@ internal sealed class Connection(ConnectionId id, int slot, byte[] endpoint, Wal
     public bool IsListedHeld { get; set; }
     /// <summary>Whether the connection waits until consensus accepts proposals again.</summary>
     public bool AwaitsRoom { get; set; }
+
+    /// <summary>The most bytes that its watches have had.</summary>
+    public long MostWatchBytes { get; set; }
 
     /// <summary>The number of the last watch event checked for this connection, so that one change sends one event.</summary>
     public ulong LastEvent { get; set; }

@@ -36,6 +36,13 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
     /// <summary>The memory for the requests and identities of all connections, in bytes, as last counted.</summary>
     public long BufferBytes { get; private set; }
 
+    /// <summary>The memory of connections and watches, in bytes.</summary>
+    public long LastingBytes => (long)Count * limits.ConnectionBytes + watches.Bytes;
+
+    /// <summary>The limit of <see cref="BufferBytes"/>: most of what connections and watches leave. Replies need the rest.</summary>
+    private long BufferBytesMax =>
+        Math.Max((limits.ClientBytes / 16 * 15 - LastingBytes - watches.FreeBytes) / 4 * 3, limits.ClientBytes / 32);
+
     /// <summary>The highest slot ever used, plus 1.</summary>
     public int Slots => _slots.Count;
 
@@ -149,13 +156,13 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
             Remove(connection);
     }
 
-    /// <summary>Counts the buffers of a connection again, and enforces <see cref="Limits.RequestBufferBytes"/>.</summary>
+    /// <summary>Counts the buffers of a connection again, and enforces <see cref="BufferBytesMax"/>.</summary>
     public void CountBuffers(Connection connection, Effects effects)
     {
         if (connection.IsGone)
             return;
         Recount(connection);
-        if (BufferBytes > limits.RequestBufferBytes)
+        if (BufferBytes > BufferBytesMax)
             ShrinkBuffers(effects);
     }
 
@@ -293,12 +300,12 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
                 Recount(connection);
                 largest = Math.Max(largest, connection.CountedBufferBytes);
             }
-        var wanted = limits.RequestBufferBytes / 4 * 3;
+        var wanted = BufferBytesMax / 4 * 3;
         for (var least = largest; BufferBytes > wanted; least /= 2)
             for (var slot = 0; slot < _slots.Count && BufferBytes > wanted; slot++)
                 if (_slots[slot] is { } connection && connection.CountedBufferBytes >= least)
                     Refuse(connection, $"the unanswered requests of all clients take more than {wanted} bytes, "
-                        + "and it has the most (quorate.maxRequestBufferBytes)", effects);
+                        + "and it has the most (quorate.maxClientBytes)", effects);
     }
 
     private void Remove(Connection connection)

@@ -35,18 +35,20 @@ internal sealed class Front
         _fourLetterWords = new(settings, limits);
         _watchTable = new(random.Next());
         _connections = new(settings, limits, _watchTable, Statistics, trace);
+        Replies = new(machine.Tree, limits);
+        Budget = new(settings, limits, _connections, _watchTable, Replies);
         _authentication = new(settings, limits, _connections, Statistics, audit);
         TouchReports = new(incarnation);
         _touches = new(replication, machine, Expiry, TouchReports);
         _throttle = new(settings, limits, _connections, _touches);
         _writeWindow = new(limits.WriteWindowFloor, members: Math.Max(1, settings.Ensemble.Count));
         _waitingConnections = new(replication, _throttle, _writeWindow);
-        _handshake = new(context, random, _connections, _touches, _waitingConnections, _writeWindow);
+        _handshake = new(context, random, _connections, _touches, _waitingConnections, _writeWindow, Budget);
         _watches = new(_watchTable, _connections, machine, settings, limits);
-        Replies = new(machine.Tree, limits);
-        var reads = new Reads(machine, settings, limits, _connections, Replies);
-        var watchRequests = new WatchRequests(_watches, _watchTable, new(_watches, _connections, machine), _connections, machine);
-        _pipeline = new(context, _connections, _touches, _throttle, _waitingConnections, reads, watchRequests, _writeWindow);
+        var reads = new Reads(machine, settings, limits, _connections, Replies, Budget);
+        var replay = new WatchReplay(_watches, _connections, machine, Budget);
+        var watchRequests = new WatchRequests(_watches, _watchTable, replay, _connections, machine, Budget);
+        _pipeline = new(context, _connections, _touches, _throttle, _waitingConnections, reads, watchRequests, _writeWindow, Budget);
         _readOnly = new(incarnation, _connections, machine);
     }
 
@@ -58,6 +60,9 @@ internal sealed class Front
 
     /// <summary>The bodies of large replies.</summary>
     public ReplyCache Replies { get; }
+
+    /// <summary>The memory of the clients.</summary>
+    public ClientBudget Budget { get; }
 
     /// <summary>The counters.</summary>
     public ServerStatistics Statistics { get; }
@@ -355,14 +360,21 @@ internal sealed class Front
     /// <summary>Whether reads wait for the next batch because their connections have used their read bytes of this one.</summary>
     public bool AnyReadWaits => _pipeline.AnyReadWaits;
 
-    /// <summary>Whether watches of closed connections are left to be removed in the next batch.</summary>
-    public bool HasUnusedWatches => _connections.HasUnusedWatches;
+    /// <summary>Whether watches of closed connections, or their free slots, are left to be removed in the next batch.</summary>
+    public bool HasUnusedWatches => _connections.HasUnusedWatches || Budget.HasSlotsToRelease;
+
+    /// <inheritdoc cref="Pipeline.ReadsAwaitMemory"/>
+    public bool ReadsAwaitMemory => _pipeline.ReadsAwaitMemory;
+
+    /// <summary>Keeps the cache of large replies within its limits. Call this only while no effect refers to it.</summary>
+    public void TrimReplies() => Replies.Trim(Budget.Free);
 
     /// <summary>Begins a batch: connections that had used their read bytes of the last one continue.</summary>
     public void BeginReadBatch(ClockReading now, Effects effects)
     {
         _connections.Now = now;
         _connections.BeginBatch();
+        Budget.BeginBatch();
         _pipeline.BeginReadBatch(effects);
     }
 

@@ -11,7 +11,7 @@ namespace Quorate.Kernel.Fronts;
 /// </remarks>
 internal sealed class Handshake(
     FrontContext context, SeededRandom random, Connections connections, Touches touches, WaitingConnections waiting,
-    WriteWindow writeWindow)
+    WriteWindow writeWindow, ClientBudget budget)
 {
     private const int PasswordKeyLength = 32;
 
@@ -55,6 +55,11 @@ internal sealed class Handshake(
             // The former connection is closed first. A client without the password must not be able to close it.
             if (connections.FindBySession(request.Session) is { } former && IsPassword(request.Session, connection.Password))
                 connections.HangUp(former, effects);
+        }
+        if (!budget.AdmitSession(connection, effects))
+        {
+            context.Statistics.ConnectionsRejected++;
+            return;
         }
         if (waiting.MayProposeAtOnce)
         {

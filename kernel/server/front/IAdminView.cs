@@ -30,6 +30,7 @@ internal interface IAdminView
     int OutstandingRequests { get; }
     /// <summary>The number of data watches and child watches.</summary>
     int WatchCount { get; }
+    ClientMemoryUsage ClientMemory { get; }
     /// <summary>The number of connections with data watches, of paths with data watches, and of data watches.</summary>
     (int Connections, int Paths, int Watches) DataWatches { get; }
     /// <summary>The sizes on disk of the snapshots and of the journal.</summary>

@@ -23,6 +23,12 @@ internal static class Metrics
         Gauge("local_sessions", null, "Sessions that only one member knows. There are none.", _ => 0),
         Gauge("watch_count", "quorate.watches", "Data watches and child watches.", view => view.WatchCount),
         Gauge("approximate_data_size", "quorate.znodes.size", "Size of all paths and data.", view => view.ApproximateDataSize, "By"),
+        Gauge("client_memory_bytes", "quorate.clients.memory.used", "Memory of connections, watches, requests and replies.",
+            view => view.ClientMemory.Used, "By", isOwn: true),
+        Gauge("client_memory_lasting_bytes", "quorate.clients.memory.lasting", "Memory of connections and watches.",
+            view => view.ClientMemory.Lasting, "By", isOwn: true),
+        Gauge("client_memory_limit_bytes", "quorate.clients.memory.limit", "Memory of connections and watches at which more are refused.",
+            view => view.ClientMemory.Limit, "By", isOwn: true),
         Gauge("uptime", "quorate.uptime", "Time since the server started.", view => Milliseconds(view.Uptime), "ms"),
         new(MetricKind.Ratio, "connection_drop_probability", null, "Share of connections refused at random. It is zero.", null, _ => new()),
 

@@ -19,19 +19,23 @@ namespace Quorate.Kernel.Fronts;
 /// </remarks>
 internal sealed class Pipeline(
     FrontContext context, Connections connections, Touches touches, Throttle throttle, WaitingConnections waiting, Reads reads,
-    WatchRequests watchRequests, WriteWindow writeWindow)
+    WatchRequests watchRequests, WriteWindow writeWindow, ClientBudget budget)
 {
     /// <summary>The bytes of <see cref="_records"/>. Further records stay with their connections, whose buffers have a limit.</summary>
     private const int RecordBytesMax = 1 << 20;
 
     private readonly ReadWindow _readWindow = new(context.Limits);
+    private readonly WaitingReads _waitingReads = new(context.Limits, budget, connections);
     private readonly Ring<Connection> _ready = new(int.MaxValue);   // each connection once for each of its ready reads
     private readonly ByteQueue _records = new(4 << 20);             // of the reads that were ready at once, in the same order
 
     public int ReadyReads => _ready.Count;
 
-    /// <summary>Whether reads wait for room in their window.</summary>
-    public bool AnyReadWaits => _readWindow.AnyWaits;
+    /// <summary>Whether reads wait for the next batch.</summary>
+    public bool AnyReadWaits => _readWindow.AnyWaits || _waitingReads.NeedsBatch;
+
+    /// <summary>Whether reads wait until clients have read other replies.</summary>
+    public bool ReadsAwaitMemory => !_waitingReads.IsEmpty;
 
     /// <summary>The work of the answered reads, in bytes touched.</summary>
     public long ReadWork => reads.Work;
@@ -144,9 +148,18 @@ internal sealed class Pipeline(
         for (var left = _ready.Count; left > 0 && bytes < bytesMax && work < workMax; left--)
             if (_ready.Dequeue() is { IsGone: false } connection)
             {
+                if (connection.WithdrawnReads > 0)
+                {
+                    connection.WithdrawnReads--;
+                    continue;
+                }
+                if (_waitingReads.IsWaitingUseful && TryPostpone(connection, ref work, effects))
+                    continue;
+                connection.HasAwaitedMemory = false;
                 var request = connection.Requests[0];
                 var cost = Answer(connection, request, effects);
                 (bytes, work) = (bytes + cost.Bytes, work + cost.Work);
+                budget.Answered(cost.Bytes);
                 _readWindow.Answered(connection, cost.Bytes, cost.Work);
                 if (!connection.IsGone)
                     Finish(connection, request, effects);
@@ -160,6 +173,9 @@ internal sealed class Pipeline(
     public void BeginReadBatch(Effects effects)
     {
         _readWindow.BeginBatch();
+        _waitingReads.BeginBatch();
+        while (_waitingReads.TryTake(out var resumed))
+            Advance(resumed, effects);
         while (_readWindow.TryTake(out var connection))
             if (!connection.IsGone)
                 Advance(connection, effects);
@@ -245,6 +261,43 @@ internal sealed class Pipeline(
         request.Position = RecordsOf(connection, request).Append(record);
         connection.Ready++;
         _ready.Enqueue(connection);
+    }
+
+    /// <summary>Takes back the admission of a connection's reads if the first must wait for memory, and no write depends on them.</summary>
+    private bool TryPostpone(Connection connection, ref long work, Effects effects)
+    {
+        if (connection.Proposed > connection.Ready || connection.AwaitsRoom)
+            return false;
+        var first = connection.Requests[0];
+        var workBefore = reads.Work;
+        var bytes = reads.MemoryFor(connection, first.Op, RecordsOf(connection, first).Read(first.Position, first.Length));
+        work += reads.Work - workBefore;
+        if (!_waitingReads.MustWait(connection, bytes))
+            return false;
+        TakeRecordsOutOfBatch(connection);
+        connection.WithdrawnReads = connection.Ready - 1;
+        connection.Ready = connection.Proposed = connection.AdmittedReads = 0;
+        connections.CountBuffers(connection, effects);
+        return true;
+    }
+
+    /// <summary>Gives a connection all its records, in their order. The shared queue drops them as others are answered.</summary>
+    private void TakeRecordsOutOfBatch(Connection connection)
+    {
+        var isAnyInBatch = false;
+        for (var i = 0; i < connection.Ready; i++)
+            isAnyInBatch |= connection.Requests[i].InBatch;
+        if (!isAnyInBatch)
+            return;
+        var records = new ByteQueue();
+        for (var i = 0; i < connection.Requests.Count; i++)
+        {
+            ref var request = ref connection.Requests[i];
+            request.Position = records.Append(RecordsOf(connection, request).Read(request.Position, request.Length));
+            request.InBatch = false;
+            connections.Work.Visit(request.Length);
+        }
+        connection.Records = records;
     }
 
     private ByteQueue RecordsOf(Connection connection, in Request request) => request.InBatch ? _records : connection.Records;
@@ -356,13 +409,29 @@ internal sealed class Pipeline(
         var (start, work) = (effects.Arena.Length, reads.Work);
         var (watch, body) = reads.Answer(connection, request.Xid, request.Op, record, effects.Writer);
         var frame = new Slice(start, effects.Arena.Length - start);
+        var reader = new JuteReader(record);
+        var watched = watch == WatchKinds.None ? default : ReadRequest.Read(ref reader).Path;
+        if (watch != WatchKinds.None && !budget.AdmitWatch(connection, watched, effects))
+        {
+            RefuseWatch(connection, request.Xid, effects);
+            return (frame.Length + body.Length, reads.Work - work);
+        }
         context.Statistics.ResponseSize.Add(frame.Length + body.Length - CachedBody.HeadBytes);
         context.Audit.Read(connection, request.Op, record, effects.Arena[frame]);
         connections.Reply(connection, frame, effects, body);
-        var reader = new JuteReader(record);
         if (watch != WatchKinds.None)
-            watchRequests.Watches.Set(connection, ReadRequest.Read(ref reader).Path, watch, effects);
+            watchRequests.Watches.Set(connection, watched, watch, effects);
         return (frame.Length + body.Length, reads.Work - work);
+    }
+
+    /// <summary>Fails a read whose watch has no room. A client registers no watch after an error.</summary>
+    private void RefuseWatch(Connection connection, int xid, Effects effects)
+    {
+        if (connection.IsGone)
+            return;
+        var start = effects.Arena.Length;
+        ReplyHeader.WriteFrame(effects.Writer, xid, context.Machine.Zxid, ErrorCode.SystemError);
+        connections.Reply(connection, start, effects);
     }
 
     /// <summary>Continues with the connection of a read that has its reply.</summary>

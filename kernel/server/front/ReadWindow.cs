@@ -6,7 +6,7 @@ namespace Quorate.Kernel.Fronts;
 /// replies. So a read is served only after it is admitted. The window doubles while replies are small, and shrinks to one read after large
 /// replies. No read is admitted while the connection has used its read bytes of the batch, or while its client does not read.
 /// <para>
-/// An admitted read is always answered. A write behind it may have been proposed, and the entries of all clients wait for a read that
+/// An admitted read is always answered if a write behind it has been proposed, since the entries of all clients wait for a read that
 /// precedes a committed entry (docs/design.md#reads-before-later-writes).
 /// </para>
 /// </remarks>
@@ -27,7 +27,7 @@ internal sealed class ReadWindow(Limits limits)
 
     /// <summary>Whether the next read of a connection may be admitted.</summary>
     public bool MayAdmit(Connection connection) =>
-        connection.AdmittedReads < connection.Window && !connection.HasUsedReadBatch && !connection.IsStalled;
+        connection.AdmittedReads < connection.Window && !connection.HasUsedReadBatch && !connection.IsStalled && !connection.AwaitsMemory;
 
     /// <summary>Counts an answer by its bytes, or by its work if that is more than such an answer usually takes.</summary>
     public void Answered(Connection connection, int bytes, long work)

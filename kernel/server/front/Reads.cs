@@ -7,13 +7,20 @@ namespace Quorate.Kernel.Fronts;
 /// The answers to reads. An answer depends only on the machine's state and the request. The order of the checks is ZooKeeper's
 /// (docs/semantics.md#order-of-checks).
 /// </summary>
-internal sealed class Reads(Machine machine, Settings settings, Limits limits, Connections connections, ReplyCache cache)
+internal sealed class Reads(
+    Machine machine, Settings settings, Limits limits, Connections connections, ReplyCache cache, ClientBudget budget)
 {
     private const int ErrorOffset = sizeof(int) + ReplyHeader.Length - sizeof(int);
+
+    /// <summary>A long list is in the cache and in the buffers of the host at the same time.</summary>
+    private const int CopiesOfLongList = 2;
 
     private readonly Access _access = new();
 
     private ExceededLimit ListLimit => new("quorate.maxListBytes", limits.ListBytes);
+
+    private ExceededLimit ShortListLimit =>
+        limits.ShortListBytes == limits.ListBytes ? ListLimit : new("the limit of a list outside of getChildren", limits.ShortListBytes);
 
     /// <summary>The work of all answers so far, in bytes touched.</summary>
     public long Work => _access.Work.Bytes;
@@ -29,6 +36,35 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits, C
             (arming, body) = Write(connection, xid, op, record, writer);
         _access.Work.Visit(record.Length + writer.Arena.Appended - before + body.Length);
         return (arming, body);
+    }
+
+    /// <summary>Returns about how much memory the data and the lists of children in the reply to a read need, in bytes.</summary>
+    public long MemoryFor(Connection connection, OpCode op, ReadOnlySpan<byte> record)
+    {
+        var reader = new JuteReader(record);
+        if (op is OpCode.GetData or OpCode.GetChildren or OpCode.GetChildren2)
+            return MemoryFor(connection, op, ref reader);
+        if (op != OpCode.MultiRead || MultiReads.Classify(record) != MultiReadKind.Reads)
+            return 0;
+        using var request = _access.BeginRequest();
+        var bytes = 0L;
+        for (var header = MultiHeader.Read(ref reader); !header.Done; header = MultiHeader.Read(ref reader))
+            bytes += MemoryFor(connection, header.Op, ref reader);
+        return Math.Min(bytes, (long)limits.MultiReadBytes + limits.ShortListBytes);
+    }
+
+    private long MemoryFor(Connection connection, OpCode op, ref JuteReader reader)
+    {
+        var request = ReadRequest.Read(ref reader);
+        if (FindPermitted(connection, request.Path, reader.Failed || request.PathIsNull, Permissions.Read, out var slot) != ErrorCode.Ok)
+            return 0;
+        if (op == OpCode.GetData)
+            return machine.Tree.DataOf(slot, out _).Length;
+        var bytes = machine.Tree.ListBytesOf(slot);
+        if (bytes <= limits.ShortListBytes)
+            return bytes;
+        var willFail = bytes > limits.ListBytes || CopiesOfLongList * bytes > budget.HostRoom + cache.HeldBytes;
+        return willFail ? 0 : CopiesOfLongList * bytes;
     }
 
     private (WatchKinds, CachedBody) Write(Connection connection, int xid, OpCode op, ReadOnlySpan<byte> record, JuteWriter writer)
@@ -100,8 +136,10 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits, C
         if (error != ErrorCode.Ok)
             return error;
         var isList = op != OpCode.GetData;
-        if (isList && HasLongList(slot))
+        if (isList && HasListAbove(slot, limits.ListBytes))
             return Refuse(connection, ListLimit);
+        if (isList && HasListAbove(slot, limits.ShortListBytes) && HasListAbove(slot, (budget.Free + cache.HeldBytes) / CopiesOfLongList))
+            return Refuse(connection, budget.Limit);
         body = isList ? cache.Children(slot, writer, _access.Work) : cache.Data(slot, writer);
         if (op != OpCode.GetChildren)
             machine.Tree.StatOf(slot).Write(writer);
@@ -142,7 +180,7 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits, C
         if (IsBlank(prefix))
             prefix = "/"u8;
         if (!TryCountEphemerals(connection.Session, prefix, out var count))
-            return Refuse(connection, ListLimit);
+            return Refuse(connection, ShortListLimit);
         writer.Int(count);
         var tree = machine.Tree;
         for (var slot = tree.FirstEphemeral(connection.Session); count > 0; slot = tree.NextEphemeral(slot))
@@ -164,6 +202,7 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits, C
     {
         const int shortComparison = 256;
         var (tree, bytes) = (machine.Tree, (long)sizeof(int));
+        var bytesMax = limits.ShortListBytes;
         count = 0;
         for (var slot = tree.FirstEphemeral(session); slot != Tree.None; slot = tree.NextEphemeral(slot))
         {
@@ -174,7 +213,7 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits, C
                 (count, bytes) = (count + 1, bytes + sizeof(int) + path.Length);
             else
                 bytes += Math.Max(0, common - shortComparison);
-            if (bytes > limits.ListBytes)
+            if (bytes > bytesMax)
                 return false;
         }
         return true;
@@ -234,8 +273,8 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits, C
             var error = FindPermitted(connection, path, malformed: false, Permissions.Read, out var slot);
             if (writer.Position - start > limits.MultiReadBytes)
                 error = Refuse(connection, new("quorate.maxMultiReadBytes", limits.MultiReadBytes));
-            else if (error == ErrorCode.Ok && header.Op == OpCode.GetChildren && HasLongList(slot))
-                error = Refuse(connection, ListLimit);
+            else if (error == ErrorCode.Ok && header.Op == OpCode.GetChildren && HasListAbove(slot, limits.ShortListBytes))
+                error = Refuse(connection, ShortListLimit);
             if (error != ErrorCode.Ok)
             {
                 MultiHeader.WriteError(writer, error);
@@ -274,8 +313,8 @@ internal sealed class Reads(Machine machine, Settings settings, Limits limits, C
     private bool MayDo(Connection connection, int slot, Permissions any) =>
         _access.Allows(machine.Tree.Acls, machine.Tree.AclOf(slot), any, connection.Identities, settings.SkipAcl);
 
-    /// <summary>Whether the names of the children exceed the limit. No child is visited, since the error would not pay for it.</summary>
-    private bool HasLongList(int slot) => machine.Tree.ChildCountOf(slot) > 0 && machine.Tree.ListBytesOf(slot) > limits.ListBytes;
+    /// <summary>Whether the names of the children exceed a limit. No child is visited, since the error would not pay for it.</summary>
+    private bool HasListAbove(int slot, long bytes) => machine.Tree.ChildCountOf(slot) > 0 && machine.Tree.ListBytesOf(slot) > bytes;
 
     /// <summary>Writes an ACL for a client that may read but not administer the znode: the hashes of digest entries are hidden.</summary>
     private static void WriteMasked(AclList list, JuteWriter writer)

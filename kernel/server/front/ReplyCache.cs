@@ -13,8 +13,11 @@ internal sealed class ReplyCache(Tree tree, Limits limits)
 
     private const int BytesMax = 16 << 20;
 
+    /// <summary>The size up to which the cache stays however little memory is free.</summary>
+    private const int BytesMin = 2 << 20;
+
     private readonly Dictionary<int, (Zxid Version, Slice Place)> _bodies = [];   // by slot; that of a list is inverted
-    private readonly Arena _arena = new(initial: 0, kept: 2 * Math.Min(limits.ListBytes, BytesMax));
+    private Arena _arena = NewArena(limits);
 
     /// <summary>The memory of the cache, in bytes.</summary>
     public long HeldBytes => _arena.Capacity + (long)_bodies.Capacity * WorkMeter.ItemBytes;
@@ -49,12 +52,28 @@ internal sealed class ReplyCache(Tree tree, Limits limits)
     }
 
     /// <summary>Empties the cache if it is over its limit. Call this only while no effect refers to it.</summary>
-    public void Trim()
+    /// <param name="free">The bytes of the budget for clients that nothing uses. The cache gives its array back if that is larger.</param>
+    public void Trim(long free)
     {
+        if (_arena.Capacity > Math.Clamp(free, BytesMin, 2 * BytesMax))
+        {
+            _bodies.Clear();
+            _arena = NewArena(limits);
+        }
         if (_arena.Length <= Math.Min(limits.ListBytes, BytesMax))
             return;
         _bodies.Clear();
         _arena.Clear();
+    }
+
+    private static Arena NewArena(Limits limits) => new(initial: 0, kept: 2 * Math.Min(limits.ListBytes, BytesMax));
+
+    /// <summary>Makes room for a whole body at once, since doubling would take up to three times the size of a long list.</summary>
+    private Slice Begin(int length)
+    {
+        var start = _arena.Reserve(CachedBody.HeadBytes + length + CachedBody.TailBytes).Offset + CachedBody.HeadBytes;
+        _arena.CutTo(start);
+        return new(start, length);
     }
 
     /// <summary>Finds a version, or returns false and the place at the end of the arena to which the caller must write it.</summary>
@@ -63,7 +82,7 @@ internal sealed class ReplyCache(Tree tree, Limits limits)
     {
         var isCached = _bodies.TryGetValue(key, out var found) && found.Version == version && found.Place.Length == length;
         if (!isCached)
-            _bodies[key] = found = (version, new(_arena.Reserve(CachedBody.HeadBytes).Offset + CachedBody.HeadBytes, length));
+            _bodies[key] = found = (version, Begin(length));
         body = new(_arena, found.Place);
         return isCached;
     }

@@ -20,8 +20,6 @@ internal sealed class WatchManager(WatchTable table, Connections connections, Ma
 
     private const WatchKinds ForDataEvents = WatchKinds.All & ~WatchKinds.Child;
 
-    private const int WatchesAtOnce = 1024;
-
     /// <summary>
     /// The work for the watches of one transaction. It limits what sends no notification: watches of other kinds, several watches of a
     /// connection for one event, and clients that may not read the znode. Beyond it, the connections of further watches are closed.
@@ -42,7 +40,7 @@ internal sealed class WatchManager(WatchTable table, Connections connections, Ma
     private long Work => table.Work.Bytes + machine.Access.Work.Bytes;
 
     /// <summary>
-    /// Sets a watch. At a limit a connection is closed: this one if it has too many watches, or the one whose watches take the most memory.
+    /// Sets a watch that the <see cref="ClientBudget"/> has admitted. The connection is closed if it has too many.
     /// </summary>
     public void Set(Connection connection, ReadOnlySpan<byte> path, WatchKinds kinds, Effects effects)
     {
@@ -55,9 +53,7 @@ internal sealed class WatchManager(WatchTable table, Connections connections, Ma
             return;
         }
         table.Set(connection.Slot, path, kinds);
-
-        while (table.Bytes > limits.WatchBytes)
-            MakeRoom(effects);
+        connection.MostWatchBytes = Math.Max(connection.MostWatchBytes, table.BytesOf(connection.Slot));
     }
 
     /// <summary>Returns whether a znode exists that a client may not read. That a znode is missing is no secret: exists tells it.</summary>
@@ -136,19 +132,6 @@ internal sealed class WatchManager(WatchTable table, Connections connections, Ma
                 return connections.FindBySession(EphemeralType.Session(tree.OwnerOf(child)));
         }
         return null;
-    }
-
-    /// <summary>
-    /// Removes some watches of closed connections, or closes the connection whose watches take the most memory. That is not always the one
-    /// that set the last watch: a client that uses up the memory must not keep others from setting watches.
-    /// </summary>
-    private void MakeRoom(Effects effects)
-    {
-        if (connections.RemoveUnusedWatches(WatchesAtOnce) == 0)
-            connections.Refuse(
-                connections[table.Largest()]!,
-                $"all watches together exceed {limits.WatchBytes} bytes, and it has the most (quorate.maxWatchBytes)",
-                effects);
     }
 
     /// <summary>Returns the event of the parent of a created or deleted znode, with the time until which it may be held.</summary>

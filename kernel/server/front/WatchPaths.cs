@@ -2,18 +2,24 @@ using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel.Fronts;
 
-/// <summary>The watched paths, each stored once. A path's number is stable while the path is watched.</summary>
+/// <summary>The watched paths, each stored once. Only <see cref="Shrink"/> changes the number of a path.</summary>
 /// <remarks>The key is the path and not the znode, since a watch may be set before its znode exists.</remarks>
 internal sealed class WatchPaths : IBlobOwners
 {
     public const int None = Tree.None;
 
-    private readonly Slab<WatchedPath> _paths = new();
+    /// <summary>The size of a path's slot and hash bucket, in bytes.</summary>
+    public const int SlotBytes = 44;
+
+    /// <summary>The most that the block of a short path adds to its length, in bytes.</summary>
+    private const int BlockBytes = 11;
+
+    private readonly ShrinkingSlab<WatchedPath> _paths = new();
     private readonly HashChains<WatchedPath> _chains;
     private readonly Blobs _blobs = new();
     private readonly ulong _hashKey;
 
-    public WatchPaths(ulong hashKey) => (_hashKey, _chains) = (hashKey, new(_paths));
+    public WatchPaths(ulong hashKey) => (_hashKey, _chains) = (hashKey, new(_paths.Slots));
 
     public WorkMeter Work { get; } = new();
 
@@ -22,11 +28,16 @@ internal sealed class WatchPaths : IBlobOwners
 
     public int Count => _chains.Count;
 
-    /// <summary>The size of the watched paths, in bytes.</summary>
-    public long Stored => _blobs.Bytes;
+    /// <summary>The memory of the watched paths, in bytes, without free slots and <see cref="Blobs.SpareBytes"/>.</summary>
+    public long UsedBytes => (long)Count * SlotBytes + Math.Min(_blobs.HeldBytes, (_blobs.Bytes + (long)Count * BlockBytes) * 6 / 5);
+
+    /// <summary>The memory of the free slots, in bytes.</summary>
+    public long FreeBytes => (long)_paths.Free * SlotBytes;
+
+    public bool CanShrink => _paths.CanShrink;
 
     /// <summary>The memory of the paths, in bytes, with free slots and free blocks.</summary>
-    public long HeldBytes => _paths.HeldBytes + _chains.HeldBytes + _blobs.HeldBytes;
+    public long HeldBytes => _paths.Slots.HeldBytes + _chains.HeldBytes + _blobs.HeldBytes;
 
     public ref WatchedPath this[int path] => ref _paths[path];
 
@@ -67,6 +78,22 @@ internal sealed class WatchPaths : IBlobOwners
         _blobs.Free(_paths[path].Bytes);
         _paths.Return(path);
         _blobs.Compact(this);
+    }
+
+    /// <summary>Releases some free slots.</summary>
+    /// <param name="renumbered">Gets the new number of each path that has moved.</param>
+    public void Shrink(Action<int> renumbered)
+    {
+        _paths.Shrink((from, to) =>
+        {
+            _chains.Remove(from);
+            _paths[to] = _paths[from] with { Bytes = _blobs.Store(to, Bytes(from)) };   // a blob knows the number of its owner
+            _blobs.Free(_paths[from].Bytes);
+            _chains.Add(to);
+            Work.Visit(_paths[to].Bytes.Length);
+            renumbered(to);
+        });
+        _chains.Shrink(_paths.Slots.HighWater);
     }
 
     ref Blob IBlobOwners.ReferenceTo(uint place, int owner) => ref _paths[owner].Bytes;

@@ -3,7 +3,8 @@ using Quorate.Kernel.Machines;
 namespace Quorate.Kernel.Fronts;
 
 /// <summary>The requests that read or change the watch table (docs/design.md#watch-requests-in-read-order).</summary>
-internal sealed class WatchRequests(WatchManager watches, WatchTable table, WatchReplay replay, Connections connections, Machine machine)
+internal sealed class WatchRequests(
+    WatchManager watches, WatchTable table, WatchReplay replay, Connections connections, Machine machine, ClientBudget budget)
 {
     public WatchManager Watches => watches;
 
@@ -33,6 +34,8 @@ internal sealed class WatchRequests(WatchManager watches, WatchTable table, Watc
         var request = PathIntRequest.Read(ref reader);
         if (reader.Failed || request.PathIsNull || request.Value is not (0 or 1))
             return ErrorCode.MarshallingError;
+        if (!budget.AdmitWatch(connection, request.Path, effects))
+            return ErrorCode.SystemError;
         watches.Set(connection, request.Path, request.Value == 0 ? WatchKinds.Persistent : WatchKinds.Recursive, effects);
         return ErrorCode.Ok;
     }

@@ -29,8 +29,8 @@ internal sealed class WatchTable
 {
     public const int None = Tree.None;
 
-    /// <summary>The size of a watch without its path, in bytes.</summary>
-    public const int WatchBytes = 48;
+    /// <summary>The size of a watch's slot and hash bucket, in bytes.</summary>
+    public const int WatchBytes = 36;
 
     private struct ConnectionWatches
     {
@@ -41,11 +41,11 @@ internal sealed class WatchTable
     }
 
     private readonly WatchPaths _paths;
-    private readonly Slab<Watch> _watches = new();
+    private readonly ShrinkingSlab<Watch> _watches = new();
     private readonly HashChains<Watch> _chains;
     private ConnectionWatches[] _connections = [];
 
-    public WatchTable(ulong hashKey) => (_paths, _chains) = (new(hashKey), new(_watches));
+    public WatchTable(ulong hashKey) => (_paths, _chains) = (new(hashKey), new(_watches.Slots));
 
     /// <summary>The number of pairs of path and connection that have a watch.</summary>
     public int Count => _chains.Count;
@@ -72,11 +72,17 @@ internal sealed class WatchTable
 
     public int PathCount => _paths.Count;
 
-    /// <summary>What the watches count for their limit: each watched path once, and <see cref="WatchBytes"/> for each watch.</summary>
-    public long Bytes => _paths.Stored + (long)Count * WatchBytes;
+    /// <summary>What the watches count in the budget: each watched path once, and <see cref="WatchBytes"/> for each watch.</summary>
+    public long Bytes => _paths.UsedBytes + (long)Count * WatchBytes;
+
+    /// <summary>The memory of the free slots, in bytes.</summary>
+    public long FreeBytes => _paths.FreeBytes + (long)_watches.Free * WatchBytes;
+
+    /// <summary>Whether <see cref="Shrink"/> can release free slots.</summary>
+    public bool CanShrink => _watches.CanShrink || _paths.CanShrink;
 
     /// <summary>The memory of the watches, in bytes, with free slots and free blocks.</summary>
-    public long HeldBytes => _paths.HeldBytes + _watches.HeldBytes + _chains.HeldBytes;
+    public long HeldBytes => _paths.HeldBytes + _watches.Slots.HeldBytes + _chains.HeldBytes;
 
     /// <summary>Returns the number of paths that a connection watches.</summary>
     public int CountOf(int connection) => connection < _connections.Length ? _connections[connection].Count : 0;
@@ -146,20 +152,28 @@ internal sealed class WatchTable
     public int FirstAbove(ReadOnlySpan<byte> level, ref Hash64.Prefixes hash) =>
         _paths.FindRecursive(level, ref hash) is var number && number == WatchPaths.None ? None : _paths[number].First;
 
-    /// <summary>Returns the connection whose watches, with their paths, take the most memory.</summary>
-    public int Largest()
+    /// <summary>Returns the bytes of a watch on a path of this length that no other connection watches.</summary>
+    public static long BytesFor(int pathLength) => pathLength + WatchPaths.SlotBytes + WatchBytes;
+
+    /// <summary>Returns the bytes of the watches of a connection, as if it shared no path.</summary>
+    public long BytesOf(int connection) => connection < _connections.Length ? _connections[connection].Bytes : 0;
+
+    /// <summary>Releases about a thousand free slots. Watches get new numbers, and keep their order.</summary>
+    public void Shrink()
     {
-        var largest = 0;
-        for (var connection = 1; connection < _connections.Length; connection++)
-            if (_connections[connection].Bytes > _connections[largest].Bytes)
-                largest = connection;
-        return largest;
+        if (!_watches.CanShrink)
+        {
+            _paths.Shrink(RenumberPath);
+            return;
+        }
+        _watches.Shrink(RenumberWatch);
+        _chains.Shrink(_watches.Slots.HighWater);
     }
 
     /// <summary>Returns the first watch of a connection, or <see cref="None"/>.</summary>
     public int FirstOf(int connection) => CountOf(connection) == 0 ? None : _connections[connection].First;
 
-    /// <summary>A watch, valid until it is removed.</summary>
+    /// <summary>A watch, valid until it is removed or the table shrinks.</summary>
     public ref readonly Watch this[int watch] => ref _watches[watch];
 
     public ReadOnlySpan<byte> PathOf(int watch) => _paths.Bytes(_watches[watch].Path);
@@ -256,6 +270,13 @@ internal sealed class WatchTable
         ref var joining = ref _watches[watch];
         ref var path = ref _paths[joining.Path];
         (joining.PreviousOfPath, joining.NextOfPath) = atFront ? (None, path.First) : (path.Last, None);
+        LinkIntoPath(watch);
+    }
+
+    private void LinkIntoPath(int watch)
+    {
+        ref readonly var joining = ref _watches[watch];
+        ref var path = ref _paths[joining.Path];
         if (joining.PreviousOfPath == None)
             path.First = watch;
         else
@@ -292,7 +313,33 @@ internal sealed class WatchTable
             _watches[gone.NextOfConnection].PreviousOfConnection = gone.PreviousOfConnection;
     }
 
-    private long WeightOf(int path) => _paths[path].Bytes.Length + WatchBytes;
+    private void RenumberPath(int path)
+    {
+        for (var watch = _paths[path].First; watch != None; watch = _watches[watch].NextOfPath)
+        {
+            _chains.Remove(watch);
+            _watches[watch].Path = path;
+            _chains.Add(watch);
+            Work.Visit();
+        }
+    }
+
+    private void RenumberWatch(int from, int to)
+    {
+        _chains.Remove(from);
+        var moved = _watches[to] = _watches[from];
+        _chains.Add(to);
+        LinkIntoPath(to);
+        if (moved.PreviousOfConnection == None)
+            _connections[moved.Connection].First = to;
+        else
+            _watches[moved.PreviousOfConnection].NextOfConnection = to;
+        if (moved.NextOfConnection != None)
+            _watches[moved.NextOfConnection].PreviousOfConnection = to;
+        Work.Visit();
+    }
+
+    private long WeightOf(int path) => BytesFor(_paths[path].Bytes.Length);
 }
 
 /// <summary>The watches of a connection on a path.</summary>

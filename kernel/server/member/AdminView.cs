@@ -74,6 +74,9 @@ internal sealed class AdminView(ServerContext context, OperatorNotes notes, Read
     public int WatchCount => context.Front.WatchCount;
 
     /// <inheritdoc/>
+    public ClientMemoryUsage ClientMemory => context.Front.Budget.Usage;
+
+    /// <inheritdoc/>
     public (int Connections, int Paths, int Watches) DataWatches => context.Front.DataWatches;
 
     /// <inheritdoc/>

@@ -43,6 +43,13 @@ internal sealed class HashChains<T>(Slab<T> slots) where T : struct, IHashed
             Split();
     }
 
+    /// <summary>Removes the buckets beyond a number of slots, and releases their chunks.</summary>
+    public void Shrink(int count)
+    {
+        while ((1 << _level) + _split > Math.Max(count, 1 << FirstLevel))
+            Merge();
+    }
+
     public void Remove(int slot)
     {
         ref var head = ref Head(BucketOf(slots[slot].Hash));
@@ -79,6 +86,23 @@ internal sealed class HashChains<T>(Slab<T> slots) where T : struct, IHashed
         ref var head = ref Head(bucket);
         slots[slot].Next = head - 1;
         head = slot + 1;
+    }
+
+    /// <summary>Undoes the last split.</summary>
+    private void Merge()
+    {
+        if (_split == 0)
+            _split = 1 << --_level;
+        _split--;
+        var last = (1 << _level) + _split;
+        for (int slot = Head(last) - 1, next; slot != Tree.None; slot = next)
+        {
+            next = slots[slot].Next;
+            Push(_split, slot);
+        }
+        Head(last) = 0;
+        if ((last & Mask) == 0)
+            _chunks[last >> Shift] = null!;
     }
 
     private void Split()

@@ -63,6 +63,18 @@ internal sealed class Slab<T> where T : struct, ISlot
     /// <summary>Frees every slot and keeps the memory.</summary>
     public void Clear() => (HighWater, Live, _free) = (0, 0, Tree.None);
 
+    /// <summary>Removes the slots from <paramref name="count"/> on, and releases their chunks. No slot may be free.</summary>
+    public void Truncate(int count)
+    {
+        Invariant.Holds(Live == HighWater && count <= HighWater);
+        for (var chunk = (count + Mask) >> Shift; chunk << Shift < HighWater; chunk++)
+        {
+            HeldBytes -= (long)_chunks[chunk].Length * Unsafe.SizeOf<T>();
+            _chunks[chunk] = [];
+        }
+        Live = HighWater = count;
+    }
+
     private int Extend()
     {
         var chunk = HighWater >> Shift;

@@ -87,7 +87,7 @@ public sealed class HttpPrivacyTests
         await using var server = await Hosts.RunningServer.Start(folder.Path, Cancel, options => options with
         {
             Http = new() { Admin = new("127.0.0.1", _port, "admin.serverPort") },
-            Limits = options.Limits with { UnreadBytes = 8 << 20 },
+            Limits = options.Limits with { ClientBytes = 128 << 20 },
         });
         using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
         Assert.Equal(0, (await client.Create("/" + new string('<', 1_000_000), [], 0, Cancel)).Error);   // 6 bytes each in JSON

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Quorate.Kernel;
+using System.Security.Cryptography;
 using Quorate.Tests.Processes;
 using Quorate.Tests.Transcripts;
 
@@ -14,7 +14,7 @@ public sealed class ClientMemoryTests : IDisposable
 {
     private const int GetData = 4, Ping = 11, AddWatch = 106;
     private const int Recursive = 1;
-    private const int Clients = 8;
+    private const int Clients = 8, Herd = 56;
     private const int Length = 1_000_000;
 
     private readonly TempFolder _folder = new();
@@ -22,8 +22,6 @@ public sealed class ClientMemoryTests : IDisposable
     private readonly List<Socket> _greedy = [];
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
-
-    public static TheoryData<long, long> Unread => new() { { 1 << 20, 1L << 40 }, { 1L << 40, 1 << 20 } };
 
     public void Dispose()
     {
@@ -34,54 +32,55 @@ public sealed class ClientMemoryTests : IDisposable
     [Fact]
     public async Task Incomplete_requests_use_a_limited_amount_of_memory()
     {
-        await using var server = await Start(static limits => limits with { PartialRequestBytes = 4 << 20 });
+        await using var server = await Start(4 << 20);
         using var other = await Other(server);
         for (var i = 0; i < Clients; i++)
         {
             var socket = await Greedy(server);
             await Send(socket, new JuteBytes().Buffer(new byte[Length]).ToArray().AsMemory(..Length));
         }
-        await _log.Has("the incomplete requests of all clients use too much memory (quorate.maxPartialRequestBytes)", Cancel);
+        await _log.Has("the incomplete requests of all clients use too much memory (quorate.maxClientBytes)", Cancel);
         await GoesOn(other);
 
         // The incomplete requests still fill the limit. They make room for a client that completes its request.
         Assert.Equal(0, (await other.Create("/large", new byte[Length], 0, Cancel)).Error);
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(Herd)]
+    public async Task Slow_clients_that_ask_for_more_than_the_budget_are_all_served(int znodes)
+    {
+        await using var server = await Start(16 << 20, patience: TimeSpan.FromMinutes(10));
+        using var other = await Other(server);
+        var replyBytes = await AskWithoutReading(server, other, znodes);
+        await GoesOn(other);
+        await Task.WhenAll(_greedy.Select(socket => QuorateServerTests.Exactly(socket, new byte[replyBytes])));
+    }
+
+    [Slow]
     [Fact]
     public async Task Clients_that_do_not_read_make_room_for_a_client_that_reads()
     {
-        await using var server = await Start(static limits => limits with { UnreadBytes = 4 << 20 });
+        await using var server = await Start(24 << 20, patience: TimeSpan.FromSeconds(8));
         using var other = await Other(server);
-        Assert.Equal(0, (await other.Create("/large", new byte[Length], 0, Cancel)).Error);
-        var reply = (await other.Get("/large", Cancel)).Frame;
-        var request = new JuteBytes().Int(1).Int(GetData).Text("/large").Bool(false).ToFrame();
-        for (var i = 0; i < 3 * Clients; i++)
-        {
-            var socket = await Greedy(server);
-            await Send(socket, request);
-            await QuorateServerTests.Exactly(socket, new byte[1]);
-        }
+        await AskWithoutReading(server, other, znodes: Herd);
+        Assert.Equal(Length, (await other.Get("/0", Cancel)).Data.Length);
         await _log.Has("it does not read", Cancel);
-
-        // This client has the most unsent bytes when the server needs room for the replies to the other client.
-        var reader = await Greedy(server);
-        await Send(reader, (byte[])[.. request, .. request, .. request]);
-        await QuorateServerTests.Exactly(reader, new byte[1]);
         await GoesOn(other);
-        await QuorateServerTests.Exactly(reader, new byte[(3 * reply.Length) - 1]);
     }
 
     /// <summary>Events are sent whether or not a client reads, so they can fill the memory of a server.</summary>
     [Theory]
-    [MemberData(nameof(Unread))]
-    public async Task Unread_events_use_a_limited_amount_of_memory(long perConnection, long all)
+    [InlineData(1)]
+    [InlineData(Clients)]
+    public async Task Unread_events_use_a_limited_amount_of_memory(int clients)
     {
-        await using var server = await Start(limits => limits with { UnreadBytesPerConnection = perConnection, UnreadBytes = all });
+        await using var server = await Start(4 << 20);
         using var other = await Other(server);
         var path = "/" + new string('x', 100_000);
         Assert.Equal(0, (await other.Create(path, [], 0, Cancel)).Error);
-        for (var i = 0; i < Clients; i++)
+        for (var i = 0; i < clients; i++)
             await Send(await Greedy(server), new JuteBytes().Int(1).Int(AddWatch).Text("/").Int(Recursive).ToFrame());
         for (var i = 0; !_log.All.Any(static line => line.Contains("it does not read", StringComparison.Ordinal)); i++)
         {
@@ -91,8 +90,23 @@ public sealed class ClientMemoryTests : IDisposable
         await GoesOn(other);
     }
 
-    private async Task<RunningServer> Start(Func<Limits, Limits> change) =>
-        await RunningServer.Start(_folder.Path, Cancel, options => options with { Limits = change(options.Limits) }, _log);
+    private async Task<RunningServer> Start(long budget, TimeSpan? patience = null) => await RunningServer.Start(
+        _folder.Path, Cancel, options => options with
+        {
+            Limits = options.Limits with { ClientBytes = budget },
+            Settings = options.Settings with { MaxSessionTimeout = 4 * patience ?? options.Settings.MaxSessionTimeout },
+        }, _log);
+
+    /// <summary>Lets a herd of clients ask for large znodes with different data. Returns the bytes of each reply.</summary>
+    private async Task<int> AskWithoutReading(RunningServer server, RawClient writer, int znodes)
+    {
+        for (var i = 0; i < znodes; i++)
+            Assert.Equal(0, (await writer.Create($"/{i}", RandomNumberGenerator.GetBytes(Length), 0, Cancel)).Error);
+        var reply = (await writer.Get("/0", Cancel)).Frame;
+        for (var i = 0; i < Herd; i++)
+            await Send(await Greedy(server), new JuteBytes().Int(1).Int(GetData).Text($"/{i % znodes}").Bool(false).ToFrame());
+        return reply.Length;
+    }
 
     private static async Task<RawClient> Other(RunningServer server)
     {

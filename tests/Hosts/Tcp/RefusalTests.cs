@@ -107,7 +107,7 @@ public sealed class RefusalTests : IDisposable
             await writer.Create("/big", new byte[100_000], 0, Cancel);
         using var stalled = await NonReadingClient.Ask(server.Port, "/big", Cancel, timeout: 2000);
         await stalled.Ended.WaitAsync(TimeSpan.FromSeconds(90), Cancel);
-        Assert.Contains("quorate.maxUnreadBytes", await _log.Has("it does not read its input, ", Cancel), StringComparison.Ordinal);
+        Assert.Contains("quorate.maxClientBytes", await _log.Has("it does not read its input, ", Cancel), StringComparison.Ordinal);
         AssertOneLine(stalled.Local);
         using var good = await RawClient.Connect(server.Port, 4000, Cancel);
         Assert.Equal(0, (await good.Exists("/", Cancel)).Error);

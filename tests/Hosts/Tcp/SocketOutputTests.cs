@@ -218,6 +218,33 @@ public sealed class SocketOutputTests : IDisposable
         });
 
     [Fact]
+    public void A_reply_that_many_clients_wait_for_counts_once_until_the_last_has_it_or_is_evicted() =>
+        Gen.Select(Gen.Int[0, 200_000], Gen.Bool).Array[2, 6].Sample(static clients =>
+        {
+            const int length = 500_000, chunk = 1 << 16;
+            var budget = new OutputBudget(congestion: 1000, each: 1 << 20, all: 1 << 30) { SharesFrom = 0 };
+            var body = System.Security.Cryptography.RandomNumberGenerator.GetBytes(length);
+            var sockets = Array.ConvertAll(clients, static client => new FakeTransport { Room = client.Item1 });
+            var outputs = Array.ConvertAll(sockets, it => new SocketOutput(it, budget) { Drained = () => { }, Ended = () => { } });
+            foreach (var (i, output) in outputs.Index())
+            {
+                Assert.True(output.Append([.. Bytes(i, 20), .. body]) && output.Append(Bytes(i, 5)));
+                output.Flush();
+            }
+            Assert.InRange(budget.HeldBytes, length - 200_000, length + clients.Length * (chunk + 25));
+            foreach (var (i, (_, isEvicted)) in clients.Index())
+            {
+                if (isEvicted)
+                    outputs[i].Evict();
+                while (sockets[i].IsWaiting)
+                    sockets[i].MakeRoom(chunk);
+                byte[] expected = [.. Bytes(i, 20), .. body, .. Bytes(i, 5)];
+                Assert.True(isEvicted || expected.AsSpan().SequenceEqual(sockets[i].Sent));
+            }
+            Assert.Equal(0, budget.HeldBytes);
+        }, iter: 30);
+
+    [Fact]
     public void An_ended_connection_is_shut_down_when_everything_is_sent_and_accepts_nothing_more()
     {
         _transport.Room = 0;

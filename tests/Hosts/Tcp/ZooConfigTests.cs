@@ -37,12 +37,7 @@ public class ZooConfigTests
         { "quorate.maxIdentityBytes", "1000", o => o.Limits.IdentityBytes, 1000 },
         { "quorate.maxRequestsPerConnection", "73", o => o.Limits.RequestsPerConnection, 73 },
         { "quorate.maxRequestBytesPerConnection", "5000000", o => o.Limits.RequestBytesPerConnection, 5_000_000 },
-        { "quorate.maxQueuedRequestBytes", "5000", o => o.Limits.QueuedRequestBytes, 5000L },
-        { "quorate.maxRequestBufferBytes", "5000003", o => o.Limits.RequestBufferBytes, 5_000_003L },
-        { "quorate.maxPartialRequestBytes", "5000001", o => o.Limits.PartialRequestBytes, 5_000_001L },
         { "quorate.maxUncommittedBytes", "5001", o => o.Limits.UncommittedBytes, 5001L },
-        { "quorate.maxUnreadBytesPerConnection", "5002", o => o.Limits.UnreadBytesPerConnection, 5002L },
-        { "quorate.maxUnreadBytes", "5003", o => o.Limits.UnreadBytes, 5003L },
         { "quorate.maxListBytes", "5006", o => o.Limits.ListBytes, 5006 },
         { "quorate.maxNotificationBytesPerTransaction", "5007", o => o.Limits.NotificationBytesPerTransaction, 5007L },
         { "quorate.pacedListBytes", "5008", o => o.Limits.PacedListBytes, 5008 },
@@ -56,7 +51,7 @@ public class ZooConfigTests
         { "quorate.reservedDescriptors", "79", o => o.Limits.ReservedDescriptors, 79 },
         { "quorate.maxDataBytes", "5000000000", o => o.Limits.DataBytes, 5_000_000_000 },
         { "quorate.maxZnodes", "77", o => o.Limits.Znodes, 77 },
-        { "quorate.maxWatchBytes", "5000000000", o => o.Limits.WatchBytes, 5_000_000_000 },
+        { "quorate.maxClientBytes", "5000000000", o => o.Limits.ClientBytes, 5_000_000_000 },
         { "audit.enable", "true", o => o.AuditsRequests, true },
         { "quorate.maxAclEntries", "7", o => o.Limits.AclEntries, 7 },
         { "quorate.maxBytesPerAcl", "2000", o => o.Limits.BytesPerAcl, 2000 },
@@ -254,7 +249,8 @@ public class ZooConfigTests
             nameof(Limits.UnflushedBytes), nameof(Limits.LogRingBytes), nameof(Limits.LogRingEntries), nameof(Limits.PeerFrameBytes),
             nameof(Limits.InflightFrames), nameof(Limits.InflightBytes), nameof(Limits.SnapshotBytesInFlight), nameof(Limits.ZxidCounter),
             nameof(Limits.CachedListBytes), nameof(Limits.PacedWatchers), nameof(Limits.PacedBytesPerSecond),
-            nameof(Limits.FirstSequenceNumber), nameof(Limits.WriteWindowFloor),
+            nameof(Limits.FirstSequenceNumber), nameof(Limits.WriteWindowFloor), nameof(Limits.ConnectionBytes),
+            nameof(Limits.QueuedRequestBytes),
             nameof(Limits.EntriesPerBatch), nameof(Limits.WorkPerBatch), nameof(Limits.AnswerBytesPerBatch), nameof(Limits.ReadWindowMax),
         ];
         var limits = typeof(Limits).GetProperties(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)
@@ -281,11 +277,8 @@ public class ZooConfigTests
     {
         const long Memory = 256 << 20;
         var (limits, most) = (MemoryBasedLimits.Apply(new(), Memory), new Limits());
-        Assert.InRange(limits.DataBytes + limits.WatchBytes + limits.AclBytes + limits.UncommittedBytes, 1, Memory / 2 + Memory / 16);
-        Assert.InRange(
-            limits.UnreadBytes + limits.PartialRequestBytes + limits.QueuedRequestBytes, 1, Memory / 8 + Memory / 8 + Memory / 16);
-        Assert.True(limits.UnreadBytesPerConnection < most.UnreadBytesPerConnection);
-        Assert.True(limits.Znodes < most.Znodes && limits.Sessions < most.Sessions && limits.Connections < most.Connections);
+        Assert.InRange(limits.DataBytes + limits.ClientBytes + limits.AclBytes + limits.UncommittedBytes, 1, Memory / 2 + Memory / 16);
+        Assert.True(limits.Znodes < most.Znodes && limits.Sessions < most.Sessions);
         Assert.Equal(new ServerOptions().Limits, Read(Least).Limits);
     }
 
@@ -430,9 +423,8 @@ public class ZooConfigTests
     [InlineData("dataDir=/d\nsecureClientPort=1\nssl.keyStore.location=/k\nclientPortAddress=::1",
         "clientPortAddress is set, but clientPort is not")]
     [InlineData(Least + "enforce.auth.enabled=true", "enforce.auth.schemes is empty")]
-    [InlineData(Least + "quorate.maxWatchBytes=2000", "quorate.maxWatchBytes (2000) is smaller than jute.maxbuffer (1048575)")]
+    [InlineData(Least + "quorate.maxClientBytes=2000000\njute.maxbuffer=3000000", "(2000000) is smaller than jute.maxbuffer (3000000)")]
     [InlineData(Least + "quorate.maxRequestBytesPerConnection=2000", "is smaller than jute.maxbuffer (1048575)")]
-    [InlineData(Least + "quorate.maxPartialRequestBytes=2000", "is smaller than jute.maxbuffer (1048575)")]
     public void Missing_and_contradicting_settings_are_refused(string text, string part) =>
         Assert.Contains(part, Assert.Throws<StartRefusedException>(() => Read(text)).Message, StringComparison.Ordinal);
 

@@ -175,22 +175,6 @@ public class ConnectionBoundTests
         Assert.Equal(1, world.Server.SessionCount);
     }
 
-    /// <summary>A client that uses most of the memory for watches does not prevent others from setting watches.</summary>
-    [Fact]
-    public void WatchBytes_closes_the_connection_whose_watches_use_the_most_memory()
-    {
-        var world = World.Serving(limits: Base with { FrameBytes = 1024, WatchBytes = 4200 });
-        var (greedy, other) = (world.Client(), world.Client());
-        for (var i = 0; i < 5; i++)
-            greedy.Exists($"/{i}{new string('x', 800)}", watch: true).SendAll().Expect("exists NoNode");
-        for (var i = 0; i < 10; i++)
-            other.Exists($"/{i}", watch: true).SendAll().Expect("exists NoNode");
-        greedy.ExpectHangUp();
-        other.Create("/9").SendAll().Expect("! NodeCreated /9", "create /9");
-        greedy = greedy.Reattach();
-        greedy.Exists("/d", watch: true).SendAll().Expect("granted", "exists NoNode");
-    }
-
     [Fact]
     public void IdentityBytes_makes_further_auth_packets_fail()
     {

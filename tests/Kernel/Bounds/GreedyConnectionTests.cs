@@ -21,8 +21,8 @@ public class GreedyConnectionTests
             "quorate.maxWatchesPerConnection",
             static (greedy, _) => greedy.Get("/a", true).Get("/b", true).Exists("/c", true).Exists("/d", true).SendAll()),
         ["bytes of watches"] = new(
-            Base with { FrameBytes = 1024, WatchBytes = 4200 },
-            "quorate.maxWatchBytes",
+            Base with { FrameBytes = 1024, ClientBytes = 4200 },
+            "quorate.maxClientBytes",
             static (greedy, _) =>
             {
                 for (var i = 0; i < 6 && !greedy.IsGone; i++)

@@ -42,6 +42,11 @@ public class HeldMemoryTests(ITestOutputHelper output)
     public void A_few_watches_of_each_former_size_do_not_keep_its_memory() => new MemoryHistory().Run(
         [.. Enumerable.Range(0, 24).Select(static i => new Phase(PhaseKind.Watches, (int)(400 * Math.Pow(1.15, i)), KeptEach: 40))]);
 
+    [Fact]
+    public void Each_resource_of_clients_gives_its_memory_back_to_the_next() => new MemoryHistory().Run(
+        new(PhaseKind.SharedWatches), new(PhaseKind.Watches, 1, KeptEach: 100), new(PhaseKind.Watches, 9000, KeptEach: 2),
+        new(PhaseKind.UnreadRequests, 9000));
+
     [Theory]
     [InlineData(PhaseKind.EphemeralNames, PhaseKind.CloseInSnapshot)]
     [InlineData(PhaseKind.Data, PhaseKind.FailingMultiInSnapshot)]
@@ -94,7 +99,7 @@ public class HeldMemoryTests(ITestOutputHelper output)
     [Fact]
     public void Clients_whose_requests_take_the_most_memory_are_closed_and_the_others_continue()
     {
-        var world = World.Serving(limits: new() { FrameBytes = 100_000, RequestBufferBytes = 400_000 });
+        var world = World.Serving(limits: new() { FrameBytes = 100_000, ClientBytes = 570_000 });
         var modest = world.Client();
         var greedy = Enumerable.Range(0, 10).Select(_ => world.Client()).ToList();
         foreach (var client in greedy.Prepend(modest))
@@ -103,7 +108,7 @@ public class HeldMemoryTests(ITestOutputHelper output)
             client.Exists(client == modest ? "/" : "/" + new string('x', 90_000)).SendAll();
         }
         Assert.InRange(greedy.Count(static client => !client.IsHungUp), 3, 4);
-        Assert.Contains(world.Notes, static note => note.Contains("quorate.maxRequestBufferBytes", StringComparison.Ordinal));
+        Assert.Contains(world.Notes, static note => note.Contains("quorate.maxClientBytes", StringComparison.Ordinal));
         world.Deliver(InputKind.ClientDrained, modest.Id.Value, default);
         world.Settle();
         modest.Expect("exists v0");
@@ -119,6 +124,8 @@ public class HeldMemoryTests(ITestOutputHelper output)
         var limits = MemoryBasedLimits.Apply(new(), mebibytes << 20);
         var state = MemoryHistory.TreeBound(limits) + (long)SessionBytes * limits.Sessions;
         var log = limits.LogRingBytes + limits.UncommittedBytes + limits.QueuedRequestBytes;
-        Assert.InRange(2 * state + MemoryHistory.WatchBound(limits) + log + RuntimeBytes, 0, mebibytes << 20);
+        Assert.InRange(state + limits.ClientBytes * 9 / 8 + log + RuntimeBytes, 0, mebibytes << 20);
+        // Beside a second state, all connections are closed. Only some free slots and the cache stay.
+        Assert.InRange(2 * state + MemoryHistory.ClientBound(limits) / 8 + log + RuntimeBytes, 0, mebibytes << 20);
     }
 }

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using CsCheck;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
+using Quorate.Kernel.Fronts;
 using Quorate.Kernel.Storage;
 using Quorate.Kernel.Trees;
 using Quorate.Kernel.Wire;
@@ -25,6 +26,8 @@ internal enum PhaseKind
     Resize,
     /// <summary>Sets watches, and closes the connection of those that are not kept.</summary>
     Watches,
+    /// <summary>Sets watches on the same paths for many connections, and closes those that are not kept.</summary>
+    SharedWatches,
     /// <summary>Sends requests on many connections, and reads no reply.</summary>
     UnreadRequests,
     /// <summary>Lets one commit release syncs on many connections, whose paths are not UTF-8.</summary>
@@ -102,7 +105,7 @@ internal sealed class MemoryHistory
     public static long TreeBound(Limits limits) =>
         (limits.DataBytes + limits.FrameBytes) * 6 / 5 + 256L * limits.Znodes + 6 * limits.AclBytes + (2 << 20);
 
-    public static long WatchBound(Limits limits) => 3 * limits.WatchBytes + (2 << 20);
+    public static long ClientBound(Limits limits) => limits.ClientBytes + Blobs.SpareBytes;
 
     public MemoryHistory Run(params Phase[] phases)
     {
@@ -121,7 +124,7 @@ internal sealed class MemoryHistory
         var reachable = ReachableBytes();
         var (counted, tree) = (_world.Server.HeldBytes, _world.Server.Machine.Tree.HeldBytes);
         TreeShare = Math.Max(TreeShare, (double)tree / TreeBound(Limits));
-        ClientShare = Math.Max(ClientShare, (double)(counted - tree) / (WatchBound(Limits) + Limits.RequestBufferBytes));
+        ClientShare = Math.Max(ClientShare, (double)(counted - tree) / ClientBound(Limits));
         BufferShare = Math.Max(BufferShare, (double)(reachable - counted) / Buffers);
         Assert.True(TreeShare <= 1 && ClientShare <= 1 && BufferShare <= 1, $"{reachable} bytes, {counted} counted, {tree} in the tree");
         Assert.InRange(_largestWrite, 0, SnapshotBytes);
@@ -188,17 +191,20 @@ internal sealed class MemoryHistory
             case PhaseKind.Watches:
                 var watcher = Connect();
                 _keeper = _keeper.IsGone ? Connect() : _keeper;
-                for (var i = 0; i < Limits.WatchBytes / (phase.Bytes + 56); i++)
+                for (var i = 0; i < Limits.ClientBytes / (phase.Bytes + 80) && !watcher.IsGone; i++)
                     (i % phase.KeptEach == 0 ? _keeper : watcher).Exists($"/{_names++:x}{text}", watch: true).SendAll();
                 Measure();
                 _world.Close(watcher);
+                break;
+            case PhaseKind.SharedWatches:
+                WatchTogether(text, phase.KeptEach);
                 break;
             case PhaseKind.UnreadRequests:
                 SendWithoutReading(text);
                 break;
             case PhaseKind.SyncBurst:
                 var sync = RequestFrames.Request(1, OpCode.Sync, writer => writer.Buffer([.. Enumerable.Repeat((byte)0xFF, phase.Bytes)]));
-                var syncs = Math.Clamp(Limits.RequestBufferBytes / Crowd / (2 * phase.Bytes + 200), 1, 200);
+                var syncs = Math.Clamp(Limits.ClientBytes / 2 / Crowd / (2 * phase.Bytes + 200), 1, 200);
                 ReleaseAtOnce(client => Enumerable.Range(0, (int)syncs).Aggregate(client.Exists("/"), (_, _) => client.Send(sync)));
                 break;
             case PhaseKind.ReadBurst:
@@ -224,6 +230,19 @@ internal sealed class MemoryHistory
                 break;
         }
         _paths.RemoveAll(path => _world.Server.Machine.Tree.Find(System.Text.Encoding.UTF8.GetBytes(path)) < 0);
+    }
+
+    private void WatchTogether(string text, int keptEach)
+    {
+        var clients = ConnectCrowd();
+        for (var i = 0; i < Limits.ClientBytes / (text.Length + Crowd * WatchTable.WatchBytes); i++)
+        {
+            var path = $"/{_names++:x}{text}";
+            _world.Batch(() => clients.ForEach(client => client.Exists(path, watch: true).SendAll()));
+        }
+        Measure();
+        foreach (var client in clients.Where((_, i) => (i + 1) % keptEach != 0))
+            _world.Close(client);
     }
 
     private void SendWithoutReading(string text)
@@ -312,7 +331,7 @@ internal sealed class MemoryHistory
 
     private WorldClient Connect()
     {
-        var client = _world.Client(timeout: 40_000);
+        var client = _world.Open().Handshake(0, new byte[16], timeout: 40_000).SendAll();   // a full server may refuse it
         client.IgnoresReplies = true;
         return client;
     }

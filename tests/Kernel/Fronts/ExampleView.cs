@@ -30,6 +30,7 @@ internal sealed class ExampleView : IAdminView
     public int ConnectionCount => 2;
     public int OutstandingRequests => 3;
     public int WatchCount => 4;
+    public ClientMemoryUsage ClientMemory => new(Used: 3000, Lasting: 2000, Limit: 9000);
     public (int Connections, int Paths, int Watches) DataWatches => (2, 2, 3);
     public (long Snapshots, long Journal) DiskBytes => (111, 67109337);
     public ServerStatistics Statistics { get; } = new();

@@ -230,7 +230,7 @@ internal sealed class FrontWorld : IProposer
             }
         }
         _effects.Clear();
-        Front.Replies.Trim();
+        Front.TrimReplies();
     }
 }
 

@@ -53,7 +53,9 @@ public class MetricTableTests
             Count(field);
         string[] expected = """
             version=3.9.4 server_state=leader ephemerals_count=3 num_alive_connections=2 outstanding_requests=3 znode_count=5
-            global_sessions=3 local_sessions=0 watch_count=4 approximate_data_size=55 uptime=23716 connection_drop_probability=0.0
+            global_sessions=3 local_sessions=0 watch_count=4 approximate_data_size=55
+            client_memory_bytes=3000 client_memory_lasting_bytes=2000 client_memory_limit_bytes=9000
+            uptime=23716 connection_drop_probability=0.0
             unrecoverable_error_count=0 quorum_size=3 term=7 log_lag=8 confirmation_rounds=9 election_timeout_ms=650 learners=2
             synced_followers=1 pending_syncs=4 leader_uptime=5000 avg_latency=1.7 min_latency=1
             max_latency=2 packets_received=15 packets_sent=11 bytes_received_count=13 response_bytes=9 last_client_response_size=20

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text;
 using CsCheck;
 using Quorate.Kernel.Fronts;
@@ -39,6 +40,38 @@ public class WatchTableTests
         table.Set(1, "/a"u8, WatchKinds.Child);
         Assert.Equal([3, 2, 1], ConnectionsOn(table, "/a"u8));
     }
+
+    [Fact]
+    public void Shrinking_releases_the_free_slots_and_keeps_each_watch_in_its_order() => Gen.Int[2, 50].Array[3].Sample(static distances =>
+    {
+        var table = new WatchTable(hashKey: 5);
+        var kept = new List<byte[]>();
+        foreach (var (round, distance) in distances.Index())
+        {
+            for (var i = 0; i < 9000; i++)
+            {
+                var path = Encoding.UTF8.GetBytes($"/{round}/{i}");
+                table.Set(0, path, WatchKinds.Data);
+                if (i % distance != 0)
+                    continue;
+                table.Set(2, path, WatchKinds.Data);
+                table.Set(1, path, WatchKinds.Child);
+                kept.Add(path);
+            }
+            table.RemoveAll(0, int.MaxValue);
+            var before = table.HeldBytes;
+            while (table.CanShrink)
+                table.Shrink();
+            Assert.InRange(before - table.HeldBytes, 6000 * WatchTable.WatchBytes, before);
+            Assert.All(kept, path => Assert.Equal([2, 1], ConnectionsOn(table, path)));
+            Assert.All(kept, path => Assert.Equal(WatchKinds.Child, table.KindsOf(1, path)));
+        }
+        Assert.Equal((kept.Count, kept.Count, 0), (table.RemoveAll(1, int.MaxValue), table.RemoveAll(2, int.MaxValue), table.PathCount));
+    }, iter: 10);
+
+    [Fact]
+    public void A_watch_and_a_path_count_as_much_as_their_slots_and_buckets_take() => Assert.Equal(
+        (Unsafe.SizeOf<Watch>() + sizeof(int), Unsafe.SizeOf<WatchedPath>() + sizeof(int)), (WatchTable.WatchBytes, WatchPaths.SlotBytes));
 
     [Fact]
     public void A_steady_load_allocates_nothing()

@@ -1,0 +1,50 @@
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>The pieces of large unsent replies, each content once, however many clients wait for it. Thread-safe.</summary>
+/// <remarks>Pieces are found by their content, so that the kernel's cache need not outlive a batch.</remarks>
+internal sealed class SharedChunks
+{
+    private readonly object _gate = new();
+    private readonly Dictionary<int, Chunk> _byHash = [];
+    private long _savedBytes;
+
+    /// <summary>The bytes that a copy for each user would take in addition.</summary>
+    public long SavedBytes => Volatile.Read(ref _savedBytes);
+
+    /// <summary>Returns a chunk with these bytes. Pass it to <see cref="Release"/> once.</summary>
+    public Chunk Acquire(ReadOnlySpan<byte> bytes)
+    {
+        var hasher = new HashCode();
+        hasher.AddBytes(bytes);
+        var hash = hasher.ToHashCode();
+        lock (_gate)
+        {
+            if (!_byHash.TryGetValue(hash, out var chunk) || !bytes.SequenceEqual(chunk.Bytes))
+                return _byHash[hash] = new(hash, bytes.ToArray());
+            chunk.Users++;
+            _savedBytes += bytes.Length;
+            return chunk;
+        }
+    }
+
+    public void Release(Chunk chunk)
+    {
+        lock (_gate)
+        {
+            if (--chunk.Users > 0)
+                _savedBytes -= chunk.Bytes.Length;
+            else if (_byHash.GetValueOrDefault(chunk.Hash) == chunk)
+                _byHash.Remove(chunk.Hash);
+        }
+    }
+
+    /// <summary>Bytes that never change. They go to no pool, since the send of an evicted client may still read them.</summary>
+    internal sealed class Chunk(int hash, byte[] bytes)
+    {
+        public int Hash => hash;
+
+        public byte[] Bytes => bytes;
+
+        public int Users { get; set; } = 1;
+    }
+}

@@ -1,0 +1,193 @@
+using Quorate.Kernel.Machines;
+
+namespace Quorate.Kernel.Fronts;
+
+/// <summary>The use of <see cref="Limits.ClientBytes"/>, in bytes.</summary>
+/// <param name="Used">All memory of clients, with the buffers of the host.</param>
+/// <param name="Lasting">That of connections and watches. It moves to the other members if this one fails.</param>
+/// <param name="Limit">The value of <paramref name="Lasting"/> from which clients are refused. The rest is kept in reserve.</param>
+internal readonly record struct ClientMemoryUsage(long Used, long Lasting, long Limit);
+
+/// <summary>The memory of a member's clients, and who gets the last of it (docs/design.md#the-budget-of-clients).</summary>
+/// <remarks>
+/// Connections and watches last, so they are admitted or refused here. Requests and replies pass, and share whatever these leave.
+/// </remarks>
+internal sealed class ClientBudget(Settings settings, Limits limits, Connections connections, WatchTable watches, ReplyCache cache)
+{
+    public const string Key = "quorate.maxClientBytes";
+
+    /// <summary>A connection is greedy if it holds this many times the average of the others, and a 64th of the budget.</summary>
+    private const int GreedyFactor = 8;
+
+    /// <summary>The bytes of watches that each connection can take from the reserve: enough for some locks and elections.</summary>
+    private const int FewWatchesBytes = 2 << 10;
+
+    private const int WatchesAtOnce = 1024;
+
+    /// <summary>The purposes of memory, each with the 64ths of the budget up to which connections and watches may grow for it.</summary>
+    private enum Claim
+    {
+        /// <summary>The watches of a session that was closed for them. It must leave room, or the next client closes it again.</summary>
+        ClosedSession = 48,
+        MoreWatches = 50,
+        NewSession = 51,
+        RestoredWatches = 53,
+        /// <summary>What keeps a client working: a reconnect, its first few watches, and a watch in place of one that has fired.</summary>
+        Continuation = 54,
+        /// <summary>Connections that have not asked for a session yet, and the free slots of watches.</summary>
+        Overhead = 56,
+    }
+
+    // The sessions that were closed for their watches, with the room that each needs to be admitted again.
+    private readonly Dictionary<SessionId, long> _closed = [];
+    private readonly Queue<(SessionId Session, Instant Until)> _closedInOrder = new();
+    private bool _isNobodyGreedy;   // in this batch, so that not each refusal visits all connections
+    private long _answeredBytes;    // in this batch; the host has not reported them yet
+
+    /// <summary>What the host has last reported.</summary>
+    public HostBuffers Host { get; set; }
+
+    public ClientMemoryUsage Usage => new(ServerBytes + Host.Total, connections.LastingBytes, Mark(Claim.MoreWatches));
+
+    /// <summary>The bytes that the server leaves for the buffers of the host.</summary>
+    public long HostRoom => limits.ClientBytes - ServerBytes;
+
+    /// <summary>The bytes that nothing uses.</summary>
+    public long Free => HostRoom - Host.Total - _answeredBytes;
+
+    /// <summary>The bytes of the replies that clients may not have read.</summary>
+    public long UnreadBytes => Host.Replies + _answeredBytes;
+
+    /// <summary>The number of connections that the host may have, with those that the server does not know yet.</summary>
+    public long ConnectionsMax =>
+        connections.Count + (Mark(Claim.Overhead) - connections.LastingBytes) / Math.Max(1, limits.ConnectionBytes);
+
+    /// <summary>Whether free slots of watches take memory that requests and replies could miss.</summary>
+    public bool HasSlotsToRelease => watches.CanShrink && watches.FreeBytes > limits.ClientBytes / 64;
+
+    public ExceededLimit Limit => new(Key, limits.ClientBytes);
+
+    private long ServerBytes =>
+        connections.LastingBytes + watches.FreeBytes + connections.BufferBytes + connections.HeldEventBytes + cache.HeldBytes;
+
+    /// <summary>Begins a batch, and releases a portion of the free slots.</summary>
+    public void BeginBatch()
+    {
+        _isNobodyGreedy = false;
+        _answeredBytes = 0;
+        if (HasSlotsToRelease)
+            watches.Shrink();
+        ForgetClosedSessions();
+    }
+
+    /// <summary>Counts the reply to a read, until the host reports what is left of it.</summary>
+    public void Answered(int bytes) => _answeredBytes += bytes;
+
+    /// <summary>Returns whether there is room for the session that a connection asks for. Otherwise closes the connection.</summary>
+    public bool AdmitSession(Connection connection, Effects effects)
+    {
+        ForgetClosedSessions();
+        var isNew = connection.Session == SessionId.None && !new Identities(connection.Identities).IsLocalOperator;
+        var claim = isNew ? Claim.NewSession : Claim.Continuation;
+        var needed = _closed.GetValueOrDefault(connection.Session);
+        if (needed > 0)
+            claim = Claim.ClosedSession;
+        if (TryMakeRoom(connection, claim, needed, effects))
+            return true;
+        connections.Refuse(connection, $"the memory for clients is full ({Key})", effects);
+        return false;
+    }
+
+    /// <summary>Returns whether there is room for the watch of a request. A greedy connection is closed, also this one.</summary>
+    public bool AdmitWatch(Connection connection, ReadOnlySpan<byte> path, Effects effects)
+    {
+        var bytes = watches.BytesOf(connection.Slot) + WatchTable.BytesFor(path.Length);
+        var isGrowth = bytes > Math.Max(connection.MostWatchBytes, FewWatchesBytes);
+        if (TryMakeRoomForWatch(connection, path, isGrowth ? Claim.MoreWatches : Claim.Continuation, effects))
+            return true;
+        if (!connection.IsGone)
+            connections.Report(connection, Limit);
+        return false;
+    }
+
+    /// <summary>Returns whether there is room for a watch of a setWatches. Otherwise closes the connection.</summary>
+    /// <remarks>Clients ignore an error of that request, and would wait for events that never come.</remarks>
+    public bool AdmitRestoredWatch(Connection connection, ReadOnlySpan<byte> path, Effects effects)
+    {
+        var bytes = watches.BytesOf(connection.Slot) + WatchTable.BytesFor(path.Length);
+        var claim = Claim.Continuation;
+        if (bytes > FewWatchesBytes)
+            claim = _closed.ContainsKey(connection.Session) ? Claim.ClosedSession : Claim.RestoredWatches;
+        if (TryMakeRoomForWatch(connection, path, claim, effects))
+            return true;
+        RememberClosed(connection.Session, needed: bytes + bytes / 4);   // with the rounding of the blocks for paths
+        connections.Refuse(connection, $"the memory for clients has no room for its watches ({Key})", effects);
+        return false;
+    }
+
+    private long Mark(Claim claim) => limits.ClientBytes / 64 * (int)claim;
+
+    private bool Fits(Claim claim, long bytes) => connections.LastingBytes + bytes <= Mark(claim);
+
+    private bool TryMakeRoomForWatch(Connection connection, ReadOnlySpan<byte> path, Claim claim, Effects effects)
+    {
+        var bytes = WatchTable.BytesFor(path.Length);
+        var isWatchedAlready = !Fits(claim, bytes) && watches.KindsOf(connection.Slot, path) != WatchKinds.None;
+        return isWatchedAlready || TryMakeRoom(connection, claim, bytes, effects);
+    }
+
+    private bool TryMakeRoom(Connection asking, Claim claim, long bytes, Effects effects)
+    {
+        while (!Fits(claim, bytes))
+        {
+            if (connections.RemoveUnusedWatches(WatchesAtOnce) > 0)
+                continue;
+            // A session that was closed displaces no other. Otherwise they would close each other for ever.
+            if (_closed.ContainsKey(asking.Session) || FindGreedy() is not { } greedy)
+                return false;
+            RememberClosed(greedy.Session, needed: 0);
+            connections.Refuse(greedy, $"the memory for clients is full, and it has the most watches by far ({Key})", effects);
+            if (greedy == asking)
+                return false;
+        }
+        while (watches.CanShrink && !Fits(Claim.Overhead, bytes + watches.FreeBytes))
+            watches.Shrink();
+        return true;
+    }
+
+    private Connection? FindGreedy()
+    {
+        if (_isNobodyGreedy)
+            return null;
+        Connection? largest = null;
+        long most = 0, all = 0;
+        for (var slot = 0; slot < connections.Slots; slot++)
+        {
+            watches.Work.Visit();
+            if (connections[slot] is not { } connection)
+                continue;
+            var bytes = watches.BytesOf(slot) + limits.ConnectionBytes;
+            all += bytes;
+            if (bytes > most)
+                (largest, most) = (connection, bytes);
+        }
+        var averageOfOthers = (all - most) / Math.Max(1, connections.Count - 1);
+        _isNobodyGreedy = most < GreedyFactor * averageOfOthers || most < limits.ClientBytes / 64;
+        return _isNobodyGreedy ? null : largest;
+    }
+
+    private void RememberClosed(SessionId session, long needed)
+    {
+        if (session == SessionId.None)
+            return;
+        if (!_closed.ContainsKey(session))
+            _closedInOrder.Enqueue((session, connections.Now.Instant + settings.MaxSessionTimeout));
+        _closed[session] = needed;
+    }
+
+    private void ForgetClosedSessions()
+    {
+        while (_closedInOrder.TryPeek(out var oldest) && oldest.Until <= connections.Now.Instant)
+            _closed.Remove(_closedInOrder.Dequeue().Session);
+    }
+}

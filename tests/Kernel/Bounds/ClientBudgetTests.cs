@@ -1,0 +1,216 @@
+using System.Runtime.InteropServices;
+using CsCheck;
+using Quorate.Hosts.Tcp;
+using Quorate.Kernel;
+using Quorate.Kernel.Fronts;
+using Quorate.Tests.Servers;
+
+namespace Quorate.Tests.Bounds;
+
+/// <summary>Who gets the last memory for clients, and who waits for it (kernel/docs/design.md#the-budget-of-clients).</summary>
+public class ClientBudgetTests
+{
+    private const int Megabyte = 1 << 20;
+
+    private static readonly Limits Small = new() { FrameBytes = 64 << 10, ClientBytes = 256 << 10, ConnectionBytes = 500 };
+    private static readonly string Padding = new('x', 400);
+
+    private enum Act { ReadLarge, ReadSmall, Write, Sync, Fill, Empty, Stall, Drain }
+
+    [Slow]
+    [Fact]
+    public void A_container_of_one_gibibyte_has_room_for_two_million_watches_on_a_million_paths()
+    {
+        var table = new WatchTable(hashKey: 1);
+        for (var i = 0; i < 2_000_000; i++)
+            table.Set(i % 1000, System.Text.Encoding.UTF8.GetBytes($"/topics/tenant-namespace-topic-{i / 2:d7}"), WatchKinds.Data);
+        var limit = World.Serving(limits: MemoryBasedLimits.Apply(new(), 768 * Megabyte)).Server.ClientBudget!.Usage.Limit;
+        Assert.InRange(Math.Max(table.Bytes, table.HeldBytes) + 1000 * ClientMemory.PlainConnectionBytes, 0, limit);
+    }
+
+    [Fact]
+    public void A_greedy_client_is_closed_when_another_needs_its_room()
+    {
+        var world = World.Serving(limits: Small);
+        var (greedy, other) = (world.Client(), world.Client());
+        var budget = world.Server.ClientBudget!;
+        for (var i = 0; budget.Usage.Lasting < budget.Usage.Limit - 5000; i++)
+            greedy.Exists($"/{i}{Padding}", watch: true).SendAll().Expect("exists NoNode");
+        for (var i = 0; i < 100; i++)
+            other.Exists($"/{i}", watch: true).SendAll().Expect("exists NoNode");
+        greedy.ExpectHangUp();
+        other.Create("/9").SendAll().Expect("! NodeCreated /9", "create /9");
+        greedy.Reattach().Exists("/d", watch: true).SendAll().Expect("granted", "exists NoNode");
+    }
+
+    [Fact]
+    public void Among_equal_clients_growth_is_refused_and_everything_else_continues()
+    {
+        var world = World.Serving(limits: Small);
+        var light = world.Client();
+        var watchers = Enumerable.Range(0, 10).Select(i => new Watcher(world, i)).ToList();
+        for (var round = 0; round < 50; round++)
+            watchers.ForEach(static watcher => watcher.Grow(1));
+        Assert.DoesNotContain(watchers, static watcher => watcher.Client.IsGone);
+        watchers[0].Client.AddWatch("/more" + Padding, mode: 0).SendAll().Expect("add SystemError");
+        Assert.Contains(world.Notes, static note => note.Contains("exceeds quorate.maxClientBytes", StringComparison.Ordinal));
+
+        var newcomers = Enumerable.Range(0, 20).Select(_ => world.Open().Handshake(0, new byte[16], 8000).SendAll()).ToList();
+        newcomers[^1].Expect().ExpectHangUp();
+
+        light.Exists("/leader", watch: true).SendAll().Expect("exists NoNode").Ping().SendAll().Expect("pong");
+        var fired = watchers[0].Paths[0];
+        light.Create(fired).SendAll();
+        watchers[0].Client.Exists(fired, watch: true).SendAll().Expect("! NodeCreated " + fired, "exists v0");
+        Assert.True(watchers[1].Reconnect());
+        watchers[1].AssertHasItsWatches();
+    }
+
+    /// <summary>In a step, a client asks for watches, or brings them from another member. Clients that are closed come back.</summary>
+    [Fact]
+    public void No_open_connection_lacks_a_watch_and_no_client_is_closed_again_and_again() =>
+        Gen.Select(Gen.Int[0, 5], Gen.Int[1, 200], Gen.Bool).Array[1, 10].Sample(static steps =>
+        {
+            var world = World.Serving(limits: Small);
+            var watchers = Enumerable.Range(0, 40).Select(i => new Watcher(world, i)).ToList();
+            foreach (var (client, count, isMoving) in steps)
+            {
+                if (isMoving)
+                    watchers[client].ArriveWith(count);
+                else
+                    watchers[client].Grow(count);
+                Assert.InRange(world.Server.ClientBudget!.Usage.Used, 0, Small.ClientBytes);
+            }
+            for (var round = 0; round < 3; round++)
+                ReconnectClosed();
+            Assert.Equal(0, ReconnectClosed());
+            Assert.DoesNotContain(watchers, static watcher => watcher.Paths.Count == 0 && watcher.Client.IsGone);
+            watchers.FindAll(static watcher => !watcher.Client.IsGone).ForEach(static watcher => watcher.AssertHasItsWatches());
+
+            int ReconnectClosed() => watchers.Count(static watcher => watcher.Client.IsGone && watcher.Reconnect());
+        }, iter: 40);
+
+    [Fact]
+    public void Large_reads_wait_in_their_order_until_replies_are_read_and_nothing_else_waits()
+    {
+        var world = WithLargeZnode();
+        var (first, second, other) = (world.Client(), world.Client(), world.Client());
+        ReportUnread(world, world.Limits.ClientBytes);
+        first.Get("/large").Exists("/large").Ping().SendAll().Expect("pong");
+        second.Get("/large").SendAll().Expect();
+        other.Exists("/large").Create("/a").SendAll().Expect("exists v0", "create /a");
+
+        var order = new List<ConnectionId>();
+        world.Replied = order.Add;
+        ReportUnread(world, 0);
+        Assert.Equal([first.Id, second.Id], order.Distinct());
+        Assert.Equal((2, 1), (first.Count, second.Count));
+    }
+
+    [Fact]
+    public void However_reads_wait_each_request_gets_its_own_reply_in_order() =>
+        Gen.Select(Gen.Int[0, 2], Gen.Enum<Act>()).Array[1, 12].Array[1, 12].Sample(static batches =>
+        {
+            var world = WithLargeZnode();
+            var clients = Enumerable.Range(0, 3).Select(i => (Client: world.Client(), Expected: new List<string>())).ToList();
+            var large = clients[0].Client.Get("/large").Call();
+            foreach (var batch in batches)
+                world.Batch(() => Array.ForEach(batch, step => Perform(step.Item1, step.Item2)));
+            clients.ForEach(it => world.Deliver(InputKind.ClientDrained, it.Client.Id.Value, default));
+            ReportUnread(world, 0);
+            clients.ForEach(static it => it.Client.Expect([.. it.Expected]));
+
+            void Perform(int index, Act act)
+            {
+                var (client, expected) = clients[index];
+                switch (act)
+                {
+                    case Act.ReadLarge:
+                        client.Get("/large").SendAll();
+                        expected.Add(large);
+                        break;
+                    case Act.ReadSmall:
+                        client.Exists($"/{index}-{expected.Count + 1}").SendAll();   // it must not see the write behind it
+                        expected.Add("exists NoNode");
+                        break;
+                    case Act.Write:
+                        client.Create($"/{index}-{expected.Count}").SendAll();
+                        expected.Add($"create /{index}-{expected.Count}");
+                        break;
+                    case Act.Sync:
+                        client.Sync("/").SendAll();
+                        expected.Add("sync");
+                        break;
+                    case Act.Fill or Act.Empty:
+                        ReportUnread(world, act == Act.Fill ? world.Limits.ClientBytes : 0);
+                        break;
+                    default:
+                        world.Deliver(act == Act.Stall ? InputKind.ClientStalled : InputKind.ClientDrained, client.Id.Value, default);
+                        break;
+                }
+            }
+        }, iter: 200);
+
+    [Theory]
+    [InlineData(8, "children 0")]
+    [InlineData(3, "children SystemError")]
+    public void A_long_list_is_answered_if_it_fits_into_the_budget_twice(int megabytes, string reply)
+    {
+        var client = World.Serving(limits: Small with { ClientBytes = megabytes * Megabyte }).Client();
+        client.Create("/d");
+        for (var i = 0; i < 40; i++)
+            client.Create($"/d/0{i}{new string('x', 50_000)}").SendAll().Take();
+        Assert.StartsWith(reply, client.Children("/d").Call(), StringComparison.Ordinal);
+    }
+
+    private static World WithLargeZnode()
+    {
+        var world = World.Serving(limits: Small with { ClientBytes = 8 * Megabyte });
+        world.Client().Create("/large", new('x', 20_000)).SendAll();
+        return world;
+    }
+
+    private static void ReportUnread(World world, long bytes)
+    {
+        world.Deliver(InputKind.HostBuffers, 0, MemoryMarshal.AsBytes([new HostBuffers(bytes, 0, 0)]));
+        world.Settle();
+    }
+
+    /// <summary>A client that remembers the watches that it was granted, and sets them again on each connection.</summary>
+    private sealed class Watcher(World world, int number)
+    {
+        public WorldClient Client { get; private set; } = world.Client();
+
+        public List<string> Paths { get; } = [];
+
+        private string NextPath => $"/{number}-{Paths.Count}{Padding}";
+
+        public void Grow(int count)
+        {
+            for (var i = 0; i < count && !Client.IsGone; i++)
+                if (Client.Exists(NextPath, watch: true).SendAll().Take() is ["exists NoNode"])
+                    Paths.Add(NextPath);
+        }
+
+        public void ArriveWith(int count)
+        {
+            for (var i = 0; i < count; i++)
+                Paths.Add(NextPath);
+            Reconnect();
+        }
+
+        /// <summary>Returns whether the server has let the session in.</summary>
+        public bool Reconnect()
+        {
+            var next = Client.Reattach();
+            if (next.Take() is not ["granted"])
+                return false;
+            Client = next;
+            foreach (var some in Paths.Chunk(20))
+                Client.Send(RequestFrames.SetWatches(0, [], some, [])).SendAll().Take();
+            return true;
+        }
+
+        public void AssertHasItsWatches() => Paths.ForEach(path => Client.CheckWatches(path, type: 2).SendAll().Expect("check"));
+    }
+}
