@@ -15,15 +15,15 @@ internal sealed class AcceptPacer
     /// <summary>A crowd has so many addresses that turns among them protect nobody, and needs so many ticks that most give up.</summary>
     private const int CrowdAddresses = 1000, CrowdTicks = 8;
 
-    /// <summary>The ticks without a line after which pacing ends. TCP may wait for 2 s before it repeats an attempt.</summary>
+    /// <summary>The ticks without a line or an overflow after which pacing ends. TCP may wait for 2 s before it tries again.</summary>
     private const int QuietTicksMax = 5;
 
     /// <summary>The ticks after which pacing ends if it admits mostly strangers, since the system is not fair among addresses.</summary>
     private const int FruitlessTicksMax = 60;
 
     private TimeSpan _accepting;
-    private int _admitted, _answered, _credit;   // in this tick
-    private int _rate;                           // the recent peak of admissions in a tick
+    private int _arrived, _admitted, _answered, _credit;   // in this tick
+    private int _rate;                                     // the recent peak of admissions in a tick
     private bool _wasBacklogEmpty;
     private int _busyTicks, _backlogTicks, _quietTicks, _fruitlessTicks;
 
@@ -38,7 +38,11 @@ internal sealed class AcceptPacer
         _wasBacklogEmpty |= wasBacklogEmpty;
     }
 
-    public void CountArrival() => _credit--;
+    public void CountArrival()
+    {
+        _arrived++;
+        _credit--;
+    }
 
     /// <summary>Takes back the arrival of a client that had left already. It must not keep the living behind it in the backlog.</summary>
     public void CountDeadArrival() => _credit++;
@@ -64,14 +68,22 @@ internal sealed class AcceptPacer
         var isCrowded = waitingAddresses >= Math.Max(CrowdAddresses, CrowdTicks * _rate);
         var hasReason = isBehind && (isCrowded || _busyTicks >= BusyTicksMin);
 
-        _quietTicks = waitingAddresses == 0 && !isBehind ? _quietTicks + 1 : 0;
+        var keepsUp = waitingAddresses == 0 && !isBehind && _backlogTicks == 0;
+        var mayHaveOverflowed = _arrived > Math.Max(Spare, Backlog.GetValueOrDefault());
+        _quietTicks = keepsUp && !mayHaveOverflowed ? _quietTicks + 1 : 0;
         _fruitlessTicks = hasReason || 2 * _answered > _admitted ? 0 : _fruitlessTicks + 1;
         var goesOn = Backlog is not null && _quietTicks < QuietTicksMax && _fruitlessTicks < FruitlessTicksMax;
-        Backlog = hasReason || goesOn ? _rate / 3 : null;
+        Backlog = hasReason || goesOn ? NextBacklog(keepsUp) : null;
 
         _accepting = TimeSpan.Zero;
         _wasBacklogEmpty = false;
-        _admitted = _answered = 0;
+        _arrived = _admitted = _answered = 0;
         _credit = Spare;
     }
+
+    /// <summary>
+    /// A short backlog keeps the line empty however many clients the system ignores. So it doubles while the host keeps up, and a crowd
+    /// shows itself before it can fill the whole backlog with connections that are dead when their turn comes.
+    /// </summary>
+    private int NextBacklog(bool keepsUp) => keepsUp ? 2 * Math.Max(Backlog.GetValueOrDefault(), _rate / 3) + 1 : _rate / 3;
 }

@@ -196,6 +196,34 @@ public sealed class AdmissionGateTests
     }
 
     [Fact]
+    public void A_crowd_that_the_short_backlog_hides_keeps_accepting_paced()
+    {
+        const int Capacity = 100, WholeBacklog = 4096;
+        var pacer = new AcceptPacer();
+        for (var tick = 0; tick < 40; tick++)
+        {
+            // The crowd fills the backlog once in each tick. At first all its connections are dead, so nobody is admitted.
+            var offered = (pacer.Backlog ?? WholeBacklog) + 1;
+            var accepted = Math.Min(offered, Capacity);
+            pacer.CountAccept(AdmissionGate.TickInterval * accepted / Capacity, wasBacklogEmpty: offered <= Capacity);
+            for (var i = 0; i < accepted; i++)
+            {
+                pacer.CountArrival();
+                if (tick < 2)
+                    continue;
+                pacer.CountAdmission();
+                pacer.CountAnswer();
+            }
+            pacer.Tick(waitingAddresses: 0, queueDelay: TimeSpan.Zero);
+            if (tick > 0)
+                Assert.InRange(pacer.Backlog ?? WholeBacklog, 0, 2 * Capacity);
+        }
+        for (var tick = 0; tick < 5; tick++)
+            pacer.Tick(waitingAddresses: 0, queueDelay: TimeSpan.Zero);
+        Assert.Null(pacer.Backlog);
+    }
+
+    [Fact]
     public void Whatever_has_happened_the_gate_comes_to_rest_with_its_whole_window() =>
         Gen.Select(Gen.Int[0, 8], Gen.Int[0, 100]).Array[0, 300].Sample(static events => new AdmissionGateTests().Survive(events));
 
