@@ -1,7 +1,11 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>Checks that members that have applied the same entry have the same zxid and the same digest of the tree.</summary>
-internal sealed class TreeAgreement : Checker
+/// <param name="zooKeeper">
+/// The ZooKeeper that the members follow, or null. Its snapshots can lack a znode that a later transaction deletes, and without a digest
+/// nothing in them shows it. So the states have to be equal only before and after the transactions during which a snapshot was written.
+/// </param>
+internal sealed class TreeAgreement(ZooKeeperEnsemble? zooKeeper = null) : Checker
 {
     private readonly Dictionary<LogIndex, (Zxid Zxid, Digest Digest, ServerId First)> _states = [];
 
@@ -30,7 +34,7 @@ internal sealed class TreeAgreement : Checker
         var (knownZxid, knownDigest, first) = state;
         if (knownZxid != zxid)
             Report($"After entry {index} member {first} is at zxid {knownZxid} and member {member} at {zxid}.");
-        else if (knownDigest != digest)
+        else if (knownDigest != digest && zooKeeper?.IsFuzzyAt(zxid) != true)
             Report($"After entry {index} (zxid {zxid}) the state of member {first} has digest {knownDigest} "
                 + $"and that of member {member} {digest}.");
     }

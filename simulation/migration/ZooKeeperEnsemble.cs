@@ -47,6 +47,9 @@ internal sealed class ZooKeeperEnsemble
     /// <summary>Returns the server on the computer of a member; null for a spare.</summary>
     public ZooKeeperServer? ServerAt(int node) => _servers.ElementAtOrDefault(node);
 
+    /// <summary>Returns whether a snapshot of any server, replayed up to a zxid, may give a state that never existed.</summary>
+    public bool IsFuzzyAt(Zxid zxid) => _servers.Exists(server => server.IsFuzzyAt(zxid));
+
     public bool HasEnded(TrueTime now) => now >= TrueTime.Start + _plan.End;
 
     /// <summary>Returns the number of transactions that the leader has logged by a time.</summary>

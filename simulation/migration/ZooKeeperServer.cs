@@ -42,6 +42,9 @@ internal sealed class ZooKeeperServer
         return files;
     }
 
+    /// <summary>Returns whether its snapshot, replayed up to a zxid, may still contain a part of a later transaction.</summary>
+    public bool IsFuzzyAt(Zxid zxid) => ZxidAfter(_snapshotBegin) <= zxid && zxid < ZxidAfter(_snapshotEnd);
+
     private Zxid ZxidAfter(int count) => count == 0 ? Zxid.Zero : _history.Transactions[count - 1].Zxid;
 
     private void AddLog(Dictionary<string, byte[]> files, int from, int to)

@@ -25,7 +25,7 @@ internal sealed class World : IEventTarget
     private readonly Nemesis _nemesis;
     private readonly Fleets _fleets;
     private readonly LogAgreement _logAgreement = new();
-    private readonly TreeAgreement _treeAgreement = new();
+    private readonly TreeAgreement _treeAgreement;
     private readonly WallTime _wallStart;
     private MemberComputer? _elected;
     private int _calmChecks;
@@ -46,6 +46,7 @@ internal sealed class World : IEventTarget
         (Events, Pool) = (host?.Events ?? new(), host?.Pool ?? new());
         (Cutovers, Export, FormatRule) = (new(this), new(this), new(this));
         ZooKeeper = scenario.ZooKeeper is { } zooKeeper ? new(scenario, zooKeeper) : null;
+        _treeAgreement = new(ZooKeeper);
         TakeoverRule = ZooKeeper is null || checkers is not null ? null : new(this, ZooKeeper, _treeAgreement);
         OtherEnsemble = scenario.HasStrangers ? new(this) : null;
         // A cutover needs a clock that gives terms, which it does since July 2026 (kernel/docs/design.md#cutover).

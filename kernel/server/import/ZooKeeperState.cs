@@ -42,6 +42,9 @@ internal sealed class ZooKeeperState
     public Zxid LastZxid { get; private set; }
 
     /// <summary>The last transaction of which the snapshot may contain a part.</summary>
+    /// <remarks>
+    /// A snapshot without a digest does not show a later deletion. But ZooKeeper had committed that transaction, so it is applied too.
+    /// </remarks>
     public Zxid FuzzyEnd => new(Math.Max(_through.Value, _changed) + 1);
 
     /// <summary>ZooKeeper's digest of the tree.</summary>
