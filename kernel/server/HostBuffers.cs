@@ -7,7 +7,10 @@ namespace Quorate.Kernel;
 /// <param name="Other">What the host cannot take back: queued requests, and connections that wait to be admitted.</param>
 internal readonly record struct HostBuffers(long Replies, long PartialRequests, long Other)
 {
-    public long Total => Replies + PartialRequests + Other;
+    /// <summary>How often the buffer of a request counts. It has grown by doubling, which leaves holes of the same size.</summary>
+    public const int RequestWeight = 2;
+
+    public long Total => Replies + RequestWeight * PartialRequests + Other;
 
     /// <summary>Returns the unread bytes above which one client is closed: the longest list, and the events behind it.</summary>
     public static long RepliesOfOneMax(Limits limits)
@@ -18,10 +21,11 @@ internal readonly record struct HostBuffers(long Replies, long PartialRequests, 
     }
 
     /// <summary>Returns the limit of <see cref="Replies"/>, if all buffers together have this much room.</summary>
-    public long RepliesMax(Limits limits, long room) => Math.Max(room - PartialRequests - Other, Floor(limits, divisor: 16));
+    public long RepliesMax(Limits limits, long room) => Math.Max(room - Total + Replies, Floor(limits, divisor: 16));
 
     /// <summary>Returns the limit of <see cref="PartialRequests"/>, if all buffers together have this much room.</summary>
-    public long PartialRequestsMax(Limits limits, long room) => Math.Max(room - Replies - Other, Floor(limits, divisor: 32));
+    public long PartialRequestsMax(Limits limits, long room) =>
+        Math.Max((room - Replies - Other) / RequestWeight, Floor(limits, divisor: 32));
 
     /// <summary>Returns whether so little of the room is free that clients which make no progress must give their part back.</summary>
     public bool AreScarce(long room) => Total > room / 4 * 3;

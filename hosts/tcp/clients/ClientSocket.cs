@@ -128,7 +128,7 @@ internal sealed class ClientSocket : ScheduledConnection
     public override void Release(byte[] buffer)
     {
         Processed(buffer.Length);
-        ReceiveBuffers.Return(buffer, _services.Requests.IsAtPeak);
+        ReceiveBuffers.Return(buffer, ofClient: true);
     }
 
     /// <summary>Pauses or resumes reading. A connection that is being closed is not paused, since the loop must reach its end.</summary>
@@ -186,7 +186,7 @@ internal sealed class ClientSocket : ScheduledConnection
                 if (Volatile.Read(ref _release) is { } release)
                     await release.Task;
                 if (held == buffer.Length)
-                    buffer = ReceiveBuffers.Double(buffer, _services.Requests.IsAtPeak);
+                    buffer = ReceiveBuffers.Double(buffer, ofClient: true);
                 if (!_hungUp)   // an evicted connection must not take its memory again
                     Count(buffer.Length);
                 var received = await _inputs.Receive(buffer.AsMemory(held));
@@ -203,7 +203,7 @@ internal sealed class ClientSocket : ScheduledConnection
                 var kind = Split(buffer.AsSpan(0, held), out var whole);
                 if (whole > 0)
                 {
-                    var next = ReceiveBuffers.Rent(Math.Max(_receiveBytes, held - whole));
+                    var next = ReceiveBuffers.Rent(Math.Max(_receiveBytes, held - whole), ofClient: true);
                     buffer.AsSpan(whole, held - whole).CopyTo(next);
                     held -= whole;
                     var isWord = kind == FrameKind.FourLetterWord;
@@ -228,7 +228,7 @@ internal sealed class ClientSocket : ScheduledConnection
         }
         finally
         {
-            ReceiveBuffers.Return(buffer, dropsLarge: true);
+            ReceiveBuffers.Return(buffer, ofClient: true);
             Count(0);
             SetReceiveBytes(ReceiveBytesMin);
         }

@@ -7,7 +7,7 @@ internal sealed class RequestBudget(long max)
     /// <summary>The buffer of a connection that sends many requests at a time.</summary>
     public const int ReadAheadBytes = 32 << 10;
 
-    private readonly long _readAheadMax = max / 32, _pooledMax = max / 16;
+    private readonly long _readAheadMax = max / 32;
     private readonly EvictionQueue<Share> _waiting = new();
     private long _max = max, _taken, _readAhead;
 
@@ -18,9 +18,6 @@ internal sealed class RequestBudget(long max)
 
     /// <summary>The memory of all connections that read ahead, in bytes. They wait for nothing, so they are not evicted.</summary>
     public long AllReadAheadBytes => Interlocked.Read(ref _readAhead);
-
-    /// <summary>Whether so many large buffers are in use that the pool of .NET, which no budget counts, must not get them.</summary>
-    public bool IsAtPeak => TakenBytes > _pooledMax;
 
     /// <summary>
     /// Sets the memory that a connection uses while it waits for more bytes. Above the limit, evicts the connections that have waited

@@ -62,6 +62,7 @@ internal sealed partial class PolledTransport(Socket socket, SocketPoller poller
         {
             Unwatch();
             (wasReceiving, _isReceiving, _descriptor) = (_isReceiving, false, Closed);
+            _buffer = default;   // no budget counts it any more
         }
         if (wasReceiving)
         {

@@ -18,11 +18,14 @@ internal static class ReceiveBuffers
 
     private static readonly Stack<byte[]> Small = new(), Usual = new();
 
+    /// <summary>The large buffers of clients. After a flood, the shared pool would keep 64 MiB of them for each core.</summary>
+    private static readonly ArrayPool<byte> LargeOfClients = ArrayPool<byte>.Create(maxArrayLength: 1 << 20, maxArraysPerBucket: 3);
+
     /// <summary>Returns a buffer of at least this size. Its content is undefined.</summary>
-    public static byte[] Rent(int bytes)
+    public static byte[] Rent(int bytes, bool ofClient = false)
     {
         if (bytes > UsualBytes)
-            return ArrayPool<byte>.Shared.Rent(bytes);
+            return PoolFor(bytes, ofClient).Rent(bytes);
         var (pool, size) = bytes <= SmallBytes ? (Small, SmallBytes) : (Usual, UsualBytes);
         lock (pool)
         {
@@ -33,22 +36,19 @@ internal static class ReceiveBuffers
     }
 
     /// <summary>Replaces a full buffer. It grows with the bytes received, since a peer can announce any length at no cost.</summary>
-    public static byte[] Double(byte[] full, bool dropsLarge = false)
+    public static byte[] Double(byte[] full, bool ofClient = false)
     {
-        var larger = Rent(full.Length * 2);
+        var larger = Rent(full.Length * 2, ofClient);
         full.CopyTo(larger, 0);
-        Return(full, dropsLarge);
+        Return(full, ofClient);
         return larger;
     }
 
-    /// <summary>Takes a buffer back. With <paramref name="dropsLarge"/>, a large one is left to the garbage collector.</summary>
-    public static void Return(byte[] buffer, bool dropsLarge = false)
+    public static void Return(byte[] buffer, bool ofClient = false)
     {
-        if (dropsLarge && buffer.Length > LargeBytes)
-            return;
         if (buffer.Length is not (SmallBytes or UsualBytes))
         {
-            ArrayPool<byte>.Shared.Return(buffer);
+            PoolFor(buffer.Length, ofClient).Return(buffer);
             return;
         }
         var pool = buffer.Length == SmallBytes ? Small : Usual;
@@ -58,4 +58,7 @@ internal static class ReceiveBuffers
                 pool.Push(buffer);
         }
     }
+
+    private static ArrayPool<byte> PoolFor(int bytes, bool ofClient) =>
+        ofClient && bytes > LargeBytes ? LargeOfClients : ArrayPool<byte>.Shared;
 }

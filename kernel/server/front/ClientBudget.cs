@@ -67,8 +67,8 @@ internal sealed class ClientBudget(Settings settings, Limits limits, Connections
 
     public ExceededLimit Limit => new(Key, limits.ClientBytes);
 
-    private long ServerBytes =>
-        connections.LastingBytes + watches.FreeBytes + connections.BufferBytes + connections.HeldEventBytes + cache.HeldBytes;
+    private long ServerBytes => connections.LastingBytes + watches.FreeBytes + connections.HeldEventBytes + cache.HeldBytes
+        + HostBuffers.RequestWeight * connections.BufferBytes;
 
     /// <summary>Begins a batch, and releases a portion of the free slots.</summary>
     public void BeginBatch()

@@ -39,9 +39,9 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
     /// <summary>The memory of connections and watches, in bytes.</summary>
     public long LastingBytes => (long)Count * limits.ConnectionBytes + watches.Bytes;
 
-    /// <summary>The limit of <see cref="BufferBytes"/>: most of what connections and watches leave. Replies need the rest.</summary>
-    private long BufferBytesMax =>
-        Math.Max((limits.ClientBytes / 16 * 15 - LastingBytes - watches.FreeBytes) / 4 * 3, limits.ClientBytes / 32);
+    /// <summary>The limit of <see cref="BufferBytes"/>: what connections and watches leave, less an eighth for replies.</summary>
+    private long BufferBytesMax => Math.Max(
+        (limits.ClientBytes / 8 * 7 - LastingBytes - watches.FreeBytes) / HostBuffers.RequestWeight, limits.ClientBytes / 32);
 
     /// <summary>The highest slot ever used, plus 1.</summary>
     public int Slots => _slots.Count;

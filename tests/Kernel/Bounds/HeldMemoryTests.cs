@@ -99,7 +99,7 @@ public class HeldMemoryTests(ITestOutputHelper output)
     [Fact]
     public void Clients_whose_requests_take_the_most_memory_are_closed_and_the_others_continue()
     {
-        var world = World.Serving(limits: new() { FrameBytes = 100_000, ClientBytes = 570_000 });
+        var world = World.Serving(limits: new() { FrameBytes = 100_000, ClientBytes = 915_000 });
         var modest = world.Client();
         var greedy = Enumerable.Range(0, 10).Select(_ => world.Client()).ToList();
         foreach (var client in greedy.Prepend(modest))

@@ -204,7 +204,7 @@ internal sealed class MemoryHistory
                 break;
             case PhaseKind.SyncBurst:
                 var sync = RequestFrames.Request(1, OpCode.Sync, writer => writer.Buffer([.. Enumerable.Repeat((byte)0xFF, phase.Bytes)]));
-                var syncs = Math.Clamp(Limits.ClientBytes / 2 / Crowd / (2 * phase.Bytes + 200), 1, 200);
+                var syncs = Math.Clamp(Limits.ClientBytes * 7 / 16 / Crowd / (2 * phase.Bytes + 200), 1, 200);
                 ReleaseAtOnce(client => Enumerable.Range(0, (int)syncs).Aggregate(client.Exists("/"), (_, _) => client.Send(sync)));
                 break;
             case PhaseKind.ReadBurst:
