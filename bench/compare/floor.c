@@ -1,8 +1,10 @@
 // The floor: what Linux charges for a request, whatever the server does. One thread polls, receives once and sends once.
 // It speaks just enough of ZooKeeper's protocol for load/. It stores nothing but the lengths that replies must have, and writes only
-// their headers: a body is whatever the buffer holds.
+// their headers: a body is whatever the buffer holds. With certificates it is the floor of mutual TLS, for reads and handshakes.
 #include <arpa/inet.h>
 #include <netinet/tcp.h>
+#include <openssl/ssl.h>
+#include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,7 +17,7 @@ enum { REQUEST_XID = 4, REQUEST_OPCODE = 8, REQUEST_PATH = 12, REPLY_BODY = 20, 
 enum { PARENT_BYTES = 4, PARENTS_MAX = 1000, SOCKETS_MAX = 1 << 16, EVENTS_MAX = 1024, BUFFER_BYTES = 16 << 20 };
 
 static struct { int value_bytes, list_bytes; } parents[PARENTS_MAX];
-static struct { bool has_session; char *rest; size_t rest_bytes; } connections[SOCKETS_MAX];
+static struct { bool has_session; char *rest; size_t rest_bytes; SSL *tls; } connections[SOCKETS_MAX];
 static int watchers[SOCKETS_MAX], watcher_count; // of any znode
 static char input[BUFFER_BYTES], output[BUFFER_BYTES];
 
@@ -77,7 +79,11 @@ static bool serve(int socket)
     size_t length = connections[socket].rest_bytes, at = 0, written = 0;
     if (length > 0)
         memcpy(input, connections[socket].rest, length);
-    ssize_t received = recv(socket, input + length, BUFFER_BYTES - length, 0);
+    SSL *tls = connections[socket].tls;
+    if (tls && !SSL_is_init_finished(tls))
+        return SSL_accept(tls) == 1; // It blocks, but the load makes one handshake at a time.
+    size_t room = BUFFER_BYTES - length;
+    ssize_t received = tls ? SSL_read(tls, input + length, (int)room) : recv(socket, input + length, room, 0);
     if (received <= 0)
         return false;
     length += (size_t)received;
@@ -94,19 +100,36 @@ static bool serve(int socket)
     }
     if ((connections[socket].rest_bytes = length - at) > 0)
         connections[socket].rest = memcpy(realloc(connections[socket].rest, length - at), input + at, length - at);
+    if (tls && written > 0)
+        return SSL_write(tls, output, (int)written) > 0;
     return written == 0 || send(socket, output, written, MSG_NOSIGNAL) == (ssize_t)written;
+}
+
+static SSL_CTX *create_tls_context(const char *trust_store, const char *key_store)
+{
+    signal(SIGPIPE, SIG_IGN); // OpenSSL writes without MSG_NOSIGNAL
+    SSL_CTX *context = SSL_CTX_new(TLS_server_method());
+    SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
+    SSL_CTX_set_num_tickets(context, 0);
+    SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
+    if (SSL_CTX_load_verify_file(context, trust_store) == 1 && SSL_CTX_use_certificate_chain_file(context, key_store) == 1
+        && SSL_CTX_use_PrivateKey_file(context, key_store, SSL_FILETYPE_PEM) == 1)
+        return context;
+    fprintf(stderr, "floor: cannot read the PEM files %s and %s\n", trust_store, key_store);
+    exit(1);
 }
 
 int main(int count, char **arguments)
 {
+    SSL_CTX *tls_context = count == 4 ? create_tls_context(arguments[2], arguments[3]) : NULL;
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    address.sin_port = htons(count == 2 ? (uint16_t)atoi(arguments[1]) : 0);
+    address.sin_port = htons(count == 2 || count == 4 ? (uint16_t)atoi(arguments[1]) : 0);
     int listener = socket(AF_INET, SOCK_STREAM, 0), epoll = epoll_create1(0);
     setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
     setsockopt(listener, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int)); // accepted sockets inherit it
     if (address.sin_port == 0 || bind(listener, (struct sockaddr *)&address, sizeof address) != 0 || listen(listener, SOMAXCONN) != 0)
     {
-        fputs("usage: floor FREE_PORT\n", stderr);
+        fputs("usage: floor FREE_PORT [TRUST_STORE KEY_STORE]\n", stderr);
         return 1;
     }
     epoll_ctl(epoll, EPOLL_CTL_ADD, listener, &(struct epoll_event){.events = EPOLLIN, .data.fd = listener});
@@ -116,13 +139,17 @@ int main(int count, char **arguments)
             int socket = events[i].data.fd;
             if (socket != listener)
             {
-                if (!serve(socket))
-                    close(socket);
+                if (serve(socket))
+                    continue;
+                SSL_free(connections[socket].tls);
+                close(socket);
             }
             else if ((socket = accept(listener, NULL, NULL)) >= 0 && socket < SOCKETS_MAX)
             {
                 connections[socket].has_session = false;
                 connections[socket].rest_bytes = 0;
+                if (tls_context)
+                    SSL_set_fd(connections[socket].tls = SSL_new(tls_context), socket);
                 epoll_ctl(epoll, EPOLL_CTL_ADD, socket, &(struct epoll_event){.events = EPOLLIN, .data.fd = socket});
             }
         }

@@ -50,7 +50,7 @@ def prepare(options):
     options.data.mkdir(parents=True, exist_ok=True)
     if not shutil.which('cc'):
         sys.exit('The load generator needs a C compiler and OpenSSL. On Debian: apt-get install gcc libc6-dev libssl-dev')
-    for name, *sources in (('load', *(HERE / 'load').glob('*.c'), '-lssl', '-lcrypto'), ('floor', HERE / 'floor.c'),
+    for name, *sources in (('load', *(HERE / 'load').glob('*.c'), '-lssl', '-lcrypto'), ('floor', HERE / 'floor.c', '-lssl'),
                            ('redirect.so', '-shared', '-fPIC', HERE / 'redirect.c')):
         subprocess.run(['cc', '-O2', '-Wall', '-Wextra', '-o', OUT / name, *sources], check=True)
 
@@ -178,6 +178,13 @@ class Floor(Product):
         """Prepares one process for any size."""
         folder.mkdir()
         return [Member(self, folder, port, [OUT / 'floor', str(port)])]
+
+    @staticmethod
+    def add_tls(members, trust_store, key_store):
+        """Turns the only port into one with mutual TLS."""
+        [member] = members
+        member.secure_port = member.port
+        member.command += [trust_store, key_store]
 
     def mode(self, member):
         socket.create_connection(('127.0.0.1', member.port)).close()

@@ -136,18 +136,30 @@ static void flush_in_group(Pool *pool, int index)
             await_replies(&pool->connections[i]);
 }
 
+void connect_to(Connection *connection, int port)
+{
+    if (!dial(connection, port, SILENCE_SECONDS_MAX))
+        fail("cannot connect to port %d: %s", port, strerror(errno));
+    if (options.tls && tls_handshake(connection) <= 0)
+        fail("the TLS handshake on port %d has failed", port);
+}
+
 Pool open_pool(int count)
 {
     Pool pool = {.connections = calloc((size_t)count, sizeof(Connection)), .count = count, .epoll = epoll_create1(0)};
+    double pinged_at = seconds_now();
     for (int i = 0; i < count; i++)
     {
         Connection *connection = &pool.connections[i];
-        int port = options.ports[i % options.port_count];
-        if (!dial(connection, port, SILENCE_SECONDS_MAX))
-            fail("cannot connect to port %d: %s", port, strerror(errno));
+        connect_to(connection, options.ports[i % options.port_count]);
         epoll_ctl(pool.epoll, EPOLL_CTL_ADD, connection->socket, &(struct epoll_event){.events = EPOLLIN, .data.ptr = connection});
         options.protocol->open(connection);
         flush_in_group(&pool, i);
+        if (options.tls && seconds_now() - pinged_at > PING_SECONDS) // Many handshakes can outlast a session.
+        {
+            call_on_each(&(Pool){.connections = pool.connections, .count = i - i % GROUP}, (Request){.operation = PING});
+            pinged_at = seconds_now();
+        }
     }
     return pool;
 }

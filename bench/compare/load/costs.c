@@ -1,4 +1,4 @@
-// What clients cost that only watch a list, or only ping.
+// What clients cost that only watch a list, only ping, or only reconnect.
 #include "load.h"
 #include <stdio.h>
 #include <unistd.h>
@@ -77,4 +77,20 @@ void measure_idling(void)
     for (int i = 0; i < pool.count; i++)
         if (!exchange(&pool.connections[i]))
             fail("a ping has no reply");
+}
+
+void measure_reconnects(void)
+{
+    Connection connection = {0};
+    double cpu = server_cpu_seconds();
+    for (int i = 0; i < options.connections; i++)
+    {
+        connect_to(&connection, options.ports[0]);
+        options.protocol->open(&connection);
+        if (!exchange(&connection))
+            fail("connection %d gets no session", i + 1);
+        tls_free(&connection);
+        close(connection.socket);
+    }
+    printf("%.1f\n", 1e6 * (server_cpu_seconds() - cpu) / options.connections);
 }

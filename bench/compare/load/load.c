@@ -22,6 +22,7 @@ static const struct { const char *name; void (*run)(void); const char *descripti
     {"notify", measure_notifications, "prints the median time from a write to its last notification in ms"},
     {"storm", measure_storm, "creates the keys with long names; prints what each watcher receives, in final lists"},
     {"idle", measure_idling, "only pings; prints the server's percent of a core, and its resident MiB"},
+    {"reconnect", measure_reconnects, "attaches a session on one connection after another; prints the server's microseconds for each"},
     {"fleet", run_fleet, "holds sessions with an ephemeral and a watch each: see fleet.c"},
 };
 
@@ -82,7 +83,7 @@ static _Noreturn void print_usage(void)
     for (size_t i = 0; i < sizeof scenarios / sizeof *scenarios; i++)
         fprintf(stderr, "  %-10s%s\n", scenarios[i].name, scenarios[i].description);
     fail("name one of these scenarios, and --port (once for each member). Further options: --protocol zookeeper|etcd --pid SERVER\n"
-         "  --connections N --outstanding 1..%d --seconds S --first KEY --keys N --batch N --bytes 0..%d --tls PEM (only for a fleet)",
+         "  --connections N --outstanding 1..%d --seconds S --first KEY --keys N --batch N --bytes 0..%d --tls PEM",
          OUTSTANDING_MAX, VALUE_BYTES_MAX);
 }
 

@@ -85,7 +85,7 @@ typedef struct
     int pid, connections, outstanding, first, keys, batch, value_bytes;
     double seconds;
     bool replaces_sessions; // whether an expired session is replaced; otherwise it ends the program
-    const char *tls;        // the PEM file with the certificate and the key of a fleet; null without TLS
+    const char *tls;        // the PEM file with the certificate and the key of the clients; null without TLS
 } Options;
 
 extern const Protocol zookeeper, etcd;
@@ -125,6 +125,8 @@ typedef struct
     int count, epoll;
 } Pool;
 
+// Dials, and makes the TLS handshake if options.tls is set.
+void connect_to(Connection *, int port);
 Pool open_pool(int count);
 void close_pool(Pool *);
 void send_request(Connection *, Request);
@@ -137,4 +139,4 @@ int receive_ready(Pool *, int timeout_ms, Connection *ready[EVENTS_MAX]);
 // The scenarios: see the usage in load.c.
 void create_parents(void), create_keys(void), measure_gets(void), measure_sets(void), measure_lists(void);
 void measure_waits(void), measure_failover(void), measure_syncs(void), read_once(void), write_once(void);
-void measure_notifications(void), measure_storm(void), measure_idling(void), run_fleet(void);
+void measure_notifications(void), measure_storm(void), measure_idling(void), measure_reconnects(void), run_fleet(void);

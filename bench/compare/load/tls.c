@@ -1,5 +1,5 @@
-// Mutual TLS on sockets that do not block. Each connection makes a full handshake. The server's certificate is not verified, so that the
-// clients leave more of the shared cores to the servers.
+// Mutual TLS. Each connection makes a full handshake. The server's certificate is not verified, so that the clients leave more of the
+// shared cores to the servers.
 #include "load.h"
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -13,6 +13,7 @@ static SSL_CTX *context(void)
     signal(SIGPIPE, SIG_IGN); // OpenSSL writes without MSG_NOSIGNAL
     shared = SSL_CTX_new(TLS_client_method());
     SSL_CTX_set_mode(shared, SSL_MODE_RELEASE_BUFFERS);
+    SSL_CTX_set1_groups_list(shared, "P-256"); // The default depends on the system, and some curves cost five times as much.
     if (SSL_CTX_use_certificate_chain_file(shared, options.tls) != 1
         || SSL_CTX_use_PrivateKey_file(shared, options.tls, SSL_FILETYPE_PEM) != 1)
         fail("%s is no PEM file with a certificate and its key", options.tls);
