@@ -36,7 +36,8 @@ public sealed record ServerOptions
     /// <summary>Whether a TLS handshake ends early unless the signatures of the trust store lead to the other side.</summary>
     /// <remarks>
     /// Without it, a made-up certificate can cost seconds. It needs Linux with OpenSSL 3, and adds a callback to every TLS context that
-    /// the process creates from then on, also to those of the application. The command <c>quorate serve</c> sets it.
+    /// the process creates from then on, also to those of the application. The command <c>quorate serve</c> sets it. .NET keeps
+    /// a context for each certificate, so the application must not serve TLS with the same certificate before the server starts.
     /// </remarks>
     public bool ScreensCertificates { get; init; }
 

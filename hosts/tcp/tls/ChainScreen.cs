@@ -13,7 +13,7 @@ internal sealed partial class ChainScreen(X509Certificate2Collection trusted, Ac
     public const int LengthMax = 10;
 
     private const string Crypto = "libcrypto.so.3", Ssl = "libssl.so.3";
-    private const int SslContexts = 1, VerifyPeer = 1, UnknownIssuer = 20;
+    private const int SslContexts = 1, VerifyPeer = 1, UnknownIssuer = 20, AddMode = 33, ReleaseIdleBuffers = 0x10;
 
     private static readonly AsyncLocal<ChainScreen> Current = new();
 
@@ -36,14 +36,24 @@ internal sealed partial class ChainScreen(X509Certificate2Collection trusted, Ac
         && CRYPTO_get_ex_new_index(SslContexts, 0, 0, &OnNewContext, 0, 0) >= 0;
 
     [UnmanagedCallersOnly]
-    private static unsafe void OnNewContext(nint context, nint data, nint all, int index, nint number, nint argument) =>
+    private static unsafe void OnNewContext(nint context, nint data, nint all, int index, nint number, nint argument)
+    {
         SSL_CTX_set_cert_verify_callback(context, &OnChain, 0);
+        SSL_CTX_set_not_resumable_session_callback(context, &IsNotResumable);
+        _ = SSL_CTX_ctrl(context, AddMode, ReleaseIdleBuffers, 0);   // 32 KiB for each connection; .NET has no option for it
+    }
+
+    /// <summary>Keeps a session of TLS 1.2 from being resumed, which would pass the screen by. TLS 1.3 gets no tickets instead.</summary>
+    [UnmanagedCallersOnly]
+    private static int IsNotResumable(nint connection, int isForwardSecure) => Current.Value is null ? 0 : 1;
 
     [UnmanagedCallersOnly]
     private static int OnChain(nint check, nint argument)
     {
         if (Current.Value is not { } screen)
             return X509_verify_cert(check);
+        var connection = X509_STORE_CTX_get_ex_data(check, SSL_get_ex_data_X509_STORE_CTX_idx());
+        _ = SSL_set_num_tickets(connection, 0);
         try
         {
             if (screen.Passes(X509_STORE_CTX_get0_untrusted(check)))
@@ -59,7 +69,7 @@ internal sealed partial class ChainScreen(X509Certificate2Collection trusted, Ac
         }
         X509_STORE_CTX_set_error(check, UnknownIssuer);
         // Otherwise the connecting side ignores the result.
-        SSL_set_verify(X509_STORE_CTX_get_ex_data(check, SSL_get_ex_data_X509_STORE_CTX_idx()), VerifyPeer, 0);
+        SSL_set_verify(connection, VerifyPeer, 0);
         return 0;
     }
 
@@ -102,6 +112,11 @@ internal sealed partial class ChainScreen(X509Certificate2Collection trusted, Ac
     [LibraryImport(Ssl)]
     private static unsafe partial void SSL_CTX_set_cert_verify_callback(nint context, delegate* unmanaged<nint, nint, int> run, nint data);
 
+    [LibraryImport(Ssl)]
+    private static unsafe partial void SSL_CTX_set_not_resumable_session_callback(nint context, delegate* unmanaged<nint, int, int> ask);
+
+    [LibraryImport(Ssl)] private static partial nint SSL_CTX_ctrl(nint context, int command, nint number, nint argument);
+    [LibraryImport(Ssl)] private static partial int SSL_set_num_tickets(nint connection, nint count);
     [LibraryImport(Ssl)] private static partial int SSL_get_ex_data_X509_STORE_CTX_idx();
     [LibraryImport(Ssl)] private static partial void SSL_set_verify(nint connection, int mode, nint callback);
     [LibraryImport(Crypto)] private static partial void ERR_clear_error();

@@ -104,11 +104,12 @@ internal static class Revocation
         var responders = certificate.Extensions.OfType<X509AuthorityInformationAccessExtension>().SelectMany(it => it.EnumerateOcspUris());
         var isAuthority = certificate.Extensions.OfType<X509BasicConstraintsExtension>().Any(static it => it.CertificateAuthority);
 
+        var encodedIssuer = issuer.RawData;   // the sources outlive the connection, and with it the certificate
         var sources = new List<CachedLookup<Answer>>();
         foreach (var url in lists.Where(IsHttp))
-            sources.Add(Source(url, $"{isAuthority}", () => DownloadList(url, new(issuer.RawData), points, isAuthority)));
+            sources.Add(Source(url, $"{isAuthority}", () => DownloadList(url, new(encodedIssuer), points, isAuthority)));
         foreach (var url in responders.Where(IsHttp))
-            sources.Add(Source(url, $"{serial}", () => AskResponder(url, serial, new(issuer.RawData))));
+            sources.Add(Source(url, $"{serial}", () => AskResponder(url, serial, new(encodedIssuer))));
         return sources;
 
         CachedLookup<Answer> Source(string url, string about, Func<Task<Answer>> query) =>

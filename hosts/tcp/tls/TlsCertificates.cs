@@ -19,7 +19,7 @@ internal sealed class TlsCertificates
     private readonly X509Certificate2 _firstToExpire;
     private readonly string _keyStore, _trustStore;   // the keys with their files, for messages
     private readonly bool _trustEndsFirst;
-    private volatile X509Certificate2[]? _lastTrusted;
+    private volatile ReadOnlyMemory<byte>[]? _lastTrusted;   // encoded, since a connection disposes its certificates
     private volatile bool _distrustsLast;
 
     /// <summary>Reads the files. With <paramref name="kept"/>, that chain takes the place of the key store.</summary>
@@ -85,7 +85,7 @@ internal sealed class TlsCertificates
     public bool WasOfOtherMember { get; }
 
     /// <summary>The chain of the last peer that the trust store has accepted, or a former trust store; null if there is none.</summary>
-    public X509Certificate2[]? LastTrusted => _lastTrusted;
+    public X509Certificate2[]? LastTrusted => _lastTrusted?.Select(static it => X509CertificateLoader.LoadCertificate(it.Span)).ToArray();
 
     private bool IsForMembers => TrustKey == PeerOptions.TrustStoreKey;
 
@@ -242,16 +242,15 @@ internal sealed class TlsCertificates
     /// <summary>Notes that the trust store has accepted a certificate, which its intermediate certificates follow.</summary>
     public void NoteTrusted(X509Certificate2[] chain)
     {
-        _lastTrusted = chain;
+        _lastTrusted = Array.ConvertAll(chain, static it => it.RawDataMemory);
         _distrustsLast = false;
     }
 
     /// <summary>A trust store for clients must count at once, as it may remove a stolen authority. So a doubt is only reported.</summary>
     private void InheritLastTrusted(TlsCertificates former)
     {
-        var last = former._lastTrusted;
-        _lastTrusted = last;
-        _distrustsLast = last is not null && !IsForMembers && Distrusts(last);
+        _lastTrusted = former._lastTrusted;
+        _distrustsLast = !IsForMembers && LastTrusted is { } last && Distrusts(last);
     }
 
     /// <summary>Whether the certificate names hosts of other members, and apart from loopback no others.</summary>

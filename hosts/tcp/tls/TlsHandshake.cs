@@ -40,7 +40,9 @@ internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificate
             ClientCertificateRequired = options.Clients != ClientCertificates.None,
             CertificateChainPolicy = _certificates.Policy,
             RemoteCertificateValidationCallback = (_, certificate, chain, _) => Accept(certificate, chain),
-            AllowTlsResume = false,   // a resumed session lacks the intermediate certificates
+            // A resumed session lacks the intermediate certificates. But without this option, .NET builds a context of OpenSSL for each
+            // connection. So it is set where the screen keeps sessions from being resumed.
+            AllowTlsResume = ChainScreen.IsInstalled && options.Clients == ClientCertificates.Need,
         };
     }
 
@@ -75,6 +77,8 @@ internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificate
     /// <exception cref="AuthenticationException">The certificate is refused.</exception>
     public async Task Complete(IPAddress? client, TimeSpan timeout, CancellationToken cancel)
     {
+        if (Certificate is null && options.Clients == ClientCertificates.Need)   // also if .NET has skipped its check for a resumed session
+            throw Refuse(missing);
         if (await FindRevoked(AgeForNew, timeout / 2, isDoubtEnough: true, cancel) is { } fault)
             throw Refuse(fault);
         if (client is not null && Certificate is { } shown && !TlsCertificates.Names(shown, client.ToString())
@@ -85,14 +89,24 @@ internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificate
     }
 
     /// <summary>Ends the connection when the other side's certificate is revoked, or its authority is no longer trusted.</summary>
-    public void Recheck(Func<bool> isOpen, Action<string> end) => _ = Certificate is null ? null : source.Recheck(isOpen, () =>
+    public void Recheck(Func<bool> isOpen, Action<string> end) => _ = Certificate is null ? null : RecheckUntilClosed(isOpen, end);
+
+    private async Task RecheckUntilClosed(Func<bool> isOpen, Action<string> end)
+    {
+        await source.Recheck(isOpen, FindNewFault, end);
+        // The collector does not see their native memory, and they are too old by now for its frequent collections.
+        foreach (var certificate in _chain)
+            certificate.Dispose();
+    }
+
+    private Task<string?> FindNewFault()
     {
         var former = Interlocked.Exchange(ref _certificates, source.Current);
         if (former != _certificates && _certificates.Verify(_chain).HasFlag(X509ChainStatusFlags.UntrustedRoot))
             return Task.FromResult(About($"is no longer from a trusted authority ({_certificates.TrustKey})"));
         _certificates.NoteTrusted(_chain);
         return FindRevoked(AgeForExisting, TimeSpan.FromSeconds(1), isDoubtEnough: false, CancellationToken.None);
-    }, end);
+    }
 
     private bool Accept(X509Certificate? certificate, X509Chain? chain)
     {

@@ -1,12 +1,15 @@
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>A TLS session over a TCP connection, after its handshake.</summary>
-/// <remarks>TrySend sends nothing, since it runs on the kernel thread, which must not spend its time on encryption.</remarks>
+/// <remarks>TrySend sends nothing, since an SslStream cannot write without waiting. The kernel thread encrypts only small replies.</remarks>
 /// <param name="socket">The connection.</param>
 /// <param name="stream">The session.</param>
 /// <param name="senders">The threads that encrypt; null for the thread pool.</param>
 internal sealed class TlsTransport(Socket socket, SslStream stream, WorkerThreads? senders = null) : Transport
 {
+    /// <summary>The bytes for a client whose encryption costs less than handing them to another thread.</summary>
+    private const int InlineBytesMax = 4 << 10;
+
     private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(2);
 
     public override ValueTask<int> Receive(Memory<byte> buffer) => stream.ReadAsync(buffer);
@@ -18,10 +21,10 @@ internal sealed class TlsTransport(Socket socket, SslStream stream, WorkerThread
 
     public override async ValueTask<int> Send(ReadOnlyMemory<byte> bytes)
     {
-        if (senders is null)
-            await Task.Yield();
-        else
+        if (senders is not null)
             await senders;
+        else if (bytes.Length > InlineBytesMax)
+            await Task.Yield();
         await stream.WriteAsync(bytes);
         return bytes.Length;
     }

@@ -163,6 +163,17 @@ public class ClientBudgetTests
         Assert.StartsWith(reply, client.Children("/d").Call(), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Replies_or_incomplete_requests_can_fill_the_room_that_the_other_buffers_leave_and_no_more() =>
+        Gen.Long[0, 20 * Megabyte].Array[3].Sample(static bytes =>
+        {
+            const long room = 100 * Megabyte;
+            var buffers = new HostBuffers(bytes[0], bytes[1], bytes[2]);
+            Assert.Equal(room, (buffers with { Replies = buffers.RepliesMax(Small, room) }).Total);
+            Assert.InRange((buffers with { PartialRequests = buffers.PartialRequestsMax(Small, room) }).Total, room - 1, room);
+            Assert.True(Math.Min(buffers.RepliesMax(Small, room: 0), buffers.PartialRequestsMax(Small, room: 0)) > Small.FrameBytes);
+        });
+
     private static World WithLargeZnode()
     {
         var world = World.Serving(limits: Small with { ClientBytes = 8 * Megabyte });

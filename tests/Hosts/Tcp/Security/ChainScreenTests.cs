@@ -83,6 +83,20 @@ public sealed class ChainScreenTests : IDisposable
         Assert.Equal([cross.Authority], TlsCertificates.Read(new() { KeyStore = own }, "ssl.").Current.Own.IntermediateCertificates);
     }
 
+    [Theory]
+    [InlineData("-tls1_2"), InlineData("-tls1_3")]
+    public async Task A_client_gets_no_session_with_which_it_could_pass_the_screen_by(string protocol)
+    {
+        Tools.NeedOpenSsl();
+        await using var port = new TlsPort();
+        await port.Start();
+        var own = _folder.Write("own", Certificates.Pem(port.Authority.Issue("CN=own")));
+        var (_, output) = await Script.Run(new("sh", ["-c", $"echo srvr | '{Tools.OpenSsl}' s_client -quiet {protocol} "
+            + $"-connect 127.0.0.1:{port.Server.SecurePort} -cert '{own}' -sess_out '{_folder["session"]}'"]), Cancel);
+        Assert.Contains("Mode: standalone", output, StringComparison.Ordinal);
+        Assert.False(File.Exists(_folder["session"]));
+    }
+
     private List<Certificates> Below(int count)
     {
         List<Certificates> chain = [];
