@@ -61,7 +61,10 @@ public sealed class MemoryTests
             await Assert.ThrowsAsync<IOException>(async () =>
             {
                 for (var i = 0; i < 273; i++)
+                {
                     await client.Call(AddWatch, new JuteBytes().Text(Path(round, i) + new string('x', Megabyte)).Int(0), cancel);
+                    await other.Exists("/a", cancel);   // on a slow machine, its session would expire meanwhile
+                }
             });
             Assert.Equal(0, (await other.Exists("/a", cancel)).Error);
         }
