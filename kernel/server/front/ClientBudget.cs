@@ -16,7 +16,7 @@ internal sealed class ClientBudget(Settings settings, Limits limits, Connections
 {
     public const string Key = "quorate.maxClientBytes";
 
-    /// <summary>A connection is greedy if it holds this many times the average of the others, and a 64th of the budget.</summary>
+    /// <summary>A connection is greedy if it holds this many times the average of the other watchers, and a 64th of the budget.</summary>
     private const int GreedyFactor = 8;
 
     /// <summary>The bytes of watches that each connection can take from the reserve: enough for some locks and elections.</summary>
@@ -120,7 +120,8 @@ internal sealed class ClientBudget(Settings settings, Limits limits, Connections
             claim = _closed.ContainsKey(connection.Session) ? Claim.ClosedSession : Claim.RestoredWatches;
         if (TryMakeRoomForWatch(connection, path, claim, effects))
             return true;
-        RememberClosed(connection.Session, needed: bytes + bytes / 4);   // with the rounding of the blocks for paths
+        var added = Math.Min(bytes, connection.AddedWatchBytes + WatchTable.BytesFor(path.Length));
+        RememberClosed(connection.Session, needed: added + added / 4);   // with the rounding of the blocks for paths
         connections.Refuse(connection, $"the memory for clients has no room for its watches ({Key})", effects);
         return false;
     }
@@ -161,17 +162,20 @@ internal sealed class ClientBudget(Settings settings, Limits limits, Connections
             return null;
         Connection? largest = null;
         long most = 0, all = 0;
+        var watchers = 0;
         for (var slot = 0; slot < connections.Slots; slot++)
         {
             watches.Work.Visit();
-            if (connections[slot] is not { } connection)
+            var bytes = watches.BytesOf(slot);
+            // Beside many idle clients, each client with a cache would look greedy.
+            if (bytes <= FewWatchesBytes || connections[slot] is not { } connection)
                 continue;
-            var bytes = watches.BytesOf(slot) + limits.ConnectionBytes;
+            watchers++;
             all += bytes;
             if (bytes > most)
                 (largest, most) = (connection, bytes);
         }
-        var averageOfOthers = (all - most) / Math.Max(1, connections.Count - 1);
+        var averageOfOthers = (all - most) / Math.Max(1, watchers - 1);
         _isNobodyGreedy = most < GreedyFactor * averageOfOthers || most < limits.ClientBytes / 64;
         return _isNobodyGreedy ? null : largest;
     }

@@ -161,6 +161,9 @@ internal sealed class Connection(ConnectionId id, int slot, byte[] endpoint, Wal
     /// <summary>The most bytes that its watches have had.</summary>
     public long MostWatchBytes { get; set; }
 
+    /// <summary>The bytes that its watches have ever added to the table. A path that was watched already adds none.</summary>
+    public long AddedWatchBytes { get; set; }
+
     /// <summary>The number of the last watch event checked for this connection, so that one change sends one event.</summary>
     public ulong LastEvent { get; set; }
 

@@ -52,7 +52,9 @@ internal sealed class WatchManager(WatchTable table, Connections connections, Ma
                 connection, $"it has {limits.WatchesPerConnection} watches, the limit (quorate.maxWatchesPerConnection)", effects);
             return;
         }
+        var bytesBefore = table.Bytes;
         table.Set(connection.Slot, path, kinds);
+        connection.AddedWatchBytes += table.Bytes - bytesBefore;
         connection.MostWatchBytes = Math.Max(connection.MostWatchBytes, table.BytesOf(connection.Slot));
     }
 

@@ -43,10 +43,13 @@ public class ClientBudgetTests
         greedy.Reattach().Exists("/d", watch: true).SendAll().Expect("granted", "exists NoNode");
     }
 
-    [Fact]
-    public void Among_equal_clients_growth_is_refused_and_everything_else_continues()
+    [Theory]
+    [InlineData(0), InlineData(200)]
+    public void Among_equal_clients_growth_is_refused_and_everything_else_continues(int idleClients)
     {
         var world = World.Serving(limits: Small);
+        for (var i = 0; i < idleClients; i++)
+            world.Client();
         var light = world.Client();
         var watchers = Enumerable.Range(0, 10).Select(i => new Watcher(world, i)).ToList();
         for (var round = 0; round < 50; round++)
@@ -64,6 +67,34 @@ public class ClientBudgetTests
         watchers[0].Client.Exists(fired, watch: true).SendAll().Expect("! NodeCreated " + fired, "exists v0");
         Assert.True(watchers[1].Reconnect());
         watchers[1].AssertHasItsWatches();
+    }
+
+    [Fact]
+    public void A_refused_session_returns_when_there_is_room_for_its_watches_on_shared_paths()
+    {
+        var world = World.Serving(limits: Small);
+        var watchers = Enumerable.Range(0, 20).Select(_ => new Watcher(world, number: 0)).ToList();
+        watchers.ForEach(static watcher => watcher.ArriveWith(250));
+        var refused = watchers.FindAll(static watcher => watcher.Client.IsGone);
+        Assert.DoesNotContain(refused, static watcher => watcher.Reconnect());
+
+        watchers[..4].ForEach(watcher => world.Close(watcher.Client));
+        Assert.True(refused[0].Reconnect());
+        refused[0].AssertHasItsWatches();
+    }
+
+    [Fact]
+    public void A_long_list_that_waits_holds_up_no_read_that_has_room()
+    {
+        var world = WithLargeZnode();
+        var (lister, other) = (world.Client(), world.Client());
+        for (var i = 0; i < 40; i++)
+            lister.Create($"/{i}{new string('x', 50_000)}").SendAll().Take();
+        ReportUnread(world, 5 * Megabyte);
+        lister.Children("/").SendAll().Expect();
+        Assert.StartsWith("get x", other.Get("/large").Call(), StringComparison.Ordinal);
+        ReportUnread(world, 0);
+        Assert.InRange(Assert.Single(lister.Take()).Length, 2_000_000, 3_000_000);
     }
 
     /// <summary>In a step, a client asks for watches, or brings them from another member. Clients that are closed come back.</summary>
