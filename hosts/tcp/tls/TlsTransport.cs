@@ -1,7 +1,7 @@
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>A TLS session over a TCP connection, after its handshake.</summary>
-/// <remarks>TrySend sends nothing, since an SslStream cannot write without waiting. The kernel thread encrypts only small replies.</remarks>
+/// <remarks>TrySend sends nothing, since a write of SslStream may wait. The kernel thread encrypts only small replies.</remarks>
 /// <param name="socket">The connection.</param>
 /// <param name="stream">The session.</param>
 /// <param name="senders">The threads that encrypt; null for the thread pool.</param>
