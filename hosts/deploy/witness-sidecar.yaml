@@ -15,7 +15,7 @@ spec:
       shareProcessNamespace: true
       enableServiceLinks: false
       # The same user in both containers, because only its owner can read a session file.
-      securityContext: { runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532 }
+      securityContext: { runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, seccompProfile: { type: RuntimeDefault } }
       initContainers:
         - name: witness
           image: quorate:0.1.0
@@ -33,8 +33,12 @@ spec:
         - name: billing
           image: billing:1.0
           env:
-            - { name: ConnectionStrings__quorate, value: "quorate:2181" }
+            - name: ConnectionStrings__quorate
+              value: quorate-0.quorate-members:2181,quorate-1.quorate-members:2181,quorate-2.quorate-members:2181
             - { name: QuorateClient__SessionFolder, value: /run/quorate-sessions }
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: sessions, mountPath: /run/quorate-sessions }
       volumes:

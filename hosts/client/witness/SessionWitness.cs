@@ -15,6 +15,9 @@ internal sealed class SessionWitness
     /// <summary>The longest time between two looks. Only a witness that gets no pidfd or no inotify descriptor depends on it.</summary>
     private static readonly TimeSpan ScanInterval = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>How long a witness that stops waits for the closes that it has begun.</summary>
+    private static readonly TimeSpan ClosingTimeout = TimeSpan.FromSeconds(5);
+
     private readonly string _folder;
     private readonly ZooClientOptions _options;
     private readonly IReadOnlyList<ServerAddress> _servers;
@@ -47,20 +50,31 @@ internal sealed class SessionWitness
     }
 
     /// <summary>Watches the folder, and blocks the calling thread until the token is cancelled. Call it once.</summary>
-    public void Run(CancellationToken cancellationToken)
+    /// <param name="grace">
+    /// How much longer it stays while it watches a process or closes a session. What stops a witness often kills those processes next.
+    /// </param>
+    /// <param name="stopping">Asks the witness to stop.</param>
+    public void Run(TimeSpan grace, CancellationToken stopping)
     {
+        using var graceOver = new CancellationTokenSource();
+        using var ended = new CancellationTokenSource();
+        using var registration = stopping.Register(() => graceOver.CancelAfter(grace));
         using var notifications = Linux.OpenNotifications();
-        while (!cancellationToken.IsCancellationRequested)
+        while (!graceOver.IsCancellationRequested)
         {
             if (notifications is not null)
                 Linux.AwaitNewFiles(notifications, _folder);
             Scan();
-            CloseSessionsOfDead(cancellationToken);
+            if (stopping.IsCancellationRequested && _watched.Count == 0 && _closings.Count == 0)
+                break;
+            CloseSessionsOfDead(ended.Token);
             Linux.AnyIsReadable([notifications, .. _watched.Values.Select(static session => session.Process)], ScanInterval);
-            CloseSessionsOfDead(cancellationToken);   // before the scan, which takes longer
+            CloseSessionsOfDead(ended.Token);   // before the scan, which takes longer
         }
         foreach (var session in _watched.Values)
             session.Dispose();
+        Task.WaitAny([Task.WhenAll(_closings.Select(static closing => closing.Done))], ClosingTimeout);
+        ended.Cancel();
     }
 
     /// <summary>Forgets the files that are gone or have changed, and reads each other file once.</summary>

@@ -7,6 +7,9 @@ internal static class WitnessCommand
 {
     private const int WaitingLinesMax = 10_000;
 
+    /// <summary>Kubernetes leaves a sidecar this much time when it kills the application at the end of a grace period.</summary>
+    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(2);
+
     public static Command Command()
     {
         var folder = new Argument<string>("DIR") { Description = "The folder into which clients write their session files." };
@@ -32,7 +35,7 @@ internal static class WitnessCommand
                     parsed.GetValue(folder)!, session.OptionsOf(parsed), session.IdentitiesOf(parsed), line => lines.Writer.TryWrite(line));
                 lines.Writer.TryWrite($"Watching the session files in {parsed.GetValue(folder)}.");
                 var printing = Task.Run(() => Print(lines.Reader));
-                witness.Run(interrupt.Token);
+                witness.Run(Grace, interrupt.Token);
                 lines.Writer.Complete();
                 printing.Wait(TimeSpan.FromSeconds(1));
                 return 0;

@@ -63,6 +63,18 @@ public sealed class SessionWitnessTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_witness_that_must_stop_stays_for_a_process_that_is_killed_next_and_no_longer()
+    {
+        var holder = await Hold(Sleeper());
+        await _stop.CancelAsync();
+        var witness = Watch(grace: Long);
+        await AssertUntouched(holder);
+        Signals.Send(holder.Owner.Pid, Signals.Kill);
+        await AssertClosed(holder);
+        Assert.True(witness.Join(Long / 2));
+    }
+
+    [Fact]
     public async Task A_killed_process_loses_its_session_and_a_paused_or_disconnected_one_does_not()
     {
         Watch();
@@ -286,13 +298,15 @@ public sealed class SessionWitnessTests : IAsyncLifetime
 
     private static ProcessIdentity IdentityOf(int pid) => new(Linux.Self().Scope, pid, Linux.StartTimeOf(pid)!.Value);
 
-    private void Watch(ZooClientOptions? options = null)
+    private Thread Watch(ZooClientOptions? options = null, TimeSpan grace = default)
     {
         var stop = _stop.Token;
         var witness = new SessionWitness(
             _folder.Path, options ?? Options, [("digest", "user:secret"u8.ToArray())],
             line => _log.Log(LogLevel.Information, default, line, null, static (text, _) => text));
-        new Thread(() => witness.Run(stop)) { IsBackground = true }.Start();
+        var thread = new Thread(() => witness.Run(grace, stop)) { IsBackground = true };
+        thread.Start();
+        return thread;
     }
 
     private Process Start(string program, params string[] arguments)
