@@ -4,9 +4,11 @@ x-member: &member
   image: quorate:0.1.0
   restart: unless-stopped
   environment:
-    QUORATE_SERVER_1: "quorate1:2888:3888;2181"
-    QUORATE_SERVER_2: "quorate2:2888:3888;2181"
-    QUORATE_SERVER_3: "quorate3:2888:3888;2181"
+    QUORATE_SERVER_1: "quorate1:2888:3888"
+    QUORATE_SERVER_2: "quorate2:2888:3888"
+    QUORATE_SERVER_3: "quorate3:2888:3888"
+    # With this port in the server lines, Curator would replace its servers by names that only the containers know.
+    QUORATE_CLIENT_PORT: "2181"
     # Only these three containers are in the network of this file.
     QUORATE_PEER_INSECURE: "true"
 

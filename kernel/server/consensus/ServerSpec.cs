@@ -42,19 +42,20 @@ internal readonly record struct ServerSpec(Member Member, bool IsObserver)
     }
 
     /// <summary>
-    /// Returns the lines of a configuration, sorted by id, with a line end after each. The role is always written, the client address if it
-    /// is known.
+    /// Returns the lines of a configuration, sorted by id, with a line end after each. The role is always written. Client addresses are
+    /// written only if all members have one: Curator replaces its servers by those that it finds here, however few they are.
     /// </summary>
     public static byte[] Lines(Membership membership)
     {
         var text = new StringBuilder();
+        var hasClientAddresses = !membership.Members.Exists(static member => member.ClientAddress.Length == 0);
         foreach (var member in membership.Members)
         {
             if (member.PeerAddress.Length == 0)
                 continue;   // the member of an ensemble of one
             text.Append(Prefix).Append(member.Id).Append('=').Append(member.PeerAddress);
             text.Append(membership.IsObserver(member.Id) ? ":observer" : ":participant");
-            if (member.ClientAddress.Length > 0)
+            if (hasClientAddresses)
                 text.Append(';').Append(member.ClientAddress);
             text.Append('\n');
         }

@@ -45,6 +45,7 @@ public sealed class ManifestTests
         string[] lines = [.. guide.Split('"').Where(static word => word.StartsWith("server.", StringComparison.Ordinal))];
         Assert.True(await hosts.All[0].Run(["members", "add", "--wait", "600", .. lines], cancel), hosts.Output);
         await growing;
+        await AssertNoClientAddresses(hosts.All[0], cancel);
     }
 
     [Fact(Timeout = 300_000)]
@@ -81,6 +82,15 @@ public sealed class ManifestTests
         Assert.Equal(3, hosts.All.Count);
         foreach (var host in hosts.All)
             await Until(hosts, () => host.Run(Manifest.Image.HealthCheck, cancel), cancel);
+        await AssertNoClientAddresses(hosts.All[0], cancel);
+    }
+
+    /// <summary>Curator would replace its servers by such addresses.</summary>
+    private static async Task AssertNoClientAddresses(ContainerHost host, CancellationToken cancel)
+    {
+        var (_, config, _) = await QuorateProcess.Run(cancel, "get", "/zookeeper/config", "--server", $"{host.Address}:2181");
+        Assert.Contains("server.3=", config, StringComparison.Ordinal);
+        Assert.DoesNotContain(";", config, StringComparison.Ordinal);
     }
 
     /// <summary>Starts the pods that are missing, and waits until all pass their probes. The secret of the first call stays.</summary>

@@ -135,7 +135,7 @@ public class ReconfigTests
         var reply = client.Await(client.BeginReconfig(ReconfigHelpers.Line(2), leaving: "3"));
         var text = Encoding.UTF8.GetString(reply.Data);
         Assert.Equal(
-            $"server.1=member-1:2888:3888:participant\nserver.2=member-2:2888:3888:participant;0.0.0.0:2181\nversion={before + 1:x}", text);
+            $"server.1=member-1:2888:3888:participant\nserver.2=member-2:2888:3888:participant\nversion={before + 1:x}", text);
         Assert.Equal(text, Encoding.UTF8.GetString(client.Await(client.BeginGet(ReconfigHelpers.Config)).Data));
     }
 

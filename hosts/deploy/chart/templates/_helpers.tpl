@@ -12,9 +12,18 @@
 {{ $name := include "quorate.name" (first .) }}{{ $name }}-{{ last . }}.{{ $name }}-members
 {{- end }}
 
-{{/* The server line of a member, for the same argument. */}}
+{{/*
+The server line of a member, for the same argument. It has no client port. Otherwise Curator would replace the servers that it was
+given by addresses of pods, or by names that only this namespace knows.
+*/}}
 {{- define "quorate.line" -}}
-{{ include "quorate.host" . }}:2888:3888{{ if not (first .).Values.clientTls.only }};2181{{ end }}
+{{ include "quorate.host" . }}:2888:3888
+{{- end }}
+
+{{/* The servers for clients in any namespace. A client that knows each member can avoid one that has fallen silent. */}}
+{{- define "quorate.connectionString" -}}
+{{- $port := .Values.clientTls.existingSecret | empty | ternary 2181 2281 }}
+{{- range until (int .Values.members) }}{{ if . }},{{ end }}{{ include "quorate.host" (list $ .) }}.{{ $.Release.Namespace }}:{{ $port }}{{ end }}
 {{- end }}
 
 {{- define "quorate.clientPorts" -}}
