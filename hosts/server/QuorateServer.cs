@@ -89,7 +89,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         FolderAccess.RefuseNewOfRoot(options.DataLogDir, options.DataDir);
         if (options.ScreensCertificates && (options.Tls ?? options.Peers?.Tls) is not null)
             ChainScreen.Install();
-        var settings = options.Settings;
+        var settings = options.Settings with { TracksReadiness = options.Http is not null };
         string[] hosts = [.. settings.Ensemble.Select(static it => PeerAddress.TryParse(it.PeerAddress, out var peer) ? peer.Host : "")];
         var tls = options.Tls is null ? null : new TlsAcceptor(
             options.Tls with { OwnHosts = () => MemberListPorts.OwnHosts(options, _links?.OwnHost), MemberHosts = hosts },

@@ -96,7 +96,9 @@ public sealed class Server : IReplica
         _agreement = new(_context, _reconfigurer, _bootstrap, _upkeep);
         _importReset = new(_context, _checkpointer, _installer);
         _waitingClients = new(_context);
-        _memberMessages = new(_context, _proposer, _forwarder, _readIndex, _installer, _catchUp, _reporter, _agreement, _waitingClients);
+        Readiness = new(_context);
+        _memberMessages = new(
+            _context, _proposer, _forwarder, _readIndex, _installer, _catchUp, _reporter, _agreement, _waitingClients, Readiness);
         _diskCompletions = new(_context, _bootstrap, _logWriter, _checkpointer, _catchUp, _installer, _importReset);
         _takeover = new(_context, _applier, _logWriter, _checkpointer);
         _operatorRequests = new(_context, _checkpointer, Backup, _upkeep, _shutdown, _reporter, _upgrade, _proposer, _takeover);
@@ -168,6 +170,9 @@ public sealed class Server : IReplica
     /// <summary>Whether a client may read now. Otherwise the tree may be incomplete, or have ACLs that were replaced.</summary>
     internal bool ServesReads => (State is ServerState.Serving || (State is ServerState.Looking && _admin.IsReadOnly))
         && !_context.IsNonMember && !WritesAreStopped;
+
+    /// <summary>Whether a rolling restart may go on. It needs <see cref="Settings.TracksReadiness"/>.</summary>
+    internal Readiness Readiness { get; }
 
     /// <summary>The backup that an operator has requested.</summary>
     internal OnlineBackup Backup { get; }
@@ -401,6 +406,7 @@ public sealed class Server : IReplica
         {
             _forwarder.Send(effects);
             _readIndex.SendReport(effects);
+            Readiness.Advance(effects);
             if (_context.Now.Instant >= _bootstrap.HelloAt)
                 _bootstrap.SendHello(effects);
             _raft.EndBatch(_context.Now, effects);

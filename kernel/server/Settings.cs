@@ -175,6 +175,9 @@ public sealed record Settings
     /// </summary>
     internal WallTime ProbationEnd { get; init; }
 
+    /// <summary>Whether the host reports <see cref="Server.Readiness"/>, for which a follower may have to ask the leader.</summary>
+    internal bool TracksReadiness { get; init; }
+
     /// <summary>Whether the server begins by following ZooKeeper, on a folder that was imported for that.</summary>
     internal bool FollowsZooKeeper { get; init; }
 

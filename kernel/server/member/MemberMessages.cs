@@ -5,7 +5,7 @@ namespace Quorate.Kernel.Members;
 /// <summary>Passes messages between members of the same ensemble to the parts that they are for.</summary>
 internal sealed class MemberMessages(
     ServerContext context, Proposer proposer, ProposalForwarder forwarder, ReadIndex readIndex, SnapshotInstaller installer,
-    FollowerCatchUp catchUp, EnsembleReporter reporter, TakeoverAgreement agreement, WaitingClients waitingClients)
+    FollowerCatchUp catchUp, EnsembleReporter reporter, TakeoverAgreement agreement, WaitingClients waitingClients, Readiness readiness)
 {
     /// <summary>Processes a message. Messages of a former leader are ignored.</summary>
     public void Process(ServerId from, in PeerMessage message, Effects effects)
@@ -51,6 +51,7 @@ internal sealed class MemberMessages(
                 break;
             case PeerKind.State:
                 reporter.AnswerReceived(from, message.Body);
+                readiness.StateReceived(from, reporter.StateOf(from));
                 break;
             case PeerKind.SnapshotChunk:
                 installer.PortionReceived(from, message, effects);

@@ -1,0 +1,49 @@
+using Quorate.Kernel.Consensus;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>
+/// The first readiness of a member after its start (docs/design.md#first-readiness). A rolling restart then stops the next member, and
+/// this one needs its links with the others for a majority.
+/// </summary>
+internal sealed class Readiness(ServerContext context)
+{
+    /// <summary>Longer than names are usually cached. A link that is missing for good must not keep clients away.</summary>
+    private static readonly TimeSpan WaitMax = TimeSpan.FromMinutes(2);
+
+    private readonly Raft _raft = context.Raft;
+    private Instant _waitsUntil = Instant.Never;
+    private Instant _asksAt;
+
+    /// <summary>Whether the member has been ready since its start.</summary>
+    public bool WasReady { get; private set; }
+
+    /// <summary>The other voters with which this member has no link.</summary>
+    public List<ServerId> UnlinkedVoters => _raft.Membership.Members.FindAll(IsUnlinkedVoter).ConvertAll(static voter => voter.Id);
+
+    private bool IsWaiting => !WasReady && context.Settings.TracksReadiness && context.State is ServerState.Serving;
+
+    /// <summary>Ends the wait, or asks the leader for its links. A follower has a tick for each heartbeat, and needs no deadline.</summary>
+    public void Advance(Effects effects)
+    {
+        if (!IsWaiting)
+            return;
+        var now = context.Now.Instant;
+        _waitsUntil = Instant.Earlier(_waitsUntil, now + WaitMax);
+        WasReady = _raft.IsEstablishedLeader || now >= _waitsUntil || UnlinkedVoters.Count == 0;
+        if (WasReady || now < _asksAt || !context.FollowsAnother)
+            return;
+        _asksAt = now + context.Settings.ElectionTimeout;
+        context.SendPeer(_raft.Leader, PeerKind.StateQuery, [1], effects);
+    }
+
+    /// <summary>Ends the wait if the leader says that it lacks the same links.</summary>
+    public void StateReceived(ServerId from, MemberState? state)
+    {
+        if (IsWaiting && from == _raft.Leader && state is not null)
+            WasReady = UnlinkedVoters.TrueForAll(voter => state.Unlinked.AsSpan().Contains(voter.Value));
+    }
+
+    private bool IsUnlinkedVoter(Member member) =>
+        member.Id != context.Settings.Id && _raft.Membership.IsVoter(member.Id) && !context.IsLinked[member.Id.Value];
+}
