@@ -151,6 +151,11 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         await TakePorts(runner, cancellationToken);
         var host = new HostReporter(_folder, files, Files, [.. _listeners.All, .. HttpListeners], _links, _mailbox, options, _listeners,
             _connectionLimiter, services.Gate, Audit, Queries);
+        if (settings.Autopilot && _links is not null)
+        {
+            host.Autopilot = new(settings.MembersFile, _links, _mailbox, log);
+            _ = host.Autopilot.Run(_kernel.Ended);
+        }
         _ = host.Run(_kernel.Ended);
         var collector = new StatusCollector(Queries, _mailbox, _folder, host, options, _listeners, _links, Files);
         Operators = new(Queries, _mailbox, _folder, collector);

@@ -95,6 +95,10 @@ public enum OperatorRequest : ulong
     TakeOver = 13,
     /// <summary>Propose nothing for the clients of this member for some time, or end that. The byte is the time in 100 ms.</summary>
     HoldWrites = 14,
+    /// <summary>Tell the autopilot the members in this server's file. The bytes are an internal record; none without a file.</summary>
+    WantMembers = 15,
+    /// <summary>Tell the autopilot which linked servers also answer at their addresses. Each byte is an id. Repeat it regularly.</summary>
+    ConfirmAddresses = 16,
 }
 
 /// <summary>An input to a server, with its time. Valid only during the step that receives it.</summary>

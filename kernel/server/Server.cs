@@ -32,6 +32,8 @@ public sealed class Server : IReplica
     private readonly NonMembers _nonMembers;
     private readonly Contacts _contacts;
     private readonly Reconfigurer _reconfigurer;
+    private readonly Candidates _candidates;
+    private readonly Autopilot _autopilot;
     private readonly Bootstrap _bootstrap;
     private readonly Checkpointer _checkpointer;
     private readonly FollowerCatchUp _catchUp;
@@ -77,6 +79,9 @@ public sealed class Server : IReplica
         _contacts = new(_context, _pendingReconfig);
         var addresses = new AddressExchange(_context);
         _reconfigurer = new(_context, _pendingReconfig, _proposer, _nonMembers, _contacts, addresses);
+        var survey = new MemberSurvey(_context);
+        _candidates = new(_context);
+        _autopilot = new(_context, survey, _candidates, _reconfigurer, _contacts);
         _bootstrap = new(_context, _contacts, addresses, _nonMembers);
         Backup = new(_context, _readIndex);
         _checkpointer = new(_context, Backup);
@@ -90,7 +95,7 @@ public sealed class Server : IReplica
         _leaderless = new(_context);
         _shutdown = new(_context, _checkpointer);
         _leader = new(_context, _readIndex, _proposer, _forwarder, _nonMembers);
-        _admin = new(_context, _notes, _readIndex, _divergence);
+        _admin = new(_context, _notes, _readIndex, _divergence, survey);
         _reporter = new(_context, _admin, _nonMembers, _bootstrap);
         _upgrade = new(_context, _reporter);
         _agreement = new(_context, _reconfigurer, _bootstrap, _upkeep);
@@ -98,10 +103,11 @@ public sealed class Server : IReplica
         _waitingClients = new(_context);
         Readiness = new(_context);
         _memberMessages = new(
-            _context, _proposer, _forwarder, _readIndex, _installer, _catchUp, _reporter, _agreement, _waitingClients, Readiness);
+            _context, _proposer, _forwarder, _readIndex, _installer, _catchUp, _reporter, _agreement, _waitingClients, Readiness, survey);
         _diskCompletions = new(_context, _bootstrap, _logWriter, _checkpointer, _catchUp, _installer, _importReset);
         _takeover = new(_context, _applier, _logWriter, _checkpointer);
-        _operatorRequests = new(_context, _checkpointer, Backup, _upkeep, _shutdown, _reporter, _upgrade, _proposer, _takeover);
+        _operatorRequests = new(
+            _context, _checkpointer, Backup, _upkeep, _shutdown, _reporter, _upgrade, _proposer, _takeover, survey, _candidates);
     }
 
     /// <summary>The state of the server.</summary>
@@ -189,7 +195,7 @@ public sealed class Server : IReplica
     internal long BytesSent => _context.Front?.Statistics.BytesSent ?? 0;
     internal long FramesSent => _context.Front?.Statistics.PacketsSent ?? 0;
     internal bool RefusesClients => _leaderless.RefusesClients;
-    internal bool HasPendingReconfig => _pendingReconfig.Command is not null;
+    internal bool HasPendingReconfig => _pendingReconfig.Command is not null || _autopilot.HasPlan;
 
     /// <summary>The work so far, in bytes touched (docs/design.md#work). The containers count it themselves.</summary>
     internal long Work => (_raft.Log.Visits + _forwarder.Visits) * WorkMeter.ItemBytes + Machine.Work + (_context.Front?.Work ?? 0);
@@ -322,6 +328,7 @@ public sealed class Server : IReplica
         _bootstrap.LinkChanged(peer, isUp, effects);
         _leader.LinkChanged(peer);
         _reporter.LinkChanged(peer);
+        _candidates.LinkChanged(peer);
     }
 
     private void PeerFrameReceived(ServerId from, ReadOnlySpan<byte> frame, Effects effects)
@@ -336,6 +343,7 @@ public sealed class Server : IReplica
         _agreement.Follow(message.Sender, effects);
         _upgrade.Follow(from, message.Sender, effects);
         _nonMembers.Remember(from, message);
+        _candidates.Heard(from, message.Sender);
         // Other messages are ignored until both servers know their ensemble.
         if (!_bootstrap.TryProcess(from, message, effects) && _context.IsInEnsemble && message.Sender.Ensemble != 0)
             _memberMessages.Process(from, message, effects);
@@ -387,6 +395,7 @@ public sealed class Server : IReplica
         if (_hasSubmitted)
         {
             _hasSubmitted = false;
+            _autopilot.Advance(effects);
             _waitingClients.Advance(effects);
             _upkeep.Advance(_backlog);
             _context.Front.BeginReadBatch(_context.Now, effects);
@@ -431,7 +440,7 @@ public sealed class Server : IReplica
         foreach (var deadline in (ReadOnlySpan<Instant>)[
             _upkeep.Deadline, _raft.NextDeadline, _bootstrap.HelloAt, _catchUp.Deadline, _leaderless.Deadline, _readIndex.Deadline,
             _forwarder.Deadline, _pendingReconfig.Deadline(now), _checkpointer.Deadline, _logWriter.Deadline, _proposer.Deadline,
-            _readIndex.RetryDeadline])
+            _readIndex.RetryDeadline, _autopilot.Deadline])
             next = Instant.Earlier(next, deadline);
         if (Leads && State is ServerState.Serving && !WritesAreStopped)
             next = Instant.Earlier(next, _deadline.PauseCheckBefore(_context.Front.Expiry.NextDeadline));

@@ -120,6 +120,21 @@ public sealed record Settings
     /// </summary>
     public bool StandaloneEnabled { get; init; } = true;
 
+    /// <summary>Whether this member, while it leads, changes the membership by itself (docs/design.md#autopilot).</summary>
+    internal bool Autopilot { get; init; }
+
+    /// <summary>The name of the file with the wanted members; null for none. With one, no reconfig adds or removes members.</summary>
+    internal string? MembersFile { get; init; }
+
+    /// <summary>Whether this server may start a new ensemble of <see cref="Ensemble"/>. Otherwise it can only join one.</summary>
+    internal bool MayFoundEnsemble { get; init; } = true;
+
+    /// <summary>The time for which an empty server must run at the address of a member before the autopilot accepts it.</summary>
+    internal TimeSpan NewDiskStableTime { get; init; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>The shortest time between two new disks that the autopilot accepts for one member.</summary>
+    internal TimeSpan ReplacementInterval { get; init; } = TimeSpan.FromHours(1);
+
     /// <summary>The digest identity (user:base64) with superuser rights; null for none.</summary>
     public string? SuperDigest { get; init; }
 

@@ -29,6 +29,7 @@ internal sealed class Rest(World world) : Checker
         var waiting = world.Actors.Where(static actor => !actor.IsFinished).Take(10).Select(static actor =>
             $"{actor.Name} ({(actor.Server is { } server ? $"connected to member {server.Id}" : "without a connection")})");
         return $"The core did not come to rest: {string.Join("; ", core)}. Not finished: {string.Join(", ", waiting)}."
+            + $" {world.Orchestrator?.Unrest()}".TrimEnd()
             + $"{(world.Waiting(now) is { } operation ? $" {operation} waits since {operation.Called}." : "")}";
     }
 }

@@ -60,6 +60,8 @@ internal static class PeerText
         PeerKind.TouchReport => TouchReport(body),
         PeerKind.Confirmed => Confirmed(body),
         PeerKind.ClientsWait => "clients wait: postpone expiry",
+        PeerKind.SurveyQuery => "which members are wanted?",
+        PeerKind.SurveyAnswer => "wanted members and links",
         _ => "greeting",
     };
 

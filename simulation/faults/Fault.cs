@@ -79,6 +79,12 @@ internal enum FaultKind
     Stall,
     /// <summary>Resets the connections of a client, or those of all clients at a member, as a proxy does when it restarts.</summary>
     Reset,
+    /// <summary>Changes the file from which a server takes the wanted members.</summary>
+    Want,
+    /// <summary>Cuts the power of a computer, and starts it with an empty disk, if the autopilot keeps a majority.</summary>
+    NewDisk,
+    /// <summary>The same with the disk that was last taken out of that computer.</summary>
+    OldDisk,
 }
 
 /// <summary>The flush that a crash or a kill waits for after its start time.</summary>
@@ -195,6 +201,9 @@ internal sealed record Fault
     /// <summary>What a crash does to unflushed writes.</summary>
     public CrashMode Mode { get; init; }
 
+    /// <summary>The servers in a changed file of members; none if the file is malformed.</summary>
+    public IReadOnlyList<ServerId> Wanted { get; init; } = [];
+
     /// <summary>The membership change of a reconfig.</summary>
     public MemberChange Change { get; init; }
 
@@ -241,7 +250,7 @@ internal sealed record Fault
     public bool Lasts =>
         Kind is not (FaultKind.Restart or FaultKind.Jump or FaultKind.Rot or FaultKind.Misdirect or FaultKind.Snapshot or FaultKind.Transfer
         or FaultKind.Reconfig or FaultKind.Restore or FaultKind.Backup or FaultKind.Import or FaultKind.Tamper or FaultKind.Ask
-        or FaultKind.Reset);
+        or FaultKind.Reset or FaultKind.Want or FaultKind.NewDisk or FaultKind.OldDisk);
 
     /// <summary>Returns the line of the fault in a scenario.</summary>
     public override string ToString() => FaultText.Print(this);

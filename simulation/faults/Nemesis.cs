@@ -161,7 +161,7 @@ internal sealed class Nemesis(World world) : IEventTarget
         FaultKind.Rot or FaultKind.Tamper => world.Counts[FaultClass.BitRot],
         FaultKind.Misdirect => world.Counts[FaultClass.Misdirection],
         FaultKind.Lie => world.Counts[FaultClass.Lie],
-        FaultKind.Wipe or FaultKind.Revert => world.Counts[FaultClass.Wipe],
+        FaultKind.Wipe or FaultKind.Revert or FaultKind.NewDisk or FaultKind.OldDisk => world.Counts[FaultClass.Wipe],
         FaultKind.Drop => world.Counts[FaultClass.Loss],
         FaultKind.Hold => world.Counts[FaultClass.Reorder],
         FaultKind.Enable => world.Counts[FaultClass.RareBranch],
@@ -299,6 +299,16 @@ internal sealed class Nemesis(World world) : IEventTarget
                 break;
             case FaultKind.Wipe:
                 member.Wipe();
+                break;
+            case FaultKind.Want:
+                _operatorRequests++;
+                world.Orchestrator!.WriteFile(member, fault.Wanted);
+                break;
+            case FaultKind.NewDisk:
+                world.Orchestrator!.InsertNewDisk(member);
+                break;
+            case FaultKind.OldDisk:
+                world.Orchestrator!.InsertOldDisk(member);
                 break;
             case FaultKind.Revert:
                 member.Disk.Copy();

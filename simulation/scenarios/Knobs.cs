@@ -63,6 +63,9 @@ internal static class Knobs
         Knob<Settings>.Of("probationEnd", s => s.ProbationEnd.Milliseconds, (s, v) => s with { ProbationEnd = new(v) }),
         Knob<Settings>.Of("readOnly", s => s.ReadOnlyMode, (s, v) => s with { ReadOnlyMode = v }),
         Knob<Settings>.Of("reconfig", s => s.ReconfigEnabled, (s, v) => s with { ReconfigEnabled = v }),
+        Knob<Settings>.Of("autopilot", s => s.Autopilot, (s, v) => s with { Autopilot = v }),
+        Knob<Settings>.Of("newDiskStable", s => s.NewDiskStableTime, (s, v) => s with { NewDiskStableTime = v }),
+        Knob<Settings>.Of("replacementInterval", s => s.ReplacementInterval, (s, v) => s with { ReplacementInterval = v }),
         Knob<Settings>.Of("standalone", s => s.StandaloneEnabled, (s, v) => s with { StandaloneEnabled = v }),
     ];
 

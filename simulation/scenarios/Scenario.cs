@@ -145,8 +145,8 @@ internal sealed record Scenario
     /// <summary>Whether a client deletes the znodes of contenders.</summary>
     public bool HasEvictions => Clients.Any(static client => client.Workload == Evictor.Name);
 
-    /// <summary>Whether a reconfig may change the membership.</summary>
-    public bool ChangesMembers => Clients.Any(static client => client.Workload == Operator.Name);
+    /// <summary>Whether a reconfig or the autopilot may change the membership.</summary>
+    public bool ChangesMembers => Settings.Autopilot || Clients.Any(static client => client.Workload == Operator.Name);
 
     public bool HasStrangers => Has(FaultKind.Stranger, FaultKind.Swap);
 
@@ -214,7 +214,7 @@ internal sealed record Scenario
                     + $"{string.Join(", ", LockWorkload.Names)}";
         if (Faults.Any(static it => it.Kind == FaultKind.Restore) && Clients.Any(static it => it is { Workload: "probe", Program: null }))
             return "a restore loses writes, which the workload probe reports: choose another workload";
-        if (CheckMigrations() is { } problem)
+        if ((CheckMigrations() ?? CheckAutopilot()) is { } problem)
             return problem;
         if (Drift is < 0 or >= 1_000_000 || AssumedDrift is < 0 or >= 1_000_000)
             return "drift and reckoned must be from 0 to 999999ppm";
@@ -235,7 +235,7 @@ internal sealed record Scenario
         foreach (var expectation in Expectations)
             if (!Expectation.Names.Contains(expectation.What))
                 return $"unknown expectation {expectation.What}. Known ones: {string.Join(", ", Expectation.Names)}";
-        if ((Faults.Any(static fault => fault.Kind == FaultKind.Reconfig) || Spares > 0)
+        if ((Faults.Any(static fault => fault.Kind == FaultKind.Reconfig) || (Spares > 0 && !Settings.Autopilot))
             && !(ChangesMembers && Settings.ReconfigEnabled && Servers > 1))
             return "spares and reconfigs need several servers, a client with workload=operator, and settings reconfig=yes";
         try
@@ -277,6 +277,17 @@ internal sealed record Scenario
             return "the model knows the state of a zookeeper only from the first leader on, so readOnly must be off";
         if (Has(FaultKind.Export) && Has(FaultKind.Backup, FaultKind.Restore, FaultKind.Import, FaultKind.Downgrade))
             return "a scenario with an export cannot back up, restore, import or downgrade";
+        return null;
+    }
+
+    private string? CheckAutopilot()
+    {
+        if (!Settings.Autopilot)
+            return Has(FaultKind.Want, FaultKind.NewDisk, FaultKind.OldDisk) ? "want, newDisk and oldDisk need autopilot=yes" : null;
+        if (Servers == 1 || Observers > 0 || ZooKeeper is not null || HasCutovers || HasStrangers || Has(FaultKind.Reconfig))
+            return "an autopilot needs several servers, and no observers, reconfigs or other ensembles";
+        if (Faults.FirstOrDefault(fault => fault.Wanted.Except(Ids).Any()) is { } wrong)
+            return $"a wanted server does not exist: {FaultText.Print(wrong)}";
         return null;
     }
 

@@ -13,6 +13,8 @@ internal static class Swarm
     public static Scenario Expand(ulong seed, int? members = null)
     {
         var scenario = DrawPlain(seed, members);
+        if (AutopilotWorld.IsDrawn(seed))
+            return AutopilotWorld.Draw(scenario);
         if (Migrations.IsDrawn(seed))
             return Migrations.Vary(DrawOrdinary(scenario));
         return SpecialWorlds.Draw(scenario) ?? DrawOrdinary(scenario);

@@ -120,7 +120,7 @@ internal sealed partial class SwarmFaults
         {
             Receivers = [to],
             FrameKind = Swarm.Pick(
-                ref chance, [PeerKind.Append, PeerKind.Append, PeerKind.Confirmed, PeerKind.Confirmed, .. Enum.GetValues<PeerKind>()]),
+                ref chance, [PeerKind.Append, PeerKind.Append, PeerKind.Confirmed, PeerKind.Confirmed, .. CommonFrames]),
         });
     }
 
@@ -169,6 +169,9 @@ internal sealed partial class SwarmFaults
     private FaultTarget AnyMemberOrLeader(ref RandomStream chance) => chance.Below(3) == 0 ? FaultTarget.Leader : AnyMember(ref chance);
 
     private FaultTarget AnyClient(ref RandomStream chance) => FaultTarget.Client(1 + chance.Below(scenario.Clients.Count));
+
+    /// <summary>The kinds of frames that members send without an autopilot.</summary>
+    private static IEnumerable<PeerKind> CommonFrames => Enum.GetValues<PeerKind>().Except([PeerKind.SurveyQuery, PeerKind.SurveyAnswer]);
 
     private List<ServerId> OutsideCore() => [.. scenario.Ids.Where(id => !scenario.Core.Contains(id))];
 

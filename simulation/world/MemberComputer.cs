@@ -140,6 +140,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         if (ProcessNumber == 1)
             (Settings, Limits) = (World.Scenario.SettingsOf(Id, World.Scenario.NextSettings), World.Scenario.NextLimits ?? Limits);
         Settings = Settings with { NewestFormat = FormatVersion.Newest - (_downgrades > 0 ? 1u : 0) };
+        Settings = World.Orchestrator?.Configure(this) ?? Settings;
         var limits = Limits with { FirstSequenceNumber = World.Scenario.FirstSequenceNumber };
         Follower?.Import();
         _driver = new(new(Settings with { FollowsZooKeeper = Follower is not null }, limits, _seeds.Next(), this), new(this));
@@ -388,6 +389,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         World.Digest.Add(Node, 0x100 + (int)input.Kind, input.Subject, input.Now.Instant.Ticks, input.Bytes);
         var work = new StepWork(_driver!.Server, input.Bytes.Length);
         Processor.CountInput();
+        World.AutopilotRule?.Reads(this, input);
         _driver.Deliver(in input);
         Check(work, input.Kind);
         if (input is { Kind: InputKind.Operator, Subject: (ulong)OperatorRequest.Stop })
@@ -403,6 +405,8 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     {
         World.Load.Work += work.Done;
         World.QuorumRule?.Stepped(this);
+        World.AutopilotRule?.Stepped(this);
+        World.Orchestrator?.Stepped(this);
         if (work.Check() is { } finding)
             World.Checkers.Report(
                 nameof(StepWork), $"{(input is null ? "The end of a batch" : $"A step ({input})")} of member {Id} {finding}");
@@ -535,6 +539,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
             World.DiskFirst?.Sends(member.Id, to, frame);
             World.QuorumRule?.Sends(member, to, frame);
             World.RecoveryRule?.Sends(member, frame);
+            World.AutopilotRule?.Sends(member, frame);
             member.Processor.CountSend(ulong.MaxValue - to.Value);
             World.Network.Between(member.Node, World.NodeOf(to)).Send(member.Node, frame);
         }

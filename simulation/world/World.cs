@@ -72,6 +72,8 @@ internal sealed class World : IEventTarget
         LastCopy = checkers is null ? new(this, _logAgreement) : null;
         EventDelay = checkers is null ? new(this) : null;
         FaultAtlas = new(this);
+        Orchestrator = scenario.Settings.Autopilot ? new(this) : null;
+        AutopilotRule = scenario.Settings.Autopilot && checkers is null ? new(this) : null;
         ReconfigQueue = new(this);
         LockHistory = new(this);
         MemberIds = [.. scenario.Ids];
@@ -86,7 +88,7 @@ internal sealed class World : IEventTarget
                 ?? throw new FormatException($"The scenario has the program {plan.Program}. Replay it in its chaos test."))];
         Computers = [.. _members, .. _actors.Take(scenario.Clients.Count)];
         _fleets = new(this);
-        ActiveCheckers = checkers ?? [.. MigrationCheckers(isOtherEnsemble: host is not null), .. StandardCheckers()];
+        ActiveCheckers = checkers ?? [.. FirstCheckers(isOtherEnsemble: host is not null), .. StandardCheckers()];
         Checkers.Add(diagramData is null ? [FaultAtlas, .. ActiveCheckers] : [FaultAtlas, .. ActiveCheckers, diagramData]);
         _nemesis = new(this);
         _nemesis.Add(scenario.Faults);
@@ -156,6 +158,12 @@ internal sealed class World : IEventTarget
 
     /// <summary>The requests to the operator.</summary>
     public ReconfigQueue ReconfigQueue { get; }
+
+    /// <summary>The files and disks of servers with an autopilot, or null.</summary>
+    public Orchestrator? Orchestrator { get; }
+
+    /// <summary>The checker of the autopilot, or null if there is none or other checkers were given.</summary>
+    public AutopilotRule? AutopilotRule { get; }
 
     public Cutovers Cutovers { get; }
 
@@ -298,6 +306,7 @@ internal sealed class World : IEventTarget
                     if (Liveness.MayKeepAlive(link))
                         HistoryCheckers.Expiry.Touched(link.Session);
                 Checkers.Inspect();
+                Orchestrator?.Tick();
                 Events.Add(Now + InspectionInterval, this, (int)EventKind.Inspect);
                 break;
             case EventKind.CheckCalm:
@@ -337,7 +346,7 @@ internal sealed class World : IEventTarget
             foreach (var actor in _actors)
                 if (!actor.IsFinished)
                     return false;
-            if (Export.IsUnderWay)
+            if (Export.IsUnderWay || Orchestrator?.Unrest() is not null)
                 return false;
             // A client that waits for an unhealthy member notices in the end, and has not finished until then.
             if (Leader is not { } leader || Waiting(Now + -PingTime) is not null)
@@ -465,12 +474,14 @@ internal sealed class World : IEventTarget
             : null;
 
     /// <summary>Returns the checkers that come first. That of a takeover prepares the model for the first entry.</summary>
-    private IEnumerable<Checker> MigrationCheckers(bool isOtherEnsemble)
+    private IEnumerable<Checker> FirstCheckers(bool isOtherEnsemble)
     {
         if (TakeoverRule is not null)
             yield return TakeoverRule;
         if (OtherEnsemble is not null || isOtherEnsemble)
             yield return new StrangerRule(OtherEnsemble?.World.Checkers);
+        if (AutopilotRule is not null)
+            yield return AutopilotRule;
         yield return StoppedWrites;
     }
 

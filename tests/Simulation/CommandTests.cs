@@ -173,6 +173,7 @@ public sealed partial class CommandTests : IDisposable
         Assert.Contains("Seeds 31000000 to 31000001, shard 2/2", output, StringComparison.Ordinal);
         Assert.Contains("Seeds 33000000 to 33000011, shard 2/2", output, StringComparison.Ordinal);
         Assert.Contains("Seeds 35000000 to 35000005, shard 2/2", output, StringComparison.Ordinal);
+        Assert.Contains("Seeds 1000000030000000 to 1000000030000002, shard 2/2", output, StringComparison.Ordinal);
     }
 
     private static Task<(int Code, string Output, string Errors)> Simulate(params string[] arguments) =>

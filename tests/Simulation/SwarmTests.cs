@@ -26,6 +26,18 @@ public class SwarmTests
         Assert.True(found.Count == 0, string.Join('\n', found));
     }
 
+    [Fact]
+    public void No_seed_of_the_autopilot_breaks_a_property_and_its_text_runs_the_same_way()
+    {
+        for (var seed = AutopilotWorld.FirstSeed; seed < AutopilotWorld.FirstSeed + 12; seed++)
+        {
+            var outcome = Outcome.Of(Swarm.Expand(seed));
+            Assert.True(outcome.Violation is null, $"quorate simulate --seed {seed}: {outcome.Violation}");
+            if (seed % AgainEvery == 0)
+                Assert.Equal(outcome.Digest, Outcome.Of(ScenarioText.Parse(ScenarioText.Print(outcome.Scenario))).Digest);
+        }
+    }
+
     [Theory]
     [InlineData(5, 1), InlineData(15, 3), InlineData(25, 5)]
     public async Task A_new_process_runs_a_seed_the_same_way(int seed, int members)

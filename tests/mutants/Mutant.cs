@@ -1,3 +1,5 @@
+using Quorate.Simulation;
+
 namespace Quorate.Planted;
 
 /// <summary>
@@ -630,6 +632,30 @@ internal enum Mutants
 
     [Planted("Postponed expiry", 3, "Expiry is postponed for as long as clients wait.")]
     PostponedWithoutEnd,
+
+    [Planted("Autopilot", 3, "The autopilot accepts an empty server as soon as it hears it.")]
+    UnstableDiskAccepted,
+
+    [Planted("Autopilot", 3, "The autopilot takes a disk with data for a new one.")]
+    UsedDiskAccepted,
+
+    [Planted("Autopilot", 3, "The autopilot replaces the disk of a member however often it is lost.")]
+    ReplacementsUnlimited,
+
+    [Planted("Autopilot", 3, "The autopilot acts on the list of a single voter.")]
+    OneFileDecides,
+
+    [Planted("Autopilot", 3, "The autopilot removes members while the remaining voters still want them.")]
+    RemainingVotersNotAsked,
+
+    [Planted("Autopilot", 3, "The autopilot counts on servers that have not flushed the barrier.")]
+    ChangeBeforeBarrier,
+
+    [Planted("Autopilot", 3, "An empty server that is the only wanted member starts a new ensemble.")]
+    WantedServersFoundEnsemble,
+
+    [Planted("Autopilot", 3, "The autopilot does not remove the leader.")]
+    LeaderNeverLeaves,
 }
 
 /// <summary>The description of a planted bug.</summary>
@@ -641,6 +667,9 @@ internal sealed class PlantedAttribute(string after, int members, string what) :
 
     /// <summary>The number of members needed to reproduce the bug.</summary>
     public int Members => members;
+
+    /// <summary>The first seed whose world can reveal the bug.</summary>
+    public ulong FirstSeed => after == "Autopilot" ? AutopilotWorld.FirstSeed : 1;
 
     /// <summary>What the bug does, in a sentence.</summary>
     public string What => what;

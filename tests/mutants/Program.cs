@@ -17,7 +17,7 @@ internal static class Program
         HelpName = "NAME",
     };
 
-    private static readonly Option<ulong> First = new("--first") { Description = "The first seed.", DefaultValueFactory = static _ => 1 };
+    private static readonly Option<ulong?> First = new("--first") { Description = "The first seed, instead of that of the bug's world." };
     private static readonly Option<ulong?> Seeds = new("--seeds") { Description = "The most seeds to try: 2000, with --replay 300." };
     private static readonly Option<byte?> Members = new("--members") { Description = "Number of members, instead of the bug's." };
     private static readonly Option<ushort> Jobs = new("--jobs") { Description = "Parallel searches.", DefaultValueFactory = static _ => 1 };
@@ -56,14 +56,14 @@ internal static class Program
             Console.Error.WriteLine("No bug is named. Name one of those that --table prints, or use --record or --replay.");
             return Refused;
         }
-        var groups = names.GroupBy(bug => parsed.GetValue(Members) ?? bug.Planted().Members).ToList();
-        return ParallelJobs.Run(jobs, groups, bugs => Search(new(bugs, bugs.Key), parsed)) ? 0 : 1;
+        var groups = names.GroupBy(bug => (Members: parsed.GetValue(Members) ?? bug.Planted().Members, bug.Planted().FirstSeed)).ToList();
+        return ParallelJobs.Run(jobs, groups, bugs => Search(new(bugs, bugs.Key.Members), parsed)) ? 0 : 1;
     }
 
     private static bool Search(Hunt hunt, ParseResult parsed)
     {
         var seeds = parsed.GetValue(Seeds) ?? (parsed.GetValue(Replay) ? 300u : 2000u);
-        var isComplete = hunt.Run(parsed.GetValue(First), seeds);
+        var isComplete = hunt.Run(parsed.GetValue(First) ?? hunt.Remaining[0].Planted().FirstSeed, seeds);
         if (parsed.GetValue(Log))
             foreach (var line in hunt.Log)
                 Console.WriteLine(line);

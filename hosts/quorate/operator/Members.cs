@@ -73,6 +73,8 @@ internal static class Members
             if (before is null)
             {
                 var status = Changeable(await member.Status(cancel));
+                if (joining.Any(server => ChangeRules.Find(status, server.Member) is null))
+                    RefuseIfFileDecides(status);
                 if (await TryAdd(member, status, joining, cancel) is { } obstacle)
                     return Attempt.Blocked(obstacle);
                 before = status;
@@ -249,6 +251,7 @@ internal static class Members
     private static async Task<Attempt> TryRemove(RunningMember member, int[] leaving, CancellationToken cancel)
     {
         var status = Changeable(await member.Status(cancel));
+        RefuseIfFileDecides(status);
         foreach (var id in leaving)
             if (status.Members.All(listed => listed.Id != id))
                 throw new ArgumentException($"Server {id} is not a member.");
@@ -370,6 +373,12 @@ internal static class Members
         if (ChangeRules.FindRefusal(status, replaced) is { } refusal)
             throw new ArgumentException(refusal);
         return status;
+    }
+
+    private static void RefuseIfFileDecides(ServerStatus status)
+    {
+        if (status.MembersFile is { } file)
+            throw new ArgumentException($"The autopilot takes the members from {file}. Change that file on all members.");
     }
 
     /// <summary>Changes the members. Returns false if too few voters of the new ensemble work, or another change is under way.</summary>

@@ -23,6 +23,9 @@ internal sealed class HostReporter(
     /// <summary>The socket for the commands of operators; null if the server has none.</summary>
     public ControlSocket? Control { get; set; }
 
+    /// <summary>The reader of the wanted members; null without an autopilot.</summary>
+    public AutopilotInputs? Autopilot { get; set; }
+
     public Problem? Note => options.AuditsRequests && audit.Dropped > 0 ? HostRules.AuditDropped(audit.Dropped) : null;
 
     private bool HasRemoteMembers => links?.HasRemote == true;
@@ -129,6 +132,7 @@ internal sealed class HostReporter(
             obstacle ?? FindDamage(),
             .. ports.Select(ProblemOf),
             FindRefusedCertificate(),
+            Autopilot?.Problem,
             HostRules.Judge(clients.Shortage),
             HostRules.JudgeQueueDelay(admission.Report.QueueDelay),
             audit.IsStalled ? HostRules.AuditStalled() : null,

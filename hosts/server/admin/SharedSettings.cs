@@ -36,6 +36,7 @@ internal static class SharedSettings
             ["quorate.linearizableReads"] = own.LinearizableReads,
             ["maxSessionTimeout"] = own.MaxSessionTimeout.TotalMilliseconds,
             ["client.portUnification"] = options.Tls?.UnifiesPort == true,
+            ["quorate.autopilot"] = own.Autopilot,
             ["reconfigEnabled"] = own.ReconfigEnabled,
             ["ensembleAuthName"] = List(own.EnsembleNames ?? []),
             ["superUser"] = List(own.SuperSasl),

@@ -133,6 +133,7 @@ internal sealed class StatusCollector(
             isStopped ? EnsembleRules.WritesStopped() : null,
             // With a problem on this machine, the configuration may not have been read again.
             ofMachine.Count == 0 ? AtThisServer(FindOutdatedLines(next, list)) : null,
+            AtThisServer(EnsembleRules.JudgeWantedMembers(status, host.Autopilot?.LastRead)),
             AtThisServer(host.Note),
         ];
         var found = problems.OfType<Problem>().DistinctBy(static problem => (problem.Code, problem.Member, problem.Text)).ToList();
@@ -289,6 +290,7 @@ internal sealed class StatusCollector(
             Missing = report.Missing,
             IsConfiguredAsObserver = options.Settings.Ensemble.Any(line => line.Id == report.Id && line.IsObserver),
             FailuresSurvived = report.FailuresSurvived is { } survived ? Math.Max(0, survived - unusable) : null,
+            MembersFile = options.Settings.MembersFile,
             DataDir = folder.Path,
             DataLogDir = folder.LogPath == folder.Path ? null : folder.LogPath,
             FreeBytes = own.FreeBytes,

@@ -1,3 +1,5 @@
+using Quorate.Kernel.Consensus;
+
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Builds the options of an ensemble: the members, which of them this server is, and how they authenticate.</summary>
@@ -22,6 +24,14 @@ internal sealed class EnsembleOptionsBuilder
     public bool IsEncrypted { get; set; }
     public bool VerifyHostNames { get; set; } = true;
     public TlsOptionsBuilder Tls { get; } = new("ssl.quorum.");
+    public ConfigValue? LinesFile { get; set; }
+    public ConfigValue? Founders { get; set; }
+
+    /// <summary>The line that turns the autopilot on; null if it is off.</summary>
+    public ConfigValue? Autopilot { get; set; }
+
+    /// <summary>The file from which the autopilot takes the members; null for none.</summary>
+    public string? MembersFile => Autopilot is null ? null : LinesFile?.Value;
 
     /// <summary>This server's own line; null if there are no server lines, and before <see cref="Resolve"/>.</summary>
     public ServerLine? Own { get; private set; }
@@ -43,6 +53,29 @@ internal sealed class EnsembleOptionsBuilder
             throw value.Refused($"member {line.Id} is defined twice, also in {_lines[line.Id.Value].Source.Origin}");
     }
 
+    /// <summary>Returns whether empty servers with these lines may start a new ensemble.</summary>
+    /// <remarks>Wanted members may all be empty while the present ones have data. So their file alone allows no new ensemble.</remarks>
+    public bool MayFoundEnsemble()
+    {
+        if (Founders is not { } founders)
+            return MembersFile is null;
+        var ids = founders.List().Select(id => (byte)(founders with { Value = id }).Number(1, byte.MaxValue, "ids of server lines"));
+        return ids.ToHashSet().SetEquals(_lines.Keys);
+    }
+
+    /// <summary>Returns the server lines as the wanted members of the autopilot. There must be a line.</summary>
+    /// <exception cref="StartRefusedException">No ensemble can have these members.</exception>
+    public Membership WantedMembers()
+    {
+        CheckLines();
+        if (_lines.Values.FirstOrDefault(static line => line.IsUnspecified) is { } unspecified)
+            throw unspecified.Source.Refused(
+                "the autopilot needs the same lines on all members. Name the host of this member, and set quorumListenOnAllIPs=true");
+        var servers = _lines.Values.Select(static it => new ServerSpec(new(it.Id, it.PeerAddress, it.ClientAddress), it.IsObserver));
+        return Reconfiguration.Apply(Membership.Empty, [.. servers], leaving: [])
+            ?? throw _lines.Values.Last().Source.Refused("the server lines use a port of a host twice, or are too long together");
+    }
+
     /// <summary>Determines which member this server is, and checks the server lines.</summary>
     /// <param name="dataDir">The folder with the file myid.</param>
     /// <param name="note">Receives notes about the configuration.</param>
@@ -51,13 +84,17 @@ internal sealed class EnsembleOptionsBuilder
         SecretText();   // also for a single server, whose operator would otherwise see the mistake only when it grows
         if (_lines.Count == 0)
         {
+            if ((Autopilot ?? Founders) is { } key)
+                throw key.Refused("it needs server lines, also for a single member. Add them, or remove the key");
             if (IsObserver == true)
                 throw new StartRefusedException(
                     "peerType=observer, but there are no server lines: an ensemble of one member has no observers.");
             return;
         }
         CheckLines();
-        HasPeers = _lines.Count > 1 || !StandaloneEnabled;
+        if (MembersFile is not null)
+            WantedMembers();
+        HasPeers = _lines.Count > 1 || !StandaloneEnabled || Autopilot is not null || !MayFoundEnsemble();
         Own = HasPeers || File.Exists(Path.Combine(dataDir, MyId)) ? OwnLine(dataDir, note) : _lines.First().Value;
         if (IsObserver is { } isObserver && isObserver != Own.IsObserver)
             note(
@@ -213,6 +250,9 @@ internal sealed class EnsembleOptionsBuilder
     {
         if (Secret is not null || SecretFile is not null || (IsEncrypted && !Tls.UnifiesPort))
             return;
+        if (Autopilot is not null)
+            throw Autopilot.Refused("any program that reaches a peer port could become a member. "
+                + "Set quorate.peerSecretFile=FILE, or sslQuorum=true with its keys and without portUnification, on all members");
         if (Insecure)
             note(LogLevel.Warning,
                 "quorate.peerInsecure=true: any program that reaches a peer port can act as a member. Allow only members on that "

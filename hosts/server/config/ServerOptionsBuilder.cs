@@ -157,6 +157,9 @@ internal sealed class ServerOptionsBuilder
                 ? (long)segment << 10
                 : Settings.SegmentBytes,
             StandaloneEnabled = Ensemble.StandaloneEnabled,
+            Autopilot = Ensemble.Autopilot is not null,
+            MembersFile = Ensemble.MembersFile,
+            MayFoundEnsemble = Ensemble.MayFoundEnsemble(),
             SaslEnabled = SaslScheme || JaasFile is not null,
             SuperSasl = SuperSasl,
             RequiredSchemes = EnforceAuth || IsClosed ? Schemes : [],

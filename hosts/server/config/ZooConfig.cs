@@ -1,6 +1,7 @@
 using System.Collections;
 using System.Text.Unicode;
 using Microsoft.Extensions.Configuration;
+using Quorate.Kernel.Consensus;
 
 namespace Quorate.Hosts.Tcp;
 
@@ -141,6 +142,17 @@ public sealed class ZooConfig
         return options with { HttpWithConsole = _builder.Http.Options with { HasDefaultConsole = true } };
     }
 
+    /// <summary>Reads the wanted members of the autopilot from a dynamic configuration file. It may block.</summary>
+    /// <exception cref="StartRefusedException">The file is missing, empty or malformed. The message says which.</exception>
+    internal static Membership ReadMembers(string path)
+    {
+        var config = new ZooConfig();
+        config.AddDynamicFile(new(DynamicFileKey, path, "quorate.autopilot"));
+        foreach (var line in config._values.Where(IsServerLine))
+            config._builder.Ensemble.Add(line);
+        return config._builder.Ensemble.WantedMembers();
+    }
+
     /// <summary>Warns of lines that a later one of the same source overrides, because an operator may rely on them.</summary>
     private void WarnOfOverriddenLines(Dictionary<string, ConfigValue> last)
     {
@@ -192,7 +204,8 @@ public sealed class ZooConfig
         {
             throw named.Refused($"a file with server lines that this user can read ({e.Message.TrimEnd('.')})");
         }
-        if (_values[before..].Find(static it => !Regex.IsMatch(it.Key, @"^(server\.|group|weight|version$)")) is { } other)
+        const string AllowedKeys = @"^(server\.|group|weight|version$|quorate\.founders$)";
+        if (_values[before..].Find(static it => !Regex.IsMatch(it.Key, AllowedKeys)) is { } other)
         {
             // It may be a file of passwords.
             var shown = ConfigKeys.Find(other.Key) is null ? other with { Key = "…", Value = "…" } : other;

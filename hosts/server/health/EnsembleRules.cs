@@ -99,6 +99,23 @@ internal static class EnsembleRules
             yield return LimitReached(limit, " in the changed configuration", " after a restart");
     }
 
+    /// <summary>Compares the members with those that this server wants; null if they agree, or if it has no usable file.</summary>
+    public static Problem? JudgeWantedMembers(ServerStatus status, Membership? inFile)
+    {
+        if (inFile is null || status.Members.Count == 0)
+            return null;
+        var wanted = inFile.Members.Select(static line => (int)line.Id.Value).ToList();
+        var present = status.Members.Select(static member => member.Id).ToList();
+        if (wanted.ToHashSet().SetEquals(present))
+            return null;
+        return ProblemKinds.MembersPending.With(
+            $"The members are {string.Join(", ", present)}, but {status.MembersFile} has {string.Join(", ", wanted)}.",
+            "If that lasts, give all servers the same file, and start those that it names.");
+    }
+
+    public static Problem MembersFileUnusable(string reason) => ProblemKinds.MembersFileUnusable.With(
+        $"The file of wanted members cannot be used, and changes nothing. {reason}", "Correct it before this server restarts.");
+
     public static Problem WritesStopped() => ProblemKinds.WritesStopped.With(
         "The ensemble serves no clients, because quorate export --stop-writes has stopped it.",
         "Stop all members, and start ZooKeeper on the export.");
@@ -122,7 +139,7 @@ internal static class EnsembleRules
     private static Problem? ServesAlone(ServerStatus status, ServerOptions options, MemberList? list)
     {
         var hasDataOfSingleServer = list is { IsReconfigured: false, Members.Count: 1 } && status.Self is not null;
-        if (!hasDataOfSingleServer || options.Settings.Ensemble.Count <= 1)
+        if (!hasDataOfSingleServer || options.Settings.Ensemble.Count <= 1 || options.Settings.MembersFile is not null)
             return null;
         return ProblemKinds.ServesAlone.At(
             status.Id,
@@ -167,10 +184,13 @@ internal static class EnsembleRules
         return status.FailuresSurvived is null && !self.HasOtherDisk ? NoLeader() : null;
     }
 
-    private static Problem NotAMember(ServerStatus status) => ProblemKinds.NotAMember.At(
-        status.Id,
-        "This server is not a member of the ensemble, and serves no clients.",
-        $"Stop it, or add it on the machine of a member: {Wording.CommandToAdd(status.Id, status.IsConfiguredAsObserver)}");
+    private static Problem NotAMember(ServerStatus status)
+    {
+        var nextStep = status.MembersFile is { } file
+            ? $"Stop it, or put its line into {file} on all members."
+            : $"Stop it, or add it on the machine of a member: {Wording.CommandToAdd(status.Id, status.IsConfiguredAsObserver)}";
+        return ProblemKinds.NotAMember.At(status.Id, "This server is not a member of the ensemble, and serves no clients.", nextStep);
+    }
 
     private static Problem AmongOtherEnsemble(ServerStatus status) => ProblemKinds.EnsemblesMixed.At(
         status.Id,

@@ -29,6 +29,7 @@ internal static class PrivacyRules
         {
             DataDir = "",
             DataLogDir = null,
+            MembersFile = null,
             Notes = null,
             Problems = problems,
             Members = [.. status.Members.Select(WithoutSettings)],

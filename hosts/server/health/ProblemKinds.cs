@@ -38,6 +38,8 @@ internal static class ProblemKinds
     public static readonly ProblemKind SecretRefused = new("secret-refused", Severity.Error);
     public static readonly ProblemKind ClientAddressDiffers = new("client-address-differs", Severity.Error);
     public static readonly ProblemKind ServerLinesDiffer = new("server-lines-differ", Severity.Note);
+    public static readonly ProblemKind MembersPending = new("members-pending", Severity.Error);
+    public static readonly ProblemKind MembersFileUnusable = new("members-file-unusable", Severity.Error);
 
     // Disks and folders
     public static readonly ProblemKind DiskSpaceLow = new("disk-space-low", Severity.Error);

@@ -28,6 +28,9 @@ internal sealed record ServerStatus
 
     public int Znodes { get; init; }
 
+    /// <summary>The file from which the autopilot takes the members; null for none.</summary>
+    public string? MembersFile { get; init; }
+
     public required string DataDir { get; init; }
 
     public string? DataLogDir { get; init; }

@@ -126,6 +126,12 @@ internal sealed class PeerLinks : IDisposable
     public string[] Contacts() =>
         [.. _slots.OfType<PeerSlot>().SelectMany(static slot => slot.Checks).Select(static it => Contact(it.Value.Reached, it.Key))];
 
+    /// <summary>Returns the ids of the linked servers whose process has lately answered at their address.</summary>
+    public byte[] ReachedServers() =>
+        [.. from slot in _slots.OfType<PeerSlot>()
+            where slot.Checks.Values.Any(check => check.Reached == slot.LinkedProcess)
+            select slot.Id.Value];
+
     /// <summary>Returns the last attempt for each address of each linked member.</summary>
     public ContactAttempt[] Attempts() =>
         [.. from slot in _slots.OfType<PeerSlot>()

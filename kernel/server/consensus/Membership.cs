@@ -2,6 +2,12 @@ using System.Text.Unicode;
 
 namespace Quorate.Kernel.Consensus;
 
+/// <summary>How often the autopilot has accepted a new disk of a member, and when last, by the clock of the leader.</summary>
+internal readonly record struct DiskReplacements(uint Count, WallTime Last)
+{
+    public const int Bytes = sizeof(uint) + sizeof(long);
+}
+
 /// <summary>A member of the ensemble and its addresses. The kernel compares and stores addresses; only hosts parse them.</summary>
 /// <param name="Id">The id of the member.</param>
 /// <param name="PeerAddress">The address for other members; empty in an ensemble of one member.</param>
@@ -18,6 +24,9 @@ internal sealed record Member(ServerId Id, string PeerAddress = "", string Clien
     /// votes and acknowledgements count (docs/design.md#identity-after-a-takeover).
     /// </summary>
     public const ulong AnyBirth = 0x414E_5942_4952_5448;
+
+    /// <summary>Its replaced disks. They are part of the membership, so that their limit outlasts leaders and restarts.</summary>
+    public DiskReplacements Replacements { get; init; }
 
     /// <summary>Returns whether the disk with a birth id counts as this member's.</summary>
     public bool Matches(ulong birth) => Birth == birth || (Birth == AnyBirth && birth != 0);
@@ -38,6 +47,7 @@ internal sealed record Member(ServerId Id, string PeerAddress = "", string Clien
 /// <para>
 /// Encoding, little-endian: format (1 byte), number of members (2 bytes), then the members sorted by id: id (1 byte), role (1 byte: 1
 /// voter, 2 observer, 4 outgoing voter), birth id (8 bytes), peer address and client address (each 2 bytes of length, then UTF-8).
+/// If 8 is added to the role, the number of replaced disks (4 bytes) and the time of the last replacement (8 bytes) follow.
 /// </para>
 /// </remarks>
 internal sealed class Membership : IEquatable<Membership>
@@ -49,7 +59,7 @@ internal sealed class Membership : IEquatable<Membership>
     public const int HeaderLength = 3;
 
     private const byte Format = 2;
-    private const byte VoterPart = 1, ObserverPart = 2, OutgoingPart = 4;
+    private const byte VoterPart = 1, ObserverPart = 2, OutgoingPart = 4, HasReplacements = 8;
 
     private readonly Member[] _voters;
     private readonly Member[] _observers;
@@ -189,6 +199,14 @@ internal sealed class Membership : IEquatable<Membership>
         return new(Array.ConvertAll(_voters, Born), Array.ConvertAll(_observers, Born));
     }
 
+    /// <summary>Returns the membership with the time at which the disk of a member is replaced, if it has such a member.</summary>
+    public Membership WithReplacementTime(ServerId id, WallTime time)
+    {
+        Invariant.Holds(!IsJoint);
+        Member Dated(Member member) => member.Id == id ? member with { Replacements = member.Replacements with { Last = time } } : member;
+        return new(Array.ConvertAll(_voters, Dated), Array.ConvertAll(_observers, Dated));
+    }
+
     /// <summary>Returns the membership with other addresses.</summary>
     public Membership WithAddresses(Converter<Member, Member> located)
     {
@@ -212,10 +230,14 @@ internal sealed class Membership : IEquatable<Membership>
         foreach (var member in _all)
         {
             (rest[0], rest[1]) = (member.Id.Value, PartOf(member.Id));
+            if (member.Replacements.Count > 0)
+                rest[1] |= HasReplacements;
             BinaryPrimitives.WriteUInt64LittleEndian(rest[2..], member.Birth);
             rest = rest[(2 + sizeof(ulong))..];
             Encode(ref rest, member.PeerAddress);
             Encode(ref rest, member.ClientAddress);
+            if (member.Replacements.Count > 0)
+                Encode(ref rest, member.Replacements);
         }
         return bytes;
     }
@@ -337,7 +359,8 @@ internal sealed class Membership : IEquatable<Membership>
 
     /// <summary>Returns the length of a member in the encoding, in bytes.</summary>
     public static int LengthOf(Member member) =>
-        2 + sizeof(ulong) + AddressLength(member.PeerAddress) + AddressLength(member.ClientAddress);
+        2 + sizeof(ulong) + AddressLength(member.PeerAddress) + AddressLength(member.ClientAddress)
+        + (member.Replacements.Count > 0 ? DiskReplacements.Bytes : 0);
 
     private static int AddressLength(string address) => sizeof(ushort) + Encoding.UTF8.GetByteCount(address);
 
@@ -348,11 +371,18 @@ internal sealed class Membership : IEquatable<Membership>
         rest = rest[(sizeof(ushort) + length)..];
     }
 
+    private static void Encode(ref Span<byte> rest, DiskReplacements replacements)
+    {
+        BinaryPrimitives.WriteUInt32LittleEndian(rest, replacements.Count);
+        BinaryPrimitives.WriteInt64LittleEndian(rest[sizeof(uint)..], replacements.Last.Milliseconds);
+        rest = rest[DiskReplacements.Bytes..];
+    }
+
     /// <summary>Decodes a member. Ids must ascend, so that each membership has exactly one encoding.</summary>
     private static bool TryDecode(ref ReadOnlySpan<byte> rest, ref int previous, out byte part, out Member member)
     {
         (part, member) = (0, NoMember);
-        if (rest.Length < 2 + sizeof(ulong) || rest[0] <= previous || rest[1] is 0 or > 7
+        if (rest.Length < 2 + sizeof(ulong) || rest[0] <= previous || (rest[1] & ~HasReplacements) is 0 or > 7
             || (rest[1] & (VoterPart | ObserverPart)) == (VoterPart | ObserverPart))
             return false;
         var id = new ServerId(rest[0]);
@@ -362,7 +392,14 @@ internal sealed class Membership : IEquatable<Membership>
         if (!TryDecode(ref rest, out var peer) || !TryDecode(ref rest, out var client))
             return false;
         member = new(id, peer, client, birth);
-        return true;
+        if ((part & HasReplacements) == 0)
+            return true;
+        if (rest.Length < DiskReplacements.Bytes)
+            return false;
+        var count = BinaryPrimitives.ReadUInt32LittleEndian(rest);
+        member = member with { Replacements = new(count, new(BinaryPrimitives.ReadInt64LittleEndian(rest[sizeof(uint)..]))) };
+        rest = rest[DiskReplacements.Bytes..];
+        return count > 0;
     }
 
     private static readonly Member NoMember = new(default);

@@ -66,7 +66,7 @@ internal static class PeerCodec
         PeerKind.RepairRequest => message.Body.Length == RepairRequest.Bytes,
         PeerKind.Outdated => message.Body.Length == OutdatedNotice.Bytes,
         PeerKind.TimeoutNow => message.Body.IsEmpty,
-        >= PeerKind.SnapshotChunk and <= PeerKind.ClientsWait => true,
+        >= PeerKind.SnapshotChunk and <= PeerKind.SurveyAnswer => true,
         _ => false,
     };
 

@@ -57,6 +57,9 @@ internal enum PeerKind : byte
     ImportedState = 46,
     /// <summary>Reports that the sender keeps clients waiting (docs/design.md#postponed-expiry). It has no body.</summary>
     ClientsWait = 47,
+    /// <summary>Asks the receiver for its links and its wanted members (docs/design.md#autopilot), and the answer.</summary>
+    SurveyQuery = 48,
+    SurveyAnswer = 49,
 }
 
 /// <summary>The identity of a member in its frames.</summary>

@@ -46,6 +46,10 @@ internal sealed partial class Raft
             && _progress[id.Value] is { State: ProgressState.Replicate, Counts: true } peer && peer.Member.Birth == birth
             && peer.Match > LogIndex.Zero);
 
+    /// <summary>Returns whether this leader, or a synced member or non-member, has flushed the log up to an index.</summary>
+    public bool HasFlushed(Member server, LogIndex index) =>
+        IsSelf(server) ? _flushed >= index : IsSynced(server.Id, server.Birth) && MatchOf(server.Id) >= index;
+
     /// <summary>Returns the last entry that a server is known to hold.</summary>
     public LogIndex MatchOf(ServerId id) => _progress[id.Value]?.Match ?? LogIndex.Zero;
 

@@ -19,6 +19,22 @@ internal sealed class Reconfiguration
     /// <summary>Whether the request accepts a new disk of a member.</summary>
     public bool HasNewDisk(ServerId id) => _hasNewDisk[id.Value];
 
+    /// <summary>Returns a membership with servers added or replaced, and members removed; null if no reconfig could lead to it.</summary>
+    public static Membership? Apply(Membership now, List<ServerSpec> joining, List<Member> leaving)
+    {
+        var change = new Reconfiguration();
+        foreach (var member in now.Members)
+            if (!leaving.Contains(member))
+                change._servers[member.Id.Value] = new(member, now.IsObserver(member.Id));
+        foreach (var server in joining)
+            change._servers[server.Member.Id.Value] = server;
+        return change.IsValid(now, votersMin: 1) ? change.With(static server => server.Member.Birth) : null;
+    }
+
+    /// <summary>Returns whether the request adds or removes a member.</summary>
+    public bool AddsOrRemoves(Membership now) =>
+        _servers.Count != now.Members.Count || now.Members.Exists(member => !_servers.ContainsKey(member.Id.Value));
+
     /// <summary>Checks a request.</summary>
     /// <param name="now">The membership in force.</param>
     /// <param name="request">The decoded request.</param>
@@ -35,7 +51,7 @@ internal sealed class Reconfiguration
         var joining = Encoding.UTF8.GetString(request.Members.IsEmpty ? request.Joining : request.Members);
         if (Join(joining, now) is var wrong and not ErrorCode.Ok)
             return wrong;
-        return HaveDistinctAddresses() && Voters >= votersMin && IsWithinBounds(now) ? ErrorCode.Ok : ErrorCode.BadArguments;
+        return IsValid(now, votersMin) ? ErrorCode.Ok : ErrorCode.BadArguments;
     }
 
     /// <summary>Returns the membership, once the birth ids of all members are known.</summary>
@@ -47,6 +63,8 @@ internal sealed class Reconfiguration
             (server.IsObserver ? observers : voters).Add(server.Member with { Birth = birthOf(server) });
         return new(voters.ToArray(), observers.ToArray());
     }
+
+    private bool IsValid(Membership now, int votersMin) => HaveDistinctAddresses() && Voters >= votersMin && IsWithinBounds(now);
 
     private int Voters => Servers.FindAll(static server => !server.IsObserver).Count;
 
@@ -84,7 +102,8 @@ internal sealed class Reconfiguration
             }
             // A server that leaves and joins in one request keeps its birth id.
             var birth = now.Find(server.Member.Id)?.Birth ?? 0;
-            _servers[server.Member.Id.Value] = server with { Member = server.Member with { Birth = birth } };
+            var replacements = now.Find(server.Member.Id)?.Replacements ?? default;
+            _servers[server.Member.Id.Value] = server with { Member = server.Member with { Birth = birth, Replacements = replacements } };
         }
         return ErrorCode.Ok;
     }

@@ -17,6 +17,10 @@ internal interface IAdminView
     string Mode { get; }
     /// <summary>The status of this member in its ensemble; null in an ensemble of one member.</summary>
     EnsembleStatus? Ensemble { get; }
+    /// <summary>The disks of the present members that the autopilot has replaced; null without an autopilot.</summary>
+    long? ReplacedDisks { get; }
+    /// <summary>The servers that are only in the file of wanted members, or only in the ensemble; null without a usable file.</summary>
+    long? PendingMembers { get; }
 
     /// <summary>The zxid of the last applied transaction.</summary>
     Zxid Zxid { get; }

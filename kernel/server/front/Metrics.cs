@@ -51,6 +51,12 @@ internal static class Metrics
         Member(
             "election_timeout_ms", "quorate.election.timeout", "The current election timeout.",
             ensemble => Milliseconds(ensemble.ElectionTimeout), "ms", isOwn: true),
+        Autopilot(
+            "autopilot_replaced_disks", "quorate.autopilot.replaced", "New disks that the autopilot has accepted for the present members.",
+            view => view.ReplacedDisks),
+        Autopilot(
+            "autopilot_pending_members", "quorate.autopilot.pending", "Servers that the file of this member has yet to add or remove.",
+            view => view.PendingMembers),
         Member("learners", "quorate.followers", "The leader's followers and observers.", ensemble => ensemble.Followers, onlyLeader: true),
         Member(
             "synced_followers", "quorate.followers.synced", "Other voters that keep up with the commits.",
@@ -145,6 +151,10 @@ internal static class Metrics
         {
             IsOwn = isOwn,
         };
+
+    /// <summary>Creates the row of a gauge that a server has only with an autopilot.</summary>
+    private static Metric Autopilot(string name, string instrument, string description, Func<IAdminView, long?> read) =>
+        new(MetricKind.Gauge, name, instrument, description, null, view => read(view) is { } value ? new(value) : null) { IsOwn = true };
 
     private static Metric Counter(
         string name, string? instrument, string description, Field<long> field, string? unit = null, bool isOwn = false) =>

@@ -53,7 +53,9 @@ internal sealed partial class Machine
     private Outcome SetMembership(WallTime time, in Command command, Changes changes)
     {
         var decided = ReconfigDecision.Read(command.ReconfigDecision);
-        if (decided.Publishes)
+        if (command.Op == OpCode.Reconfig)   // a change by the autopilot
+            Publish(decided.Text, WritesAreStopped ? Zxid : TakeZxid(), time, changes);
+        else if (decided.Publishes)
             Publish(decided.Text, new(Zxid.Epoch, 0), time, changes);   // the initial configuration; those of reconfigs have their own zxid
         KeepMembership(ConfigVersion, decided.Ensemble, decided.Membership);
         return new(ApplyStatus.Applied, ErrorCode.Ok, Zxid.Zero, SessionId.None, 0, default);

@@ -4,7 +4,8 @@ using Quorate.Kernel.Fronts;
 namespace Quorate.Kernel.Members;
 
 /// <summary>The state of the server as four-letter words and metrics show it.</summary>
-internal sealed class AdminView(ServerContext context, OperatorNotes notes, ReadIndex readIndex, DivergenceCheck divergence) : IAdminView
+internal sealed class AdminView(
+    ServerContext context, OperatorNotes notes, ReadIndex readIndex, DivergenceCheck divergence, MemberSurvey survey) : IAdminView
 {
     private readonly Raft _raft = context.Raft;
 
@@ -48,6 +49,33 @@ internal sealed class AdminView(ServerContext context, OperatorNotes notes, Read
             LeaderUptime = _raft.IsEstablishedLeader ? context.Now.Instant - context.FollowedSince : TimeSpan.Zero,
         }
         : null;
+
+    /// <inheritdoc/>
+    public long? ReplacedDisks
+    {
+        get
+        {
+            if (!context.Settings.Autopilot)
+                return null;
+            var count = 0L;
+            foreach (var member in _raft.AppliedMembership.Members)
+                count += member.Replacements.Count;
+            return count;
+        }
+    }
+
+    /// <inheritdoc/>
+    public long? PendingMembers
+    {
+        get
+        {
+            if (survey.Wanted.Members.Count == 0)
+                return null;
+            var joining = survey.Wanted.Members.FindAll(server => _raft.AppliedMembership.Find(server.Id) is null);
+            var leaving = _raft.AppliedMembership.Members.FindAll(member => survey.Wanted.Find(member.Id) is null);
+            return joining.Count + leaving.Count;
+        }
+    }
 
     /// <inheritdoc/>
     public Zxid Zxid => context.Machine.Zxid;

@@ -11,6 +11,9 @@ namespace Quorate.Kernel.Members;
 /// </summary>
 internal sealed class Bootstrap(ServerContext context, Contacts contacts, AddressExchange addresses, NonMembers nonMembers)
 {
+    private const string OnlyJoins = "This server waits until an ensemble accepts it. It starts no new one, because quorate.founders does "
+        + "not name exactly the ids of its server lines. Only if there is no ensemble yet, set that key on all servers, and restart them.";
+
     private readonly Raft _raft = context.Raft;
     private readonly Settings _settings = context.Settings;
     private readonly ITrace _trace = context.Trace;
@@ -19,7 +22,16 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
     private bool _isUnwanted, _hasRefusedImages, _isContradicted, _isAbandoned;
 
     /// <summary>What keeps this server from an ensemble with those it is connected with, and what to do; null if nothing does.</summary>
-    public string? Obstacle => context.IsInEnsemble ? null : Array.Find(_obstacles, static obstacle => obstacle is not null);
+    public string? Obstacle
+    {
+        get
+        {
+            if (context.IsInEnsemble)
+                return null;
+            var obstacle = Array.Find(_obstacles, static obstacle => obstacle is not null);
+            return obstacle is null && !_settings.MayFoundEnsemble ? OnlyJoins : obstacle;
+        }
+    }
 
     /// <summary>When the next hello messages are due.</summary>
     public Instant HelloAt { get; private set; } = Instant.Never;
@@ -29,16 +41,21 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
     {
         var (image, promised) = (context.HardState.State.Snapshot.Position, context.HardState.State.RepairTarget.Position);
         context.IsInEnsemble = false;
-        _agreement = new(_settings.Ensemble, _settings.Id, context.HardState.State.Birth)
+        // A hello without founders differs from that of every founder, so no other server can count this one for a new ensemble.
+        var founders = _settings.MayFoundEnsemble ? _settings.Ensemble : [];
+        _agreement = new(founders, _settings.Id, context.HardState.State.Birth)
         {
             OwnStatus = image != LogPosition.Start ? new(image, HoldsImage: true) : new(promised, HoldsImage: false),
         };
         var what = _agreement.OwnStatus.HoldsImage ? "The data folder holds an initial state"
             : promised != LogPosition.Start ? "The data folder is empty, and another member holds the initial state"
             : "The data folder is empty";
-        _trace.Note(NoteLevel.Information, 0,
-            $"{what}. Waiting until members {_agreement.Missing} report empty data folders"
-            + $"{(_agreement.OwnStatus.HoldsImage ? "" : ", too")}, or an ensemble accepts this member.");
+        if (_settings.MayFoundEnsemble)
+            _trace.Note(NoteLevel.Information, 0,
+                $"{what}. Waiting until members {_agreement.Missing} report empty data folders"
+                + $"{(_agreement.OwnStatus.HoldsImage ? "" : ", too")}, or an ensemble accepts this member.");
+        else
+            _trace.Note(NoteLevel.Information, 0, $"{what}. {OnlyJoins}");
         SendHello(effects);
     }
 
@@ -146,7 +163,7 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
         if (message.Sender.Ensemble == 0)
         {
             _agreement!.SetOffer(from, message.Term);
-            if (BootstrapAgreement.TryRead(message.Body, out var configuredMembers, out var status))
+            if (_settings.MayFoundEnsemble && BootstrapAgreement.TryRead(message.Body, out var configuredMembers, out var status))
                 BootstrapStatusReceived(from, message.Sender.Birth, configuredMembers, status, effects);
         }
         else if (message.Body.Length >= sizeof(ulong) && Membership.TryDecode(message.Body[sizeof(ulong)..], out var membership))
@@ -200,7 +217,7 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
     /// <summary>Processes an address of this member that another one has sent. The ensemble may have waited for it.</summary>
     private void AddressReceived(ServerId from, in PeerMessage message, Effects effects)
     {
-        if (addresses.AnswerReceived(from, message) && !context.IsInEnsemble)
+        if (addresses.AnswerReceived(from, message) && !context.IsInEnsemble && _settings.MayFoundEnsemble)
             TryStart(effects);
     }
 
@@ -267,6 +284,9 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
         contacts.Add(membership);
         if (membership.Find(_settings.Id)?.Birth == 0)
             return;   // the leader is about to append the birth id
+        var howToAdd = _settings.MembersFile is { } file
+            ? $"The autopilot adds it when {file} has its line on a majority of the voters."
+            : $"Add this member on the machine of member {from}: quorate members add";
         Obstruct(from, ref _isUnwanted, NoteLevel.Warning, _agreement!.OwnStatus != BootstrapStatus.Empty
             ? $"Member {from} already belongs to an ensemble of {membership}, but this member "
                 + $"{(_agreement.OwnStatus.HoldsImage ? "holds" : "waits for")} a state for a new ensemble. "
@@ -274,8 +294,7 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
                 + $"To replace the ensemble, and lose its data, do that with member {from}. If more of its members run, stop and empty "
                 + "all before you start one. Give all the server lines of this member."
             : membership.Find(_settings.Id) is null
-            ? $"Member {from} belongs to an ensemble of {membership}, which does not include this member. "
-                + $"Add this member on the machine of member {from}: quorate members add"
+            ? $"Member {from} belongs to an ensemble of {membership}, which does not include this member. {howToAdd}"
             : $"Member {from} belongs to an ensemble where member {_settings.Id} has another data folder. "
                 + $"Only a majority can accept this one. Run quorate status on the machine of member {from}: it says what to do.");
     }

@@ -22,6 +22,20 @@ internal sealed class Contacts(ServerContext context, PendingReconfig reconfig)
     /// <summary>The membership received from another member while this member has no leader.</summary>
     public Membership? Heard { get; set; }
 
+    /// <summary>The members that the autopilot is to bring about. With TLS, a host accepts only servers whose address it knows.</summary>
+    public Membership Wanted
+    {
+        get;
+        set
+        {
+            if (ReferenceEquals(field, value))
+                return;
+            if (!field.Equals(value))
+                _reviewed.Of = Membership.Empty;
+            field = value;
+        }
+    } = Membership.Empty;
+
     /// <summary>Whether a reconfig has set the members' addresses, or is in the log to do so. Until then the server lines do.</summary>
     public bool IsReconfigured =>
         _raft.HasReconfigToApply
@@ -49,12 +63,23 @@ internal sealed class Contacts(ServerContext context, PendingReconfig reconfig)
         if (!IsReconfigured || !_raft.Membership.Includes(_settings.Id, _raft.Identity.Birth))
             contacts.AddRange(_settings.Ensemble);
         AddMembers(contacts, _raft.Membership);
+        AddWanted(contacts);
         if (reconfig.Command is { } bytes)
             AddJoiners(contacts, CommandCodec.Read(bytes).Body);
         if (heard is not null)
             AddOtherAddresses(contacts, heard);
         Servers = contacts;
         MemberList = ListOf(_raft.Membership);
+    }
+
+    /// <summary>Adds the wanted servers that are no members yet. Their lines may have been corrected since the start.</summary>
+    private void AddWanted(List<EnsembleMember> contacts)
+    {
+        foreach (var server in Wanted.Members.FindAll(server => _raft.Membership.Find(server.Id) is null))
+        {
+            contacts.RemoveAll(known => known.Id == server.Id);
+            AddMember(contacts, server, Wanted.IsObserver(server.Id));
+        }
     }
 
     private void AddOtherAddresses(List<EnsembleMember> contacts, Membership heard)

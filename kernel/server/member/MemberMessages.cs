@@ -5,7 +5,8 @@ namespace Quorate.Kernel.Members;
 /// <summary>Passes messages between members of the same ensemble to the parts that they are for.</summary>
 internal sealed class MemberMessages(
     ServerContext context, Proposer proposer, ProposalForwarder forwarder, ReadIndex readIndex, SnapshotInstaller installer,
-    FollowerCatchUp catchUp, EnsembleReporter reporter, TakeoverAgreement agreement, WaitingClients waitingClients, Readiness readiness)
+    FollowerCatchUp catchUp, EnsembleReporter reporter, TakeoverAgreement agreement, WaitingClients waitingClients, Readiness readiness,
+    MemberSurvey survey)
 {
     /// <summary>Processes a message. Messages of a former leader are ignored.</summary>
     public void Process(ServerId from, in PeerMessage message, Effects effects)
@@ -45,6 +46,12 @@ internal sealed class MemberMessages(
                 break;
             case PeerKind.ClientsWait:
                 waitingClients.Postpone();
+                break;
+            case PeerKind.SurveyQuery:
+                survey.Answer(from, message, effects);
+                break;
+            case PeerKind.SurveyAnswer:
+                survey.AnswerReceived(from, message);
                 break;
             case PeerKind.StateQuery:
                 reporter.Answer(from, message.Body, effects);

@@ -5,7 +5,7 @@ namespace Quorate.Kernel.Members;
 /// <summary>Carries out the requests of an operator.</summary>
 internal sealed class OperatorRequests(
     ServerContext context, Checkpointer checkpointer, OnlineBackup backup, LeaderUpkeep upkeep, Shutdown shutdown,
-    EnsembleReporter reporter, FormatUpgrade upgrade, Proposer proposer, Takeover takeover)
+    EnsembleReporter reporter, FormatUpgrade upgrade, Proposer proposer, Takeover takeover, MemberSurvey survey, Candidates candidates)
 {
     private readonly Raft _raft = context.Raft;
 
@@ -43,6 +43,12 @@ internal sealed class OperatorRequests(
                 break;
             case OperatorRequest.DescribeHost:
                 reporter.DescribeHost(bytes);
+                break;
+            case OperatorRequest.WantMembers:
+                survey.FileRead(bytes);
+                break;
+            case OperatorRequest.ConfirmAddresses:
+                candidates.Reached(bytes);
                 break;
             case OperatorRequest.CommitUpgrade:
                 upgrade.Commit(effects);

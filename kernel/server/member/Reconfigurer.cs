@@ -22,6 +22,9 @@ internal sealed class Reconfigurer(
     private string? _refusal;     // why the reconfig is refused, if there is more to say than the error code
     private (Membership? Of, int Answers) _addressed;   // the membership whose addresses were checked last, and with which answers
 
+    /// <summary>Whether no change is under way or requested.</summary>
+    public bool IsIdle => !_raft.IsChanging && pending.Command is null && !context.IsTakingOver;
+
     /// <summary>Returns the membership that an entry sets; null if it sets none.</summary>
     public static Membership? MembershipIn(ReadOnlySpan<byte> entry)
     {
@@ -62,6 +65,24 @@ internal sealed class Reconfigurer(
             Decide();
         }
         contacts.Review();
+    }
+
+    /// <summary>Appends the present membership again, to see who flushes it. Returns false if the log has no room now.</summary>
+    public bool TryAppendBarrier() => TryAppend(default, DecisionOf(_raft.Identity.Ensemble, _raft.Membership, text: null));
+
+    /// <summary>Begins a change of the autopilot, which takes a zxid as any reconfig. Returns false if the log has no room now.</summary>
+    public bool TryBegin(Membership next) =>
+        TryAppend(OpCode.Reconfig, DecisionOf(_raft.Identity.Ensemble, _raft.Membership.EnterJoint(next), ServerSpec.Lines(next)));
+
+    private bool TryAppend(OpCode op, byte[] decision)
+    {
+        Invariant.Holds(IsIdle);
+        var command = new Command { Kind = CommandKind.Membership, Op = op, Origin = _settings.Id, ReconfigDecision = decision };
+        var length = CommandCodec.Length(command);
+        if (length > proposer.LargestEntry || !proposer.MayUpkeep(length))
+            return false;
+        proposer.Propose(command);
+        return true;
     }
 
     /// <summary>Appends the first membership after a takeover, with the final id of the ensemble and the digest of its state.</summary>
@@ -232,6 +253,11 @@ internal sealed class Reconfigurer(
         {
             _refusal = wanted.Refusal;
             return wrong;
+        }
+        if (_settings.MembersFile is { } file && wanted.AddsOrRemoves(_raft.Membership))
+        {
+            _refusal = $"the autopilot takes the members from {file}. Change that file on all members";
+            return ErrorCode.ReconfigDisabled;
         }
         if (pending.IsNew)
             nonMembers.Recheck();

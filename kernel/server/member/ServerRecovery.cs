@@ -47,7 +47,8 @@ internal sealed class ServerRecovery : IRecoverySink
     private bool ElectsItself => _isAlone && !_isUnderRepair;
 
     /// <summary>Whether the folder belongs to no ensemble and no other members are configured.</summary>
-    private bool BootstrapsAlone(SuperblockState state) => state.Ensemble == 0 && _settings.Ensemble.Count <= 1;
+    private bool BootstrapsAlone(SuperblockState state) =>
+        state.Ensemble == 0 && _settings.Ensemble.Count <= 1 && _settings.MayFoundEnsemble;
 
     bool IRecoverySink.IsAlone => _bootstrapsAlone || _newestMembership.IsSoleVoter;
 
@@ -115,7 +116,7 @@ internal sealed class ServerRecovery : IRecoverySink
             case RecoveryResult.Refused:
                 _context.Fail(_recovery.Refusal!, effects);
                 break;
-            case RecoveryResult.Empty when _settings.Ensemble.Count > 1:
+            case RecoveryResult.Empty when _settings.Ensemble.Count > 1 || !_settings.MayFoundEnsemble:
                 BeginOnEmptyDisk(effects);
                 break;
             case RecoveryResult.Empty:

@@ -54,6 +54,9 @@ public sealed class CatalogueTests
         ["client-address-differs"] = static () =>
             [SettingRules.JudgeClientAddress(Follower with { Host = new(null, null, [], SecureClients: "*:2281") }, new(), null)],
         ["server-lines-differ"] = static () => [SettingRules.LinesDiffer(Message)],
+        ["members-pending"] = static () =>
+            [EnsembleRules.JudgeWantedMembers(Healthy with { MembersFile = "/etc/quorate/members" }, new([new(new(1))], []))],
+        ["members-file-unusable"] = static () => [EnsembleRules.MembersFileUnusable(Message)],
         ["disk-space-low"] = static () => Judge(Healthy with { FreeBytes = 1 << 20 }),
         ["disk-fails"] = static () => Judge(Follower with { Host = new(null, null, [], CannotWrite: true) }),
         ["folder-hangs"] = static () => [DiskRules.FolderHangs()],

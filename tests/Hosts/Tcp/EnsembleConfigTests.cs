@@ -13,7 +13,7 @@ public sealed class EnsembleConfigTests : IDisposable
     internal static readonly string[] Keys =
     [
         "dynamicConfigFile", "peerType", "standaloneEnabled", "quorumListenOnAllIPs", "quorate.peerSecret", "quorate.peerSecretFile",
-        "quorate.peerInsecure",
+        "quorate.peerInsecure", "quorate.autopilot", "quorate.founders",
         "sslQuorum", "ssl.quorum.keyStore.location", "ssl.quorum.keyStore.password", "ssl.quorum.keyStore.passwordPath",
         "ssl.quorum.trustStore.location",
         "ssl.quorum.trustStore.password", "ssl.quorum.trustStore.passwordPath", "ssl.quorum.hostnameVerification", "ssl.quorum.protocol",
@@ -26,6 +26,40 @@ public sealed class EnsembleConfigTests : IDisposable
     private readonly TempFolder _folder = new();
 
     public void Dispose() => _folder.Dispose();
+
+    [Theory]
+    [InlineData(Three, "quorate.peerSecretFile")]
+    [InlineData(Far + "quorate.peerInsecure=true\n", "quorate.peerSecretFile")]
+    [InlineData("", "it needs server lines")]
+    public void The_autopilot_needs_members_that_authenticate(string lines, string advice)
+    {
+        var refusal = Assert.Throws<StartRefusedException>(() => Read(lines + "clientPort=2181\nquorate.autopilot=true\n", myid: "1"));
+        Assert.Contains(advice, refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("quorate.founders=3, 1,2", true)]
+    [InlineData("quorate.founders=1", false)]
+    [InlineData("quorate.founders=1,2,3,4", false)]
+    [InlineData("", false)]
+    public void Wanted_members_start_an_ensemble_only_if_they_are_the_founders(string founders, bool mayFound)
+    {
+        const string Common = "clientPort=2181\nquorate.autopilot=true\nquorate.peerSecret=members-of-the-same-test\n";
+        var file = _folder.Write("members", Three + founders);
+        var settings = Read($"{Common}dynamicConfigFile={PropertiesFile.Quote(file)}\n", myid: "1").Settings;
+        Assert.Equal((file, mayFound), (settings.MembersFile, settings.MayFoundEnsemble));
+        Assert.Equal("1 2 3", ZooConfig.ReadMembers(file).ToString());
+    }
+
+    [Theory]
+    [InlineData(null), InlineData(""), InlineData(Three + "server.4=four:28"), InlineData(Three + "sever.4=four:2888:3888")]
+    [InlineData(Three + "server.3=four:2888:3888"), InlineData(Three + "server.4=0.0.0.0:2888:3888")]
+    [InlineData(Three + "server.4=127.0.0.1:2884:3883"), InlineData("server.1=one:2888:3888:observer")]
+    public void No_members_are_taken_from_a_file_that_is_missing_or_has_any_fault(string? text)
+    {
+        var file = text is null ? _folder["members"] : _folder.Write("members", text);
+        Assert.Contains(file, Assert.Throws<StartRefusedException>(() => ZooConfig.ReadMembers(file)).Message, StringComparison.Ordinal);
+    }
 
     [Fact]
     public void Three_server_lines_and_myid_make_a_member_of_three()

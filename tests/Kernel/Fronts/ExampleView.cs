@@ -9,6 +9,8 @@ namespace Quorate.Tests.Fronts;
 /// <summary>A server with two connections, three sessions and three watches, listed out of order.</summary>
 internal sealed class ExampleView : IAdminView
 {
+    public long? ReplacedDisks => null;
+    public long? PendingMembers => null;
     private static readonly long Noon = new DateTimeOffset(2026, 11, 22, 16, 14, 40, TimeSpan.Zero).ToUnixTimeMilliseconds();
 
     public bool IsEmpty { get; set; }

@@ -1,0 +1,57 @@
+using Quorate.Kernel.Consensus;
+
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>What the autopilot needs from its host: the file of wanted members, and which servers answer at their addresses.</summary>
+internal sealed class AutopilotInputs(string? file, PeerLinks links, Mailbox<QueuedInput> mailbox, ILogger log)
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+
+    private Task<Membership>? _read;
+
+    /// <summary>The members in the file at the last read; null if it could not be used, or if there is none.</summary>
+    public Membership? LastRead { get; private set; }
+
+    /// <summary>Why the file could not be used at the last read; null if it could, or if there is none.</summary>
+    public Problem? Problem { get; private set; }
+
+    /// <summary>Gives the kernel both each second, until it has ended.</summary>
+    public async Task Run(Task kernelEnded)
+    {
+        while (!kernelEnded.IsCompleted)
+        {
+            if (file is not null)
+                _read ??= HostConnector.OnOwnThread(() => ZooConfig.ReadMembers(file));
+            await Task.Delay(Interval);
+            Put(OperatorRequest.ConfirmAddresses, links.ReachedServers());
+            Put(OperatorRequest.WantMembers, (await TakeMembers())?.Encode());
+        }
+    }
+
+    /// <summary>Returns the members in the file; null if the read has failed or hangs, or if the file has just changed.</summary>
+    private async Task<Membership?> TakeMembers()
+    {
+        if (_read is not { IsCompleted: true } read)
+            return null;
+        var former = LastRead;
+        _read = null;
+        try
+        {
+            LastRead = await read;
+            Problem = null;
+        }
+        catch (Exception e)   // no content of the file may end the watch over it
+        {
+            var problem = EnsembleRules.MembersFileUnusable(e.Message);
+            if (problem.Text != Problem?.Text)
+                HostLog.Note(log, LogLevel.Warning, problem.Text);
+            Problem = problem;
+            LastRead = null;
+        }
+
+        // A file that is being written can look like a shorter list.
+        return Equals(former, LastRead) ? LastRead : null;
+    }
+
+    private void Put(OperatorRequest request, ReadOnlySpan<byte> bytes) => mailbox.PutUrgent(QueuedInput.Of(request, bytes));
+}

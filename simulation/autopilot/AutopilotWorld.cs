@@ -1,0 +1,107 @@
+using static Quorate.Simulation.Swarm;
+
+namespace Quorate.Simulation;
+
+/// <summary>The world of the swarm in which an autopilot meets differing files, lost disks, disks that return, and partitions.</summary>
+internal sealed class AutopilotWorld
+{
+    /// <summary>The first seed of this world. It has a range of its own, so that a campaign can run it alone.</summary>
+    public const ulong FirstSeed = 1_000_000_000_000_000;
+
+    private const int StormMilliseconds = 40_000;
+
+    private readonly Scenario _scenario;
+    private readonly List<Fault> _faults = [];
+    private RandomStream _chance;
+
+    private AutopilotWorld(Scenario plain)
+    {
+        _chance = plain.Choice("swarm autopilot");
+        _scenario = plain with
+        {
+            Observers = 0,
+            Spares = Math.Max(5 - plain.Members, 0) + _chance.Below(2),
+            Settings = plain.Settings with
+            {
+                Autopilot = true,
+                NewDiskStableTime = TimeSpan.FromSeconds(Pick(ref _chance, 1, 3, 10)),
+                ReplacementInterval = TimeSpan.FromSeconds(Pick(ref _chance, 1, 20)),
+            },
+            Clients = [.. plain.Clients.Take(2)],
+            Storm = TimeSpan.FromMilliseconds(StormMilliseconds),
+            Calm = TimeSpan.FromMinutes(2),
+            Core = [],
+            Others = OthersState.Well,
+        };
+    }
+
+    public static bool IsDrawn(ulong seed) => seed is >= FirstSeed and < 2 * FirstSeed;
+
+    /// <summary>Returns such a world with the members of a scenario without faults.</summary>
+    public static Scenario Draw(Scenario plain) => SwarmWorlds.WithModerateLoad(new AutopilotWorld(plain).WithFaults());
+
+    private Scenario WithFaults()
+    {
+        for (var count = _chance.Below(6); count > 0; count--)
+            ChangeFiles(_chance.Below(StormMilliseconds));
+        for (var count = _chance.Below(5); count > 0; count--)
+            LoseDisk(_chance.Below(StormMilliseconds), AnyServer());
+        for (var count = _chance.Below(8); count > 0; count--)
+            Disturb(_chance.Below(StormMilliseconds));
+        return _scenario with { Faults = [.. _faults.OrderBy(static fault => fault.At)] };
+    }
+
+    /// <summary>Gives most servers a new list, each at its own time. Some get a malformed file, and some are stopped first.</summary>
+    private void ChangeFiles(int at)
+    {
+        var wanted = _chance.Below(2) == 0 ? [.. _scenario.Ids.Take(Pick(ref _chance, 1, 3, 3, 5))] : SomeServers();
+        var spread = Pick(ref _chance, 100, 3000, 12_000);
+        var stopsUnwanted = _chance.Below(4) == 0;
+        foreach (var id in _scenario.Ids)
+        {
+            if (stopsUnwanted && !wanted.Contains(id))
+                Add(at, $"kill {id} for 15s");
+            if (_chance.Below(8) == 0)
+                Add(at + _chance.Below(spread), $"want {id}");
+            if (_chance.Below(8) > 0)
+                Add(at + _chance.Below(spread), $"want {id} {string.Join(',', wanted)}");
+        }
+        if (_chance.Below(3) == 0)
+            LoseDisk(at + _chance.Below(2 * spread), wanted[0]);
+        if (_chance.Below(2) == 0)
+            Disturb(at + _chance.Below(spread + 2000));
+    }
+
+    private void LoseDisk(int at, ServerId id)
+    {
+        Add(at, $"newDisk {id}");
+        for (var count = _chance.Below(4); count > 0; count--)
+        {
+            at += _chance.Below(2 * (int)_scenario.Settings.NewDiskStableTime.TotalMilliseconds + 4000);
+            Add(at, Pick(ref _chance, $"oldDisk {id}", $"oldDisk {id}", $"newDisk {id}", $"newDisk {AnyServer()}", $"kill {id} for 100ms"));
+        }
+    }
+
+    private void Disturb(int at)
+    {
+        var target = Pick(ref _chance, "leader", $"{AnyServer()}");
+        var what = Pick(
+            ref _chance, $"cut {string.Join(',', SomeServers())} | others", $"cut {target} | others", $"cut {target} -> others",
+            $"cut {target} | {AnyServer()}", $"clog {target} -> others", $"crash {target}", $"kill {target}", $"pause {target}",
+            $"stall {target}", "enable others stayJoint");
+        var duration = 1 + _chance.Below(Math.Clamp(StormMilliseconds - at, 1, 8000));
+        var moment = Pick(ref _chance, "", "", " on membershipAppended", " on jointLeft");
+        Add(at, $"{what} for {duration}ms{moment}");
+    }
+
+    private ServerId AnyServer() => new((byte)(1 + _chance.Below(_scenario.Servers)));
+
+    private List<ServerId> SomeServers() =>
+        [.. Enumerable.Range(0, 1 + _chance.Below(6)).Select(_ => AnyServer()).Distinct().OrderBy(static id => id.Value)];
+
+    private void Add(int at, string what)
+    {
+        if (at < StormMilliseconds)
+            _faults.Add(FaultText.Parse($"at {(int)_scenario.WarmUp.TotalMilliseconds + at}ms {what}"));
+    }
+}
