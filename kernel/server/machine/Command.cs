@@ -19,7 +19,7 @@ internal enum CommandKind : byte
     ExpireSession = 6,
     /// <summary>A client's write, numbered by the session. The body is the unchanged request record.</summary>
     Write = 7,
-    /// <summary>What format version 3 has in place of <see cref="DeleteUnused"/>. The body is the path.</summary>
+    /// <summary>What format version 5 has in place of <see cref="DeleteUnused"/>. The body is the path.</summary>
     DeleteContainer = 8,
     /// <summary>
     /// Records for later leaders how long a session has been silent (docs/design.md#silence-in-the-log). The body has the time in
@@ -39,7 +39,7 @@ internal enum CommandKind : byte
     StopWrites = 13,
     /// <summary>
     /// Deletes an empty container or an expired TTL znode; proposed by the leader. The body is an <see cref="UnusedZnode"/>. Since format
-    /// version 4.
+    /// version 6.
     /// </summary>
     DeleteUnused = 14,
     /// <summary>
@@ -72,9 +72,9 @@ internal enum ReplicatedSettings : ushort
     ClosedRoot = 32,
     /// <summary>Whether ACLs may have sasl entries, because clients can authenticate with SASL.</summary>
     Sasl = 64,
-    /// <summary>Whether only the super user may change /zookeeper and the znodes below it. Since format version 4.</summary>
+    /// <summary>Whether only the super user may change /zookeeper and the znodes below it. Since format version 6.</summary>
     ClosedSystemNodes = 128,
-    /// <summary>Whether new sessions get the password that ZooKeeper would give them. Since format version 4.</summary>
+    /// <summary>Whether new sessions get the password that ZooKeeper would give them. Since format version 6.</summary>
     Probation = 256,
 }
 
