@@ -146,6 +146,13 @@ internal sealed class Ephemerals
         }
     }
 
+    /// <summary>Releases the memory of free entries. No removal can be undone afterwards.</summary>
+    public void Compact()
+    {
+        _places.Compact();
+        _rows.Compact();
+    }
+
     private int PlaceOf(int slot)
     {
         Invariant.Holds(_slots[slot].IsEphemeral);

@@ -11,6 +11,9 @@ internal sealed class Siblings(Slab<Znode> slots, WorkMeter work)
 
     public long HeldBytes => _lists.HeldBytes;
 
+    /// <summary>Releases the memory of free lists.</summary>
+    public void Compact() => _lists.Compact();
+
     /// <summary>Returns the oldest child, or <see cref="Tree.None"/>.</summary>
     public int FirstOf(int parent) => slots[parent].Children is var list && list < 0 ? Tree.None : _lists[list].First;
 

@@ -15,13 +15,22 @@ internal interface ISlot
 /// references to slots are invalid after a <see cref="Take"/>. The free list is last in, first out. So operations undone in reverse order
 /// find the free list as it was, and <see cref="TakeBack"/> can restore an element into its former slot. A full chunk is large enough for
 /// the large-object heap, where it is not moved, and has no references for the garbage collector to follow.
+/// <para>
+/// A slot lies at the position of its number, until <see cref="Compact"/> moves it. Its number never changes, so no link has to.
+/// </para>
 /// </remarks>
 internal sealed class Slab<T> where T : struct, ISlot
 {
+    /// <summary>The free slots that <see cref="Compact"/> leaves, in addition to one for 32 used ones.</summary>
+    public const int SpareSlots = 4096;
+
     private const int Shift = 10, ChunkSlots = 1 << Shift, Mask = ChunkSlots - 1, FirstSlots = 32;
 
     private T[][] _chunks = [];
     private int _free = Tree.None;
+    private int _positions;   // those of the used slots, and of the free list
+    private long _chunkBytes;
+    private Moves? _moves;    // null until the first compaction
 
     /// <summary>The highest slot ever used, plus 1.</summary>
     public int HighWater { get; private set; }
@@ -29,12 +38,17 @@ internal sealed class Slab<T> where T : struct, ISlot
     /// <summary>The number of used slots.</summary>
     public int Live { get; private set; }
 
-    /// <summary>The memory of all slots that were ever used, in bytes. It is never released.</summary>
-    public long HeldBytes { get; private set; }
+    /// <summary>The memory of the slots, free ones included, in bytes.</summary>
+    public long HeldBytes => _chunkBytes + (_moves?.HeldBytes ?? 0);
 
-    public ref T this[int slot] => ref _chunks[slot >> Shift][slot & Mask];
+    /// <summary>The element in a slot. A free slot has the content of any element that was returned.</summary>
+    public ref T this[int slot]
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        get => ref _moves is null ? ref At(slot) : ref Moved(slot, _moves);
+    }
 
-    /// <summary>Takes a free slot. It keeps its old content.</summary>
+    /// <summary>Takes a free slot. Its content is arbitrary.</summary>
     public int Take()
     {
         Live++;
@@ -61,7 +75,48 @@ internal sealed class Slab<T> where T : struct, ISlot
     }
 
     /// <summary>Frees every slot and keeps the memory.</summary>
-    public void Clear() => (HighWater, Live, _free) = (0, 0, Tree.None);
+    public void Clear()
+    {
+        HighWater = Live = _positions = 0;
+        _free = Tree.None;
+        _moves = null;
+    }
+
+    /// <summary>
+    /// Moves the last elements into the positions of free slots and releases their chunks, until few positions are free. Four bytes remain
+    /// of each such slot. Afterwards references to slots are invalid, and no slot can be taken back.
+    /// </summary>
+    public void Compact()
+    {
+        while (_positions - Live > SpareSlots + Live / 32)
+            ReleaseFreeSlot(_moves ??= new());
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private ref T At(int position) => ref _chunks[position >> Shift][position & Mask];
+
+    private ref T Moved(int slot, Moves moves)
+    {
+        var position = moves.PositionOf[slot];
+        return ref position < 0 ? ref moves.Returned : ref At(position);
+    }
+
+    private void ReleaseFreeSlot(Moves moves)
+    {
+        var slot = _free;
+        var hole = moves.PositionOf[slot];
+        var last = --_positions;
+        moves.Returned = At(hole);
+        _free = moves.Returned.Next;
+        At(hole) = At(last);
+        moves.Place(moves.SlotAt[last], hole);
+        moves.PushReleased(slot);
+        moves.SlotAt.RemoveLast(last);
+        if ((last & Mask) != 0)
+            return;
+        _chunks[last >> Shift] = null!;
+        _chunkBytes -= (long)ChunkSlots * Unsafe.SizeOf<T>();
+    }
 
     /// <summary>Removes the slots from <paramref name="count"/> on, and releases their chunks. No slot may be free.</summary>
     public void Truncate(int count)
@@ -77,16 +132,54 @@ internal sealed class Slab<T> where T : struct, ISlot
 
     private int Extend()
     {
-        var chunk = HighWater >> Shift;
+        var position = _positions++;
+        var chunk = position >> Shift;
         if (chunk == _chunks.Length)
             Array.Resize(ref _chunks, Math.Max(4, _chunks.Length * 2));
         ref var slots = ref _chunks[chunk];
         var before = slots?.Length ?? 0;
-        if ((HighWater & Mask) == before)
+        if ((position & Mask) == before)
         {
             Array.Resize(ref slots, chunk == 0 ? Math.Max(FirstSlots, before * 2) : ChunkSlots);
-            HeldBytes += (long)(slots.Length - before) * Unsafe.SizeOf<T>();
+            _chunkBytes += (long)(slots.Length - before) * Unsafe.SizeOf<T>();
         }
-        return HighWater++;
+        var slot = position < HighWater ? _moves!.PopReleased() : HighWater++;
+        _moves?.Place(slot, position);
+        return slot;
+    }
+
+    /// <summary>The positions of the slots after a compaction. Free slots without a position are released, and form a stack.</summary>
+    private sealed class Moves
+    {
+        private int _released;   // the top of the stack, as slot + 1
+
+        /// <summary>The content of all released slots.</summary>
+        public T Returned;
+
+        /// <summary>The position of each slot. A released one has the complement of the next one + 1.</summary>
+        public Renumbering PositionOf { get; } = new();
+
+        public Renumbering SlotAt { get; } = new();
+
+        public long HeldBytes => PositionOf.HeldBytes + SlotAt.HeldBytes;
+
+        public void Place(int slot, int position)
+        {
+            PositionOf[slot] = position;
+            SlotAt[position] = slot;
+        }
+
+        public void PushReleased(int slot)
+        {
+            PositionOf[slot] = ~_released;
+            _released = slot + 1;
+        }
+
+        public int PopReleased()
+        {
+            var slot = _released - 1;
+            _released = ~PositionOf[slot];
+            return slot;
+        }
     }
 }

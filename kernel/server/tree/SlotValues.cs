@@ -1,28 +1,64 @@
-using System.Runtime.CompilerServices;
-
 namespace Quorate.Kernel.Trees;
 
-/// <summary>A value for each slot that needs one. Memory is taken only for the chunks of slots in which a value was set.</summary>
+/// <summary>A value for each slot that needs one. The memory follows the number of values, however their slots are spread.</summary>
 internal sealed class SlotValues<T> where T : struct
 {
-    private const int Shift = 7, ChunkSlots = 1 << Shift, Mask = ChunkSlots - 1;
+    private struct Entry : IHashed
+    {
+        public T Value;
+        public int Slot;
+        public int Next;
 
-    private T[]?[] _chunks = [];
+        readonly uint IHashed.Hash => HashOf(Slot);
+
+        int ISlot.Next { readonly get => Next; set => Next = value; }
+    }
+
+    private readonly Slab<Entry> _entries = new();
+    private readonly HashChains<Entry> _chains;
+
+    public SlotValues() => _chains = new(_entries);
+
+    public int Count => _chains.Count;
 
     /// <summary>The memory of the values, in bytes.</summary>
-    public long HeldBytes { get; private set; }
+    public long HeldBytes => _entries.HeldBytes + _chains.HeldBytes;
 
     /// <summary>The value of a slot. It must be set before it is read.</summary>
     public T this[int slot]
     {
-        get => _chunks[slot >> Shift]![slot & Mask];
+        get => _entries[Find(slot)].Value;
         set
         {
-            if (slot >> Shift >= _chunks.Length)
-                Array.Resize(ref _chunks, Math.Max((slot >> Shift) + 1, _chunks.Length * 2));
-            ref var chunk = ref _chunks[slot >> Shift];
-            HeldBytes += chunk is null ? ChunkSlots * Unsafe.SizeOf<T>() : 0;
-            (chunk ??= new T[ChunkSlots])[slot & Mask] = value;
+            var entry = Find(slot);
+            if (entry == Tree.None)
+            {
+                entry = _entries.Take();
+                _entries[entry].Slot = slot;
+                _chains.Add(entry);
+            }
+            _entries[entry].Value = value;
         }
+    }
+
+    /// <summary>Removes the value of a slot, if it has one.</summary>
+    public void Remove(int slot)
+    {
+        var entry = Find(slot);
+        if (entry == Tree.None)
+            return;
+        _chains.Remove(entry);
+        _entries.Return(entry);
+        _entries.Compact();
+    }
+
+    private static uint HashOf(int slot) => (uint)Hash64.Bits((ulong)slot);
+
+    private int Find(int slot)
+    {
+        var entry = _chains.First(HashOf(slot));
+        while (entry != Tree.None && _entries[entry].Slot != slot)
+            entry = _entries[entry].Next;
+        return entry;
     }
 }

@@ -18,6 +18,7 @@ internal sealed partial class Tree
     {
         Invariant.Holds(!_undo.IsOpen && _loading is null);
         var (live, children, ephemerals, upkeep, limits) = (0, 0, 0, 0, 0);
+        var summaries = 0;
         var (bytes, stored) = (0L, 0L);
         var (blobs, references) = (0, new int[Acls.HighWater]);
         for (var slot = Root; slot < HighWater; slot++)
@@ -38,6 +39,7 @@ internal sealed partial class Tree
             Invariant.Holds(slot == Root ? znode.Parent == None : Find(Paths.Parent(PathOf(slot))) == znode.Parent);
             if (HasSummary(slot) && Quotas.HasText(PathOf(slot)))
                 Invariant.Holds(QuotaValuesOf(slot) == QuotaValues.Parse(DataOf(slot, out _)));
+            summaries += HasSummary(slot) ? 1 : 0;
             limits += Quotas.IsLimits(PathOf(slot)) ? 1 : 0;
         }
         foreach (var blob in _dropped)
@@ -49,6 +51,7 @@ internal sealed partial class Tree
         Invariant.Holds(ephemerals == EphemeralCount);
         Invariant.Holds(upkeep == _containersAndTtls.Count);
         Invariant.Holds(limits == Quotas.Active);
+        Invariant.Holds(summaries == _dataDigests.Count && _quotaValues.Count <= summaries);
         Invariant.Holds(bytes == Bytes);
         Invariant.Holds(stored + listBytes == _blobs.Bytes && blobs + lists == _blobs.Count);
         Invariant.Holds(RecomputeDigest() == Digest);

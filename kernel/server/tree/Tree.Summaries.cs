@@ -43,6 +43,15 @@ internal sealed partial class Tree
             _quotaValues[slot] = summary.Quota;
     }
 
+    /// <summary>Removes the summary of data that is about to be replaced or deleted.</summary>
+    private void RemoveSummary(int slot)
+    {
+        if (!HasSummary(slot))
+            return;
+        _dataDigests.Remove(slot);
+        _quotaValues.Remove(slot);
+    }
+
     private ulong PathKeyOf(int slot) => TreeDigest.PathKey(Touch(_slots[slot].Path));
 
     private Digest HashData(int slot, ulong pathKey) => TreeDigest.Data(pathKey, Touch(_slots[slot].Data), _slots[slot].Data.IsNull);

@@ -188,6 +188,7 @@ internal sealed partial class Tree
                 (znode.Cversion, znode.Pzxid) = (before.Cversion, before.Pzxid);
                 break;
             case UndoKind.Data:
+                RemoveSummary(entry.Slot);
                 Grow(entry.Slot, before.Data.Size - znode.Data.Size);
                 _blobs.Free(znode.Data);
                 (znode.Data, znode.Version, znode.Mzxid, znode.Mtime) = (before.Data, before.Version, before.Mzxid, before.Mtime);
@@ -253,6 +254,7 @@ internal sealed partial class Tree
     {
         ref var znode = ref _slots[slot];
         Grow(slot, data.Length - znode.Data.Size);
+        RemoveSummary(slot);
         var old = znode.Data;
         znode.Data = _blobs.Store(slot, data, isNull);
         Work.Touch(data.Length);
@@ -303,6 +305,7 @@ internal sealed partial class Tree
     private void Free(int slot)
     {
         Invariant.Holds(_slots[slot].Parent != Znode.Free);
+        RemoveSummary(slot);
         _slots[slot].Parent = Znode.Free;
         _slots.Return(slot);
     }

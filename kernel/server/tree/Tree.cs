@@ -177,6 +177,9 @@ internal sealed partial class Tree : IBlobOwners
         _dropped.Clear();
         Acls.Sweep();
         _blobs.Compact(this);
+        _slots.Compact();
+        _siblings.Compact();
+        _ephemerals.Compact();
     }
 
     ref Blob IBlobOwners.ReferenceTo(uint place, int owner)

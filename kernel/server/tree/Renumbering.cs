@@ -1,0 +1,39 @@
+namespace Quorate.Kernel.Trees;
+
+/// <summary>A map of numbers in which each maps to itself until it is set. Only the chunks in which one was set take memory.</summary>
+internal sealed class Renumbering
+{
+    private const int Shift = 10, ChunkNumbers = 1 << Shift, Mask = ChunkNumbers - 1;
+
+    private int[]?[] _offsets = [];
+
+    public long HeldBytes { get; private set; }
+
+    public int this[int number]
+    {
+        get => number >> Shift < _offsets.Length && _offsets[number >> Shift] is { } chunk ? number + chunk[number & Mask] : number;
+        set
+        {
+            if (this[number] == value)
+                return;
+            if (number >> Shift >= _offsets.Length)
+                Array.Resize(ref _offsets, Math.Max((number >> Shift) + 1, 2 * _offsets.Length));
+            ref var chunk = ref _offsets[number >> Shift];
+            if (chunk is null)
+            {
+                chunk = new int[ChunkNumbers];
+                HeldBytes += ChunkNumbers * sizeof(int);
+            }
+            chunk[number & Mask] = value - number;
+        }
+    }
+
+    /// <summary>Gives up the highest number in use. The first number of a chunk takes the chunk with it.</summary>
+    public void RemoveLast(int number)
+    {
+        if ((number & Mask) != 0 || number >> Shift >= _offsets.Length || _offsets[number >> Shift] is null)
+            return;
+        _offsets[number >> Shift] = null;
+        HeldBytes -= ChunkNumbers * sizeof(int);
+    }
+}

@@ -1,0 +1,44 @@
+using CsCheck;
+using Quorate.Kernel.Trees;
+
+namespace Quorate.Tests.Trees;
+
+/// <summary>A slab that releases the memory of its free slots.</summary>
+public class SlabCompactionTests
+{
+    private const int ElementBytes = 40, ChunkSlots = 1024;
+
+    [Fact]
+    public void Slots_keep_their_content_and_the_memory_follows_the_used_ones() =>
+        Gen.Select(Gen.Int[0, 30_000], Gen.Int[0, 100], Gen.Int).Array[1, 5].Sample(static rounds =>
+        {
+            var slab = new Slab<ChildList>();
+            var model = new Dictionary<int, int>();
+            var serial = 0;
+            var most = 0;
+            foreach (var (taken, returnedPercent, seed) in rounds)
+            {
+                for (var i = 0; i < taken; i++)
+                {
+                    var slot = slab.Take();
+                    slab[slot].Count = ++serial;
+                    model.Add(slot, serial);
+                }
+                most = Math.Max(most, model.Count);
+                var slots = model.Keys.ToArray();
+                new Random(seed).Shuffle(slots);
+                foreach (var slot in slots.Take(slots.Length * returnedPercent / 100))
+                {
+                    slab[slot].Count = 0;
+                    slab.Return(slot);
+                    model.Remove(slot);
+                }
+                slab.Compact();
+
+                Assert.Equal((model.Count, most), (slab.Live, slab.HighWater));
+                Assert.DoesNotContain(Enumerable.Range(0, most), slot => slab[slot].Count != model.GetValueOrDefault(slot));
+                var positions = model.Count * 33 / 32 + Slab<ChildList>.SpareSlots + ChunkSlots;
+                Assert.InRange(slab.HeldBytes, 0, positions * (ElementBytes + sizeof(int)) + (most + ChunkSlots) * sizeof(int));
+            }
+        }, iter: 20);
+}
