@@ -46,6 +46,8 @@ internal static class List
         {
             if (!isTree && !withStat && !output.IsJson)
                 return (path, default, []);
+            if (!isTree)
+                return await ReadStat(path);   // the list of its children may be huge
             try
             {
                 var children = await client.GetChildrenAsync(path, cancel);
@@ -57,9 +59,12 @@ internal static class List
             }
             catch (NoAuthException)
             {
-                return await client.ExistsAsync(path, cancel) is { } stat ? (path, stat, []) : null;
+                return await ReadStat(path);
             }
         }
+
+        private async Task<(string Path, Stat Stat, IReadOnlyList<string> Children)?> ReadStat(string path) =>
+            await client.ExistsAsync(path, cancel) is { } stat ? (path, stat, []) : null;
 
         private void Print(string name, (string Path, Stat Stat, IReadOnlyList<string> Children) znode, int depth)
         {

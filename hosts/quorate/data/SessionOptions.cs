@@ -10,6 +10,9 @@ internal sealed class SessionOptions
     private const string LocalServer = "127.0.0.1:2181";
     private const int WaitSeconds = 10;
 
+    /// <summary>Enough for the list of millions of leaked znodes. The first bytes of TLS or HTTP still read as a greater length.</summary>
+    private const int ReplyBytesMax = 256 << 20;
+
     private readonly Option<string> _server = new("--server", "-s")
     {
         Description = $"The servers, as in host:port,host:port/chroot. Without it, {ServerVariable} counts.",
@@ -69,6 +72,7 @@ internal sealed class SessionOptions
     {
         ConnectionString = parsed.GetValue(_folder) is null ? parsed.GetValue(_server)! : LocalServer,   // not the variable's chroot
         ConnectTimeout = TimeSpan.FromSeconds(parsed.GetValue(_wait)),
+        MaxReplyBytes = ReplyBytesMax,
         Tls = TlsOf(parsed),
         Transport = parsed.GetValue(_folder) is not { } place ? null
             : parsed.GetResult(_server) is { Implicit: false } ? throw new ArgumentException("--server and --dir exclude each other.")

@@ -9,7 +9,8 @@ internal sealed class SubtreeDeletion(ZooClient client, string root, int version
 {
     private const int DeletesPerTransaction = 500;
     private const int PathBytesPerTransaction = 256 << 10;
-    private const int TrialsAtOnce = 256;
+    private const int RequestsAtOnce = 256;
+    private const int DeletesPerProgressLine = 10_000;
 
     /// <summary>How often the subtree is read because other clients have created or deleted znodes in it.</summary>
     private const int AttemptsMax = 10;
@@ -28,8 +29,7 @@ internal sealed class SubtreeDeletion(ZooClient client, string root, int version
                 var batches = Batches(paths).ToList();
                 if (batches.Count > 1)
                     await CheckVersionAndPermissions(paths);
-                foreach (var batch in batches)
-                    await Commit(batch);
+                await CommitAll(batches, total: _deleted + paths.Count);
                 return _deleted;
             }
             catch (TransactionFailedException e) when (e.Code is ErrorCode.NotEmpty or ErrorCode.NoNode && attempt < AttemptsMax)
@@ -44,19 +44,46 @@ internal sealed class SubtreeDeletion(ZooClient client, string root, int version
 
     private async Task<List<string>> ReadLeavesFirst()
     {
-        var paths = new List<string> { root };
-        for (var i = 0; i < paths.Count; i++)
-            try
-            {
-                foreach (var name in (await client.GetChildrenAsync(paths[i], cancel)).Names)
-                    paths.Add($"{paths[i]}/{name}");
-            }
-            catch (NoNodeException) when (i > 0)
-            {
-                paths.RemoveAt(i--);
-            }
+        var paths = new List<string>();
+        var unread = new Queue<string>([root]);
+        var reads = new Queue<(string Path, Task<IReadOnlyList<string>?> Names)>();
+        while (unread.Count > 0 || reads.Count > 0)
+        {
+            while (reads.Count < RequestsAtOnce && unread.TryDequeue(out var next))
+                reads.Enqueue((next, ReadNames(next)));
+            var (path, read) = reads.Dequeue();
+            if (await read is not { } names)
+                continue;
+            paths.Add(path);
+            foreach (var name in names)
+                unread.Enqueue($"{path}/{name}");
+        }
         paths.Reverse();
         return paths;
+    }
+
+    /// <summary>Returns the names of the children; null if another client has deleted the znode since its parent was read.</summary>
+    private async Task<IReadOnlyList<string>?> ReadNames(string path)
+    {
+        try
+        {
+            return (await client.GetChildrenAsync(path, cancel)).Names;
+        }
+        catch (NoNodeException) when (path != root)
+        {
+            return null;
+        }
+    }
+
+    private async Task CommitAll(List<List<string>> batches, int total)
+    {
+        foreach (var batch in batches)
+        {
+            var linesBefore = _deleted / DeletesPerProgressLine;
+            await Commit(batch);
+            if (_deleted / DeletesPerProgressLine > linesBefore && _deleted < total)
+                await Console.Error.WriteLineAsync($"Deleted {_deleted} of {total} znodes.");
+        }
     }
 
     private static IEnumerable<List<string>> Batches(List<string> paths)
@@ -80,7 +107,7 @@ internal sealed class SubtreeDeletion(ZooClient client, string root, int version
     private async Task CheckVersionAndPermissions(List<string> paths)
     {
         var trials = Enumerable.Reverse(paths).DistinctBy(static path => path[..path.LastIndexOf('/')]);
-        foreach (var some in trials.Chunk(TrialsAtOnce))
+        foreach (var some in trials.Chunk(RequestsAtOnce))
         {
             // In order, so that the error names the highest znode. WhenAll would throw the error that happened to be completed first.
             foreach (var trial in Array.ConvertAll(some, CheckDelete))

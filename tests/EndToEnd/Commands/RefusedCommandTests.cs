@@ -62,6 +62,14 @@ public sealed class RefusedCommandTests : IAsyncLifetime
         Assert.Null(await _client.ExistsAsync("/app", TestContext.Current.CancellationToken));
     }
 
+    [Fact(Timeout = 300_000)]
+    public async Task A_long_delete_shows_its_progress()
+    {
+        await CreateChildren("/app", 10_100);
+        Assert.Equal((0, "Deleted 10101 znodes.\n", "Deleted 10000 of 10101 znodes.\n"), await Run("delete -r /app"));
+        Assert.Null(await _client.ExistsAsync("/app", TestContext.Current.CancellationToken));
+    }
+
     /// <summary>Long paths make the first transaction short, so that only the second exceeds the limit of the server.</summary>
     [Fact(Timeout = 300_000)]
     public async Task A_delete_that_stops_halfway_says_how_many_znodes_it_has_deleted()
