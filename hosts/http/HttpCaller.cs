@@ -23,11 +23,19 @@ internal sealed class HttpCaller(ServerOptions options, IPAddress? clients, IPAd
         : null;
 
     /// <summary>Returns why the caller may not see the list of the members; null if it may. Kernel thread only.</summary>
-    public string? RefusalOfMembers(Server server) => Refusal() ?? (
-        server.State is not ServerState.Recovering && server.Machine.Tree.Find("/zookeeper/config"u8) is not Tree.None and var list
-        && !new CallerAccess(server.Machine.Tree, [], options.Settings.SkipAcl).MayRead(list)
-            ? "Only clients that authenticate may read the list of the members, /zookeeper/config. Use the command quorate."
-            : null);
+    public string? RefusalOfMembers(Server server)
+    {
+        if (Refusal() is { } refusal)
+            return refusal;
+        if (server.HasReleasedState)
+            return "The server loads a snapshot, and cannot tell who may read the list of the members. Use the command quorate.";
+        if (server.State is ServerState.Recovering)
+            return null;
+        var list = server.Machine.Tree.Find("/zookeeper/config"u8);
+        if (list == Tree.None || new CallerAccess(server.Machine.Tree, [], options.Settings.SkipAcl).MayRead(list))
+            return null;
+        return "Only clients that authenticate may read the list of the members, /zookeeper/config. Use the command quorate.";
+    }
 
     private bool ReachesClientPort =>
         IPAddress.IsLoopback(local) || local.Equals(clients) || IPAddress.IPv6Any.Equals(clients)

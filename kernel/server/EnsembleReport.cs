@@ -1,3 +1,4 @@
+using Quorate.Kernel.Machines;
 using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel;
@@ -107,15 +108,4 @@ internal sealed record MemberState(string Mode, LogIndex Applied, int Connection
 
     /// <summary>What its host says about the machine.</summary>
     internal byte[] HostReport { get; init; } = [];
-}
-
-/// <summary>The numbers of znodes and sessions, and the bytes of all data and ACLs; or limits on them, with 0 for an unknown one.</summary>
-internal readonly record struct StateSize(long Znodes, long Sessions, long DataBytes, long AclBytes)
-{
-    /// <summary>Returns the limits of which this state uses 99 %, with their configuration keys.</summary>
-    public List<(string Key, long Used, long Limit)> Reached(StateSize limits) => new List<(string Key, long Used, long Limit)>
-    {
-        ("quorate.maxZnodes", Znodes, limits.Znodes), ("quorate.maxSessions", Sessions, limits.Sessions),
-        ("quorate.maxDataBytes", DataBytes, limits.DataBytes), ("quorate.maxAclBytes", AclBytes, limits.AclBytes),
-    }.FindAll(static it => it.Limit > 0 && it.Used >= it.Limit - it.Limit / 100);
 }

@@ -193,11 +193,24 @@ public sealed record Limits
     /// <summary>Ephemerals per session, which one transaction deletes. Beyond it, create fails with QuotaExceeded. Replicated.</summary>
     public int EphemeralsPerSession { get; init; } = 50_000;
 
+    /// <summary>
+    /// The budget of the tree in bytes: all paths and data, 160 for each znode, and six times the size of each different ACL. Beyond it,
+    /// writes that add bytes fail with QuotaExceeded. Replicated.
+    /// </summary>
+    /// <remarks>
+    /// The last 32nd of it is a reserve for small ephemerals and containers. So is that of <see cref="Znodes"/> and of
+    /// <see cref="DataBytes"/> (docs/design.md#the-reserve).
+    /// </remarks>
+    public long StateBytes { get; init; } = 24L << 30;
+
+    /// <summary>Whether a member releases its state for each received snapshot, however small. Only the simulator sets it.</summary>
+    internal bool HoldsOneState { get; init; }
+
     /// <summary>The number of znodes. Beyond it, create fails with QuotaExceeded. Replicated.</summary>
     public int Znodes { get; init; } = 64_000_000;
 
     /// <summary>Bytes of all paths and data. Beyond it, writes that add bytes fail with QuotaExceeded. Replicated.</summary>
-    public long DataBytes { get; init; } = 16L << 30;
+    public long DataBytes { get; init; } = 24L << 30;
 
     /// <summary>
     /// The depth of a path; /a/b has depth 2. Beyond it, create fails with QuotaExceeded. Events and quotas visit every level of a path.
@@ -213,9 +226,6 @@ public sealed record Limits
     /// InvalidACL. Replicated.
     /// </summary>
     public int BytesPerAcl { get; init; } = 1 << 20;
-
-    /// <summary>Bytes of all ACLs; equal lists count once. Beyond it, new lists fail with QuotaExceeded. Replicated.</summary>
-    public long AclBytes { get; init; } = 64L << 20;
 
     /// <summary>Operations per multi; by default as many as fit into a frame. A longer multi is treated as malformed. Replicated.</summary>
     public int MultiOperations { get; init; } = int.MaxValue;
@@ -254,8 +264,8 @@ public sealed record Limits
             "AnswerBytesPerBatch must be at least 1, ReadWindowMax at least 2");
         Demand(RequestsOutstanding >= RequestsPerConnection, "RequestsOutstanding must be at least RequestsPerConnection");
         Demand(Connections >= 1 && Sessions >= 1 && Znodes >= 16, "Connections, Sessions and Znodes must be positive");
-        Demand(PathDepth >= 8 && AclEntries >= 1 && AclBytes >= 0 && BytesPerAcl >= 64,
-            "PathDepth must be at least 8, AclEntries at least 1, AclBytes not negative, BytesPerAcl at least 64");
+        Demand(PathDepth >= 8 && AclEntries >= 1 && StateBytes >= 1 && BytesPerAcl >= 64,
+            "PathDepth must be at least 8, AclEntries and StateBytes at least 1, BytesPerAcl at least 64");
         Demand(ConnectionsPerAddress >= 0 && TlsHandshakes >= 1 && PeerHandshakes >= 1 && ReservedDescriptors is null or >= 0,
             "ConnectionsPerAddress and ReservedDescriptors must not be negative, TlsHandshakes and PeerHandshakes must be at least 1");
         Demand(SaslExchanges >= 1 && HttpConnections >= 1, "SaslExchanges and HttpConnections must be at least 1");

@@ -131,7 +131,7 @@ public sealed class Server : IReplica
     internal int ReadyReads => _context.Front?.ReadyReads ?? 0;
 
     /// <summary>Whether committed entries wait for earlier reads of their sessions (docs/design.md#reads-before-later-writes).</summary>
-    internal bool HasBacklog => _applier.HasBacklog && State is not ServerState.Failed;
+    internal bool HasBacklog => _applier.HasBacklog && IsActive;
 
     /// <summary>The members in the log; null while this server belongs to no ensemble. Each change creates a new object.</summary>
     internal MemberList? MemberList => _contacts.MemberList;
@@ -179,6 +179,12 @@ public sealed class Server : IReplica
 
     /// <summary>Whether a rolling restart may go on. It needs <see cref="Settings.TracksReadiness"/>.</summary>
     internal Readiness Readiness { get; }
+
+    /// <summary>Whether the member has no state while it loads a received snapshot (docs/design.md#one-state-at-a-time).</summary>
+    internal bool HasReleasedState => _installer.HasReleasedState;
+
+    /// <summary>Whether the member has a state, and may act on it.</summary>
+    private bool IsActive => _context.IsRecovered && State is not ServerState.Failed && !HasReleasedState;
 
     /// <summary>The backup that an operator has requested.</summary>
     internal OnlineBackup Backup { get; }
@@ -249,7 +255,8 @@ public sealed class Server : IReplica
             return;
         _deadline.CheckLateness();
         _raft.IsSaturated = _context.Front.HasWaitingBulk;
-        _raft.Tick(_context.Now, effects);
+        if (!HasReleasedState)
+            _raft.Tick(_context.Now, effects);
         _context.Front.Tick(_context.Now, effects);
     }
 
@@ -269,7 +276,8 @@ public sealed class Server : IReplica
             case InputKind.ClientOpened:
                 front.Opened(connection, input.Bytes, _context.Now, effects);
                 break;
-            case InputKind.ClientFrame or InputKind.ClientAuth or InputKind.ClientSasl when _context.IsNonMember || WritesAreStopped:
+            case InputKind.ClientFrame or InputKind.ClientAuth or InputKind.ClientSasl
+                when _context.IsNonMember || WritesAreStopped || HasReleasedState:
                 effects.HangUp(connection);
                 break;
             case InputKind.ClientFrame or InputKind.ClientAuth when State is ServerState.Looking or ServerState.Serving:
@@ -281,7 +289,7 @@ public sealed class Server : IReplica
             case InputKind.ClientFourLetterWord when front is not null:
                 front.FourLetterWord(connection, input.Bytes, _admin, _context.Now, effects);
                 break;
-            case InputKind.PeerFrame when front is not null:
+            case InputKind.PeerFrame when IsActive:
                 PeerFrameReceived(new((byte)input.Subject), input.Bytes, effects);
                 break;
             case InputKind.PeerConnected or InputKind.PeerDisconnected:
@@ -352,7 +360,7 @@ public sealed class Server : IReplica
     /// <summary>Processes all consequences of an input. The order of the phases matters.</summary>
     private void Advance(Effects effects)
     {
-        if (!_context.IsRecovered || State is ServerState.Failed)
+        if (!IsActive)
             return;
         if (_raft.IsImporting)
             _takeover.Advance(effects);
@@ -390,7 +398,7 @@ public sealed class Server : IReplica
     /// <returns>The bytes of the replies, and the work.</returns>
     internal (int Bytes, long Work) AnswerReads(int bytesMax, long workMax, Effects effects)
     {
-        if (!_context.IsRecovered || State is ServerState.Failed)
+        if (!IsActive)
             return default;
         if (_hasSubmitted)
         {
@@ -411,7 +419,7 @@ public sealed class Server : IReplica
     /// <summary>Writes the records appended in this batch to the disk in one request. Call it once at the end of a batch.</summary>
     public void EndBatch(Effects effects)
     {
-        if (_context.IsRecovered && State is not ServerState.Failed)
+        if (IsActive)
         {
             _forwarder.Send(effects);
             _readIndex.SendReport(effects);
@@ -434,6 +442,8 @@ public sealed class Server : IReplica
         if (!_context.IsRecovered || State is ServerState.Failed)
             return Instant.Never;
         var next = State is ServerState.Stopped ? Instant.Never : _context.Front.NextDeadline;
+        if (HasReleasedState)
+            return next;
         if (_applier.HasMore || ReadyReads > 0 || HasBacklog || _context.Front.AnyReadWaits || _context.Front.HasUnusedWatches)
             next = now;
         _applier.BeginBatch();

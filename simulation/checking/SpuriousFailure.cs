@@ -2,7 +2,7 @@ namespace Quorate.Simulation.Checking;
 
 /// <summary>
 /// The checker of spurious failures. A server stops because of an error only if its disk caused it: a write failed, written data was
-/// changed, or a read failed during its start. A successful restart is no excuse.
+/// changed, or a read failed during its start or while it had no state. A successful restart is no excuse.
 /// </summary>
 internal sealed class SpuriousFailure(World world) : Checker
 {
@@ -10,7 +10,8 @@ internal sealed class SpuriousFailure(World world) : Checker
     public override void Failed(ServerId member, string reason)
     {
         var computer = world.Members[world.NodeOf(member)];
-        if (!computer.Disk.HasFailed && !(computer.IsReading && computer.Disk.HasFailedRead))
+        var needsReads = computer.IsReading || computer.Server is { HasReleasedState: true };
+        if (!computer.Disk.HasFailed && !(needsReads && computer.Disk.HasFailedRead))
             Report($"Member {member} stopped although its disk had no errors: {reason}");
     }
 }

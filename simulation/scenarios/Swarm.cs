@@ -200,6 +200,7 @@ internal static class Swarm
             ZxidCounter = Pick(ref chance, 60u, 255u, uint.MaxValue, uint.MaxValue),
             CachedListBytes = Pick(ref chance, 1, 16, 1024),
             WriteWindowFloor = Pick(ref chance, 64, 4096, 32_768, 32_768),
+            HoldsOneState = seed % 16 == 12,
         };
     }
 

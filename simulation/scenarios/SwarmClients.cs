@@ -84,10 +84,13 @@ internal static class SwarmClients
                 PathDepth = Pick(ref chance, 8, limits.PathDepth),
                 AclEntries = Pick(ref chance, 3, 12, limits.AclEntries, limits.AclEntries),
                 BytesPerAcl = Pick(ref chance, 100 + chance.Below(250), limits.BytesPerAcl, limits.BytesPerAcl),
-                AclBytes = Pick(ref chance, 200 + chance.Below(800), limits.AclBytes, limits.AclBytes),
+                StateBytes = Pick(ref chance, OnSingleServer(3000 + 8 * chance.Below(800)), limits.StateBytes, limits.StateBytes),
                 AclEntriesPerTransaction = Pick(ref chance, 1, limits.AclEntriesPerTransaction),
             },
         };
+
+        // The model does not know the size of the member list, which is empty on a single server.
+        long OnSingleServer(long stateBytes) => scenario.Servers == 1 ? stateBytes : limits.StateBytes;
     }
 
     private static Scenario WithRestrictions(Scenario scenario)

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Quorate.Kernel.Machines;
 using Quorate.Kernel.Members;
 
 namespace Quorate.Hosts.Tcp;
@@ -57,8 +58,7 @@ internal sealed class HostReporter(
     /// <summary>Adds how this server reaches the other members at present.</summary>
     public HostStatus WithContacts(HostStatus status) => status with { Contacts = links?.Contacts(), Attempts = links?.Attempts() };
 
-    public static StateSize LimitsOf(ServerOptions of) =>
-        new(of.Limits.Znodes, of.Limits.Sessions, of.Limits.DataBytes, of.Limits.AclBytes);
+    public static StateSize LimitsOf(ServerOptions of) => StateSize.Of(ReplicatedLimits.Of(of.Limits));
 
     /// <summary>Looks up the hosts of the ports for the next <see cref="Examine"/>. It lasts as long as the name servers take.</summary>
     public Task CheckNames() => Task.WhenAll(ports.Select(static port => port.CheckName()));
@@ -219,7 +219,7 @@ internal sealed class HostReporter(
         if (disk.Failure is { } failure)
             return DiskRules.WriteFailed($"{failure}");
 
-        var largestFile = options.Settings.SegmentBytes + 2 * options.Limits.DataBytes;
+        var largestFile = options.Settings.SegmentBytes + 2 * Math.Min(options.Limits.DataBytes, options.Limits.StateBytes);
         if (DiskRules.JudgeFileSizeLimit(FileDescriptors.FileBytesMax, largestFile, Environment.ProcessId) is { } limit)
             return limit;
         if (DiskRules.JudgeNextSegment(_free, options.Settings.SegmentBytes) is { } lackOfSpace)

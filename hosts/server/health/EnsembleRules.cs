@@ -1,4 +1,5 @@
 using Quorate.Kernel.Consensus;
+using Quorate.Kernel.Machines;
 
 namespace Quorate.Hosts.Tcp;
 
@@ -120,7 +121,7 @@ internal static class EnsembleRules
         "The ensemble serves no clients, because quorate export --stop-writes has stopped it.",
         "Stop all members, and start ZooKeeper on the export.");
 
-    private static Problem LimitReached((string Key, long Used, long Limit) reached, string whose, string when) =>
+    private static Problem LimitReached(LimitUse reached, string whose, string when) =>
         ProblemKinds.LimitReached.With(
             $"{reached.Key} is {reached.Limit}{whose}, and {reached.Used} are in use. Requests that need more fail{when}.",
             "Remove what is not needed, or raise the limit, whose default grows with the memory. "

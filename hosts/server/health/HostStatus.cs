@@ -1,3 +1,5 @@
+using Quorate.Kernel.Machines;
+
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>What a server knows about its machine. Members send it to each other as JSON.</summary>

@@ -1,10 +1,9 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>Default limits that depend on the memory available to this process.</summary>
+/// <summary>The division of the memory of this process: a budget for the tree, one for clients, and the buffers of the log.</summary>
 /// <remarks>
-/// The available memory is that of the machine or the container, or <c>DOTNET_GCHeapHardLimit</c>. A state at all its limits takes less
-/// than two fifths of it, because a member that receives a snapshot holds two states. At other times, clients use the room of the second
-/// one (kernel/docs/design.md#memory).
+/// The available memory is that of the machine or the container, or <c>DOTNET_GCHeapHardLimit</c>. The tree can hold 1.4 times what it
+/// counts. The parts are chosen so that all fit even then (kernel/docs/design.md#memory).
 /// </remarks>
 internal static class MemoryBasedLimits
 {
@@ -19,9 +18,7 @@ internal static class MemoryBasedLimits
         var perConnection = Share(128, frame, limits.RequestBytesPerConnection);
         return limits with
         {
-            DataBytes = Share(5, 0, limits.DataBytes),
-            Znodes = (int)Share(2500, 1000, limits.Znodes),
-            AclBytes = Share(256, 0, limits.AclBytes),
+            StateBytes = Math.Min(memory * 5 / 12, limits.StateBytes),
             Sessions = (int)Share(10_000, 1000, limits.Sessions),
 
             ClientBytes = Math.Max(12L * frame, Math.Min(memory * 3 / 10, limits.ClientBytes)),

@@ -49,17 +49,21 @@ internal sealed class ContainerCleaner(Settings settings, Limits limits, Tree tr
     {
         get
         {
-            var isRoomShort = FreeZnodes < limits.Znodes / RoomParts || FreeBytes < limits.DataBytes / RoomParts;
+            var bytes = Math.Min(limits.DataBytes, limits.StateBytes);
+            var isRoomShort = FreeZnodes < limits.Znodes / RoomParts || FreeBytes < bytes / RoomParts;
             var regular = _roundBegan + settings.ContainerCheckInterval;
             return isRoomShort ? Instant.Earlier(regular, _roundBegan + ShortInterval) : regular;
         }
     }
 
-    private int FreeZnodes => limits.Znodes - tree.Count;
+    private long FreeZnodes => StateBudget.Usable(limits.Znodes) - tree.Count;
 
-    private long FreeBytes => limits.DataBytes - tree.Bytes;
+    private long FreeStateBytes => StateBudget.Usable(limits.StateBytes) - StateBudget.BytesOf(tree);
 
-    private bool AreManyEmptied => _emptied.Count >= Math.Min(EmptiedMax, FreeZnodes / RoomParts) || _emptiedBytes >= FreeBytes / RoomParts;
+    private long FreeBytes => Math.Min(StateBudget.Usable(limits.DataBytes) - tree.Bytes, FreeStateBytes);
+
+    private bool AreManyEmptied => _emptied.Count >= Math.Min(EmptiedMax, FreeZnodes / RoomParts) || _emptiedBytes >= FreeBytes / RoomParts
+        || StateBudget.BytesOf(_emptied.Count, _emptiedBytes, aclBytes: 0) >= FreeStateBytes / RoomParts;
 
     /// <summary>Starts when this member is elected. The first round begins one interval later.</summary>
     public void Begin(ClockReading now)

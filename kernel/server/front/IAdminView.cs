@@ -1,3 +1,5 @@
+using Quorate.Kernel.Machines;
+
 namespace Quorate.Kernel.Fronts;
 
 /// <summary>The state of a server that the four-letter words show, and the few things that they can reset.</summary>
@@ -30,6 +32,10 @@ internal interface IAdminView
     /// <summary>The size of all paths and data, in bytes.</summary>
     long ApproximateDataSize { get; }
     int SessionCount { get; }
+    /// <summary>The size of the state.</summary>
+    StateSize StateSize { get; }
+    /// <summary>The limits on it, which the leader has set.</summary>
+    StateSize StateLimits { get; }
     int ConnectionCount { get; }
     int OutstandingRequests { get; }
     /// <summary>The number of data watches and child watches.</summary>

@@ -1,5 +1,6 @@
 using Quorate.Kernel.Admission;
 using Quorate.Kernel.Fronts;
+using Quorate.Kernel.Machines;
 
 namespace Quorate.Kernel;
 
@@ -100,6 +101,13 @@ internal static class Metrics
         Counter(
             "admission_abandoned_connections", "quorate.admission.abandoned", "New connections whose clients gave up waiting.",
             all => ref all.ConnectionsAbandoned, isOwn: true),
+        Gauge(
+            "state_used_bytes", "quorate.state.used", "What the tree counts against its budget.",
+            view => view.StateSize.StateBytes, "By", isOwn: true),
+        Limit("state_limit_bytes", "quorate.state.limit", "quorate.maxStateBytes", limits => limits.StateBytes, "By"),
+        Limit("data_limit_bytes", "quorate.data.limit", "quorate.maxDataBytes", limits => limits.DataBytes, "By"),
+        Limit("znodes_limit", "quorate.znodes.limit", "quorate.maxZnodes", limits => limits.Znodes),
+        Limit("sessions_limit", "quorate.sessions.limit", "quorate.maxSessions", limits => limits.Sessions),
         Counter("stale_sessions_expired", "quorate.sessions.expired", "Sessions expired by this leader.", all => ref all.SessionsExpired),
         Counter("auth_failed_count", "quorate.auth.failures", "Auth packets that failed.", all => ref all.AuthFailures),
         Gauge("throttled_ops", null, "Requests delayed by ZooKeeper's throttling. There are none.", _ => 0),
@@ -140,6 +148,15 @@ internal static class Metrics
     private static Metric Gauge(
         string name, string? instrument, string description, Func<IAdminView, long> read, string? unit = null, bool isOwn = false) =>
         new(MetricKind.Gauge, name, instrument, description, unit, view => new(read(view))) { IsOwn = isOwn };
+
+    /// <summary>Creates the row of a limit on the state. It has no value until a leader has set the limits.</summary>
+    private static Metric Limit(string name, string instrument, string key, Func<StateSize, long> read, string? unit = null) =>
+        new(
+            MetricKind.Gauge, name, instrument, $"The value of {key} that the leader has set.", unit,
+            view => view.StateLimits == default ? null : new(read(view.StateLimits)))
+        {
+            IsOwn = true,
+        };
 
     /// <summary>Creates the row of a gauge that a server has only in an ensemble.</summary>
     private static Metric Member(

@@ -31,12 +31,17 @@ internal static class ImportObstacles
     public static List<string> Sizes(Machine machine, Limits limits)
     {
         var (tree, largest, request, levels, ephemerals, entries) = (machine.Tree, Tree.Root, 0, 0, 0, 0);
+        var widest = Tree.Root;
+        var aclBytes = 0;
         for (var slot = Tree.Root; slot != Tree.None; slot = tree.NextInSubtree(slot, Tree.Root))
         {
             if (SetDataOverhead + tree.PathOf(slot).Length + tree.DataOf(slot, out _).Length is var bytes && bytes > request)
                 (largest, request) = (slot, bytes);
             levels = Math.Max(levels, tree.PathOf(slot).Count((byte)'/'));
             entries = Math.Max(entries, tree.Acls[tree.AclOf(slot)].Count);
+            aclBytes = Math.Max(aclBytes, tree.Acls.BytesOf(tree.AclOf(slot)).Length);
+            if (tree.ListBytesOf(slot) > tree.ListBytesOf(widest))
+                widest = slot;
             if (tree.ZnodeOf(slot) is { IsEphemeral: true } znode)
                 ephemerals = Math.Max(ephemerals, tree.EphemeralCountOf(znode.EphemeralOwner));
         }
@@ -45,9 +50,17 @@ internal static class ImportObstacles
             exceeded.Add(FormattableString.Invariant($"Writing {Encoding.UTF8.GetString(tree.PathOf(largest))} takes {request} bytes, ")
                 + "more than jute.maxbuffer allows. Quorate does not see the options of ZooKeeper's JVM: set jute.maxbuffer in every "
                 + FormattableString.Invariant($"zoo.cfg to the value there, at least {request}."));
-        Check(tree.Count, limits.Znodes, "znodes", "maxZnodes");
-        Check(tree.Bytes, limits.DataBytes, "bytes of paths and data", "maxDataBytes");
-        Check(tree.Acls.Bytes, limits.AclBytes, "bytes of ACLs", "maxAclBytes");
+        Check(tree.Count, StateBudget.Usable(limits.Znodes), "znodes", "maxZnodes");
+        Check(tree.Bytes, StateBudget.Usable(limits.DataBytes), "bytes of paths and data", "maxDataBytes");
+        var stateBytes = StateBudget.BytesOf(tree);
+        var usable = StateBudget.Usable(limits.StateBytes);
+        if (stateBytes > usable)
+            exceeded.Add(FormattableString.Invariant($"The znodes count as {stateBytes} bytes, but Quorate would allow {usable}. ")
+                + "Give every member more memory: the default of quorate.maxStateBytes follows it.");
+        var directory = Encoding.UTF8.GetString(tree.PathOf(widest));
+        Check(tree.ListBytesOf(widest), limits.ListBytes, $"bytes in the list of {directory}", "maxListBytes");
+        Check(2 * tree.ListBytesOf(widest), limits.ClientBytes, $"bytes needed to send the list of {directory}", "maxClientBytes");
+        Check(aclBytes, limits.BytesPerAcl, "bytes in an ACL", "maxBytesPerAcl");
         Check(machine.Sessions.Count, limits.Sessions, "sessions", "maxSessions");
         Check(levels, limits.PathDepth, "levels in a path", "maxPathLevels");
         Check(entries, limits.AclEntries, "entries in an ACL", "maxAclEntries");

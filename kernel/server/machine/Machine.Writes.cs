@@ -107,10 +107,10 @@ internal sealed partial class Machine
             return ErrorCode.NodeExists;
         if (EphemeralType.Session(Tree.OwnerOf(parent)) != SessionId.None)
             return ErrorCode.NoChildrenForEphemerals;
-        if (!Fits(requester, path, request.Data.Length, mode.Ephemeral) || !HasRoomForList())
+        var owner = mode.Owner(requester.Session, request.Ttl);
+        if (!Fits(requester, path, request.Data.Length, owner))
             return ErrorCode.QuotaExceeded;
 
-        var owner = mode.Owner(requester.Session, request.Ttl);
         var acl = Tree.Acls.Intern(ReadList(_fixed.Written));
         var parentAcl = Tree.AclOf(parent);
         var slot = Tree.Create(parent, path, request.Data, request.DataIsNull, acl, owner, requester.Zxid, requester.Time.Milliseconds);
@@ -130,19 +130,42 @@ internal sealed partial class Machine
             Tree.StatOf(slot).Write(reply);
     }
 
-    private bool Fits(in RequestContext requester, ReadOnlySpan<byte> path, int dataLength, bool ephemeral)
+    private bool Fits(in RequestContext requester, ReadOnlySpan<byte> path, int dataLength, long owner)
     {
         if (path.Length > 2 * _limits.PathDepth && Exceeds(path.Count((byte)'/'), _limits.PathDepth, "quorate.maxPathLevels"))
             return false;
-        if (Exceeds(Tree.Count + 1L, _limits.Znodes, "quorate.maxZnodes") || ExceedsDataBytes(path.Length + dataLength))
+        var bytes = path.Length + dataLength;
+        var aclBytes = NewAclBytes();
+        if (!HasRoom(znodes: 1, bytes, aclBytes, AccessOf(owner, bytes + aclBytes, newZnodes: 1)))
             return false;
-        if (ephemeral
+        if (EphemeralType.Session(owner) != SessionId.None
             && Exceeds(Tree.EphemeralCountOf(requester.Session) + 1L, _limits.EphemeralsPerSession, "quorate.maxEphemeralsPerSession"))
             return false;
         return !requester.Has(ReplicatedSettings.EnforceQuota) || Tree.Quotas.Allows(path, 1, dataLength);
     }
 
-    private bool ExceedsDataBytes(int growth) => Exceeds(Tree.Bytes + growth, _limits.DataBytes, "quorate.maxDataBytes");
+    /// <summary>Returns how much of the reserve is open to a znode with this owner and size. It is for elections and registries.</summary>
+    private ReserveAccess AccessOf(long owner, int bytes, int newZnodes)
+    {
+        if (bytes > StateBudget.SmallZnodeBytes)
+            return ReserveAccess.None;
+        if (owner == EphemeralType.Container)
+            return ReserveAccess.Half;
+        var session = EphemeralType.Session(owner);
+        var isOneOfFew = session != SessionId.None && Tree.EphemeralCountOf(session) + newZnodes <= StateBudget.FewEphemerals;
+        return isOneOfFew ? ReserveAccess.Whole : ReserveAccess.None;
+    }
+
+    /// <summary>Returns whether the tree may grow by these amounts.</summary>
+    private bool HasRoom(int znodes, int dataBytes, int aclBytes, ReserveAccess access)
+    {
+        if (znodes > 0 && Exceeds(Tree.Count + znodes, _limits.Znodes, "quorate.maxZnodes", access))
+            return false;
+        if (dataBytes > 0 && Exceeds(Tree.Bytes + dataBytes, _limits.DataBytes, "quorate.maxDataBytes", access))
+            return false;
+        var stateBytes = StateBudget.BytesOf(Tree) + StateBudget.BytesOf(znodes, dataBytes, aclBytes);
+        return !Exceeds(stateBytes, _limits.StateBytes, "quorate.maxStateBytes", access);
+    }
 
     /// <summary>Validates the ACL of the current operation, and converts it for storage.</summary>
     private bool TryFix(in RequestContext requester, AclList given)
@@ -158,9 +181,8 @@ internal sealed partial class Machine
         return error == ErrorCode.Ok;
     }
 
-    /// <summary>Whether the ACL of the current operation can be stored. A list that another znode has takes no extra space.</summary>
-    private bool HasRoomForList() => Tree.Acls.Bytes + _fixed.Length <= _limits.AclBytes || Tree.Acls.Has(_fixed.Written)
-        || !Exceeds(Tree.Acls.Bytes + _fixed.Length, _limits.AclBytes, "quorate.maxAclBytes");
+    /// <summary>Returns the bytes that the ACL of the current operation adds. A list that another znode has takes no space.</summary>
+    private int NewAclBytes() => _fixed.Written.SequenceEqual(AclList.Open) || Tree.Acls.Has(_fixed.Written) ? 0 : _fixed.Length;
 
     private ReadOnlySpan<byte> Numbered(ReadOnlySpan<byte> prefix, int number)
     {
@@ -206,7 +228,8 @@ internal sealed partial class Machine
         if (!Allowed(requester, slot, Permissions.Write))
             return ErrorCode.NoAuth;
         var growth = request.Data.Length - Tree.DataOf(slot, out _).Length;
-        if (growth > 0 && ExceedsDataBytes(growth))
+        var size = request.Path.Length + request.Data.Length;
+        if (growth > 0 && !HasRoom(znodes: 0, growth, aclBytes: 0, AccessOf(Tree.OwnerOf(slot), size, newZnodes: 0)))
             return ErrorCode.QuotaExceeded;
         if (growth != 0 && requester.Has(ReplicatedSettings.EnforceQuota) && !Tree.Quotas.Allows(request.Path, 0, growth))
             return ErrorCode.QuotaExceeded;
@@ -236,7 +259,8 @@ internal sealed partial class Machine
             return ErrorCode.NoAuth;
         if (!Matches(request.Version, Tree.AversionOf(slot)))
             return ErrorCode.BadVersion;
-        if (!HasRoomForList())
+        var aclBytes = NewAclBytes();
+        if (aclBytes > 0 && !HasRoom(znodes: 0, dataBytes: 0, aclBytes, ReserveAccess.None))
             return ErrorCode.QuotaExceeded;
         Tree.SetAcl(slot, Tree.Acls.Intern(ReadList(_fixed.Written)));
         Tree.StatOf(slot).Write(reply);

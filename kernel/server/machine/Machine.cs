@@ -136,11 +136,12 @@ internal sealed partial class Machine
     private void StoreLimits(in ReplicatedLimits level) => (_limits, _limitsDigest) = (level, level.Digest);
 
     /// <summary>Returns whether an amount exceeds a limit, which then refuses the entry.</summary>
-    private bool Exceeds(long amount, long limit, string name)
+    private bool Exceeds(long amount, long limit, string name, ReserveAccess access = ReserveAccess.Whole)
     {
-        if (amount > limit)
-            Exceeded = new(name, limit);
-        return amount > limit;
+        if (amount <= StateBudget.Usable(limit, access))
+            return false;
+        Exceeded = new(name, limit);
+        return true;
     }
 
     private Zxid TakeZxid()

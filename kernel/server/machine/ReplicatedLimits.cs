@@ -5,14 +5,14 @@ namespace Quorate.Kernel.Machines;
 /// (docs/design.md#settings-in-the-log).
 /// </summary>
 internal readonly record struct ReplicatedLimits(int Sessions, int EphemeralsPerSession, int Znodes, int MultiOperations, long DataBytes,
-    int PathDepth, int AclEntries, long AclBytes, int BytesPerAcl)
+    int PathDepth, int AclEntries, long StateBytes, int BytesPerAcl)
 {
     public const int Length = 44;
 
     /// <summary>Takes the replicated limits from a server's limits.</summary>
     public static ReplicatedLimits Of(Limits limits) =>
         new(limits.Sessions, limits.EphemeralsPerSession, limits.Znodes, limits.MultiOperations, limits.DataBytes,
-            limits.PathDepth, limits.AclEntries, limits.AclBytes, limits.BytesPerAcl);
+            limits.PathDepth, limits.AclEntries, limits.StateBytes, limits.BytesPerAcl);
 
     public Digest Digest
     {
@@ -33,7 +33,7 @@ internal readonly record struct ReplicatedLimits(int Sessions, int EphemeralsPer
         BinaryPrimitives.WriteInt64LittleEndian(bytes[16..], DataBytes);
         BinaryPrimitives.WriteInt32LittleEndian(bytes[24..], PathDepth);
         BinaryPrimitives.WriteInt32LittleEndian(bytes[28..], AclEntries);
-        BinaryPrimitives.WriteInt64LittleEndian(bytes[32..], AclBytes);
+        BinaryPrimitives.WriteInt64LittleEndian(bytes[32..], StateBytes);
         BinaryPrimitives.WriteInt32LittleEndian(bytes[40..], BytesPerAcl);
     }
 

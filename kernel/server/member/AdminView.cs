@@ -1,5 +1,6 @@
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Fronts;
+using Quorate.Kernel.Machines;
 
 namespace Quorate.Kernel.Members;
 
@@ -91,6 +92,12 @@ internal sealed class AdminView(
 
     /// <inheritdoc/>
     public int SessionCount => context.Machine.Sessions.Count;
+
+    /// <inheritdoc/>
+    public StateSize StateSize => StateSize.Of(context.Machine);
+
+    /// <inheritdoc/>
+    public StateSize StateLimits => StateSize.Of(context.Machine.Limits);
 
     /// <inheritdoc/>
     public int ConnectionCount => context.Front.ConnectionCount;

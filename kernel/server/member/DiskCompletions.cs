@@ -41,6 +41,9 @@ internal sealed class DiskCompletions(
             case DiskTickets.SnapshotReceiver:
                 installer.Completed(ticket, outcome, effects);
                 break;
+            case DiskTickets.Recovery:
+                installer.ReadCompleted(ticket, outcome, bytes, effects);
+                break;
         }
         if ((context.Journal.Failure ?? context.HardState.Failure) is { } failure)
             context.Fail(failure, effects);

@@ -119,7 +119,7 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
                 or { HasOtherEnsemble: true };
             newest = Math.Max(newest, members[^1].State?.NewestFormat ?? 0);
         }
-        var (foreign, tree, limits) = (new List<ServerId>(), context.Machine.Tree, context.Machine.Limits);
+        var foreign = new List<ServerId>();
         for (var id = 1; id <= byte.MaxValue; id++)
             if (members.Count > 0 && context.IsLinked[id] && _raft.Membership.Find(new((byte)id)) is null
                 && context.Senders[id].Ensemble is not 0 and var ensemble && ensemble != _raft.Identity.Ensemble)
@@ -133,8 +133,8 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
             Missing = admin.Missing,
             JoinObstacle = bootstrap.Obstacle,
             FailuresSurvived = leader is null ? null : FailuresSurvived(members),
-            Used = new(tree.Count, context.Machine.Sessions.Count, tree.Bytes, tree.Acls.Bytes),
-            Limits = new(limits.Znodes, limits.Sessions, limits.DataBytes, limits.AclBytes),
+            Used = admin.StateSize,
+            Limits = admin.StateLimits,
             Members = members,
             IsComplete = isComplete,
             Format = context.HardState.DurableFormat,

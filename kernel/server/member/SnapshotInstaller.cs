@@ -6,7 +6,8 @@ namespace Quorate.Kernel.Members;
 
 /// <summary>
 /// Installation of a snapshot received from the leader, or from any member for a repair. The server loads it beside the current state,
-/// names it in the superblock, then replaces the state in one step (docs/design.md#installed-snapshots).
+/// names it in the superblock, then replaces the state in one step (docs/design.md#installed-snapshots). If both do not fit
+/// into memory, it releases the current state when the file is durable, and loads the file (docs/design.md#one-state-at-a-time).
 /// </summary>
 internal sealed class SnapshotInstaller(
     ServerContext context, Checkpointer checkpointer, LogWriter logWriter, ProposalForwarder forwarder, Proposer proposer)
@@ -14,6 +15,7 @@ internal sealed class SnapshotInstaller(
     private readonly Raft _raft = context.Raft;
     private SnapshotReceiver? _receiver;
     private LoadingMachine? _loading;
+    private SnapshotLoader? _loader;
     private (ServerId From, ulong Number) _source;
     private Instant _sourceHeardAt;
 
@@ -23,9 +25,12 @@ internal sealed class SnapshotInstaller(
     /// </summary>
     public bool IsInstalling => context.HardState.IsWritten(HardStateChange.ReceivedSnapshot);
 
+    /// <summary>Whether an empty state stands in for the member's. Until the installation ends, nothing may act on it.</summary>
+    public bool HasReleasedState => _loader is not null;
+
     /// <summary>Bounds the own entries that the snapshot replaces. After a restart, any of its entries can be one.</summary>
     private long Unaudited => context.Incarnation.Starts == 1 ? forwarder.Count
-        : Math.Max(forwarder.Count, (long)_receiver!.Pointer.Position.Index.Value - (long)context.Machine.AppliedIndex.Value);
+        : Math.Max(forwarder.Count, (long)_receiver!.Pointer.Position.Index.Value - (long)_raft.Applied.Value);
 
     public void PortionReceived(ServerId from, in PeerMessage message, Effects effects)
     {
@@ -59,17 +64,16 @@ internal sealed class SnapshotInstaller(
         }
         if (!_receiver.IsFull && _receiver.Progress == SnapshotProgress.Writing)
             Answer(from, portion.Snapshot, _receiver.Wanted, PortionAnswer.Continue, effects);
-        MakeRoomForBothStates(effects);
+        DiscardIfTooLarge(_loading!);
     }
 
-    /// <summary>
-    /// Closes the client connections early if the second state needs the memory of their buffers (docs/design.md#memory). The installation
-    /// would close them anyway.
-    /// </summary>
-    private void MakeRoomForBothStates(Effects effects)
+    /// <summary>Stops loading the received state if it does not fit beside the current one. Its file is still written.</summary>
+    private void DiscardIfTooLarge(LoadingMachine loading)
     {
-        if (context.Machine.Tree.HeldBytes + _loading!.Machine.Tree.HeldBytes > context.Limits.DataBytes)
-            context.Front.HangUpAll(effects, exceptLeaderless: true);
+        if (loading.IsDiscarded)
+            return;
+        if (context.Limits.HoldsOneState || context.Machine.Tree.HeldBytes + loading.Machine.Tree.HeldBytes > context.Limits.StateBytes)
+            loading.Discard();
     }
 
     /// <summary>
@@ -118,16 +122,16 @@ internal sealed class SnapshotInstaller(
         var wasFull = _receiver.IsFull;
         _receiver.Completed(ticket, outcome, effects);
         if (_receiver.Progress == SnapshotProgress.Finished && !IsInstalling)
-            NameInSuperblock(effects);
+            Install(effects);
         else if (wasFull && !_receiver.IsFull && _receiver.Progress == SnapshotProgress.Writing)
             Answer(_source.From, _source.Number, _receiver.Wanted, PortionAnswer.Continue, effects);
     }
 
     /// <summary>
-    /// Writes the superblock that names the received snapshot, which is complete on disk. If the log has grown past the snapshot, the log
-    /// is kept, and the file is deleted after the next snapshot.
+    /// Begins to install the received snapshot, which is complete on disk. If the log has grown past the snapshot, the log is kept, and the
+    /// file is deleted after the next snapshot.
     /// </summary>
-    private void NameInSuperblock(Effects effects)
+    private void Install(Effects effects)
     {
         Invariant.Holds(_receiver is { Progress: SnapshotProgress.Finished } && !IsInstalling);
         var pointer = _receiver!.Pointer;
@@ -139,6 +143,42 @@ internal sealed class SnapshotInstaller(
             return;
         }
         checkpointer.Abandon(effects);
+        if (_loading!.IsDiscarded)
+            ReleaseStateAndLoad(new(pointer.Number, _receiver.Bytes), effects);
+        else
+            NameInSuperblock(pointer, effects);
+    }
+
+    private void ReleaseStateAndLoad(SnapshotSpan snapshot, Effects effects)
+    {
+        context.Trace.Note(NoteLevel.Information, 0,
+            "The received snapshot does not fit into memory beside the present state. Pausing to load it from the disk.");
+        if (context.State is ServerState.Serving)
+            context.State = ServerState.Looking;
+        context.Front.HangUpAll(effects);
+        context.Machine = new(context.Random.Next());
+        context.OpenFront(proposer);
+        context.Followed = default;
+        _loading = new(context.Random.Next());
+        _loader = new(snapshot, _loading, context.Tickets);
+        _loader.Begin(effects);
+    }
+
+    /// <summary>Processes a read of the received snapshot. A failure ends the server, since only a start recovers its own state.</summary>
+    public void ReadCompleted(DiskTicket ticket, DiskOutcome outcome, ReadOnlySpan<byte> bytes, Effects effects)
+    {
+        Invariant.Holds(_loader is not null);
+        _loader.Completed(ticket, outcome, bytes, effects);
+        if (_loader.Failure is { } failure)
+            context.Fail($"Loading the snapshot received from member {_source.From} failed: {failure} "
+                + "The data folder still has the former state. Check the disk, and start the server again.", effects);
+        else if (_loader.IsComplete)
+            NameInSuperblock(_receiver!.Pointer, effects);
+    }
+
+    /// <summary>Writes the superblock that names the received snapshot, which is durable, loaded and verified.</summary>
+    private void NameInSuperblock(in SnapshotPointer pointer, Effects effects)
+    {
         var hardState = context.HardState;
         hardState.Write(
             HardStateChange.ReceivedSnapshot,
@@ -160,10 +200,11 @@ internal sealed class SnapshotInstaller(
             context.Trace.Note(NoteLevel.Error, 0, $"The audit log lacks up to {Unaudited} requests, which this member has not answered "
                 + "since or before its start: a snapshot of another member has replaced their entries.");
         // Only the entry with the final id has the digest of the import, and a snapshot passes over that entry.
-        if (_raft.IsProvisional && context.Machine.AppliedIndex != LogIndex.Zero)
+        if (_raft.IsProvisional && _raft.Applied != LogIndex.Zero)
             context.Trace.Note(NoteLevel.Warning, 0, $"A snapshot of member {_source.From} replaces the data that this member has imported "
                 + "from ZooKeeper, and the two cannot be compared. Keep ZooKeeper's files until you have checked the data.");
         var (pointer, machine) = (_receiver!.Pointer, _loading!.Machine);
+        _loader = null;
         ReplaceState(machine, pointer.Position, effects);
         checkpointer.Installed(pointer.Number, _receiver.Bytes);
         context.SetAside.Installed(pointer.Position);

@@ -3,7 +3,7 @@ namespace Quorate.Kernel.Storage;
 /// <summary>Issues tickets. The top byte names the component that asked, so that the server can pass the completion to it.</summary>
 internal sealed class DiskTickets
 {
-    /// <summary>The owner of the reads of recovery, whatever kind of file it reads.</summary>
+    /// <summary>The owner of the reads of recovery, whatever kind of file it reads, and later of a received snapshot.</summary>
     public const DiskFileKind Recovery = (DiskFileKind)0xff;
 
     /// <summary>The owner of the reads of a <see cref="JournalReader"/>.</summary>

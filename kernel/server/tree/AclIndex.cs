@@ -33,6 +33,7 @@ internal sealed class AclIndex
             var offset = reader.Position;
             Add(list.Bytes, offset, AclEntry.Read(ref reader));
         }
+        _prefixes.Capacity = _prefixes.Count;
     }
 
     public Permissions ForAnyone { get; private set; }

@@ -127,7 +127,7 @@ internal sealed class AclTable
             _blobs.Free(entry.List);
             _entries.Return(id);
         }
-        _entries.Compact();
+        _chains.Compact();
     }
 
     /// <summary>Returns the serial number of a list. It is never reused, unlike ids.</summary>

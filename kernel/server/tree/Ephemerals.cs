@@ -150,7 +150,7 @@ internal sealed class Ephemerals
     public void Compact()
     {
         _places.Compact();
-        _rows.Compact();
+        _chains.Compact();
     }
 
     private int PlaceOf(int slot)

@@ -50,6 +50,13 @@ internal sealed class HashChains<T>(Slab<T> slots) where T : struct, IHashed
             Merge();
     }
 
+    /// <summary>Compacts the slab, and removes the buckets of the slots that it has released.</summary>
+    public void Compact()
+    {
+        slots.Compact();
+        Shrink(Count + Count / 32 + Slab<T>.SpareSlots);
+    }
+
     public void Remove(int slot)
     {
         ref var head = ref Head(BucketOf(slots[slot].Hash));

@@ -48,5 +48,8 @@ internal sealed class PathIndex(Slab<Znode> slots, Blobs blobs, ulong key)
 
     public void Remove(int slot) => _chains.Remove(slot);
 
+    /// <summary>Releases the memory of free slots of znodes, and of their buckets.</summary>
+    public void Compact() => _chains.Compact();
+
     private uint HashOf(ReadOnlySpan<byte> path) => new Hash64.Prefixes(key).Of(path);
 }

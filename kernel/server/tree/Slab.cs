@@ -121,13 +121,13 @@ internal sealed class Slab<T> where T : struct, ISlot
     /// <summary>Removes the slots from <paramref name="count"/> on, and releases their chunks. No slot may be free.</summary>
     public void Truncate(int count)
     {
-        Invariant.Holds(Live == HighWater && count <= HighWater);
+        Invariant.Holds(_moves is null && Live == HighWater && count <= HighWater);
         for (var chunk = (count + Mask) >> Shift; chunk << Shift < HighWater; chunk++)
         {
-            HeldBytes -= (long)_chunks[chunk].Length * Unsafe.SizeOf<T>();
+            _chunkBytes -= (long)_chunks[chunk].Length * Unsafe.SizeOf<T>();
             _chunks[chunk] = [];
         }
-        Live = HighWater = count;
+        Live = HighWater = _positions = count;
     }
 
     private int Extend()

@@ -49,7 +49,7 @@ internal sealed class SlotValues<T> where T : struct
             return;
         _chains.Remove(entry);
         _entries.Return(entry);
-        _entries.Compact();
+        _chains.Compact();
     }
 
     private static uint HashOf(int slot) => (uint)Hash64.Bits((ulong)slot);

@@ -177,7 +177,7 @@ internal sealed partial class Tree : IBlobOwners
         _dropped.Clear();
         Acls.Sweep();
         _blobs.Compact(this);
-        _slots.Compact();
+        _index.Compact();
         _siblings.Compact();
         _ephemerals.Compact();
     }

@@ -5,6 +5,9 @@ internal sealed partial class ZnodeModel
 {
     private const long TtlMax = (1L << 40) - 1;
 
+    /// <summary>The reserve of a limit, in 64ths of it.</summary>
+    private const int WholeReserve = 2;
+
     private Undo? _undo;   // during a multi
 
     /// <summary>The entry that contains a request, with its zxid and time.</summary>
@@ -124,7 +127,7 @@ internal sealed partial class ZnodeModel
             return new(ErrorCode.NodeExists, requester.Zxid);
         if (parent.Kind == ZnodeKind.Ephemeral)
             return new(ErrorCode.NoChildrenForEphemerals, requester.Zxid);
-        if (!Fits(requester, path, request.Data?.Length ?? 0, kind) || !HasRoomFor(acl))
+        if (!Fits(requester, path, request.Data?.Length ?? 0, kind, acl))
             return new(ErrorCode.QuotaExceeded, requester.Zxid);
 
         var znode = new Znode
@@ -152,10 +155,33 @@ internal sealed partial class ZnodeModel
         return new(ErrorCode.Ok, requester.Zxid) { Path = path, Stat = op != OpCode.Create ? Current(path)!.Stat : null };
     }
 
-    private bool Fits(in RequestContext requester, string path, int length, ZnodeKind kind) =>
-        path.Count('/') <= _limits.PathDepth && _count < _limits.Znodes && _bytes + Utf8(path) + length <= _limits.DataBytes
-        && (kind != ZnodeKind.Ephemeral || Current(requester.Entry.Session)!.Ephemerals.Count < _limits.EphemeralsPerSession)
-        && !ExceedsQuota(requester, path, 1, length);
+    private bool Fits(in RequestContext requester, string path, int length, ZnodeKind kind, Acl acl)
+    {
+        var bytes = Utf8(path) + length;
+        var ephemerals = kind == ZnodeKind.Ephemeral ? Current(requester.Entry.Session)!.Ephemerals.Count + 1 : 0;
+        return path.Count('/') <= _limits.PathDepth
+            && HasRoom(1, bytes, NewBytes(acl), ClosedSixtyFourths(kind, bytes + NewBytes(acl), ephemerals))
+            && ephemerals <= _limits.EphemeralsPerSession
+            && !ExceedsQuota(requester, path, 1, length);
+    }
+
+    /// <summary>Returns the part of each limit that a znode must leave free (kernel/docs/design.md#the-reserve).</summary>
+    private static int ClosedSixtyFourths(ZnodeKind kind, long bytes, int ephemeralsOfOwner) => kind switch
+    {
+        ZnodeKind.Ephemeral when bytes <= 4096 && ephemeralsOfOwner <= 64 => 0,
+        ZnodeKind.Container when bytes <= 4096 => WholeReserve / 2,
+        _ => WholeReserve,
+    };
+
+    private bool HasRoom(int znodes, long bytes, long aclBytes, int closedSixtyFourths)
+    {
+        var acls = Acl.Open.Bytes + _aclUses.Keys.Sum(static used => used.Bytes) + aclBytes;
+        return (znodes == 0 || IsWithin(_count + znodes, _limits.Znodes))
+            && (bytes == 0 || IsWithin(_bytes + bytes, _limits.DataBytes))
+            && IsWithin(160L * (_count + znodes) + _bytes + bytes + 6 * acls, _limits.StateBytes);
+
+        bool IsWithin(long amount, long limit) => limit - amount >= (Int128)limit * closedSixtyFourths / 64;
+    }
 
     /// <summary>Returns a list as the server stores it, or null if it is not valid or too large.</summary>
     private Acl? Stored(in RequestContext requester, Acl? given) =>
@@ -164,8 +190,7 @@ internal sealed partial class ZnodeModel
             ? acl
             : null;
 
-    private bool HasRoomFor(Acl acl) => acl == Acl.Open || _aclUses.ContainsKey(acl)
-        || Acl.Open.Bytes + _aclUses.Keys.Sum(static used => used.Bytes) + acl.Bytes <= _limits.AclBytes;
+    private long NewBytes(Acl acl) => acl == Acl.Open || _aclUses.ContainsKey(acl) ? 0 : acl.Bytes;
 
     private Answer Delete(in RequestContext requester, Request.Delete request)
     {
@@ -210,7 +235,9 @@ internal sealed partial class ZnodeModel
         if (!requester.May(request.Path, znode, Permissions.Write))
             return new(ErrorCode.NoAuth, requester.Zxid);
         var growth = (request.Data?.Length ?? 0) - znode.DataLength;
-        if ((growth > 0 && _bytes + growth > _limits.DataBytes) || ExceedsQuota(requester, request.Path, 0, growth))
+        var ephemerals = Current(znode.Owner)?.Ephemerals.Count ?? 0;
+        var closed = ClosedSixtyFourths(znode.Kind, Utf8(request.Path) + znode.DataLength + growth, ephemerals);
+        if ((growth > 0 && !HasRoom(0, growth, 0, closed)) || ExceedsQuota(requester, request.Path, 0, growth))
             return new(ErrorCode.QuotaExceeded, requester.Zxid);
         if (!Matches(request.Version, znode.Version))
             return new(ErrorCode.BadVersion, requester.Zxid);
@@ -239,7 +266,7 @@ internal sealed partial class ZnodeModel
             return new(ErrorCode.NoAuth, requester.Zxid);
         if (!Matches(request.Version, znode.Aversion))
             return new(ErrorCode.BadVersion, requester.Zxid);
-        if (!HasRoomFor(acl))
+        if (NewBytes(acl) > 0 && !HasRoom(0, 0, NewBytes(acl), WholeReserve))
             return new(ErrorCode.QuotaExceeded, requester.Zxid);
         var set = znode with { Acl = acl, Aversion = unchecked(znode.Aversion + 1) };
         Put(request.Path, set);

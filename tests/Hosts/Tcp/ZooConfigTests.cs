@@ -55,7 +55,7 @@ public class ZooConfigTests
         { "audit.enable", "true", o => o.AuditsRequests, true },
         { "quorate.maxAclEntries", "7", o => o.Limits.AclEntries, 7 },
         { "quorate.maxBytesPerAcl", "2000", o => o.Limits.BytesPerAcl, 2000 },
-        { "quorate.maxAclBytes", "10000", o => o.Limits.AclBytes, 10_000L },
+        { "quorate.maxStateBytes", "10000000", o => o.Limits.StateBytes, 10_000_000L },
         { "quorate.maxPathLevels", "9", o => o.Limits.PathDepth, 9 },
         { "quorate.maxSessions", "17", o => o.Limits.Sessions, 17 },
         { "quorate.maxEphemeralsPerSession", "9", o => o.Limits.EphemeralsPerSession, 9 },
@@ -277,8 +277,8 @@ public class ZooConfigTests
     {
         const long Memory = 256 << 20;
         var (limits, most) = (MemoryBasedLimits.Apply(new(), Memory), new Limits());
-        Assert.InRange(limits.DataBytes + limits.ClientBytes + limits.AclBytes + limits.UncommittedBytes, 1, Memory / 2 + Memory / 16);
-        Assert.True(limits.Znodes < most.Znodes && limits.Sessions < most.Sessions);
+        Assert.InRange(limits.StateBytes + limits.ClientBytes + limits.UncommittedBytes, 1, Memory * 2 / 3);
+        Assert.True(limits.Sessions < most.Sessions);
         Assert.Equal(new ServerOptions().Limits, Read(Least).Limits);
     }
 

@@ -48,8 +48,8 @@ public class FullStateTests
             }),
             "setACL InvalidAcl"),
         ["bytes of ACLs"] = new(
-            "quorate.maxAclBytes",
-            Base with { AclBytes = 500 },
+            "quorate.maxStateBytes",
+            Base with { StateBytes = 4500 },
             static client => SetAcl(client, "/gone", 15),
             static (_, client) => SetAcl(client, "/kept", 14),
             "setACL QuotaExceeded"),

@@ -38,6 +38,21 @@ public class HeldMemoryTests(ITestOutputHelper output)
     internal void A_few_znodes_of_each_former_size_do_not_keep_its_memory(PhaseKind kind) =>
         new MemoryHistory().Run([.. ShrinkingSizes.SelectMany(size => new Phase[] { new(kind, size), new(PhaseKind.Thin, KeptEach: 14) })]);
 
+    /// <summary>Each kind fills the whole budget, and leaves a few znodes in every chunk of its tables.</summary>
+    [Fact]
+    public void The_tables_of_former_znodes_leave_their_memory_to_data()
+    {
+        Phase[] fills = [new(PhaseKind.Parents, 1), new(PhaseKind.EphemeralNames, 1), new(PhaseKind.Acls, 1), new(PhaseKind.Data, 257)];
+        var thin = new Phase(PhaseKind.Thin, KeptEach: 500);
+        var history = new MemoryHistory().Run([.. fills.SelectMany(fill => new[] { fill, thin }), new(PhaseKind.Data, 4097)]);
+        output.WriteLine($"tree: {history.TreeShare:F2}");
+    }
+
+    /// <summary>With 513 entries, the tables of an index have just doubled.</summary>
+    [Fact]
+    public void The_indexes_of_long_lists_stay_within_the_budget() =>
+        output.WriteLine($"tree: {new MemoryHistory().Run(new Phase(PhaseKind.Acls, 512 * 16)).TreeShare:F2}");
+
     [Fact]
     public void A_few_watches_of_each_former_size_do_not_keep_its_memory() => new MemoryHistory().Run(
         [.. Enumerable.Range(0, 24).Select(static i => new Phase(PhaseKind.Watches, (int)(400 * Math.Pow(1.15, i)), KeptEach: 40))]);
@@ -114,18 +129,26 @@ public class HeldMemoryTests(ITestOutputHelper output)
         modest.Expect("exists v0");
     }
 
+    /// <summary>The rows of the table in install.md, for znodes with 100 bytes of data and a path of 30.</summary>
+    [Theory]
+    [InlineData(256, 220_000), InlineData(512, 500_000), InlineData(1024, 1_000_000), InlineData(4096, 4_400_000)]
+    public void A_container_admits_the_znodes_that_the_guide_names(long mebibytes, int znodes)
+    {
+        var limits = MemoryBasedLimits.Apply(new(), (mebibytes << 20) * 3 / 4);
+        Assert.InRange(StateBudget.BytesOf(znodes, 130L * znodes, aclBytes: 0), 0, StateBudget.Usable(limits.StateBytes));
+        Assert.InRange(znodes, 0, StateBudget.Usable(limits.Znodes));
+    }
+
     [Theory]
     [InlineData(96)]
     [InlineData(768)]
     [InlineData(64_000)]
-    public void The_default_limits_leave_room_for_a_second_state(long mebibytes)
+    public void Both_default_budgets_fit_into_the_heap_when_they_are_full(long mebibytes)
     {
         const int SessionBytes = 200, RuntimeBytes = 20 << 20;
         var limits = MemoryBasedLimits.Apply(new(), mebibytes << 20);
         var state = MemoryHistory.TreeBound(limits) + (long)SessionBytes * limits.Sessions;
         var log = limits.LogRingBytes + limits.UncommittedBytes + limits.QueuedRequestBytes;
         Assert.InRange(state + limits.ClientBytes * 9 / 8 + log + RuntimeBytes, 0, mebibytes << 20);
-        // Beside a second state, all connections are closed. Only some free slots and the cache stay.
-        Assert.InRange(2 * state + MemoryHistory.ClientBound(limits) / 8 + log + RuntimeBytes, 0, mebibytes << 20);
     }
 }

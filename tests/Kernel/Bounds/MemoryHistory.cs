@@ -4,6 +4,7 @@ using CsCheck;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 using Quorate.Kernel.Fronts;
+using Quorate.Kernel.Machines;
 using Quorate.Kernel.Storage;
 using Quorate.Kernel.Trees;
 using Quorate.Kernel.Wire;
@@ -76,7 +77,7 @@ internal sealed class MemoryHistory
     private static readonly long Buffers = 2 * SnapshotBytes
         + 4 * Limits.LogRingBytes       // the recent log, its headers, and the records for the journal
         + 2 * FileScan.ReadBytes        // the window of recovery
-        + 2 * 40 * Limits.Znodes        // the changes and the freed blobs of one entry
+        + 2 * 40 * Limits.EphemeralsPerSession   // the changes and the freed blobs of one entry
         + (1 << 20);                    // the undo log, and all small tables
 
     private readonly World _world = World.Serving(new() { SnapshotsKept = 1, SegmentBytes = 64 << 10 }, Limits);
@@ -102,8 +103,7 @@ internal sealed class MemoryHistory
     /// <summary>The most effects that had collected so far, as a share of their bound.</summary>
     public double EffectShare => (double)_world.LargestEffects / EffectBytes;
 
-    public static long TreeBound(Limits limits) =>
-        (limits.DataBytes + limits.FrameBytes) * 6 / 5 + 256L * limits.Znodes + 6 * limits.AclBytes + (2 << 20);
+    public static long TreeBound(Limits limits) => (limits.StateBytes + limits.FrameBytes) * 7 / 5 + (4 << 20);
 
     public static long ClientBound(Limits limits) => limits.ClientBytes + Blobs.SpareBytes;
 
@@ -166,7 +166,7 @@ internal sealed class MemoryHistory
     private void Perform(Phase phase)
     {
         var text = new string('x', phase.Bytes);
-        var fitting = (int)Math.Min(Limits.Znodes, Limits.DataBytes / (phase.Bytes + 1) + 1);
+        var fitting = (int)(Limits.StateBytes / (StateBudget.ZnodeBytes + phase.Bytes) + 1);
         switch (phase.Kind)
         {
             case PhaseKind.Data:
@@ -180,7 +180,8 @@ internal sealed class MemoryHistory
                 break;
             case PhaseKind.Acls:
                 var entries = Math.Min(phase.Bytes / 16 + 1, Limits.AclEntries - 1);
-                Repeat((int)Limits.AclBytes / (16 * entries), _ => _client.Send(RequestFrames.Create(1, NewPath(""), acl: Acl(entries))));
+                var lists = (int)(Limits.StateBytes / StateBudget.BytesOf(1, 0, aclBytes: 16 * (entries + 1)));
+                Repeat(lists, _ => _client.Send(RequestFrames.Create(1, NewPath(""), acl: Acl(entries))));
                 break;
             case PhaseKind.Thin:
                 Repeat(_paths.Count, i => i % phase.KeptEach == 0 ? _client : _client.Delete(_paths[^(i + 1)]));

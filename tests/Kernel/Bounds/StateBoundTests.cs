@@ -122,9 +122,9 @@ public class StateBoundTests
     }
 
     [Fact]
-    public void AclBytes_refuses_new_lists_and_accepts_known_ones()
+    public void StateBytes_refuses_new_lists_and_accepts_known_ones()
     {
-        var world = World.Serving(limits: Base with { AclBytes = 500 });
+        var world = World.Serving(limits: Base with { StateBytes = 4500 });
         var client = world.Client();
         client.Create("/a").Create("/b").SendAll().Take();
         client.Request("setACL", OpCode.SetAcl, MultiOperations.SetAcl("/a", users: 15)).SendAll().Expect("setACL");

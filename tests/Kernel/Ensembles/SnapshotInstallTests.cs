@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Quorate.Kernel;
 using Quorate.Kernel.Consensus;
 using Quorate.Tests.Consensus;
@@ -83,11 +84,62 @@ public class SnapshotInstallTests
     [Theory]
     [InlineData(200_000, true)]
     [InlineData(2_000_000, false)]
-    public void A_member_closes_its_connections_early_if_the_second_state_needs_their_memory(int dataBytes, bool isClosed)
+    public void A_member_releases_its_state_only_if_the_received_one_does_not_fit_beside_it(int stateBytes, bool isReleased)
+    {
+        var world = WithFollowerBehind(stateBytes);
+        var former = TreeOf(world[3]);
+        FinishDiskUntil(world, static follower => follower.Disk.Next.Place.File.Kind == DiskFileKind.Superblock);
+        GC.Collect();
+        Assert.Equal(isReleased, !former.IsAlive);
+        ExpectCatchUp(world);
+    }
+
+    [Fact]
+    public void A_member_without_a_state_serves_no_client_and_takes_no_snapshot()
+    {
+        var told = new List<string>();
+        var world = WithFollowerBehind(200_000, told);
+        Assert.DoesNotContain("reader is hung up", told);
+        FinishDiskUntil(world, static follower => follower.Server.HasReleasedState);
+        _ = new ServerClient("late", world[3], told.Add, null, false);
+        world[3].Step(InputKind.Operator, (ulong)OperatorRequest.Snapshot, default);
+        Write(world, 5);
+        world.Run(TimeSpan.FromSeconds(1));
+        Assert.Contains("reader is hung up", told);
+        Assert.Contains("late is hung up", told);
+        Assert.False(world[3].Server.ServesReads);
+        Assert.Equal(1, world[3].Disk.Waiting);   // the read of the snapshot
+        ExpectCatchUp(world);
+    }
+
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public void A_released_state_is_still_on_the_disk_after_a_crash_or_a_damaged_snapshot(bool isDamaged)
+    {
+        var world = WithFollowerBehind(200_000);
+        var logEnd = world[3].Server.LogEnd;
+        FinishDiskUntil(world, static follower => follower.Server.HasReleasedState);
+        if (isDamaged)
+        {
+            world[3].Step(InputKind.DiskDone, world[3].Disk.Next.Ticket.Value, new byte[100]);
+            Assert.Contains("still has the former state", world[3].Server.Failure, StringComparison.Ordinal);
+        }
+        world.End(3, keeps: null);
+        world.Isolate(3);
+        world[3].IsDiskSlow = false;
+        world.Restart(3);
+        world.Settle();
+        Assert.Equal(logEnd, world[3].Server.LogEnd);
+        world.Heal();
+        ExpectCatchUp(world);
+    }
+
+    /// <summary>Returns an ensemble with 150 kB of data, whose member 3 has a client and a slow disk, and receives a snapshot.</summary>
+    private static ServerWorld WithFollowerBehind(int stateBytes, List<string>? told = null)
     {
         var settings = new Settings { SegmentBytes = 4096, SnapshotEveryEntries = 20, SnapshotsKept = 1 };
-        var told = new List<string>();
-        var world = new ServerWorld(3, 0, settings, new() { LogRingEntries = 16, DataBytes = dataBytes }, static (_, _) => { }, told.Add);
+        var limits = new Limits { LogRingEntries = 16, StateBytes = stateBytes };
+        var world = new ServerWorld(3, 0, settings, limits, static (_, _) => { }, line => told?.Add(line));
         world.Elect(1);
         world.Connect("writer", 1);
         world.Connect("reader", 3);
@@ -97,10 +149,29 @@ public class SnapshotInstallTests
         Write(world, 150);
         world[3].IsDiskSlow = true;
         world.Heal();
-        var before = world[3].Server.Machine;
         world.Run(4 * settings.HeartbeatInterval);
-        Assert.True(world[1].Server.Raft.AwaitsSnapshot(world[3].Id) && world[3].Server.Machine == before);
-        Assert.Equal(isClosed, told.Contains("reader is hung up"));
+        Assert.True(world[1].Server.Raft.AwaitsSnapshot(world[3].Id));
+        return world;
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static WeakReference TreeOf(ServerMember member) => new(member.Server.Machine.Tree);
+
+    private static void FinishDiskUntil(ServerWorld world, Predicate<ServerMember> isReached)
+    {
+        while (!isReached(world[3]))
+        {
+            world[3].FinishDisk();
+            world.Settle();
+        }
+    }
+
+    private static void ExpectCatchUp(ServerWorld world)
+    {
+        world[3].IsDiskSlow = false;
+        world.Run(TimeSpan.FromSeconds(2));
+        Assert.Equal(ServerState.Serving, world[3].Server.State);
+        Assert.Equal(world[1].Server.Machine.Digest, world[3].Server.Machine.Digest);
     }
 
     private static void Write(ServerWorld world, int count)

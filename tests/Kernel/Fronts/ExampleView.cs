@@ -2,6 +2,7 @@ using System.Text;
 using Quorate.Kernel;
 using Quorate.Kernel.Fronts;
 using Quorate.Kernel.Ground;
+using Quorate.Kernel.Machines;
 using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Fronts;
@@ -28,6 +29,8 @@ internal sealed class ExampleView : IAdminView
     public int ZnodeCount => 4;
     public int EphemeralCount => 3;
     public long ApproximateDataSize => 55;
+    public StateSize StateSize => new(5, 1, 44, 1000);
+    public StateSize StateLimits => new(100, 10, 2000, 4000);
     public int SessionCount => 3;
     public int ConnectionCount => 2;
     public int OutstandingRequests => 3;

@@ -95,7 +95,7 @@ public sealed class GapTests
     [Fact]
     public void Each_limit_that_the_data_exceed_is_named_with_its_key()
     {
-        var limits = new Limits { Znodes = 6, DataBytes = 10, PathDepth = 2, EphemeralsPerSession = 1, AclBytes = 1 };
+        var limits = new Limits { Znodes = 6, DataBytes = 10, PathDepth = 2, EphemeralsPerSession = 1, StateBytes = 1, ListBytes = 20 };
         var import = new FolderImport(["snapshot.0"], ["log.1"], new() { Limits = limits });
         import.Give(Snapshot());
         import.Give(new LogFile().Txn(1, OpCode.CreateSession, static writer => writer.Int(4000)).Create(2, "/a", 1)
@@ -104,7 +104,8 @@ public sealed class GapTests
             import.ExceededLimits,
             static note => Vectors.Says("8 znodes, but Quorate would allow 6. Set quorate.maxZnodes", note),
             static note => Vectors.Says("quorate.maxDataBytes", note),
-            static note => Vectors.Says("quorate.maxAclBytes", note),
+            static note => Vectors.Says("quorate.maxStateBytes", note),
+            static note => Vectors.Says("bytes in the list of /, but", note),
             static note => Vectors.Says("quorate.maxPathLevels", note),
             static note => Vectors.Says("quorate.maxEphemeralsPerSession", note));
     }

@@ -1,0 +1,66 @@
+using Quorate.Kernel;
+using Quorate.Kernel.Wire;
+using Quorate.Tests.Servers;
+
+namespace Quorate.Tests.Bounds;
+
+/// <summary>A program that fills the tree leaves room for the elections of others (kernel/docs/design.md#the-reserve).</summary>
+public class ReserveTests
+{
+    private const int Persistent = 0, Ephemeral = 1, Container = 4;
+
+    private static readonly Dictionary<string, Limits> Small = new()
+    {
+        ["quorate.maxZnodes"] = new() { Znodes = 320 },
+        ["quorate.maxDataBytes"] = new() { DataBytes = 2000 },
+        ["quorate.maxStateBytes"] = new() { StateBytes = 50_000 },
+    };
+
+    public static MatrixTheoryData<string, int> Leaks => new(Small.Keys, [Persistent, Ephemeral, Container]);
+
+    [Theory, MemberData(nameof(Leaks))]
+    public void After_a_leak_a_new_session_can_create_and_update_an_ephemeral(string key, int leaked)
+    {
+        var world = World.Serving(limits: Small[key]);
+        Fill(world, "/leak", leaked);
+        Assert.Contains(world.Notes, note => note.Contains(key, StringComparison.Ordinal));
+
+        var other = world.Client();
+        other.Create("/persistent").SendAll().Expect("create QuotaExceeded");
+        Create(other, "/container", Container).SendAll();
+        Assert.Equal(leaked != Container, world.Server.Machine.Tree.Find("/container"u8) >= 0);
+        other.Take();
+        other.Create("/large", new('x', 4096), flags: Ephemeral).SendAll().Expect("create QuotaExceeded");
+        other.Ephemeral("/ephemeral").Set("/ephemeral", "address").SendAll().Expect("create /ephemeral", "set v1");
+    }
+
+    [Fact]
+    public void The_reserve_ends_at_the_limit_and_a_new_session_can_still_delete()
+    {
+        var world = World.Serving(limits: new() { Znodes = 320 });
+        Fill(world, "/leak", Persistent);
+        Assert.Equal(310, world.Server.ZnodeCount);
+        Fill(world, "/container", Container);
+        Assert.Equal(315, world.Server.ZnodeCount);
+        Fill(world, "/ephemeral", Ephemeral);
+        Assert.Equal(320, world.Server.ZnodeCount);
+        world.Client().Delete("/leak0").SendAll().Expect("delete");
+    }
+
+    private static void Fill(World world, string prefix, int flags)
+    {
+        var client = world.Client();
+        for (var i = 0; i < 400; i++)
+            Create(client, $"{prefix}{i}", flags);
+        client.SendAll().Take();
+    }
+
+    private static WorldClient Create(WorldClient client, string path, int flags) =>
+        client.Request("create", flags == Container ? OpCode.CreateContainer : OpCode.Create, writer =>
+        {
+            writer.Buffer(System.Text.Encoding.UTF8.GetBytes(path));
+            writer.Buffer([]);
+            RequestFrames.Acl(writer, [(31, "world", "anyone")]);
+            writer.Int(flags);
+        });
+}
