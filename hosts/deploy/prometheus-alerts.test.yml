@@ -86,3 +86,31 @@ tests:
           - { labels: '{alertname="QuorateReloadRefused", instance="a"}', value: 1 }
           - { labels: '{alertname="QuorateSlowDisk", instance="a"}', value: 1 }
           - { labels: '{alertname="QuorateVoterMissing", instance="a"}', value: 1 }
+
+  - name: budgets that are nearly full
+    interval: 1m
+    input_series:
+      - { series: 'quorate_state_used_bytes{instance="a"}', values: '80x20' }
+      - { series: 'quorate_state_limit_bytes{instance="a"}', values: '100x20' }
+      - { series: 'quorate_state_used_bytes{instance="b"}', values: '79x20' }
+      - { series: 'quorate_state_limit_bytes{instance="b"}', values: '100x20' }
+      - { series: 'znode_count{instance="c"}', values: '90x20' }
+      - { series: 'quorate_znodes_limit{instance="c"}', values: '100x20' }
+      - { series: 'quorate_client_memory_lasting_bytes{job="full", instance="a"}', values: '80x20' }
+      - { series: 'quorate_client_memory_limit_bytes{job="full", instance="a"}', values: '100x20' }
+      - { series: 'quorate_client_memory_lasting_bytes{job="full", instance="b"}', values: '30x20' }
+      - { series: 'quorate_client_memory_limit_bytes{job="full", instance="b"}', values: '100x20' }
+      - { series: 'quorate_client_memory_lasting_bytes{job="roomy", instance="c"}', values: '50x20' }
+      - { series: 'quorate_client_memory_limit_bytes{job="roomy", instance="c"}', values: '100x20' }
+      - { series: 'quorate_client_memory_lasting_bytes{job="roomy", instance="d"}', values: '50x20' }
+      - { series: 'quorate_client_memory_limit_bytes{job="roomy", instance="d"}', values: '100x20' }
+      - { series: 'quorate_client_memory_lasting_bytes{job="single", instance="e"}', values: '50x20' }
+      - { series: 'quorate_client_memory_limit_bytes{job="single", instance="e"}', values: '100x20' }
+    promql_expr_test:
+      - expr: count by (alertname, job, instance) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - { labels: '{alertname="QuorateClientsNearLimit", job="full", instance="a"}', value: 1 }
+          - { labels: '{alertname="QuorateClientsNeedAllMembers", job="full"}', value: 1 }
+          - { labels: '{alertname="QuorateStateNearLimit", instance="a"}', value: 1 }
+          - { labels: '{alertname="QuorateStateNearLimit", instance="c"}', value: 1 }

@@ -105,6 +105,40 @@ groups:
           summary: "{{ $labels.instance }} keeps new connections waiting."
           description: Restart nothing. If it does not catch up, give the members more CPU, or find the clients that keep connecting.
 
+      - alert: QuorateStateNearLimit
+        expr: >-
+          quorate_state_used_bytes / quorate_state_limit_bytes >= 0.8
+          or znode_count / quorate_znodes_limit >= 0.8
+          or approximate_data_size / quorate_data_limit_bytes >= 0.8
+          or global_sessions / quorate_sessions_limit >= 0.8
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of a limit on the tree or on sessions."
+          description: quorate status names the limit. Look for a leak, or give all members more memory.
+
+      - alert: QuorateClientsNearLimit
+        expr: quorate_client_memory_lasting_bytes / quorate_client_memory_limit_bytes >= 0.8
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory for connections and watches."
+          description: Look for a client that leaks them, or give the member more memory.
+
+      - alert: QuorateClientsNeedAllMembers
+        expr: >-
+          sum by (job) (quorate_client_memory_lasting_bytes)
+          > sum by (job) (quorate_client_memory_limit_bytes) - max by (job) (quorate_client_memory_limit_bytes)
+          and count by (job) (quorate_client_memory_limit_bytes) > 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The connections and watches of {{ $labels.job }} would not fit on one member less.
+          description: Add an observer, or give the members more memory.
+
       - alert: QuorateCertificateExpires
         expr: quorate_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels:

@@ -60,6 +60,10 @@ internal sealed class HostReporter(
 
     public static StateSize LimitsOf(ServerOptions of) => StateSize.Of(ReplicatedLimits.Of(of.Limits));
 
+    /// <summary>Reads the memory of a server's clients; null until it has recovered. Kernel thread only.</summary>
+    public static ClientLoad? ClientLoadOf(Server server) =>
+        server.ClientBudget?.Usage is { } usage ? new(usage.Lasting, usage.Limit) : null;
+
     /// <summary>Looks up the hosts of the ports for the next <see cref="Examine"/>. It lasts as long as the name servers take.</summary>
     public Task CheckNames() => Task.WhenAll(ports.Select(static port => port.CheckName()));
 
@@ -101,7 +105,7 @@ internal sealed class HostReporter(
                 Describe(status);
             }
             var examined = await work;
-            status = examined is null ? null : await WithStrangers(examined);
+            status = examined is null ? null : await WithFactsOfKernel(examined);
         }
     }
 
@@ -157,13 +161,14 @@ internal sealed class HostReporter(
     private static long? FreeBytes(DataFolder folder) => new[] { folder.Path, folder.LogPath }.Min(FolderAccess.FreeBytes) / MiB * MiB;
 
     /// <summary>Adds the servers that call this one and are no members. They may call no other member.</summary>
-    private async Task<HostStatus?> WithStrangers(HostStatus status)
+    private async Task<HostStatus?> WithFactsOfKernel(HostStatus status)
     {
         try
         {
             return status with
             {
                 Foreign = await queries.Ask(static server => server.ReportEnsemble().OfOtherEnsemble.Select(id => (int)id.Value).ToArray()),
+                ClientLoad = await queries.Ask(ClientLoadOf),
                 Unlisted = [.. links!.UnlistedCalls().Select(static call => call.Id.Value)],
             };
         }

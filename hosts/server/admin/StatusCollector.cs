@@ -103,6 +103,7 @@ internal sealed class StatusCollector(
             server.MemberList, server.SessionCount, server.GuessableSessionCount, server.ZnodeCount, server.WritesAreStopped));
         await Refresh(report);
         var (own, used) = await ExamineMachine();
+        own = own with { ClientLoad = await queries.Ask(HostReporter.ClientLoadOf) };
         var status = Read(report, own) with { Sessions = sessions, GuessableSessions = guessable, Znodes = znodes, UsedBytes = used };
         var explained = status.Members.Select(member => member with { LastAttempt = MemberRules.LastAttempt(member, status) });
         status = status with { Members = await Task.WhenAll(explained.Select(WithLink)) };
@@ -130,6 +131,9 @@ internal sealed class StatusCollector(
             SettingRules.RefusedSecret(status.Members),
             .. SettingRules.Differences(status.Members),
             .. EnsembleRules.JudgeLimits(report.Used, report.Limits, status.Members, nextLimits),
+            .. CapacityRules.JudgeState(report.Used, report.Limits),
+            .. CapacityRules.JudgeClients(status.Members),
+            CapacityRules.JudgeLossOfMember(status.Members),
             isStopped ? EnsembleRules.WritesStopped() : null,
             // With a problem on this machine, the configuration may not have been read again.
             ofMachine.Count == 0 ? AtThisServer(FindOutdatedLines(next, list)) : null,

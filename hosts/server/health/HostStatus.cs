@@ -25,6 +25,9 @@ internal sealed record HostStatus(
     IReadOnlyList<ContactAttempt>? Attempts = null, IReadOnlyList<int>? Foreign = null, IReadOnlyList<int>? Unlisted = null,
     string? AppliedClients = null)
 {
+    /// <summary>The memory of its clients; null until it has recovered.</summary>
+    public ClientLoad? ClientLoad { get; init; }
+
     /// <summary>Whether its port without TLS, if it has one, is open at the client address of its line in the member list.</summary>
     public bool ListensAt(string listed) =>
         Clients is null || ((AppliedClients ?? listed) == listed && MemberListPorts.IsBoundAt(Clients, listed));

@@ -13,6 +13,9 @@ internal static class ProblemKinds
     public static readonly ProblemKind NoLeader = new("no-leader", Severity.Error);
     public static readonly ProblemKind StrangerCalls = new("stranger-calls", Severity.Error);
     public static readonly ProblemKind LimitReached = new("limit-reached", Severity.Error);
+    public static readonly ProblemKind StateNearLimit = new("state-near-limit", Severity.Note);
+    public static readonly ProblemKind ClientsNearLimit = new("clients-near-limit", Severity.Note);
+    public static readonly ProblemKind ClientsNeedAllMembers = new("clients-need-all-members", Severity.Note);
     public static readonly ProblemKind WritesStopped = new("writes-stopped", Severity.Error);
 
     // A member, as the others see it

@@ -29,7 +29,7 @@ public sealed partial class AlertTests
     private static readonly string[] OfEnsembles =
     [
         "QuorateFrequentElections", "QuorateMemberBehind", "QuorateMemberDown", "QuorateMembersNotConnected", "QuorateNotServing",
-        "QuorateVoterMissing",
+        "QuorateVoterMissing", "QuorateStateNearLimit", "QuorateClientsNearLimit", "QuorateClientsNeedAllMembers",
     ];
 
     /// <summary>The rules as they are shipped, except that a trouble need not last for minutes.</summary>
@@ -76,6 +76,44 @@ public sealed partial class AlertTests
         async Task<bool> Fires(string name) => (await prometheus.Query($"ALERTS{{alertname=~\"{name}\"}}", cancel)).Count > 0;
 
         Task Expect(string name) => trio.Until(() => Fires(name), $"{name} fires", cancel);
+    }
+
+    [Fact(Timeout = 600_000)]
+    public async Task Budgets_that_are_nearly_full_fire_alerts_and_are_notes_in_a_green_status()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        Tools.NeedPrometheus();
+        await using var trio = Trio.OfQuorate(Trio.KeepsLeader);
+        foreach (var member in trio.Members)
+        {
+            member.Configure("quorate.maxStateBytes", $"{1 << 20}");
+            member.Configure("quorate.maxClientBytes", $"{4 << 20}");
+        }
+        var targets = trio.Members.Select(OpenMetrics).ToArray();
+        await trio.Start(cancel);
+        using var prometheus = new PrometheusProcess("quorate", targets, Rules);
+        using var first = await RawClient.Connect(trio.Members[0], 60_000, cancel);
+        using var second = await RawClient.Connect(trio.Members[1], 60_000, cancel);
+        using var third = await RawClient.Connect(trio.Members[2], 60_000, cancel);
+        RawClient[] clients = [first, second, third];
+        await first.Create("/large", new byte[900_000], 0, cancel);
+        foreach (var client in clients)
+            for (var i = 0; i < 27; i++)
+                await client.Watch($"/{i}{new string('x', 100_000)}", cancel);
+
+        string[] alerts = ["QuorateStateNearLimit", "QuorateClientsNearLimit", "QuorateClientsNeedAllMembers"];
+        string[] notes = ["state-near-limit", "clients-near-limit", "clients-need-all-members"];
+        await trio.Until(
+            async () =>
+            {
+                await Task.WhenAll(clients.Select(client => client.Exists("/", cancel)));   // keeps the sessions
+                var firing = (await prometheus.Query("ALERTS", cancel)).Select(static alert => alert["alertname"]);
+                if (alerts.Except(firing).Any())
+                    return false;
+                var (code, status, _) = await QuorateProcess.Run(cancel, "status", trio.Members[0].Data, "--json");
+                return code == 0 && notes.All(note => status.Contains(note, StringComparison.Ordinal));
+            },
+            "all budgets are announced", cancel);
     }
 
     [Fact(Timeout = 600_000)]

@@ -77,6 +77,10 @@ internal sealed class RawClient : IDisposable
     public async Task<RawReply> Exists(string path, CancellationToken cancel) =>
         await Call(3, new JuteBytes().Text(path).Bool(false), cancel);
 
+    /// <summary>Sets a watch with exists.</summary>
+    public async Task<RawReply> Watch(string path, CancellationToken cancel) =>
+        await Call(3, new JuteBytes().Text(path).Bool(true), cancel);
+
     public async Task<RawReply> Get(string path, CancellationToken cancel) => await Call(4, new JuteBytes().Text(path).Bool(false), cancel);
 
     public async Task<RawReply> Children(string path, CancellationToken cancel) =>

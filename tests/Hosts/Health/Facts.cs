@@ -24,6 +24,10 @@ internal static class Facts
     public static MemberStatus[] WithSettings(params Dictionary<string, string>[] settings) =>
         [.. settings.Select(static (own, i) => Member(i + 1, "follower") with { Host = new(null, null, [], Settings: own) })];
 
+    /// <summary>Returns a member for each load of clients.</summary>
+    public static MemberStatus[] WithLoads(params ClientLoad[] loads) =>
+        [.. loads.Select(static (load, i) => Member(i + 1, "follower") with { Host = new(null, null, []) { ClientLoad = load } })];
+
     private static MemberStatus Member(int id, string mode) => new()
     {
         Id = id,

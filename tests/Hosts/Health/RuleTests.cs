@@ -19,6 +19,13 @@ public sealed class RuleTests
     }
 
     [Fact]
+    public void Clients_that_just_fit_on_the_other_members_or_have_a_single_server_cause_no_note()
+    {
+        Assert.Null(CapacityRules.JudgeLossOfMember(Facts.WithLoads(new(70, 100), new(70, 100), new(60, 100))));
+        Assert.Null(CapacityRules.JudgeLossOfMember(Facts.WithLoads(new ClientLoad(70, 100))));
+    }
+
+    [Fact]
     public void A_leader_that_has_just_lost_its_majority_advises_no_change_of_the_members()
     {
         var status = Facts.WithSecond(Facts.Follower with { HasOtherDisk = true });

@@ -1,0 +1,49 @@
+using Quorate.Kernel.Machines;
+
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>What the connections and watches of a member take, and from where on it refuses more, in bytes.</summary>
+internal readonly record struct ClientLoad(long Bytes, long LimitBytes);
+
+/// <summary>The rules that announce a full budget before it refuses clients. They find only notes.</summary>
+internal static class CapacityRules
+{
+    private const int NearPercent = 80;
+
+    /// <summary>Finds the limits on the state that are near. One that is reached is a problem of its own.</summary>
+    public static IEnumerable<Problem> JudgeState(StateSize used, StateSize limits) =>
+        from use in used.Against(limits).Except(used.Reached(limits))
+        where IsNear(use.Used, use.Limit)
+        select ProblemKinds.StateNearLimit.With(
+            $"{use.Key} is {use.Limit}, and {100 * use.Used / use.Limit} % are in use.",
+            "Look for a leak, or give all members more room.");
+
+    /// <summary>Finds the members whose memory for clients is nearly full.</summary>
+    public static IEnumerable<Problem> JudgeClients(IEnumerable<MemberStatus> members)
+    {
+        foreach (var member in members)
+            if (member.Host?.ClientLoad is { } load && IsNear(load.Bytes, load.LimitBytes))
+                yield return ProblemKinds.ClientsNearLimit.At(
+                    member.Id,
+                    $"Connections and watches take {100 * load.Bytes / load.LimitBytes} % of their memory at member {member.Id}.",
+                    "Look for a client that leaks them, or give the member more memory.");
+    }
+
+    /// <summary>Judges whether the clients of all serving members would fit without the member that has the most room.</summary>
+    public static Problem? JudgeLossOfMember(IEnumerable<MemberStatus> members)
+    {
+        var serving = members.Where(static member => member.Mode is "leader" or "follower" or "observer").ToList();
+        var loads = serving.Select(static member => member.Host?.ClientLoad).OfType<ClientLoad>().ToList();
+        if (loads.Count < 2 || loads.Count < serving.Count)
+            return null;
+        var needed = loads.Sum(static load => load.Bytes);
+        var room = loads.Sum(static load => load.LimitBytes) - loads.Max(static load => load.LimitBytes);
+        if (needed <= room)
+            return null;
+        return ProblemKinds.ClientsNeedAllMembers.With(
+            $"Connections and watches take {needed} bytes, and with one member less there is room for {room}.",
+            "Add an observer, or give the members more memory.");
+    }
+
+    private static bool IsNear(long used, long limit) => limit > 0 && used >= limit * (NearPercent / 100.0);
+}
