@@ -10,7 +10,7 @@ public sealed record ServerOptions
     /// The limits of the server. By default they depend on the memory that this process may use. To change one of them, copy the default
     /// values: <c>options with { Limits = options.Limits with { Znodes = 1000 } }</c>.
     /// </summary>
-    public Limits Limits { get; init; } = MemoryBasedLimits.Apply(new(), MemoryBasedLimits.Available);
+    public Limits Limits { get; init; } = MemoryBudgets.Apply(new(), MemoryBudgets.Available);
 
     /// <summary>The folder of the data.</summary>
     public string DataDir { get; init; } = "data";

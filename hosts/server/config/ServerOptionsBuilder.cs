@@ -173,7 +173,7 @@ internal sealed class ServerOptionsBuilder
     private Limits BuildLimits()
     {
         var frame = FrameBytes ?? new Limits().FrameBytes;
-        var limits = MemoryBasedLimits.Apply(new() { FrameBytes = frame }, MemoryBasedLimits.Available);
+        var limits = MemoryBudgets.Apply(new() { FrameBytes = frame }, MemoryBudgets.Available);
         limits = Audit ? limits with { UncommittedBytes = LogPacer.UncommittedBytes } : limits;
         foreach (var change in LimitChanges)
             limits = change(limits);

@@ -276,7 +276,7 @@ public class ZooConfigTests
     public void Limits_on_memory_depend_on_the_memory_by_default()
     {
         const long Memory = 256 << 20;
-        var (limits, most) = (MemoryBasedLimits.Apply(new(), Memory), new Limits());
+        var (limits, most) = (MemoryBudgets.Apply(new(), Memory), new Limits());
         Assert.InRange(limits.StateBytes + limits.ClientBytes + limits.UncommittedBytes, 1, Memory * 2 / 3);
         Assert.True(limits.Sessions < most.Sessions);
         Assert.Equal(new ServerOptions().Limits, Read(Least).Limits);

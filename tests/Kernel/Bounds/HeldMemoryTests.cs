@@ -134,7 +134,7 @@ public class HeldMemoryTests(ITestOutputHelper output)
     [InlineData(256, 220_000), InlineData(512, 500_000), InlineData(1024, 1_000_000), InlineData(4096, 4_400_000)]
     public void A_container_admits_the_znodes_that_the_guide_names(long mebibytes, int znodes)
     {
-        var limits = MemoryBasedLimits.Apply(new(), (mebibytes << 20) * 3 / 4);
+        var limits = MemoryBudgets.Apply(new(), (mebibytes << 20) * 3 / 4);
         Assert.InRange(StateBudget.BytesOf(znodes, 130L * znodes, aclBytes: 0), 0, StateBudget.Usable(limits.StateBytes));
         Assert.InRange(znodes, 0, StateBudget.Usable(limits.Znodes));
     }
@@ -146,7 +146,7 @@ public class HeldMemoryTests(ITestOutputHelper output)
     public void Both_default_budgets_fit_into_the_heap_when_they_are_full(long mebibytes)
     {
         const int SessionBytes = 200, RuntimeBytes = 20 << 20;
-        var limits = MemoryBasedLimits.Apply(new(), mebibytes << 20);
+        var limits = MemoryBudgets.Apply(new(), mebibytes << 20);
         var state = MemoryHistory.TreeBound(limits) + (long)SessionBytes * limits.Sessions;
         var log = limits.LogRingBytes + limits.UncommittedBytes + limits.QueuedRequestBytes;
         Assert.InRange(state + limits.ClientBytes * 9 / 8 + log + RuntimeBytes, 0, mebibytes << 20);

@@ -68,7 +68,7 @@ internal sealed class MemoryHistory
     /// <summary>The bound of the effects: what the driver lets collect, and the largest answer, which is that to a setWatches.</summary>
     private const int EffectBytes = (4 << 20) + 8 * Frame;
 
-    private static readonly Limits Limits = MemoryBasedLimits.Apply(new() { FrameBytes = Frame }, available: 64 << 20);
+    private static readonly Limits Limits = MemoryBudgets.Apply(new() { FrameBytes = Frame }, available: 64 << 20);
 
     /// <summary>The largest write: what is in flight, the overflow, the record that reaches each of them, and a chunk.</summary>
     private static readonly long SnapshotBytes = Limits.SnapshotBytesInFlight + TreeCursor.OverflowBytes + 3 * Frame;

@@ -5,7 +5,7 @@ namespace Quorate.Hosts.Tcp;
 /// The available memory is that of the machine or the container, or <c>DOTNET_GCHeapHardLimit</c>. The tree can hold 1.4 times what it
 /// counts. The parts are chosen so that all fit even then (kernel/docs/design.md#memory).
 /// </remarks>
-internal static class MemoryBasedLimits
+internal static class MemoryBudgets
 {
     /// <summary>The bytes for the runtime, and for buffers that hold a few requests however small the memory is.</summary>
     private const long Reserved = 40 << 20;
