@@ -62,6 +62,12 @@ internal enum Mutants
     [Planted("S-11", 3, "A received snapshot is installed before the superblock names it.")]
     SnapshotInMemoryOnly,
 
+    [Planted("One state at a time", 3, "A member that has released its state does not read the end of the received snapshot.")]
+    SnapshotLoadedInPart,
+
+    [Planted("The reserve", 1, "Persistent znodes may use the reserve.")]
+    ReserveOpenToAll,
+
     [Planted("S-30, Damaged members", 3, "A member with a damaged journal votes and acknowledges as if it were intact.")]
     DamageForgotten,
 
