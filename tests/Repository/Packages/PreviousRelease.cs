@@ -6,11 +6,11 @@ namespace Quorate.Tests.Packages;
 internal static class PreviousRelease
 {
     /// <summary>The newest format version that the previous release supports.</summary>
-    public const uint Format = 3;
+    public const uint Format = 5;
 
     /// <summary>
-    /// The commit of the previous release. Each release replaces it with its own. There is none yet, so a commit of the main branch with
-    /// the previous format version takes its place.
+    /// The commit of the previous release. Each release replaces it with its own. There is none yet, so a commit of the main branch takes
+    /// its place, and is built with <see cref="Format"/> as its newest version.
     /// </summary>
     private const string Commit = "d4e5adfc22c7fb865cd2b551c050346c3df3e5cb";
 
@@ -28,6 +28,10 @@ internal static class PreviousRelease
         var (code, output) = await Git("archive", "--output", sources["sources.tar"], Commit);
         Assert.True(code == 0, output);
         await TarFile.ExtractToDirectoryAsync(sources["sources.tar"], sources.Path, overwriteFiles: false, cancel);
+        var versions = sources["kernel/server/storage/FormatVersion.cs"];
+        var source = await File.ReadAllTextAsync(versions, cancel);
+        source = source.Replace($"Newest = {Format + 1};", $"Newest = {Format};", StringComparison.Ordinal);
+        await File.WriteAllTextAsync(versions, source, cancel);
         await DotnetCommand.Run(sources.Path, cancel, "publish", "hosts/quorate", "-v", "q", "-p:RunAnalyzers=false", "-o", folder);
         return command;
 
