@@ -32,7 +32,7 @@ public sealed class MemoryTests
                 else
                     Assert.Equal(QuotaExceeded, error);
         }
-        Assert.InRange(held.Count, 45, 60);   // a fifth of the memory, less what the runtime needs
+        Assert.InRange(held.Count, 100, 108);   // 5/12 of the memory that the runtime leaves, less the reserve
         for (var round = 1; round <= 2; round++)
         {
             await server.Kill();

@@ -250,7 +250,7 @@ public class ZooConfigTests
             nameof(Limits.InflightFrames), nameof(Limits.InflightBytes), nameof(Limits.SnapshotBytesInFlight), nameof(Limits.ZxidCounter),
             nameof(Limits.CachedListBytes), nameof(Limits.PacedWatchers), nameof(Limits.PacedBytesPerSecond),
             nameof(Limits.FirstSequenceNumber), nameof(Limits.WriteWindowFloor), nameof(Limits.ConnectionBytes),
-            nameof(Limits.QueuedRequestBytes),
+            nameof(Limits.QueuedRequestBytes), nameof(Limits.HoldsOneState),
             nameof(Limits.EntriesPerBatch), nameof(Limits.WorkPerBatch), nameof(Limits.AnswerBytesPerBatch), nameof(Limits.ReadWindowMax),
         ];
         var limits = typeof(Limits).GetProperties(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)
