@@ -248,6 +248,14 @@ public sealed partial class ZooClient
         return operation;
     }
 
+    /// <summary>Returns about 1 MiB of the names of the children. The Stat tells whether there are more. ZooKeeper returns all.</summary>
+    internal ValueTask<ZnodeChildren> GetFirstChildrenAsync(string path, CancellationToken cancellationToken)
+    {
+        var operation = Listing(path, watch: false);
+        operation.Record.Append(ReadRequest.FirstChildren);
+        return Begin(operation, cancellationToken);
+    }
+
     /// <summary>Creates a container and its ancestors, unless they exist. They may be deleted soon, so call this before each use.</summary>
     /// <exception cref="ConnectionLossException">A request has timed out. A container that it may have made is harmless.</exception>
     internal async Task EnsureContainers(string path, CancellationToken cancellationToken)

@@ -3,7 +3,8 @@ namespace Quorate.Cli.Data;
 /// <summary>The deletion of a znode with everything below it.</summary>
 /// <remarks>
 /// A small subtree is deleted in one transaction. A large subtree needs several, so the server is first asked whether it would refuse
-/// any of them. After that, only another client or a failure can stop the deletion halfway.
+/// any of them. After that, only another client or a failure can stop the deletion halfway. A huge subtree is read, checked
+/// and deleted in portions, because neither a reply nor the memory beside a full server could hold all its names.
 /// </remarks>
 internal sealed class SubtreeDeletion(ZooClient client, string root, int version, DataOutput output, CancellationToken cancel)
 {
@@ -25,11 +26,9 @@ internal sealed class SubtreeDeletion(ZooClient client, string root, int version
         for (var attempt = 1; ; attempt++)
             try
             {
-                var paths = await ReadLeavesFirst();
-                var batches = Batches(paths).ToList();
-                if (batches.Count > 1)
-                    await CheckVersionAndPermissions(paths);
-                await CommitAll(batches, total: _deleted + paths.Count);
+                var isComplete = false;
+                while (!isComplete)
+                    isComplete = await DeletePortion();
                 return _deleted;
             }
             catch (TransactionFailedException e) when (e.Code is ErrorCode.NotEmpty or ErrorCode.NoNode && attempt < AttemptsMax)
@@ -42,37 +41,48 @@ internal sealed class SubtreeDeletion(ZooClient client, string root, int version
             }
     }
 
-    private async Task<List<string>> ReadLeavesFirst()
+    /// <summary>Reads and deletes as much as a portion holds. Returns whether that was all.</summary>
+    private async Task<bool> DeletePortion()
     {
-        var paths = new List<string>();
-        var unread = new Queue<string>([root]);
-        var reads = new Queue<(string Path, Task<IReadOnlyList<string>?> Names)>();
-        while (unread.Count > 0 || reads.Count > 0)
-        {
-            while (reads.Count < RequestsAtOnce && unread.TryDequeue(out var next))
-                reads.Enqueue((next, ReadNames(next)));
-            var (path, read) = reads.Dequeue();
-            if (await read is not { } names)
-                continue;
-            paths.Add(path);
-            foreach (var name in names)
-                unread.Enqueue($"{path}/{name}");
-        }
-        paths.Reverse();
-        return paths;
+        var portion = new Portion();
+        var isComplete = await ReadLeavesFirst(root, portion);
+        var batches = Batches(portion.Paths).ToList();
+        if (batches.Count > 1 || !isComplete)
+            await CheckVersionAndPermissions([.. portion.Paths, root]);
+        var left = isComplete ? portion.Paths.Count : 1 + await client.CountDescendantsAsync(root, cancel);
+        await CommitAll(batches, total: _deleted + left);
+        return isComplete;
     }
 
-    /// <summary>Returns the names of the children; null if another client has deleted the znode since its parent was read.</summary>
-    private async Task<IReadOnlyList<string>?> ReadNames(string path)
+    /// <summary>Adds the descendants of a znode, and then the znode. Returns false if a part of them is left for later.</summary>
+    private async Task<bool> ReadLeavesFirst(string path, Portion portion)
     {
+        ZnodeChildren children;
         try
         {
-            return (await client.GetChildrenAsync(path, cancel)).Names;
+            children = await client.GetFirstChildrenAsync(path, cancel);
         }
         catch (NoNodeException) when (path != root)
         {
-            return null;
+            return true;   // deleted since its parent was read
         }
+        foreach (var some in children.Names.Reverse().Select(name => $"{path}/{name}").Chunk(RequestsAtOnce))
+        {
+            if (portion.IsFull)
+                return false;
+            var stats = await Task.WhenAll(some.Select(child => client.ExistsAsync(child, cancel).AsTask()));
+            foreach (var (child, stat) in some.Zip(stats))
+            {
+                if (stat is { NumChildren: 0 })
+                    portion.Add(child);
+                else if (!await ReadLeavesFirst(child, portion))
+                    return false;
+            }
+        }
+        if (children.Names.Count < children.Stat.NumChildren)
+            return false;
+        portion.Add(path);
+        return true;
     }
 
     private async Task CommitAll(List<List<string>> batches, int total)
@@ -152,4 +162,22 @@ internal sealed class SubtreeDeletion(ZooClient client, string root, int version
     }
 
     private int VersionOf(string path) => path == root ? version : ZooClient.AnyVersion;
+
+    /// <summary>The paths to delete next, each after its descendants.</summary>
+    private sealed class Portion
+    {
+        private const int PathsMax = 100_000, CharactersMax = 8 << 20;
+
+        private long _characters;
+
+        public List<string> Paths { get; } = [];
+
+        public bool IsFull => Paths.Count >= PathsMax || _characters >= CharactersMax;
+
+        public void Add(string path)
+        {
+            Paths.Add(path);
+            _characters += path.Length;
+        }
+    }
 }

@@ -17,6 +17,8 @@ internal sealed class Reads(
 
     private readonly Access _access = new();
 
+    private int FirstChildrenBytes => Math.Min(limits.ShortListBytes, 1 << 20);
+
     private ExceededLimit ListLimit => new("quorate.maxListBytes", limits.ListBytes);
 
     private ExceededLimit ShortListLimit =>
@@ -60,6 +62,8 @@ internal sealed class Reads(
             return 0;
         if (op == OpCode.GetData)
             return machine.Tree.DataOf(slot, out _).Length;
+        if (IsCutShort(slot, request, reader.Rest))
+            return FirstChildrenBytes;
         var bytes = machine.Tree.ListBytesOf(slot);
         if (bytes <= limits.ShortListBytes)
             return bytes;
@@ -136,6 +140,8 @@ internal sealed class Reads(
         if (error != ErrorCode.Ok)
             return error;
         var isList = op != OpCode.GetData;
+        if (isList && IsCutShort(slot, request, reader.Rest))
+            return WriteFirstChildren(slot, op, writer);
         if (isList && HasListAbove(slot, limits.ListBytes))
             return Refuse(connection, ListLimit);
         if (isList && HasListAbove(slot, limits.ShortListBytes) && HasListAbove(slot, (budget.Free + cache.HeldBytes) / CopiesOfLongList))
@@ -145,6 +151,29 @@ internal sealed class Reads(
             machine.Tree.StatOf(slot).Write(writer);
         if (request.Watch)
             arming = isList ? WatchKinds.Child : WatchKinds.Data;
+        return ErrorCode.Ok;
+    }
+
+    /// <summary>Whether a request asks for only the first children, and there are more. So any directory can be emptied.</summary>
+    private bool IsCutShort(int slot, ReadRequest request, ReadOnlySpan<byte> afterRecord) =>
+        afterRecord.SequenceEqual(ReadRequest.FirstChildren) && !request.Watch && HasListAbove(slot, FirstChildrenBytes);
+
+    private ErrorCode WriteFirstChildren(int slot, OpCode op, JuteWriter writer)
+    {
+        var tree = machine.Tree;
+        var count = 0;
+        var end = tree.FirstChild(slot);
+        for (var bytes = 0; end != Tree.None && bytes < FirstChildrenBytes; end = tree.NextSibling(end))
+        {
+            _access.Work.Visit();
+            bytes += sizeof(int) + tree.NameOf(end).Length;
+            count++;
+        }
+        writer.Int(count);
+        for (var child = tree.FirstChild(slot); child != end; child = tree.NextSibling(child))
+            writer.Buffer(tree.NameOf(child));
+        if (op != OpCode.GetChildren)
+            tree.StatOf(slot).Write(writer);
         return ErrorCode.Ok;
     }
 

@@ -63,10 +63,18 @@ public sealed class RefusedCommandTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_long_delete_shows_its_progress()
+    public async Task A_directory_that_is_too_long_to_list_is_deleted_with_progress()
     {
-        await CreateChildren("/app", 10_100);
-        Assert.Equal((0, "Deleted 10101 znodes.\n", "Deleted 10000 of 10101 znodes.\n"), await Run("delete -r /app"));
+        await _client.DisposeAsync();
+        await _server.Kill();
+        _server.Configure("quorate.maxListBytes", "20000");
+        await Start();
+        await CreateChildren("/app/leak", 10_600);
+        await Assert.ThrowsAnyAsync<ZooException>(async () => await _client.GetChildrenAsync("/app/leak", Cancel));
+
+        var (code, output, errors) = await Run("delete -r /app");
+        Assert.Matches(@"^Deleted 10\d{3} of 10602 znodes\.\n$", errors);
+        Assert.Equal((0, "Deleted 10602 znodes.\n"), (code, output));
         Assert.Null(await _client.ExistsAsync("/app", TestContext.Current.CancellationToken));
     }
 
