@@ -12,7 +12,7 @@ internal static class PreviousRelease
     /// The commit of the previous release. Each release replaces it with its own. There is none yet, so a commit of the main branch takes
     /// its place, and is built with <see cref="Format"/> as its newest version.
     /// </summary>
-    private const string Commit = "d4e5adfc22c7fb865cd2b551c050346c3df3e5cb";
+    private const string Commit = "7de41a953ef3aca9a58dff48e8c8b38ef8911e96";
 
     /// <summary>Builds the command quorate, unless an earlier run has done that, and returns its path.</summary>
     public static async Task<string> Build(CancellationToken cancel)
