@@ -51,6 +51,7 @@ internal sealed class Cutovers(World world) : IEventTarget
         _tellCheckers = () =>
         {
             History.Restored(copy.Zxid, reader.Machine.Zxid);
+            History.BeginsAt(reader.Machine.Zxid);
             world.Checkers.CutOver(copy.Index, losesWrites: true);
         };
     }
@@ -100,6 +101,7 @@ internal sealed class Cutovers(World world) : IEventTarget
             // The model keeps its newest tree, whatever the export has.
             if (endsSessions)
                 History.Restored(History.Zxid, deletions);
+            History.BeginsAt(export.Summary!.LastZxid);
             world.Checkers.CutOver(FolderImport.Index, losesWrites: endsSessions);
         };
     }
