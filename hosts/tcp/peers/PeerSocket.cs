@@ -60,10 +60,12 @@ internal sealed class PeerSocket(ServerId id, ulong processId, string remoteAddr
         }
         finally
         {
+            // The reason is settled before the peer sees the end, since its next connection would give another reason.
+            why = _endReason ?? why;
             transport.Dispose();
             services.Mailbox.PutUrgent(QueuedInput.Of(InputKind.PeerDisconnected, Id, this));
             HostMeters.PeerLinks.Add(-1);
-            HostLog.PeerLinkEnded(services.Log, isFault ? LogLevel.Warning : LogLevel.Information, Id, RemoteAddress, _endReason ?? why);
+            HostLog.PeerLinkEnded(services.Log, isFault ? LogLevel.Warning : LogLevel.Information, Id, RemoteAddress, why);
             _ended.SetResult();
         }
     }
