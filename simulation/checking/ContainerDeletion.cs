@@ -18,6 +18,13 @@ internal sealed class ContainerDeletion(CommittedHistory history, ServiceRules r
         Report($"Member {entry.Origin} deletes {entry.Path} in entry {entry.Index}, but it is no container or TTL znode that is due.");
     }
 
-    private bool IsDue(Znode znode, long age) => znode.Kind == ZnodeKind.Ttl ? age > znode.Ttl : znode.Kind == ZnodeKind.Container
-        && (znode.Creates > 0 || (rules.Settings.ContainerNeverUsed.TotalMilliseconds is > 0 and var unused && age > unused));
+    private bool IsDue(Znode znode, long age)
+    {
+        if (znode.Kind == ZnodeKind.Ttl)
+            return age > znode.Ttl;
+        var wasUsed = znode.Creates > CommittedHistory.Model.FirstSequenceNumber;
+        var unusedAgeMax = rules.Settings.ContainerNeverUsed.TotalMilliseconds;
+        var isTooOld = unusedAgeMax > 0 && age > unusedAgeMax;
+        return znode.Kind == ZnodeKind.Container && (wasUsed || isTooOld);
+    }
 }
