@@ -113,8 +113,22 @@ internal sealed class ZooKeeperHistory
     private void CloseSession(SessionId session)
     {
         var entry = NewEntry(CommandKind.ExpireSession, session);
+        string[] ephemerals = [.. Model.FindSession(session, Model.Zxid)!.Ephemerals];
         Model.Apply(entry);
-        Log(entry, OpCode.CloseSession, static _ => { });
+        Log(entry, OpCode.CloseSession, record => WriteEphemerals(record, ephemerals));
+    }
+
+    /// <summary>
+    /// Writes the paths that ZooKeeper has logged with the end of a session since 3.6. Without them, a snapshot that is written meanwhile
+    /// can leave a parent with a wrong pzxid for good, in ZooKeeper too (ZOOKEEPER-3145).
+    /// </summary>
+    private static void WriteEphemerals(JuteWriter record, string[] paths)
+    {
+        if (paths.Length == 0)
+            return;   // the record of earlier versions
+        record.Int(paths.Length);
+        foreach (var path in paths)
+            record.Buffer(Encoding.UTF8.GetBytes(path));
     }
 
     private void Write(SessionId session, Request request)
