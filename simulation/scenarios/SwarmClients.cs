@@ -84,13 +84,15 @@ internal static class SwarmClients
                 PathDepth = Pick(ref chance, 8, limits.PathDepth),
                 AclEntries = Pick(ref chance, 3, 12, limits.AclEntries, limits.AclEntries),
                 BytesPerAcl = Pick(ref chance, 100 + chance.Below(250), limits.BytesPerAcl, limits.BytesPerAcl),
-                StateBytes = Pick(ref chance, OnSingleServer(3000 + 8 * chance.Below(800)), limits.StateBytes, limits.StateBytes),
+                StateBytes = Pick(ref chance, IfTreeMayFill(3000 + 8 * chance.Below(800)), limits.StateBytes, limits.StateBytes),
                 AclEntriesPerTransaction = Pick(ref chance, 1, limits.AclEntriesPerTransaction),
             },
         };
 
         // The model does not know the size of the member list, which is empty on a single server.
-        long OnSingleServer(long stateBytes) => scenario.Servers == 1 ? stateBytes : limits.StateBytes;
+        // And a lock or a registration cannot finish in a tree whose reserve is smaller than a znode.
+        long IfTreeMayFill(long stateBytes) =>
+            scenario.Servers == 1 && scenario.Clients.All(ToleratesRefusals) ? stateBytes : limits.StateBytes;
     }
 
     private static Scenario WithRestrictions(Scenario scenario)
