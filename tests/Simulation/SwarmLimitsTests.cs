@@ -25,8 +25,13 @@ public sealed class SwarmLimitsTests
     {
         var drawn = Enumerable.Range(1, 2000).Select(static seed => Swarm.Expand((ulong)seed).Limits).ToList();
         var limits = typeof(Limits).GetProperties(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic);
-        var constant = limits.Where(limit => limit.CanWrite && !drawn.Exists(it =>
-            Comparer<object>.Default.Compare(limit.GetValue(it), limit.GetValue(Scenario.SmallLimits)) < 0));
+        var constant = limits.Where(limit => limit.CanWrite && !drawn.Exists(it => IsTighter(limit, it)));
         Assert.Empty(constant.Select(static limit => limit.Name).Except(NotDrawn));
+    }
+
+    private static bool IsTighter(PropertyInfo limit, Limits drawn)
+    {
+        var order = Comparer<object>.Default.Compare(limit.GetValue(drawn), limit.GetValue(Scenario.SmallLimits));
+        return limit.PropertyType == typeof(bool) ? order > 0 : order < 0;
     }
 }

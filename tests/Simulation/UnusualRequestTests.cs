@@ -8,7 +8,7 @@ public class UnusualRequestTests
 {
     [Theory]
     [InlineData("quotas", "settings enforceQuota=yes", ErrorCode.QuotaExceeded)]
-    [InlineData("acls", "limits aclBytes=500", ErrorCode.QuotaExceeded)]
+    [InlineData("acls", "members 1\nlimits stateBytes=3000", ErrorCode.QuotaExceeded)]
     [InlineData("extremes", "limits listBytes=20", ErrorCode.SystemError)]
     [InlineData("raw", "settings sasl=yes", ErrorCode.MarshallingError)]
     [InlineData("raw", "settings requiredSchemes=sasl,digest", ErrorCode.SessionClosedRequireSaslAuth)]
