@@ -95,6 +95,33 @@ internal static class Tools
         return new(line[0], line[1..]) { RedirectStandardOutput = true, RedirectStandardError = true };
     }
 
+    /// <summary>Returns how to run a Java source file that uses Curator. Skips the test without Curator.</summary>
+    public static ProcessStartInfo StartOfCurator(string source)
+    {
+        NeedCurator();
+        const string Jars = $"{JarFolder}/curator-recipes.jar:{JarFolder}/zookeeper.jar:{JarFolder}/slf4j-nop.jar";
+        return new(Java!, ["-XX:TieredStopAtLevel=1", "-cp", Jars, source]);
+    }
+
+    /// <summary>Returns how to run the go command with Debian's libraries. Skips the test without ZooKeeper's client for Go.</summary>
+    public static ProcessStartInfo StartOfGo(string cacheFolder, params string[] arguments)
+    {
+        NeedGoClient();
+        return new(Go!, arguments)
+        {
+            Environment = { ["GO111MODULE"] = "off", ["GOFLAGS"] = "", ["GOPATH"] = GoFolder, ["GOCACHE"] = cacheFolder },
+        };
+    }
+
+    /// <summary>Returns how to run a JavaScript file. Skips the test without ZooKeeper's client for Node.js.</summary>
+    public static ProcessStartInfo StartOfNode(string source)
+    {
+        var node = Candidates("node").FirstOrDefault();
+        var modules = Path.Combine(InCache("node-zookeeper-client-1.1.3"), "node_modules");
+        Need(node is not null && Directory.Exists(modules), "nodejs and node-zookeeper-client (run .ci/node-client)");
+        return new(node!, [source]) { Environment = { ["NODE_PATH"] = modules } };
+    }
+
     public static void NeedKazoo() => Need(PythonWithKazoo is not null, "python3-kazoo");
 
     /// <summary>Skips the test if kazoo cannot use SASL.</summary>

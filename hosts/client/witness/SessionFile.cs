@@ -2,7 +2,7 @@ using System.Runtime.Versioning;
 
 namespace Quorate;
 
-/// <summary>The file with which a process lets its session end with it (hosts/docs/operating/witness.md#the-session-file).</summary>
+/// <summary>The file with which a process lets its session end with it (hosts/docs/reference/session-files.md#the-session-file).</summary>
 internal sealed record SessionFile(
     IReadOnlyList<ServerAddress> Servers, SessionId Session, ReadOnlyMemory<byte> Password, ProcessIdentity Owner, TimeSpan LockDelay)
 {

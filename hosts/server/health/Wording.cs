@@ -11,7 +11,7 @@ internal static class Wording
 
     public const string HowToBegin = "A new ensemble begins when all its members run and are connected.";
     public const string RunsAlone =
-        "This is a single server without a port for members. See hosts/docs/operating/ensembles.md, From one server to three.";
+        "This is a single server without a port for members. See hosts/docs/operating/members.md, From one server to three.";
     public const string AskItsMachine = "If that lasts, run quorate status on its machine.";
 
     /// <summary>Returns the command that adds a member or changes its address. Without its role, an observer becomes a voter.</summary>

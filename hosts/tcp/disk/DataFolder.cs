@@ -112,7 +112,7 @@ internal sealed class DataFolder : IDisposable
             throw new StartRefusedException(
                 $"{folder} is a copy: {Holder(folder)} still runs on the original, and its newer writes are only there. Name the original. "
                 + "If the copy has taken its place, first undo that move, link or mount. If the original is deleted, see for a member: "
-                + "hosts/docs/operating/recovery.md, Replace a lost disk. For a single server, read what you need with a client, because "
+                + "hosts/docs/operating/members.md, Replace a lost disk. For a single server, read what you need with a client, because "
                 + $"a restart then loses those writes. If you want the older state of the copy, delete its {HolderName}.");
         }
         catch (IOException e)

@@ -15,7 +15,7 @@ internal readonly record struct ProcessIdentity(ProcessScope Scope, int Pid, lon
 /// <param name="StartTime">The start time of the process that has the pid; null if the witness cannot read it.</param>
 internal readonly record struct PidLookup(ProcessScope Scope, bool IsGone, long? StartTime);
 
-/// <summary>The decision whether a witness may close a session (hosts/docs/operating/witness.md#what-counts-as-proof).</summary>
+/// <summary>The decision whether a witness may close a session (hosts/docs/reference/session-files.md#what-counts-as-proof).</summary>
 /// <remarks>
 /// A holder acts until its fence without asking anybody. So a close before the fence is safe only if the holder can never run again. What
 /// cannot be seen is no proof, and neither is silence, a broken connection or a free file lock: they are not even inputs here.

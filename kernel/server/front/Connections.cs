@@ -146,7 +146,7 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
         connection.ReportedLimit = limit;
         trace.Note(NoteLevel.Warning, connection.Id.Value,
             $"A request of {Encoding.UTF8.GetString(connection.Endpoint)} exceeds {limit.Name} ({limit.Value}), and is refused "
-            + "in whole or in part (hosts/docs/operating/install.md, Limits).");
+            + "in whole or in part (hosts/docs/reference/limits.md).");
     }
 
     /// <summary>Removes a connection that is closed, by the client or by the server.</summary>

@@ -47,16 +47,7 @@ internal sealed partial record ClientUnderTest(string Name, Func<string, TimeSpa
     {
         Tools.NeedGoClient();
         return BuildAndRun(
-            static program => new(Tools.Go!, ["build", "-o", program, Script.PathOf("arrival.go")])
-            {
-                Environment =
-                {
-                    ["GO111MODULE"] = "off",
-                    ["GOFLAGS"] = "",
-                    ["GOPATH"] = Tools.GoFolder,
-                    ["GOCACHE"] = Path.Combine(Path.GetDirectoryName(program)!, "cache"),
-                },
-            },
+            static program => Tools.StartOfGo($"{program}-cache", "build", "-o", program, Script.PathOf("arrival.go")),
             servers, session, cancel);
     }
 

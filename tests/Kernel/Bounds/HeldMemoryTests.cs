@@ -129,7 +129,7 @@ public class HeldMemoryTests(ITestOutputHelper output)
         modest.Expect("exists v0");
     }
 
-    /// <summary>The rows of the table in install.md, for znodes with 100 bytes of data and a path of 30.</summary>
+    /// <summary>The rows of the table in checklist.md, for znodes with 100 bytes of data and a path of 30.</summary>
     [Theory]
     [InlineData(256, 220_000), InlineData(512, 500_000), InlineData(1024, 1_000_000), InlineData(4096, 4_400_000)]
     public void A_container_admits_the_znodes_that_the_guide_names(long mebibytes, int znodes)

@@ -5,7 +5,8 @@ namespace Quorate.Tests.Documents;
 /// <summary>The documents for operators describe each key, and each limit with its key.</summary>
 public sealed class ConfigurationTests
 {
-    private static readonly string ConfigurationText = Text("configuration.md"), InstallText = Text("install.md");
+    private static readonly string ConfigurationText = MarkdownFile.Of("hosts/docs/operating/configuration.md").Text;
+    private static readonly string LimitsText = MarkdownFile.Of("hosts/docs/reference/limits.md").Text;
 
     [Fact]
     public void Each_key_has_a_row()
@@ -15,14 +16,11 @@ public sealed class ConfigurationTests
     }
 
     [Fact]
-    public void Each_limit_has_a_row_in_install_md()
+    public void Each_limit_has_a_row()
     {
         var limits = ConfigKeys.Honoured.Select(static key => key.Name).Where(static key =>
             key.StartsWith("quorate.max", StringComparison.Ordinal) || key.StartsWith("max", StringComparison.Ordinal));
         Assert.DoesNotContain(
-            limits, static key => key != "maxSessionTimeout" && !InstallText.Contains($" | `{key}` | ", StringComparison.Ordinal));
+            limits, static key => key != "maxSessionTimeout" && !LimitsText.Contains($" | `{key}` | ", StringComparison.Ordinal));
     }
-
-    private static string Text(string document) =>
-        MarkdownFile.Find(Path.Combine(DotnetCommand.Root, "hosts", "docs", "operating", document))!.Text;
 }

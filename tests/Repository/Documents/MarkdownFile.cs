@@ -63,6 +63,13 @@ internal sealed partial class MarkdownFile
 
     public static MarkdownFile? Find(string path) => File.Exists(path) ? new(path) : null;
 
+    /// <summary>Reads a document by its path relative to the root of the repository.</summary>
+    public static MarkdownFile Of(string name) => new(System.IO.Path.Combine(DotnetCommand.Root, name));
+
+    /// <summary>Returns the code blocks of a language, in order, with line feeds as their line ends.</summary>
+    public IEnumerable<string> Blocks(string language) =>
+        Text.ReplaceLineEndings("\n").Split($"```{language}\n").Skip(1).Select(static rest => rest.Split("```")[0]);
+
     /// <summary>Removes inline code that looks like a link, but keeps the code in the text of links.</summary>
     private static string WithoutQuotedLinks(string text) => InlineCodePattern().Replace(
         text, static code => code.Value.Contains("](", StringComparison.Ordinal) ? "" : code.Value);

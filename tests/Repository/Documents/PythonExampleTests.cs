@@ -15,7 +15,7 @@ public sealed class PythonExampleTests
         Tools.NeedKazoo();
         using var folder = new TempFolder();
         await using var server = await RunningServer.Start(folder["data"], Cancel);
-        var script = Local(Document("hosts/docs/dotnet/compatibility.md").Text.Split("```python\n")[1].Split("```")[0]);
+        var script = Local(MarkdownFile.Of("hosts/docs/dotnet/compatibility.md").Blocks("python").First());
         using var python = Process.Start(new ProcessStartInfo(Tools.PythonWithKazoo!, ["-u", "-c", script])
         {
             RedirectStandardInput = true,
@@ -25,7 +25,7 @@ public sealed class PythonExampleTests
         {
             await PythonPrints("['http://10.0.0.8:8080']");
             // The program would end at once. These lines keep its instance registered until Python has read it.
-            var csharp = SnippetProcess.Run(Document("README.md").Snippets.First() + $"""
+            var csharp = SnippetProcess.Run(MarkdownFile.Of("README.md").Snippets.First() + $"""
                 Console.WriteLine(orders.Pick()?.Endpoint);
                 while (File.Exists(@"{folder.Write("running", "")}"))
                     await Task.Delay(20);
@@ -50,6 +50,4 @@ public sealed class PythonExampleTests
             Assert.Fail($"Python has ended without printing {expected}.");
         }
     }
-
-    private static MarkdownFile Document(string name) => MarkdownFile.Find(Path.Combine(DotnetCommand.Root, name))!;
 }

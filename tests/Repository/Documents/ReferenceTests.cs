@@ -9,6 +9,16 @@ public sealed partial class ReferenceTests
     [Fact]
     public void Links_in_documents_lead_to_a_file_and_to_a_heading_in_it() => CheckLinks(MarkdownFile.All);
 
+    /// <summary>The web site takes its table of contents from the index.</summary>
+    [Fact]
+    public void The_index_lists_each_guide()
+    {
+        var index = MarkdownFile.Of("hosts/docs/README.md");
+        var folder = Path.GetFullPath(Path.GetDirectoryName(index.Path)!);
+        var listed = index.Links.Append("README.md").Select(link => Path.GetFullPath(link, folder));
+        Assert.Empty(Directory.GetFiles(folder, "*.md", SearchOption.AllDirectories).Except(listed));
+    }
+
     [Fact]
     public async Task Links_in_the_documents_of_the_packages_lead_to_files_of_the_packages()
     {

@@ -37,7 +37,7 @@ public sealed partial class SnippetTests
     {
         using var folder = new TempFolder();
         await using var server = await RunningServer.Start(folder.Path, Cancel);
-        string[] guides = ["getting-started", "locks", "discovery", "testing", "comparison", "from-other-clients"];
+        string[] guides = ["getting-started", "locks", "discovery", "testing", "from-other-clients"];
         var programs = guides.Select(static guide => $"hosts/docs/dotnet/{guide}.md").Prepend("README.md")
             .SelectMany(static document => MarkdownFile.Find(Path.Combine(DotnetCommand.Root, document))!.Snippets)
             .Where(static snippet => !SampleFile().IsMatch(snippet)).ToList();

@@ -27,8 +27,7 @@ public sealed class WitnessExampleTests(QuorateFixture quorate, ZooKeeperFixture
         using var folder = new TempFolder();
         using var witness = new CommandProcess(
             [.. (language == "csharp" ? SidecarArguments() : UnitArguments()).Select(word => word == Folder ? folder.Path : word)]);
-        var guide = await File.ReadAllTextAsync(Path.Combine(DotnetCommand.Root, "hosts/docs/operating/witness.md"), cancel);
-        var program = string.Concat(guide.Split($"```{language}\n")[1..].Select(static block => block.Split("```")[0]))
+        var program = string.Concat(MarkdownFile.Of("hosts/docs/operating/witness.md").Blocks(language))
             .Replace("127.0.0.1:2181", server.Endpoint, StringComparison.Ordinal).Replace(Folder, folder.Path, StringComparison.Ordinal);
         if (language == "csharp")
             await SnippetProcess.Run(program + """Console.WriteLine("Application started"); await Task.Delay(-1);""", server.Port, cancel);
@@ -88,11 +87,9 @@ public sealed class WitnessExampleTests(QuorateFixture quorate, ZooKeeperFixture
 
     private static ProcessStartInfo Java(string program, TempFolder folder)
     {
-        Tools.NeedCurator();
         const string rename = """Files.write(Path.of("/proc/self/comm"), new byte[] { 'a', ')', ' ', 'b', 10, -27 }); """;
         var source = folder.Write("Holder.java", program.Replace("client.start();", rename + "client.start();", StringComparison.Ordinal));
-        var jars = $"{Tools.JarFolder}/curator-recipes.jar:{Tools.JarFolder}/zookeeper.jar:{Tools.JarFolder}/slf4j-nop.jar";
-        return new(Tools.Java!, ["-XX:TieredStopAtLevel=1", "-cp", jars, source]);
+        return Tools.StartOfCurator(source);
     }
 
     private static string[] UnitArguments() =>
