@@ -28,6 +28,8 @@ if (args is not ["lock" or "elect" or "register", ..])
 }
 else
     Job.ReserveThreads();
+if (args is [Hook.Name, ..])
+    return await CommandLines.Run(Hook.Command().Parse(args, CommandLines.Literal));
 var root = Verbs.Root();
 var parsed = root.Parse(args, CommandLines.Literal);
 // The library prints all completions as one text with line breaks. They are printable: see ZnodeCompletion.

@@ -69,7 +69,8 @@ internal static class Snapshot
         }
     }
 
-    private static async Task OfRunning(string folder, BackupFile file, TimeSpan timeout, CancellationToken cancel)
+    /// <summary>Fills a file with a backup that the server on a folder makes.</summary>
+    public static async Task OfRunning(string folder, BackupFile file, TimeSpan timeout, CancellationToken cancel)
     {
         using var member = new RunningMember(folder, timeout);
         var ready = await member.Backup(cancel);

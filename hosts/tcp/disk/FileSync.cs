@@ -81,6 +81,16 @@ internal static partial class FileSync
         FlushFolder(Path.GetDirectoryName(to)!);
     }
 
+    /// <summary>Renames a folder within its parent, durably.</summary>
+    /// <exception cref="IOException">The folder was not renamed, or a power failure may undo it.</exception>
+    public static void RenameFolder(string from, string to)
+    {
+#pragma warning disable RS0030
+        SafePaths.InFolder(to, name => Directory.Move(Path.Join(Path.GetDirectoryName(name), Path.GetFileName(from)), name));
+#pragma warning restore RS0030
+        FlushFolder(Path.GetDirectoryName(to)!);
+    }
+
     /// <summary>Deletes a file, durably. Succeeds if it does not exist.</summary>
     /// <exception cref="IOException">The file still exists, or may reappear after a power failure.</exception>
     public static void Delete(string path)

@@ -1,0 +1,44 @@
+namespace Quorate.Cli;
+
+/// <summary>A folder of scheduled backups, which are named by their time. Files with other names are never deleted.</summary>
+internal static partial class BackupFolder
+{
+    private static readonly TimeSpan MemberTimeout = TimeSpan.FromMinutes(5);
+
+    /// <summary>Adds a backup of a running member. Only when that is durable, it deletes the oldest ones beyond a number.</summary>
+    /// <remarks>A stopped member gives none, because copies of its outdated state would displace the good backups.</remarks>
+    /// <exception cref="StartRefusedException">The member has made no backup. The message says why.</exception>
+    public static async Task Add(string folder, string dataDir, int keep, CancellationToken cancel)
+    {
+        // All runs use one name at first, so that each finds the parts that killed runs have left.
+        var draft = Path.GetFullPath(Path.Combine(folder, "draft"));
+        using (var file = new BackupFile(draft, replaces: true))
+        {
+            await Snapshot.OfRunning(MemberFolder.OfRunning(dataDir), file, MemberTimeout, cancel);
+            BackupReport.Write(file.Finish());
+        }
+
+        var older = Names(folder).Where(static name => ScheduledName().IsMatch(name)).ToList();
+        var path = Path.GetFullPath(Path.Combine(folder, $"{Hook.Timestamp()}.backup"));
+        FileSync.Rename(draft, path, replaces: false);
+        foreach (var name in older.SkipLast(keep - 1))
+            FileSync.Delete(Path.GetFullPath(Path.Combine(folder, name)));
+        Console.WriteLine($"Wrote {path}. {Describe(folder)}");
+    }
+
+    /// <summary>Checks that a backup exists.</summary>
+    /// <exception cref="StartRefusedException">It does not. The message names the files beside it.</exception>
+    public static void Require(string file)
+    {
+        if (!File.Exists(file))
+            throw new StartRefusedException($"There is no backup {file}. {Describe(Path.GetDirectoryName(Path.GetFullPath(file))!)}");
+    }
+
+    private static string Describe(string folder) => $"The folder has: {string.Join(", ", Names(folder).DefaultIfEmpty("no files"))}";
+
+    private static IEnumerable<string> Names(string folder) =>
+        new DirectoryInfo(folder).EnumerateFiles().Select(static file => file.Name).Order(StringComparer.Ordinal);
+
+    [GeneratedRegex(@"^\d{4}-\d\d-\d\d-\d{6}\.backup\z")]
+    private static partial Regex ScheduledName();
+}

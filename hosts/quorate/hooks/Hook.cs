@@ -1,0 +1,94 @@
+using System.Security.Cryptography;
+
+namespace Quorate.Cli;
+
+/// <summary>quorate hook: the steps that the Helm chart and the compose file would leave to a shell, which the image lacks.</summary>
+/// <remarks>They change with those files, so the help does not list them.</remarks>
+internal static class Hook
+{
+    public const string Name = "hook";
+
+    private const int SecretBytes = 32;
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
+
+    public static Command Command()
+    {
+        var data = new Argument<string>("DATADIR");
+        var backups = new Argument<string>("DIR");
+        var file = new Argument<string>("FILE");
+        var count = new Argument<int>("COUNT");
+        var seconds = new Argument<int>("SECONDS");
+
+        var members = new Command("await-members", "Waits until a server has a leader, and COUNT members as in its file.") { data, count };
+        members.SetAction((parsed, cancel) => AwaitMembers(parsed.GetRequiredValue(data), parsed.GetValue(count), cancel));
+
+        var backUp = new Command("back-up", "Adds a backup of a running server to DIR, and keeps COUNT of them.") { data, backups, count };
+        backUp.SetAction((parsed, cancel) =>
+            BackupFolder.Add(parsed.GetRequiredValue(backups), parsed.GetRequiredValue(data), parsed.GetValue(count), cancel));
+
+        var find = new Command("find-backup", "Fails with the names of the other backups if FILE does not exist.") { file };
+        find.SetAction(parsed => BackupFolder.Require(parsed.GetRequiredValue(file)));
+
+        var retire = new Command("retire", "Waits, and then renames the data folder of a stopped server.") { data, seconds };
+        retire.SetAction((parsed, cancel) => Retire(parsed.GetRequiredValue(data), parsed.GetValue(seconds), cancel));
+
+        var secret = new Command("make-secret", "Writes a random secret for the members, unless FILE has one.") { file };
+        secret.SetAction(parsed => MakeSecret(Path.GetFullPath(parsed.GetRequiredValue(file))));
+
+        return new(Name) { members, backUp, find, retire, secret };
+    }
+
+    /// <summary>Returns the time in UTC for the name of a file. Such names sort by time.</summary>
+    public static string Timestamp() => DateTime.UtcNow.ToString("yyyy-MM-dd-HHmmss", CultureInfo.InvariantCulture);
+
+    private static async Task AwaitMembers(string dataDir, int count, CancellationToken cancel)
+    {
+        string? printed = null;
+        while (await FindObstacle(dataDir, count, cancel) is { } obstacle)
+        {
+            if (obstacle != printed)
+                Console.WriteLine($"Waiting: {obstacle}");
+            printed = obstacle;
+            await Task.Delay(PollInterval, cancel);
+        }
+    }
+
+    private static async Task<string?> FindObstacle(string dataDir, int count, CancellationToken cancel)
+    {
+        try
+        {
+            using var member = new RunningMember(dataDir, TimeSpan.Zero);
+            var status = await member.Status(cancel);
+            var isPending = status.Problems.Any(static problem => problem.Code == ProblemKinds.MembersPending.Code);
+            if (status.Leader is not null && status.Members.Count == count && !isPending)
+                return null;
+            var problems = string.Join(' ', status.Problems.Select(static problem => problem.Text));
+            return $"The ensemble has {status.Members.Count} members, and is to serve with {count}. {problems}";
+        }
+        catch (Exception e) when (e is StartRefusedException or SocketException)
+        {
+            return e.Message;
+        }
+    }
+
+    private static async Task Retire(string dataDir, int seconds, CancellationToken cancel)
+    {
+        if (seconds > 0)
+            Console.WriteLine($"Waiting for {seconds} s, so that the clients of the former ensemble have given up their locks.");
+        await Task.Delay(TimeSpan.FromSeconds(seconds), cancel);
+        var folder = Path.TrimEndingDirectorySeparator(Path.GetFullPath(dataDir));
+        if (!ReadOnlyFiles.FolderExists(folder))
+            return;
+        if (DataFolder.HolderOf(folder) is not null)
+            throw new StartRefusedException($"A server still runs on {folder}. Stop it first.");
+        var retired = $"{folder}-until-{Timestamp()}";
+        FileSync.RenameFolder(folder, retired);
+        Console.WriteLine($"The former data are in {retired}.");
+    }
+
+    private static void MakeSecret(string file)
+    {
+        if (new FileInfo(file) is not { Exists: true, Length: > 0 })
+            FileSync.WriteText(file, Convert.ToBase64String(RandomNumberGenerator.GetBytes(SecretBytes)) + "\n");
+    }
+}
