@@ -114,3 +114,17 @@ tests:
           - { labels: '{alertname="QuorateClientsNeedAllMembers", job="full"}', value: 1 }
           - { labels: '{alertname="QuorateStateNearLimit", instance="a"}', value: 1 }
           - { labels: '{alertname="QuorateStateNearLimit", instance="c"}', value: 1 }
+
+  - name: a replaced disk, also if the pods have new addresses; an old replacement that a new member learns of does not count
+    interval: 1m
+    input_series:
+      - { series: 'quorate_autopilot_replaced_disks{job="lost", instance="a"}', values: '0x9 stale' }
+      - { series: 'quorate_autopilot_replaced_disks{job="lost", instance="b"}', values: '_x10 1x80' }
+      - { series: 'quorate_autopilot_replaced_disks{job="grown", instance="c"}', values: '2x90' }
+      - { series: 'quorate_autopilot_replaced_disks{job="grown", instance="d"}', values: '0x9 2x80' }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - { labels: '{alertname="QuorateDiskReplaced", job="lost"}', value: 1 }
+      - { expr: ALERTS, eval_time: 80m }

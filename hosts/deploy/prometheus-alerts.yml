@@ -41,6 +41,17 @@ groups:
           summary: "{{ $labels.instance }} is not connected to {{ $value }} of the other members."
           description: The ensemble may not survive the loss of its leader. quorate status on that machine says why.
 
+      - alert: QuorateDiskReplaced
+        # The number belongs to the whole ensemble, and a restarted pod is another instance.
+        expr: >-
+          max by (job) (quorate_autopilot_replaced_disks)
+          > min_over_time((max by (job) (quorate_autopilot_replaced_disks))[1h:])
+        labels:
+          severity: warning
+        annotations:
+          summary: A member of {{ $labels.job }} has lost its data, and the autopilot has accepted its new disk.
+          description: The leader's log names the member. Check that its data folder is on a volume that lasts.
+
       - alert: QuorateFrequentElections
         # A rolling restart can change the leader once for each member. So the elections must go on for longer than that.
         expr: increase(election_time_count[15m]) > 3

@@ -29,7 +29,7 @@ public sealed partial class AlertTests
     private static readonly string[] OfEnsembles =
     [
         "QuorateFrequentElections", "QuorateMemberBehind", "QuorateMemberDown", "QuorateMembersNotConnected", "QuorateNotServing",
-        "QuorateVoterMissing", "QuorateStateNearLimit", "QuorateClientsNearLimit", "QuorateClientsNeedAllMembers",
+        "QuorateVoterMissing", "QuorateStateNearLimit", "QuorateClientsNearLimit", "QuorateClientsNeedAllMembers", "QuorateDiskReplaced",
     ];
 
     /// <summary>The rules as they are shipped, except that a trouble need not last for minutes.</summary>
@@ -76,6 +76,28 @@ public sealed partial class AlertTests
         async Task<bool> Fires(string name) => (await prometheus.Query($"ALERTS{{alertname=~\"{name}\"}}", cancel)).Count > 0;
 
         Task Expect(string name) => trio.Until(() => Fires(name), $"{name} fires", cancel);
+    }
+
+    [Fact(Timeout = 600_000)]
+    public async Task A_disk_that_the_autopilot_has_replaced_fires_an_alert()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        Tools.NeedPrometheus();
+        await using var trio = Trio.OfQuorate(("quorate.autopilot", "true"), ("quorate.peerSecret", "members-of-the-same-test"));
+        var targets = trio.Members.Select(OpenMetrics).ToArray();
+        await trio.Start(cancel);
+        using var prometheus = new PrometheusProcess("quorate", targets, Rules);
+        await Await("quorate_autopilot_replaced_disks == 0");
+
+        var lost = trio.Members[0];
+        await lost.Kill();
+        lost.Wipe();
+        await File.WriteAllTextAsync(Path.Combine(lost.Data, "myid"), "1", cancel);
+        await trio.Restart(lost, cancel);
+
+        await Await("ALERTS{alertname=\"QuorateDiskReplaced\"}");
+
+        Task Await(string query) => trio.Until(async () => (await prometheus.Query(query, cancel)).Count > 0, query, cancel);
     }
 
     [Fact(Timeout = 600_000)]
