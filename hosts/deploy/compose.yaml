@@ -1,7 +1,7 @@
 # Three members on one Docker host, for tests and development: docker compose -f compose.yaml up
 # Clients connect to 127.0.0.1:2181, 2182 or 2183. A member knows by its host name which server line is its own.
 x-member: &member
-  image: quorate:0.1.0
+  image: &image quorate:0.1.0
   restart: unless-stopped
   environment:
     QUORATE_SERVER_1: "quorate1:2888:3888"
@@ -9,27 +9,37 @@ x-member: &member
     QUORATE_SERVER_3: "quorate3:2888:3888"
     # With this port in the server lines, Curator would replace its servers by names that only the containers know.
     QUORATE_CLIENT_PORT: "2181"
-    # Only these three containers are in the network of this file.
-    QUORATE_PEER_INSECURE: "true"
+    # A member that has lost its volume returns by itself.
+    QUORATE_AUTOPILOT: "true"
+    QUORATE_PEER_SECRET_FILE: /secret/peer-secret
+  depends_on:
+    secret: { condition: service_completed_successfully }
 
 services:
+  # Makes the random secret by which the members know each other, at the first start.
+  secret:
+    image: *image
+    command: [hook, make-secret, /data/peer-secret]
+    network_mode: none
+    volumes: ["secret:/data"]
   quorate1:
     <<: *member
     hostname: quorate1
     ports: ["127.0.0.1:2181:2181"]
-    volumes: ["data1:/data"]
+    volumes: ["data1:/data", "secret:/secret:ro"]
   quorate2:
     <<: *member
     hostname: quorate2
     ports: ["127.0.0.1:2182:2181"]
-    volumes: ["data2:/data"]
+    volumes: ["data2:/data", "secret:/secret:ro"]
   quorate3:
     <<: *member
     hostname: quorate3
     ports: ["127.0.0.1:2183:2181"]
-    volumes: ["data3:/data"]
+    volumes: ["data3:/data", "secret:/secret:ro"]
 
 volumes:
+  secret:
   data1:
   data2:
   data3:

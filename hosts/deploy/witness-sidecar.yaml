@@ -34,7 +34,7 @@ spec:
           image: billing:1.0
           env:
             - name: ConnectionStrings__quorate
-              value: quorate-0.quorate-members:2181,quorate-1.quorate-members:2181,quorate-2.quorate-members:2181
+              value: quorate-0:2181,quorate-1:2181,quorate-2:2181
             - { name: QuorateClient__SessionFolder, value: /run/quorate-sessions }
           securityContext:
             allowPrivilegeEscalation: false

@@ -1,4 +1,4 @@
-# The number of voters. Three survive the loss of one, five the loss of two. README.md says how to change it later.
+# The number of voters. Three survive the loss of one, five the loss of two. helm upgrade can change it.
 members: 3
 
 image:
@@ -30,6 +30,47 @@ resources:
   requests: { cpu: 250m, memory: 512Mi }
   limits: { memory: 1Gi }
 
+backup:
+  schedule: ""   # as in cron, such as "0 * * * *"; no backups if it is empty
+  keep: 24       # the number of backups to keep
+  member: 0      # the number of the pod on whose node backups are made and restored
+  # The volume claim for the backups. Without one of yours, the chart makes NAME-backups, and never deletes it.
+  existingClaim: ""
+  storage:
+    size: 10Gi
+    className: ""
+
+# The name of a file in the volume of the backups. It replaces all data, once: in the Helm command that first names it.
+restore: ""
+
+# Overrules the chart's refusals for the revision with this number, which the refusal names. Later upgrades are checked again.
+force: 0
+
+# The pause between two restarts of an upgrade. It outlasts the 30 s for which many clusters cache the former address of a pod.
+minReadySeconds: 35
+
+# Only members may reach the peer port. The lists are the "from" of a NetworkPolicy; an empty one admits everybody.
+networkPolicy:
+  enabled: false
+  clients: []
+  metrics: []
+
+# Members prefer different nodes and zones. With "required", two members never share a node.
+podAntiAffinity: preferred
+
+# The values from here on also apply to the chart's jobs. If your cluster assigns ids and levels, set them to null.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  seccompProfile: { type: RuntimeDefault }
+  # Jobs mount the volume of a running member. These two keep Kubernetes from changing the modes and labels of its files then.
+  fsGroupChangePolicy: OnRootMismatch
+  seLinuxOptions: { level: "s0:c218,c288" }
+
+priorityClassName: ""
+podLabels: {}
 podAnnotations: {}
 nodeSelector: {}
 tolerations: []

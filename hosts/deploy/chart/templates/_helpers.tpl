@@ -20,10 +20,15 @@ given by addresses of pods, or by names that only this namespace knows.
 {{ include "quorate.host" . }}:2888:3888
 {{- end }}
 
-{{/* The servers for clients in any namespace. A client that knows each member can avoid one that has fallen silent. */}}
+{{/*
+The servers for clients in any namespace. A client that knows each member can avoid one that has fallen silent. Without ".svc", a
+namespace such as "dev" would make them names on the Internet.
+*/}}
 {{- define "quorate.connectionString" -}}
 {{- $port := .Values.clientTls.existingSecret | empty | ternary 2181 2281 }}
-{{- range until (int .Values.members) }}{{ if . }},{{ end }}{{ include "quorate.host" (list $ .) }}.{{ $.Release.Namespace }}:{{ $port }}{{ end }}
+{{- range until (int .Values.members) }}
+  {{- if . }},{{ end }}{{ include "quorate.name" $ }}-{{ . }}.{{ $.Release.Namespace }}.svc:{{ $port }}
+{{- end }}
 {{- end }}
 
 {{- define "quorate.clientPorts" -}}
@@ -39,4 +44,70 @@ given by addresses of pods, or by names that only this namespace knows.
 {{- if .Values.clientTls.existingSecret }}
 - { name: client-tls, port: 2281 }
 {{- end }}
+{{- end }}
+
+{{/*
+The labels and annotations of an object that a hook may replace. Helm does not mark the objects of hooks as its own. The first argument
+is the chart's context, and the last one more annotations.
+*/}}
+{{- define "quorate.ownership" -}}
+{{- $ := first . -}}
+labels: {{ set (include "quorate.labels" $ | fromYaml) "app.kubernetes.io/managed-by" $.Release.Service | toJson }}
+annotations:
+  meta.helm.sh/release-name: {{ quote $.Release.Name }}
+  meta.helm.sh/release-namespace: {{ quote $.Release.Namespace }}
+  {{- with last . }}{{ nindent 2 . }}{{ end }}
+{{- end }}
+
+{{/* What the pods of members and jobs have in common. */}}
+{{- define "quorate.podSettings" -}}
+# Kubernetes would describe the service in variables such as QUORATE_PORT, which the server takes for settings.
+enableServiceLinks: false
+automountServiceAccountToken: false
+imagePullSecrets: {{ toJson .Values.image.pullSecrets }}
+nodeSelector: {{ toJson .Values.nodeSelector }}
+tolerations: {{ toJson .Values.tolerations }}
+priorityClassName: {{ quote .Values.priorityClassName }}
+securityContext: {{ toJson .Values.podSecurityContext }}
+{{- end }}
+
+{{- define "quorate.containerSettings" -}}
+image: {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: { drop: [ALL] }
+{{- end }}
+
+{{/* The argument has a size and a className. */}}
+{{- define "quorate.claimSpec" -}}
+accessModes: [ReadWriteOnce]
+{{- with .className }}
+storageClassName: {{ . }}
+{{- end }}
+resources:
+  requests: { storage: {{ .size }} }
+{{- end }}
+
+{{- define "quorate.backupClaim" -}}
+{{ .Values.backup.existingClaim | default (print (include "quorate.name" .) "-backups") }}
+{{- end }}
+
+{{- define "quorate.backupMember" -}}
+{{- if ge (int .Values.backup.member) (int .Values.members) }}
+{{- fail "backup.member is the number of a pod, so it must be lower than members." }}
+{{- end }}
+{{- .Values.backup.member }}
+{{- end }}
+
+{{/* A bound on the session timeouts under these values. 60 s is the longest default, that of a server with a zoo.cfg. */}}
+{{- define "quorate.maxSessionSeconds" -}}
+{{- $milliseconds := 60000 }}
+{{- range $key, $value := .Values.config }}
+  {{- /* The server accepts several spellings of a key. */}}
+  {{- $word := regexReplaceAll "[^a-z]" (lower $key) "" }}
+  {{- if hasSuffix "maxsessiontimeout" $word }}{{ $milliseconds = max $milliseconds $value }}{{ end }}
+  {{- if hasSuffix "ticktime" $word }}{{ $milliseconds = max $milliseconds (mul 20 $value) }}{{ end }}
+{{- end }}
+{{- div (add $milliseconds 999) 1000 }}
 {{- end }}

@@ -22,3 +22,18 @@ spec:
     - { name: peer, port: 2888 }
     - { name: http, port: 8080 }
     {{- include "quorate.clientPorts" . | trim | nindent 4 }}
+{{- range until (int .Values.members) }}
+{{- $pod := print (include "quorate.name" $) "-" . }}
+---
+# The lasting address of one member, for clients. The name of a pod is stale after a restart, and does not exist while the pod is gone.
+# kazoo gives up for good when none of its names exists.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $pod }}
+  labels: {{ include "quorate.labels" $ }}
+spec:
+  selector: { statefulset.kubernetes.io/pod-name: {{ $pod }} }
+  ports:
+    {{- include "quorate.clientPorts" $ | trim | nindent 4 }}
+{{- end }}

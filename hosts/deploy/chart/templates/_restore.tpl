@@ -1,0 +1,63 @@
+{{/*
+The hooks of a restore. Between them, lifecycle.yaml stops the members at weight 10, and allows a new ensemble at weight 20. Nothing of
+this is in the pods of the members, so no pod can ever restore. The arguments are the chart's context and the result of quorate.cluster.
+*/}}
+{{- define "quorate.restore" -}}
+{{- $ := first . }}
+{{- $cluster := last . }}
+{{- $claims := $cluster.claims }}
+{{- $first := include "quorate.backupMember" $ | int }}
+{{- $name := include "quorate.name" $ }}
+{{- $events := "pre-install,pre-upgrade" }}
+{{- $file := print "/backups/" $.Values.restore }}
+{{- if not (hasKey $claims (include "quorate.backupClaim" $)) }}
+  {{- fail (printf "There is no volume claim %s. Set backup.existingClaim to that of the backups." (include "quorate.backupClaim" $)) }}
+{{- end }}
+{{- if and $cluster.isNew $cluster.volumes }}
+  {{- include "quorate.refuse" (list $ (print "The value restore would replace the data on the kept volumes. "
+    "Clear it if they have the data that you want. Keep it if you are repeating a restore that has failed.")) }}
+{{- end }}
+{{- $former := lookup "v1" "ConfigMap" $.Release.Namespace (print $name "-members") }}
+{{- $seconds := dig "metadata" "annotations" "quorate/max-session-seconds" 0 $former | max (include "quorate.maxSessionSeconds" $) }}
+{{- $trial := dict "root" $ "events" $events "backups" true }}
+{{- $stopped := dict "root" $ "events" $events "stopped" true "waits" $seconds }}
+{{- $restore := list "restore" $file "--to" "/data/quorate" }}
+---
+# A wrong name or a damaged file ends the command while the ensemble still serves.
+{{ include "quorate.hookJob" (merge (dict "name" "find" "weight" 1 "command" (list "hook" "find-backup" $file)) $trial) }}
+---
+{{ include "quorate.hookJob" (merge (dict "name" "check" "weight" 2 "command" (append $restore "--no-wait")) $trial) }}
+{{- range $cluster.volumes }}
+  {{- $node := lookup "v1" "Pod" $.Release.Namespace (print $name "-" .) | dig "spec" "nodeName" "" }}
+---
+# So does a volume on a lost node, or one that no node can mount together with the backups.
+{{ include "quorate.hookJob" (dict "root" $ "events" $events "name" (print "mount-" .) "weight" 3 "member" . "anywhere" (empty $node)
+  "backups" (eq (int .) $first) "command" (list "version")) }}
+{{- end }}
+{{- if not (hasKey $claims (print "data-" $name "-" $first)) }}
+---
+{{ include "quorate.lastingClaim" (list $ (print "data-" $name "-" $first) $.Values.storage true) }}
+{{- end }}
+---
+# The wait begins when the last member is gone. This job has both volumes, so that a new one is made in the zone of the backups.
+{{- $wait := list "hook" "retire" "/data/quorate" $seconds }}
+{{ include "quorate.hookJob" (merge (dict "name" "wait" "weight" 11 "member" $first "backups" true "command" $wait) $stopped) }}
+---
+{{ include "quorate.hookJob" (merge (dict "name" "restore" "weight" 12 "member" $first "backups" true "command" $restore) $stopped) }}
+{{- /* The volumes of removed members count too: the ensemble may grow again. */}}
+{{- $retire := list "hook" "retire" "/data/quorate" 0 }}
+{{- range without $cluster.volumes (float64 $first) }}
+---
+{{ include "quorate.hookJob" (merge (dict "name" (print "retire-" .) "weight" 13 "member" . "command" $retire) $stopped) }}
+{{- end }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ include "quorate.restoreRecord" $ }}
+  labels: {{ include "quorate.labels" $ }}
+  annotations:
+    {{- include "quorate.hook" (list $events 21 "before-hook-creation") | nindent 4 }}
+data:
+  backup: {{ quote $.Values.restore }}
+{{- end }}

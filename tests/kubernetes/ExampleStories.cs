@@ -1,0 +1,95 @@
+namespace Quorate.Tests.Kubernetes;
+
+/// <summary>The manifests beside the chart.</summary>
+public sealed class ExampleStories
+{
+    [Fact]
+    public async Task The_witness_passes_a_lock_on_long_before_the_session_of_30_seconds_would_expire()
+    {
+        await using var release = await Release.Start("witness");
+        var home = release.Home;
+        var example = await File.ReadAllTextAsync($"{Deploy}/witness-sidecar.yaml", Cancel);
+        await home.Apply(example.Replace("image: billing:1.0", """
+            image: localhost/client:1
+                      args: [hold]
+                      resources: { requests: { cpu: 30m }, limits: { memory: 100Mi } }
+            """, StringComparison.Ordinal));
+
+        var started = 3;
+        await End("kill -KILL $process");
+        await End("kill -USR1 $process");   // it runs out of memory
+        await End("kubectl delete pod $pod --wait=false");
+        await End("kubectl delete pod $pod --force");
+        await End("kill -USR2 $process; kubectl delete pod $pod --grace-period 5 --wait=false", graceSeconds: 5);
+
+        async Task End(string command, int graceSeconds = 0)
+        {
+            await Until("all instances run", () => home.Said("billing-*", "waits").Count == started);
+            await home.Read("kubectl rollout status deployment/billing");
+            var pods = (await home.Field("pods -l app=billing", ".items[*].metadata.name")).Split(' ');
+            var holder = pods.MaxBy(pod => home.Said(pod, "holds").LastOrDefault()?.At)!;
+            var process = await home.ProcessOf(holder);
+            var began = Now;
+            await home.Type($"pod={holder} process={process}; {command}");
+            await Until("another instance holds the lock", () => home.Said("billing-*", "holds", began).Count > 0);
+            Assert.InRange((home.Said("billing-*", "holds", began)[0].At - began).TotalSeconds - graceSeconds, 0, 10);
+            started++;
+        }
+    }
+
+    [Fact]
+    public async Task The_compose_file_keeps_its_data_and_Curator_through_restarts_and_a_deleted_volume()
+    {
+        // Docker gets a network namespace of its own, so that its firewall rules do not meet those of the pods.
+        var engine = await Succeeds(Shell(
+            "unshare --net dockerd --oom-score-adjust 0 --containerd /run/containerd/containerd.sock &>log/dockerd & echo $!"));
+        await Until("Docker runs", async () => (await Shell("docker info")).Exit == 0);
+        var onHost = $"nsenter --net --target {engine}";
+        await Succeeds(Shell($"{onHost} ip link set lo up; docker load -qi quorate.tar"));
+        await RunSingleContainer();
+        var curator = await Succeeds(Shell(
+            $"{onHost} java @/var/tmp/curator/options 127.0.0.1:2181,127.0.0.1:2182,127.0.0.1:2183 &>>log/curator & echo $!"));
+        try
+        {
+            await Compose("up --wait");
+            await Compose("exec -T quorate1 quorate status");
+            await Compose("exec -T quorate1 quorate create /curator x");
+            await CuratorWrites();
+
+            await Compose("down");
+            await Succeeds(Shell("docker volume rm deploy_data3"));
+            await Compose("up --wait");
+            await Compose("exec -T quorate3 quorate ls /curator");
+            await Compose("restart");
+            await CuratorWrites();
+        }
+        finally
+        {
+            await Compose("logs &>log/compose");
+            await Compose("down --volumes");
+            await Shell($"kill {curator} {engine}");
+        }
+
+        static Task<string> Compose(string arguments)
+        {
+            Note($"$ docker compose {arguments}");
+            return Succeeds(Shell($"docker-compose --progress quiet -f {Deploy}/compose.yaml {arguments}"));
+        }
+
+        static async Task CuratorWrites()
+        {
+            await Succeeds(Shell("truncate --size 0 log/curator"));
+            await Until("Curator writes", async () => (await Shell("test $(grep -c wrote log/curator) -gt 6")).Exit == 0);
+        }
+    }
+
+    private static async Task RunSingleContainer()
+    {
+        var guide = await File.ReadAllLinesAsync($"{Deploy}/../docs/operating/install.md", Cancel);
+        await Succeeds(Shell(Line("docker run")));
+        await Until("the container of the guide is healthy", async () => (await Shell(Line("docker exec"))).Exit == 0);
+        await Succeeds(Shell("docker rm --force quorate"));
+
+        string Line(string start) => guide.Single(line => line.StartsWith(start, StringComparison.Ordinal));
+    }
+}

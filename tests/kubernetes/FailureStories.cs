@@ -1,0 +1,74 @@
+using System.Text.RegularExpressions;
+
+namespace Quorate.Tests.Kubernetes;
+
+/// <summary>Members that lose their volume or their network.</summary>
+public sealed partial class FailureStories
+{
+    [Fact]
+    public async Task A_lost_volume_is_replaced_and_while_a_member_is_out_no_upgrade_takes_another()
+    {
+        await using var release = await Release.Start("lost-volume");
+        var clients = await Clients.Start(release);
+        await release.LoseVolume(0);
+        await release.AwaitHealthy(3);
+        await clients.AssertUndisturbed();
+
+        // After its second loss within an hour, the member stays out.
+        await release.LoseVolume(0);
+        await Until("the autopilot waits", () => release.Home.Log("quorate-?").Contains("lost its data again", StringComparison.Ordinal));
+        Assert.NotEqual(0, (await release.Home.Try("helm test quorate")).Exit);
+        await release.AssertRefused("--set members=1", "would have no majority. Not ready: quorate-0.");
+        var refusal = await release.AssertRefused("--set image.tag=next", "would now cost the majority. Not ready: quorate-0.");
+        var force = ForceOption().Match(refusal).Value;
+        await release.Upgrade($"--set image.tag=next {force} --dry-run=server");
+
+        // The value stays in the release, but overrules nothing later. A change that restarts no pod does not need it.
+        await release.Upgrade($"{force} --wait=hookOnly");
+        await release.AssertRefused("--set image.tag=next", "would now cost the majority");
+        await release.Upgrade("--set networkPolicy.enabled=true --wait=hookOnly");
+
+        await release.Quorate("members replace 1 --wait 120", pod: 1);
+        await release.AwaitHealthy(3);
+        await clients.AssertUndisturbed();
+    }
+
+    [Fact]
+    public async Task A_silent_member_costs_no_session()
+    {
+        await using var release = await Release.Start("silent-member");
+        var applications = release.Applications;
+        await release.AwaitHealthy(3);
+        await applications.StartClient("crowd", release.Servers, "python3 -u /client.py crowd");
+        await Until("all sessions are open", () => applications.Said("crowd", "waits").Count > 0);
+
+        var silenced = Now;
+        await release.Silence((await release.Leader() + 1) % 3);
+        // Three failed probes take longer than a client needs to notice the silence.
+        await release.AwaitPods("readyReplicas", 2);
+        await Until("the member's clients have moved", () => Count("SUSPENDED") > 0 && Count("CONNECTED") >= Count("SUSPENDED"));
+
+        Note($"{Count("SUSPENDED")} sessions have moved");
+        Assert.Equal(0, Count("LOST"));
+
+        int Count(string state) => applications.Said("crowd", state, silenced).Count;
+    }
+
+    [Fact]
+    public async Task The_next_upgrade_repairs_a_failed_install_and_a_failed_upgrade()
+    {
+        await using var release = await Release.Prepare("repair");
+        var install = $"helm install quorate {Deploy}/chart {Release.SmallRequests} --set members=5,image.tag=wrong --timeout 20s";
+        Assert.NotEqual(0, (await release.Home.Try(install)).Exit);
+        await release.Upgrade("--set members=3,image.tag=next,force=2");   // the chart cannot know that the other volumes are empty
+        await release.AwaitHealthy(3);
+
+        await release.Upgrade("--set image.tag=wrong --wait=hookOnly");
+        await release.AwaitPods("readyReplicas", 2);
+        await release.Upgrade("--set image.tag=next");
+        await release.AwaitHealthy(3);
+    }
+
+    [GeneratedRegex(@"--set force=\d+")]
+    private static partial Regex ForceOption();
+}

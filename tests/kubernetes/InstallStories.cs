@@ -1,0 +1,74 @@
+namespace Quorate.Tests.Kubernetes;
+
+/// <summary>The ways to install the chart, and its values.</summary>
+public sealed class InstallStories
+{
+    [Fact]
+    public async Task An_install_passes_its_test_and_outlasts_a_deleted_leader_and_an_uninstall()
+    {
+        await using var release = await Release.Start("install");
+        var clients = await Clients.Start(release);
+        await release.Home.Type("helm test quorate");
+        await release.Quorate("create /kept yes --server quorate:2181");
+        var http = $"kubectl get --raw /api/v1/namespaces/{release.Home.Name}/pods/quorate-0:8080/proxy";
+        await release.Home.Read($"{http}/metrics");
+        Assert.NotEqual(0, (await release.Home.Try($"{http}/api/znode/")).Exit);
+        Assert.Contains("\"level\":", release.Home.Log("quorate-0"), StringComparison.Ordinal);
+        Assert.DoesNotContain("unknown key", release.Home.Log("quorate-0"), StringComparison.OrdinalIgnoreCase);
+
+        await release.Home.Type($"kubectl delete pod quorate-{await release.Leader()}");
+        await release.AwaitHealthy(3);
+        await clients.AssertUndisturbed();
+
+        await release.Uninstall();
+        await release.Home.Type("kubectl delete pvc data-quorate-0");
+        await release.AssertInstallRefused("--set members=1", "beside the volumes data-quorate-1, data-quorate-2");
+        await release.Install();
+        Assert.Equal("yes", await release.Quorate("get /kept"));
+    }
+
+    [Fact]
+    public async Task With_only_TLS_and_the_usual_values_a_client_needs_a_certificate_and_the_jobs_do_not()
+    {
+        await using var release = await Release.Prepare("values");
+        var home = release.Home;
+        await home.Read($"""
+            cd "$(mktemp -d -p .)"
+            openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key -out ca.crt -subj /CN=quorate \
+                -days 365 -addext 'subjectAltName=DNS:quorate-0.{home.Name}.svc'
+            cat key ca.crt >tls-combined.pem
+            kubectl create secret generic clients --from-file ca.crt --from-file tls-combined.pem
+            kubectl create priorityclass {home.Name} --value 0
+            """);
+        await release.Install(
+            "--set members=1,clientTls.existingSecret=clients,clientTls.only=true,config.snapCount=2000000,networkPolicy.enabled=true "
+            + $"--set podSecurityContext.runAsUser=1234,podLabels.team=a,podAntiAffinity=required,priorityClassName={home.Name}");
+
+        var list = $"ls --server {release.Servers} --tls-ca /tls/clients/ca.crt";
+        await release.Quorate($"{list} --tls-cert /tls/clients/tls-combined.pem --wait 120");
+        Assert.NotEqual(0, (await home.Try($"kubectl exec quorate-0 -- quorate {list}")).Exit);
+        Assert.NotEqual(0, (await Shell($": </dev/tcp/{await home.Field("pod/quorate-0", ".status.podIP")}/2181")).Exit);
+        Assert.Equal("1234", await home.Read($"ps -o uid= {await home.ProcessOf("quorate-0")}"));
+        Assert.Equal(home.Name, await home.Field("pods -l team=a,app.kubernetes.io/name=quorate", ".items[0].spec.priorityClassName"));
+        await home.Type("helm test quorate");
+    }
+
+    [Fact]
+    public async Task The_output_of_helm_template_serves_and_a_large_backup_kills_no_member()
+    {
+        await using var release = await Release.Prepare("template");
+        var home = release.Home;
+        var render = $"helm template quorate {Deploy}/chart --skip-tests {Release.SmallRequests} --set backup.schedule=@yearly";
+        await home.Type($"{render} | kubectl apply -f -");
+        await release.AwaitHealthy(3);
+        await release.Applications.StartClient("filler", $"quorate.{home.Name}:2181", "python3 -u /client.py fill 400000 500");
+        await Until("the tree is large", () => release.Applications.Said("filler", "filled").Count > 0);
+
+        await release.Quorate("snapshot --to - >large.backup", pod: 1);
+        await home.Type("kubectl create job now --from cronjob/quorate-backup");
+        await Until("the job has made a backup", () => home.Log("now-*").Contains("Wrote /backups/", StringComparison.Ordinal));
+
+        await home.Read("test $(stat -c %s large.backup) -gt 100000000");
+        Assert.Equal("0 0 0", await home.Field("pods -l app.kubernetes.io/name=quorate", "..restartCount"));
+    }
+}

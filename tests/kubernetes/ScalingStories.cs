@@ -1,0 +1,40 @@
+namespace Quorate.Tests.Kubernetes;
+
+/// <summary>The value "members" alone changes the ensemble.</summary>
+public sealed class ScalingStories
+{
+    [Fact]
+    public async Task One_member_grows_to_three_and_five_shrinks_to_three_and_one_and_grows_on_the_kept_volumes()
+    {
+        await using var release = await Release.Start("scale", "--set members=1");
+        var clients = await Clients.Start(release);
+        foreach (var members in (int[])[3, 5, 3, 1, 3])
+        {
+            await release.Upgrade($"--set members={members}");
+            await release.AssertMembers(members);
+            await release.AwaitHealthy(members);
+            await clients.AssertUndisturbed();
+        }
+
+        // The rollback leaves one pod of three members. The guide names the cure.
+        await release.Home.Type("helm rollback quorate; kubectl wait --for delete pod/quorate-1 pod/quorate-2 --timeout 5m");
+        await release.Upgrade("--set members=3");
+        await release.AwaitHealthy(3);
+        await clients.AwaitWrites();
+    }
+
+    [Fact]
+    public async Task Curator_in_the_same_namespace_outlasts_a_removed_leader_and_the_restart_of_all_others()
+    {
+        await using var release = await Release.Start("shrink", "--set members=5");
+        await release.Home.Enforce("privileged");   // for the Java of the node
+        var clients = await Clients.Start(release, release.Home);
+        await release.AwaitHealthy(5);
+        await release.Quorate("leader move 5");
+
+        await release.Upgrade("--set members=3,image.tag=next");
+
+        await release.AwaitHealthy(3);
+        await clients.AssertUndisturbed();
+    }
+}

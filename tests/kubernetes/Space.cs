@@ -1,0 +1,93 @@
+using System.Globalization;
+using System.Text.Json;
+using System.Text.RegularExpressions;
+
+namespace Quorate.Tests.Kubernetes;
+
+/// <summary>A line in the output of a client.</summary>
+internal sealed record Remark(DateTimeOffset At, string Details);
+
+/// <summary>A namespace of Kubernetes that belongs to one story.</summary>
+internal sealed class Space(string name) : IAsyncDisposable
+{
+    public string Name => name;
+
+    /// <summary>Creates a namespace with a level of Pod Security.</summary>
+    public static async Task<Space> Create(string name, string level)
+    {
+        var space = new Space(name);
+        await space.Read($"kubectl create namespace {name}");
+        await space.Enforce(level);
+        await space.Read("kubectl wait --for create serviceaccount/default --timeout 5m");
+        return space;
+    }
+
+    public Task Enforce(string level) => Read($"kubectl label --overwrite namespace {name} pod-security.kubernetes.io/enforce={level}");
+
+    /// <summary>Runs a command in which kubectl and helm use this namespace.</summary>
+    public Task<(int Exit, string Output)> Try(string command) =>
+        Shell($$"""export HELM_NAMESPACE={{name}}; kubectl() { command kubectl -n {{name}} "$@"; }; {{command}}""");
+
+    /// <summary>Returns the output of a command that must succeed.</summary>
+    public Task<string> Read(string command) => Succeeds(Try(command));
+
+    /// <summary>Runs a step of the user, which must succeed, and shows it in the output of the story.</summary>
+    public Task<string> Type(string command)
+    {
+        Note($"$ {command}");
+        return Read(command);
+    }
+
+    public Task Apply(string manifest) => Read($"kubectl create --validate=false -f - <<'END'\n{manifest}\nEND");
+
+    public Task<string> Field(string resource, string path) => Read($"kubectl get {resource} -o 'jsonpath={{{path}}}'");
+
+    /// <summary>Returns the id of the process in a pod's container.</summary>
+    public async Task<string> ProcessOf(string pod)
+    {
+        var container = Path.GetFileName(await Field($"pod/{pod}", ".status.containerStatuses[0].containerID"));
+        return await File.ReadAllTextAsync($"/run/containerd/io.containerd.runtime.v2.task/k8s.io/{container}/init.pid", Cancel);
+    }
+
+    /// <summary>Starts a pod of the clients' image, which never restarts. It can read some folders of the node.</summary>
+    public Task StartClient(string pod, string servers, string command, params string[] folders)
+    {
+        var mounts = folders.Select(static (path, number) => new { name = $"v{number}", mountPath = path, readOnly = true });
+        var volumes = folders.Select(static (path, number) => new { name = $"v{number}", hostPath = new { path } });
+        return Apply($$"""
+            apiVersion: v1
+            kind: Pod
+            metadata: { name: {{pod}} }
+            spec:
+              restartPolicy: Never
+              terminationGracePeriodSeconds: 1
+              volumes: {{JsonSerializer.Serialize(volumes)}}
+              containers:
+                - name: client
+                  image: localhost/client:1
+                  command: {{JsonSerializer.Serialize(command.Split(' '))}}
+                  env: [{ name: ConnectionStrings__quorate, value: "{{servers}}" }]
+                  resources: { requests: { cpu: 30m } }
+                  volumeMounts: {{JsonSerializer.Serialize(mounts)}}
+            """);
+    }
+
+    /// <summary>Returns the logs of all pods that have had a name, which may contain a *.</summary>
+    public string Log(string pod) => string.Concat(
+        Directory.GetDirectories("/var/log/kept", $"{name}_{pod}_*")
+            .SelectMany(static folder => Directory.GetFiles(folder, "*.log", SearchOption.AllDirectories))
+            .Select(File.ReadAllText));
+
+    /// <summary>Returns the lines that clients have begun with a word after a time, in order.</summary>
+    public List<Remark> Said(string pod, string word, DateTimeOffset since = default) =>
+    [
+        .. from line in Regex.Matches(Log(pod), $@" F (\d+) {word}\b ?(.*)\n")
+           let at = DateTimeOffset.FromUnixTimeMilliseconds(long.Parse(line.Groups[1].Value, CultureInfo.InvariantCulture))
+           where at > since
+           orderby at
+           select new Remark(at, line.Groups[2].Value),
+    ];
+
+    public async ValueTask DisposeAsync() =>
+        await Try($"kubectl get pods,events -o wide >log/{name}; kubectl delete namespace {name} --wait=false");
+}
