@@ -9,6 +9,9 @@ internal static class CuratorEntries
 {
     private const string JavaClass = "@class";
 
+    /// <summary>The longest endpoint from a uriSpec, which can repeat a long variable thousands of times.</summary>
+    private const int ExpandedLengthMax = 8192;
+
     /// <inheritdoc cref="ServiceInstance.Encode()"/>
     public static byte[] Encode(ServiceInstance instance)
     {
@@ -54,7 +57,7 @@ internal static class CuratorEntries
         var parts = spec.EnumerateArray()
             .Select(static part => (Text: part.GetProperty("value").GetString(), IsVariable: part.GetProperty("variable").GetBoolean()))
             .ToList();
-        return string.Concat(parts.Select(part => !part.IsVariable ? part.Text : part.Text switch
+        var texts = parts.Select(part => !part.IsVariable ? part.Text : part.Text switch
         {
             "scheme" => isSecure ? "https" : "http",
             "address" => Host(),
@@ -65,7 +68,12 @@ internal static class CuratorEntries
             "registration-time-utc" => Field("registrationTimeUTC"),
             "service-type" => Field("serviceType").ToLowerInvariant(),
             _ => throw new JsonException($"The variable {{{part.Text}}} of its uriSpec is unknown."),
-        }));
+        });
+        var endpoint = new StringBuilder();
+        foreach (var text in texts)
+            if (endpoint.Append(text).Length > ExpandedLengthMax)
+                throw new JsonException("Its uriSpec is too long.");
+        return endpoint.ToString();
 
         string Field(string name) =>
             Member(document, name) is { } field ? TextOf(field) : throw new JsonException($"It has neither 'endpoint' nor '{name}'.");
