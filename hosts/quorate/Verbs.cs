@@ -25,7 +25,7 @@ internal static class Verbs
             new("Operate servers",
                 [Status.Command(), Top.Command(), Members.Command(), Leader.Command(), Upgrade.Command(), LogLevelCommand.Command()]),
             new("Back up and migrate", [Snapshot.Command(), Restore.Command(), Import.Command(), Export.Command()]),
-            new("Investigate", [Inspect.Command(), History.Command(), Simulate.Command()]),
+            new("Investigate", [Rankings.Sessions(), Rankings.Subtrees(), Inspect.Command(), History.Command(), Simulate.Command()]),
             new("About this program", [Help.Command(root), Version(root), Completion.Command()]),
         ];
         foreach (var verb in groups.SelectMany(static group => group.Verbs))

@@ -4,6 +4,7 @@ using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Fronts;
 using Quorate.Kernel.Machines;
 using Quorate.Kernel.Members;
+using Quorate.Kernel.Scans;
 using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel;
@@ -176,6 +177,9 @@ public sealed class Server : IReplica
     /// <summary>Whether a client may read now. Otherwise the tree may be incomplete, or have ACLs that were replaced.</summary>
     internal bool ServesReads => (State is ServerState.Serving || (State is ServerState.Looking && _admin.IsReadOnly))
         && !_context.IsNonMember && !WritesAreStopped;
+
+    /// <summary>Reads the next portion of a scan, and returns whether it is complete. The server must serve reads.</summary>
+    internal bool Advance(IScan scan) => scan.Advance(_context.Machine, _context.Front);
 
     /// <summary>Whether a rolling restart may go on. It needs <see cref="Settings.TracksReadiness"/>.</summary>
     internal Readiness Readiness { get; }

@@ -48,6 +48,12 @@ public interface ITrace
     /// <summary>Reports that uncommitted entries after an index were removed, because they contradict the leader's log.</summary>
     internal void Truncated(LogIndex keep) { }
 
+    /// <summary>Reports that a client at an address and port has opened or resumed a session at this member.</summary>
+    internal void SessionConnected(SessionId session, ReadOnlySpan<byte> endpoint, int timeoutMilliseconds) { }
+
+    /// <summary>Reports the end of such a connection, unless its client has only read and then closed its session.</summary>
+    internal void SessionDisconnected(SessionId session, ReadOnlySpan<byte> endpoint, bool hasWritten) { }
+
     /// <summary>Reports that this leader has decided to close a silent session.</summary>
     internal void SessionTimedOut(SessionId session) { }
 

@@ -1,3 +1,5 @@
+using Quorate.Kernel.Scans;
+
 namespace Quorate.Cli;
 
 /// <summary>A running server on this machine, reached through the socket in its data folder.</summary>
@@ -10,6 +12,9 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
     private static readonly TimeSpan RetryEvery = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(15);
+
+    /// <summary>A scan yields to clients, so it takes long on a server that is both large and busy.</summary>
+    private static readonly TimeSpan ScanTimeout = TimeSpan.FromMinutes(2);
 
     private readonly Stopwatch _waited = Stopwatch.StartNew();
     private readonly ControlSocketPath _path = ControlSocketPath.In(folder)
@@ -41,6 +46,22 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
     public async Task<CandidateStatus> Examine(int id, CancellationToken cancel) =>
         JsonSerializer.Deserialize(await Call($"examine {id}", cancel), ControlJson.Default.CandidateStatus)!;
 
+    /// <summary>Ranks the sessions whose id or address contains a text.</summary>
+    /// <exception cref="StartRefusedException">The server does not answer, or serves no clients. The message says why.</exception>
+    public async Task<SessionRanking> RankSessions(SessionOrder order, int count, string search, CancellationToken cancel)
+    {
+        using var reader = await Ask($"sessions {order} {count} {Uri.EscapeDataString(search)}", cancel);
+        return JsonSerializer.Deserialize(await OnlyReply(reader, ScanTimeout, cancel), ControlJson.Default.SessionRanking)!;
+    }
+
+    /// <summary>Ranks the subtrees at and below a path. There are none if the path has no znode.</summary>
+    /// <exception cref="StartRefusedException">The server does not answer, or serves no clients. The message says why.</exception>
+    public async Task<SubtreeRanking> RankSubtrees(SubtreeOrder order, int count, string top, CancellationToken cancel)
+    {
+        using var reader = await Ask($"subtrees {order} {count} {Uri.EscapeDataString(top)}", cancel);
+        return JsonSerializer.Deserialize(await OnlyReply(reader, ScanTimeout, cancel), ControlJson.Default.SubtreeRanking)!;
+    }
+
     /// <summary>Reads how many requests the clients of the server send, each second.</summary>
     /// <exception cref="StartRefusedException">The server does not answer, or has stopped. The message says why.</exception>
     public async IAsyncEnumerable<TrafficSample> Watch(
@@ -69,7 +90,7 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
         {
             using var reader = await Ask("stop-writes", cancel);
             requested();
-            if (await OnlyReply(reader, cancel) == Ready)
+            if (await OnlyReply(reader, ReplyTimeout, cancel) == Ready)
                 return;
             if (_waited.Elapsed > waitMax)
                 throw new StartRefusedException($"The ensemble has not stopped writes within {waitMax.TotalSeconds:0} s, but still may. "
@@ -151,20 +172,20 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
     private async Task<string> Call(string request, CancellationToken cancel)
     {
         using var reader = await Ask(request, cancel);
-        return await OnlyReply(reader, cancel);
+        return await OnlyReply(reader, ReplyTimeout, cancel);
     }
 
     /// <summary>Waits a limited time for a reply, because the system accepts the connection also for a server that is frozen.</summary>
-    private async Task<string> OnlyReply(StreamReader reader, CancellationToken cancel)
+    private async Task<string> OnlyReply(StreamReader reader, TimeSpan timeout, CancellationToken cancel)
     {
         try
         {
-            return await Line(reader, cancel).WaitAsync(ReplyTimeout, cancel);
+            return await Line(reader, cancel).WaitAsync(timeout, cancel);
         }
         catch (TimeoutException e)
         {
             throw new StartRefusedException(
-                $"The server on {folder} has not answered for {ReplyTimeout.TotalSeconds:0} s: its process stands still, or is overloaded. "
+                $"The server on {folder} has not answered for {timeout.TotalSeconds:0} s: its process stands still, or is overloaded. "
                 + "Run quorate status on the machine of another member. If that lasts, restart this one.", e);
         }
     }

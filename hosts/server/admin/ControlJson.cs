@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Quorate.Kernel.Scans;
 
 namespace Quorate.Hosts.Tcp;
 
@@ -10,4 +11,6 @@ namespace Quorate.Hosts.Tcp;
 [JsonSerializable(typeof(CandidateStatus))]
 [JsonSerializable(typeof(ProbeFailure))]
 [JsonSerializable(typeof(TrafficSample))]
+[JsonSerializable(typeof(SessionRanking))]
+[JsonSerializable(typeof(SubtreeRanking))]
 internal sealed partial class ControlJson : JsonSerializerContext;

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Quorate.Kernel.Scans;
 
 namespace Quorate.Hosts.Tcp;
 
@@ -11,6 +12,8 @@ namespace Quorate.Hosts.Tcp;
 /// <para><c>backup</c>: the replies are <c>lag N</c> or <c>no leader</c> while it is in progress, then <c>ready SNAPSHOT HEADER</c> (the
 /// number of the snapshot, and the header in Base64) or <c>failed WHY</c>. The snapshot is kept until the connection is closed.</para>
 /// <para><c>status</c>: the reply is a <see cref="ServerStatus"/> as JSON. <c>top</c>: each second a <see cref="TrafficSample"/>.</para>
+/// <para><c>sessions ORDER COUNT SEARCH</c>, <c>subtrees ORDER COUNT PATH</c>: the reply is a <see cref="SessionRanking"/> or a
+/// <see cref="SubtreeRanking"/> as JSON. The last word is escaped as in a URL.</para>
 /// <para><c>move ID</c>: leadership is transferred to this member, or with 0 to the most advanced one. The reply is <c>ready</c>.</para>
 /// <para><c>probe ID ADDRESS</c>: the reply is <c>ready</c> if that server answers at the peer address, otherwise the reason.</para>
 /// <para><c>examine ID</c>: the reply is a <see cref="CandidateStatus"/> as JSON.</para>
@@ -173,6 +176,12 @@ internal sealed class ControlSocket : IDisposable
             JsonSerializer.Serialize(await _queries.Probe(new(of), address), ControlJson.Default.ProbeFailure!),
         ["examine", var id] when byte.TryParse(id, out var of) =>
             JsonSerializer.Serialize(await _queries.Examine(new(of)), ControlJson.Default.CandidateStatus),
+        ["sessions", var by, var rows, var search] when Enum.TryParse(by, out SessionOrder order) && int.TryParse(rows, out var count) =>
+            JsonSerializer.Serialize(
+                await _queries.RankSessions(order, count, Uri.UnescapeDataString(search)), ControlJson.Default.SessionRanking),
+        ["subtrees", var by, var rows, var path] when Enum.TryParse(by, out SubtreeOrder order) && int.TryParse(rows, out var count) =>
+            JsonSerializer.Serialize(
+                await _queries.RankSubtrees(order, count, Uri.UnescapeDataString(path)), ControlJson.Default.SubtreeRanking),
         ["stop-writes"] => await _queries.StopWrites() ? "ready" : "pending",
         ["commit-upgrade"] => Request(OperatorRequest.CommitUpgrade),
         ["log-level", var name] when LogThreshold.TrySet(name) => "ready",

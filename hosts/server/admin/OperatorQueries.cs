@@ -1,8 +1,13 @@
+using Quorate.Kernel.Scans;
+
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Answers the commands of an operator on this machine.</summary>
 internal sealed class OperatorQueries(KernelQueries queries, Mailbox<QueuedInput> mailbox, DataFolder folder, StatusCollector collector)
 {
+    /// <summary>The most rows of a ranking.</summary>
+    public const int RankedMax = 1000;
+
     private const string ReadMetric = "readlatency", WriteMetric = "updatelatency";
 
     private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(1);
@@ -15,6 +20,24 @@ internal sealed class OperatorQueries(KernelQueries queries, Mailbox<QueuedInput
 
     /// <inheritdoc cref="StatusCollector.Examine"/>
     public Task<CandidateStatus> Examine(ServerId id) => collector.Examine(id);
+
+    /// <summary>Ranks the sessions whose id or address contains a text.</summary>
+    /// <exception cref="InvalidOperationException">The member serves no reads.</exception>
+    public async Task<SessionRanking> RankSessions(SessionOrder order, int count, string search)
+    {
+        var scan = new SessionScan(order, Math.Clamp(count, 1, RankedMax), search);
+        await Run(scan);
+        return scan.Take();
+    }
+
+    /// <summary>Ranks the subtrees at and below a path, regardless of their ACLs. There are none if the path has no znode.</summary>
+    /// <exception cref="InvalidOperationException">The member serves no reads.</exception>
+    public async Task<SubtreeRanking> RankSubtrees(SubtreeOrder order, int count, string top)
+    {
+        var scan = new SubtreeScan(top, order, Math.Clamp(count, 1, RankedMax), seesAll: true);
+        await Run(scan);
+        return scan.Take();
+    }
 
     /// <summary>Requests the end of all writes. Returns whether this member has applied it.</summary>
     public Task<bool> StopWrites()
@@ -50,6 +73,12 @@ internal sealed class OperatorQueries(KernelQueries queries, Mailbox<QueuedInput
 
     /// <summary>Says why no snapshot can be written. The attempt would make the disk refuse all further writes.</summary>
     public string? FindMovedFolder() => Directory.Exists(folder.Path) ? null : folder.FindLost();
+
+    private async Task Run(IScan scan)
+    {
+        if (!await queries.TryScan(scan, afterPortion: null, CancellationToken.None))
+            throw new InvalidOperationException("It serves no clients at present. quorate status says why.");
+    }
 
     private static (Totals Now, TrafficSample Sample) Sample(Server server, Totals last, RequestCounts counts)
     {

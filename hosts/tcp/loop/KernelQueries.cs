@@ -1,3 +1,6 @@
+using Quorate.Kernel.Scans;
+using Quorate.Kernel.Trees;
+
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Reads the state of the server for operators. The kernel thread carries out each query between two batches.</summary>
@@ -31,6 +34,36 @@ internal sealed class KernelQueries(Mailbox<QueuedInput> mailbox)
             {
                 answer.TrySetException(e);
             }
+        }
+    }
+
+    /// <summary>Runs a scan, with one query for each portion.</summary>
+    /// <param name="scan">The scan.</param>
+    /// <param name="afterPortion">Work that follows each portion, and need not hold up the kernel thread; or null.</param>
+    /// <param name="cancel">Ends the scan.</param>
+    /// <returns>False if it was cancelled, if the server serves no reads, or if a snapshot has replaced the state meanwhile.</returns>
+    /// <exception cref="ServerEndedException">The server has ended.</exception>
+    public async Task<bool> TryScan(IScan scan, Action? afterPortion, CancellationToken cancel)
+    {
+        WeakReference<Tree>? scanned = null;   // weak, because there is no room for a state beside the one that replaces it
+        var isComplete = false;
+        while (!isComplete)
+        {
+            if (cancel.IsCancellationRequested || !await Ask(TryAdvance))
+                return false;
+            afterPortion?.Invoke();
+        }
+        return true;
+
+        bool TryAdvance(Server server)
+        {
+            if (!server.ServesReads || server.HasReleasedState)
+                return false;
+            scanned ??= new(server.Machine.Tree);
+            if (!scanned.TryGetTarget(out var tree) || tree != server.Machine.Tree)
+                return false;
+            isComplete = server.Advance(scan);
+            return true;
         }
     }
 

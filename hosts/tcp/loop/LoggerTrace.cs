@@ -7,6 +7,14 @@ namespace Quorate.Hosts.Tcp;
 /// <param name="audit">The position of the audit log, if the requests of clients are to be logged; otherwise null.</param>
 internal sealed class LoggerTrace(ILogger log, ILogger clientLog, LeaderHistory leaders, AuditCursor? audit) : ITrace
 {
+    private const int SessionLines = 600;
+
+    // A limit of their own, so that ordinary sessions push no warning out of the log. The long interval lets a fleet connect at once.
+    private readonly RateLimitedLogger _sessionLog = new(log, SessionLines, TimeSpan.FromMinutes(1));
+
+    // The history of a znode names the sessions that have written. No number of readers may hide their addresses.
+    private readonly RateLimitedLogger _writerLog = new(log, SessionLines, TimeSpan.FromMinutes(1));
+
     public bool SeesRequests => audit is not null;
 
     public void Note(NoteLevel level, ulong subject, string text)
@@ -17,6 +25,21 @@ internal sealed class LoggerTrace(ILogger log, ILogger clientLog, LeaderHistory 
 
     // The kernel also writes a text for everything that an operator should know.
     public void RoleChanged(Role role, Term term, ServerId leader) => leaders.Add(term, leader);
+
+    public void SessionConnected(SessionId session, ReadOnlySpan<byte> endpoint, int timeoutMilliseconds)
+    {
+        var id = session.ToString();
+        var client = Encoding.UTF8.GetString(endpoint);
+        HostLog.SessionConnected(_sessionLog, id, client, timeoutMilliseconds);
+    }
+
+    public void SessionDisconnected(SessionId session, ReadOnlySpan<byte> endpoint, bool hasWritten)
+    {
+        var id = session.ToString();
+        var client = Encoding.UTF8.GetString(endpoint);
+        var limited = hasWritten ? _writerLog : _sessionLog;
+        HostLog.SessionDisconnected(limited, id, client);
+    }
 
     public void Requested(in AuditedRequest request)
     {

@@ -121,6 +121,12 @@ internal static partial class HostLog
     [LoggerMessage(60, LogLevel.Error, "The SASL token of {Client} could not be evaluated: {Reason}")]
     public static partial void SaslBroke(ILogger log, EndPoint client, string reason);
 
+    [LoggerMessage(61, LogLevel.Information, "Session {Session} is connected from {Client}, with a timeout of {Timeout} ms.")]
+    public static partial void SessionConnected(ILogger log, string session, string client, int timeout);
+
+    [LoggerMessage(62, LogLevel.Information, "Session {Session} is no longer connected from {Client}.")]
+    public static partial void SessionDisconnected(ILogger log, string session, string client);
+
     [LoggerMessage(33, LogLevel.Warning, "{Warning}")]
     public static partial void FileWarning(ILogger log, string warning);
 }

@@ -24,11 +24,15 @@ internal sealed class AdminListing(ClockReading now, Limits limits, ConnectionFo
     /// <inheritdoc/>
     public void Connection(in ConnectionView connection)
     {
-        if (form == ConnectionForm.Owner && connection.Deadline == Instant.Never)
+        var deadline = connection.Deadline;
+        // Only the leader has the timers of sessions. Another member shows when a session would expire if it fell silent now.
+        if (deadline == Instant.Never && connection.Session != SessionId.None)
+            deadline = now.Instant + TimeSpan.FromMilliseconds(connection.TimeoutMilliseconds);
+        if (form == ConnectionForm.Owner && deadline == Instant.Never)
             return;
         var start = _lines.Length;
         ConnectionText.Write(new(_lines), connection, form);
-        Collect(form == ConnectionForm.Owner ? SecondOf(connection.Deadline) : 0, connection.Id.Value, start);
+        Collect(form == ConnectionForm.Owner ? SecondOf(deadline) : 0, connection.Id.Value, start);
     }
 
     /// <inheritdoc/>

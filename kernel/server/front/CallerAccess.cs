@@ -11,8 +11,14 @@ internal sealed class CallerAccess(Tree tree, byte[] identities, bool skipAcl)
 {
     private readonly Access _access = new();
 
+    /// <summary>The work of the decisions so far, in bytes touched.</summary>
+    public long Work => _access.Work.Bytes;
+
     /// <summary>Returns whether a znode may be read.</summary>
     public bool MayRead(int slot) => _access.Allows(tree.Acls, tree.AclOf(slot), Permissions.Read, identities, skipAcl);
+
+    /// <summary>Returns whether a znode may be shown: it may be read, and so may its parent.</summary>
+    public bool MayShow(int slot) => MayRead(slot) && (slot == Tree.Root || MayRead(tree.ParentOf(slot)));
 
     /// <summary>Returns whether a path may be shown: its parent exists and may be read, and so may its znode if there is one.</summary>
     public bool MaySee(ReadOnlySpan<byte> path)

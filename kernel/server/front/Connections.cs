@@ -114,7 +114,11 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
     }
 
     /// <summary>Records the session of a connection.</summary>
-    public void Bind(Connection connection) => _bySession[connection.Session] = connection;
+    public void Bind(Connection connection)
+    {
+        _bySession[connection.Session] = connection;
+        trace.SessionConnected(connection.Session, connection.Endpoint, connection.TimeoutMilliseconds);
+    }
 
     /// <summary>Closes a connection after its pending output.</summary>
     public void HangUp(Connection connection, Effects effects)
@@ -308,8 +312,19 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
                         + "and it has the most (quorate.maxClientBytes)", effects);
     }
 
+    /// <summary>Names the address of a session again, because the log may have omitted or rotated away the first line.</summary>
+    private void ReportEnd(Connection connection)
+    {
+        var hasClosedSession = connection.Statistics.LastOp == OpCode.CloseSession;
+        var ownClose = hasClosedSession ? 1UL : 0;   // it has a sequence number, too
+        var hasWritten = connection.LastSequence > ownClose;
+        if (connection.Row != Sessions.None && (hasWritten || !hasClosedSession))
+            trace.SessionDisconnected(connection.Session, connection.Endpoint, hasWritten);
+    }
+
     private void Remove(Connection connection)
     {
+        ReportEnd(connection);
         Invariant.Holds(_slots[connection.Slot] == connection && BufferBytes >= connection.CountedBufferBytes);
         BufferBytes -= connection.CountedBufferBytes;
         connection.State = ConnectionState.Gone;

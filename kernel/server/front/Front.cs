@@ -412,6 +412,12 @@ internal sealed class Front
                 connection.Statistics = ConnectionStatistics.Fresh;
     }
 
+    /// <summary>Finds the connection of a session at this member; null if there is none.</summary>
+    public Connection? ConnectionOf(SessionId session) => _connections.FindBySession(session);
+
+    /// <summary>Returns the number of paths that a connection watches.</summary>
+    public int WatchCountOf(Connection connection) => _watchTable.CountOf(connection.Slot);
+
     /// <summary>Lists every connection.</summary>
     public void ListConnections(IAdminListing to)
     {

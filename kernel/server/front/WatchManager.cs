@@ -64,18 +64,31 @@ internal sealed class WatchManager(WatchTable table, Connections connections, Ma
         && !machine.Access.Allows(machine.Tree.Acls, machine.Tree.AclOf(slot), Permissions.Read, connection.Identities, settings.SkipAcl);
 
     /// <summary>Lists every watch on data with its session, until the list is full.</summary>
+    /// <remarks>
+    /// The connections with the most watches come first, so that a list that is cut still shows a leak. After half a list, a connection
+    /// yields to all others.
+    /// </remarks>
     public void ListData(IAdminListing to)
     {
         var left = table.DataCount;
-        for (var slot = 0; slot < connections.Slots && !to.IsFull; slot++)
-            for (var watch = connections[slot] is null ? WatchTable.None : table.FirstOf(slot);
-                watch != WatchTable.None && !to.IsFull;
-                watch = table[watch].NextOfConnection)
+        var watchers = new PriorityQueue<int, int>();
+        for (var slot = 0; slot < connections.Slots; slot++)
+            if (connections[slot] is not null && table.CountOf(slot) > 0)
+                watchers.Enqueue(table.FirstOf(slot), -table.CountOf(slot));
+        while (!to.IsFull && watchers.TryDequeue(out var watch, out _))
+        {
+            for (var share = Math.Max(1, limits.ListingLines / 2); share > 0 && watch != WatchTable.None && !to.IsFull; share--)
+            {
                 if ((table[watch].Kinds & ForDataEvents) != 0)
                 {
-                    to.Path(connections[slot]!.Session, table.PathOf(watch));
+                    to.Path(connections[table[watch].Connection]!.Session, table.PathOf(watch));
                     left--;
                 }
+                watch = table[watch].NextOfConnection;
+            }
+            if (watch != WatchTable.None)
+                watchers.Enqueue(watch, 0);
+        }
         to.LeaveOut(to.IsFull ? left : 0);   // some may belong to closed connections
     }
 

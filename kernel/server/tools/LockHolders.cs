@@ -17,7 +17,7 @@ internal sealed record LockHolder(WallTime From, WallTime? Until, Zxid Token, Se
 /// <remarks>
 /// Locks and elections of this project, of Curator and of kazoo are queues of sequential znodes; the oldest of them holds the lock. The
 /// holders of semaphores and read-write locks are not listed. Other programs name their sequential ephemerals as they like, as Solr does,
-/// or they all try to create the same ephemeral, as Kafka does. hosts/http/page/page.js recognizes the same three forms.
+/// or they all try to create the same ephemeral, as Kafka does. hosts/http/page/locks.js recognizes the same three forms.
 /// </remarks>
 internal static class LockHolders
 {

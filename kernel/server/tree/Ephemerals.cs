@@ -68,12 +68,20 @@ internal sealed class Ephemerals
     /// <summary>A copy of an ephemeral's entry, with which <see cref="Restore"/> can undo <see cref="Remove"/>.</summary>
     public Place this[int slot] => _places[PlaceOf(slot)];
 
+    /// <summary>Returns the sessions with ephemerals. The first has the most, so that a list that is cut still shows a leak.</summary>
     public SessionId[] Owners()
     {
-        var (owners, count) = (new SessionId[_chains.Count], 0);
-        for (var row = 0; count < owners.Length; row++)
-            if (_rows[row].Count > 0)
-                owners[count++] = _rows[row].Session;
+        var owners = new SessionId[_chains.Count];
+        var most = 0;
+        for (int row = 0, count = 0; count < owners.Length; row++)
+        {
+            if (_rows[row].Count == 0)
+                continue;
+            var place = _rows[row].Count > most ? 0 : count;
+            most = Math.Max(most, _rows[row].Count);
+            owners[count++] = owners[place];
+            owners[place] = _rows[row].Session;
+        }
         return owners;
     }
 

@@ -152,6 +152,24 @@ public sealed class OperatorCommandTests
         }
     }
 
+    [Fact(Timeout = 300_000)]
+    public async Task Sessions_and_subtrees_are_ranked()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var server = new QuorateProcess(ServerSettings.LongSessions);
+        await server.Start(cancel);
+        using var idle = await RawClient.Connect(server, Timeout, cancel);
+        using var client = await RawClient.Connect(server, Timeout, cancel);
+        await client.Create("/a ü", [], 0, cancel);
+        await client.Create("/a ü/small", [], 1, cancel);
+        await client.Create("/a ü/large", new byte[1000], 1, cancel);
+        var sessions = await Run(server, "sessions", "--by", "ephemerals", "--limit", "1");
+        Assert.Matches($@"\n0x{client.Session:x} +127.0.0.1:\d+ +0 +2 +4 .*\n... and \d more", sessions.Output);
+        var subtrees = await Run(server, "du", "/a ü", "--by", "bytes", "--limit", "2");
+        Assert.Matches(@"\n3 +1027 +2 +/a ü\n1 +1011 +0 +/a ü/large\n... and 1 more", subtrees.Output);
+        Assert.Equal(1, (await Run(server, "du", "/missing")).Code);
+    }
+
     [Theory(Timeout = 300_000)]
     [InlineData("ls")]
     [InlineData("shell")]

@@ -13,6 +13,20 @@ public sealed class RateLimitedLoggerTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
+    public void Lines_about_sessions_are_limited_and_leave_room_for_warnings_and_writers()
+    {
+        var lines = new LogLines();
+        var trace = new LoggerTrace(lines, new RateLimitedLogger(lines, linesMax: 1, TimeSpan.FromMinutes(1)), new(), audit: null);
+        for (var id = 1; id <= 5000; id++)
+            trace.SessionConnected(new(id), "10.0.0.1:1"u8, 8000);
+        trace.Note(Kernel.NoteLevel.Warning, subject: 1, "refused");
+        Assert.InRange(lines.All.Length, 601, 1202);   // the loop may reach into a second interval
+        Assert.Contains("Warning: refused", lines.All);
+        trace.SessionDisconnected(new(0xabc), "10.0.0.2:2"u8, hasWritten: true);
+        Assert.Contains("Information: Session 0xabc is no longer connected from 10.0.0.2:2.", lines.All);
+    }
+
+    [Fact]
     public async Task A_few_lines_are_logged_and_the_rest_is_counted()
     {
         var lines = new LogLines();

@@ -127,8 +127,10 @@ public sealed class RefusalTests : IDisposable
         AssertOneLine(client);
     }
 
-    private void AssertOneLine(EndPoint client) =>
-        Assert.Single(_log.All, line => line.Contains(client.ToString()!, StringComparison.Ordinal));
+    /// <summary>Asserts that a refusal has one line, besides those with the address that every session gets.</summary>
+    private void AssertOneLine(EndPoint client) => Assert.Single(
+        _log.All.Where(static line => !line.StartsWith("Information: Session 0x", StringComparison.Ordinal)).ToList(),
+        line => line.Contains(client.ToString()!, StringComparison.Ordinal));
 
     private static async Task Ends(Socket socket)
     {

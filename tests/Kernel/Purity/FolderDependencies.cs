@@ -30,6 +30,7 @@ internal static class FolderDependencies
         ["server/tree"] = ["core/ground", "core/wire", "server/storage", Server],
         ["server/machine"] = ["core/ground", "core/wire", "server/storage", "server/tree", Server],
         ["server/front"] = ["core/ground", "core/wire", "server/admission", "server/storage", "server/tree", "server/machine", Server],
+        ["server/scans"] = ["core/ground", "core/wire", "server/tree", "server/machine", "server/front", Server],
         ["server/import"] = ["core/ground", "core/wire", "server/storage", "server/tree", "server/machine", Server],
         ["server/member"] =
         [

@@ -1,0 +1,15 @@
+using Quorate.Kernel.Fronts;
+using Quorate.Kernel.Machines;
+
+namespace Quorate.Kernel.Scans;
+
+/// <summary>A read of all znodes or sessions for an operator, in portions between which clients are served.</summary>
+/// <remarks>A scan changes nothing, and keeps no reference to the state between two portions (docs/design.md#scans).</remarks>
+internal interface IScan
+{
+    /// <summary>The work of a portion, in bytes touched. The last item of a portion can exceed it.</summary>
+    const int PortionBytes = 4096 * WorkMeter.ItemBytes;
+
+    /// <summary>Reads the next portion, and returns whether the scan is complete.</summary>
+    bool Advance(Machine machine, Front front);
+}
