@@ -136,10 +136,12 @@ internal sealed class AdminCommands(ServerOptions options)
     /// <summary>Writes connections with and without TLS in one list: the server does not distinguish them.</summary>
     private void Connections(Source from, Utf8JsonWriter json, string word)
     {
+        var listing = new ListingJson(json, options, from.Server, isShort: word == "stat");
         json.WriteStartArray("connections");
         if (from.Caller.Refusal(word) is null)
-            from.Server.Admin.ListConnections(new ListingJson(json, options, from.Server, isShort: word == "stat"));
+            from.Server.Admin.ListConnections(listing);
         json.WriteEndArray();
+        listing.WriteCut("connections");
         json.WriteStartArray("secure_connections");
         json.WriteEndArray();
     }

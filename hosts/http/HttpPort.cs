@@ -18,7 +18,7 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IListener
 {
     /// <summary>Only the page's own files run or are shown. What clients have written into znodes stays text.</summary>
     private const string ContentPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
-        + "base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
+        + "img-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
     /// <summary>The bytes of a write, which Kestrel copies. Pages up to this size are always sent.</summary>
     private const int WriteBytes = 64 << 10;

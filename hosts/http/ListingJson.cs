@@ -13,6 +13,7 @@ internal sealed class ListingJson(Utf8JsonWriter json, ServerOptions options, Se
     private readonly List<(Instant Deadline, long Session)> _sessions = [];
     private readonly CallerAccess _access = new(server.Machine.Tree, [], options.Settings.SkipAcl);
     private long _lines, _bytes;
+    private bool _isCut;
 
     public bool IsFull => _lines >= options.Limits.ListingLines || _bytes > options.Limits.ListingBytes;
 
@@ -59,6 +60,15 @@ internal sealed class ListingJson(Utf8JsonWriter json, ServerOptions options, Se
             _paths.Add((session.Value, Encoding.UTF8.GetString(path)));
     }
 
+    public void LeaveOut(int count) => _isCut |= count > 0;
+
+    /// <summary>Says after a list that it is incomplete, if it is.</summary>
+    public void WriteCut(string name)
+    {
+        if (_isCut)
+            json.WriteBoolean($"{name}_truncated", true);
+    }
+
     /// <summary>Writes the ids of the sessions for each expiry time, in milliseconds of the clock that the connections show too.</summary>
     public void WriteSessionsByDeadline(string name) => WriteGroups(
         name, _sessions.GroupBy(static item => item.Deadline.Ticks / TimeSpan.TicksPerMillisecond, static item => item.Session),
@@ -86,11 +96,13 @@ internal sealed class ListingJson(Utf8JsonWriter json, ServerOptions options, Se
             json.WriteEndArray();
         }
         json.WriteEndObject();
+        WriteCut(name);
     }
 
     private bool HasRoom(int bytes)
     {
         _bytes += bytes;
-        return ++_lines <= options.Limits.ListingLines && _bytes <= options.Limits.ListingBytes;
+        _isCut |= ++_lines > options.Limits.ListingLines || _bytes > options.Limits.ListingBytes;
+        return !_isCut;
     }
 }

@@ -1,19 +1,24 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
+using Quorate.Kernel.Scans;
 
 namespace Quorate.Hosts.Http;
 
 /// <summary>The pages for operators, by path.</summary>
-[SuppressMessage("Design", "CA1001", Justification = "The semaphore has no wait handle, so there is nothing to free.")]
+[SuppressMessage("Design", "CA1001", Justification = "The semaphores have no wait handle, so there is nothing to free.")]
 internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
 {
     /// <summary>The reason names files, and every caller gets the health.</summary>
     private const string Failed = "The server has failed. Its log says why.";
+
+    private const int RankedSessions = 100, RankedSubtrees = 50;
 
     private readonly string _commandPath = options.Http!.CommandPath;
     private readonly MetricsPage _metrics = new(options, server);
     private readonly AdminCommands _commands = new(options);
     private readonly ZnodePages _znodes = new(options);
     private readonly SemaphoreSlim _turn = new(1);
+    private readonly SemaphoreSlim _scanTurn = new(1);   // a scan takes long, and must not make other pages wait
 
     /// <summary>Returns the page for a request.</summary>
     /// <param name="request">The request.</param>
@@ -35,7 +40,7 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
                 StatusCodes.Status403Forbidden,
                 $"{request.Host.Host} is not a known name of this server. Use its IP address, or add the name to quorate.httpHostNames.");
         var (caller, gone) = (CallerOf(request), request.HttpContext.RequestAborted);
-        if (hasCommands && (BrowserPage.Find(path) ?? await FindData(path, caller, gone)) is { } page)
+        if (hasCommands && (BrowserPage.Find(path) ?? await FindData(path, request.Query, caller, gone)) is { } page)
             return page;
         if (hasCommands && path.StartsWith(_commandPath, StringComparison.Ordinal))
         {
@@ -67,10 +72,12 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
         || options.Http!.HostNames.Append(options.Http.Admin?.Host).Append(options.Peers?.Listen.Host)
             .Contains(host, StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>Returns the data for the page in the browser; null if the path is another.</summary>
-    private async Task<Page?> FindData(string path, HttpCaller caller, CancellationToken gone)
+    /// <summary>Returns the data for the web console; null if the path is another.</summary>
+    private async Task<Page?> FindData(string path, IQueryCollection query, HttpCaller caller, CancellationToken gone)
     {
         const string Znode = "/api/znode/";
+        if (path == "/api/counters")
+            return await Ask(state => state.ClientBudget is null ? Readiness(state) : CountersPage.Make(state, caller), Without);
         if (path.StartsWith("/api/", StringComparison.Ordinal) && caller.Refusal(path == "/api/sessions" ? "cons" : null) is { } refusal)
             return Page.Text(StatusCodes.Status403Forbidden, refusal);
         switch (path)
@@ -90,9 +97,18 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
                     return Ended();
                 }
             case "/api/ephemerals":
-                return await AskInTurn(state => IfServed(state, _znodes.Ephemerals), Without, gone);
+                var ephemerals = new EphemeralScan(SessionOf(query["session"]), options.Settings.SkipAcl);
+                return await ScanInTurn(ephemerals, ephemerals.ToPage);
+            case "/api/services":
+                var services = new ServiceScan(query["path"], options.Settings.SkipAcl);
+                return await ScanInTurn(services, services.ToPage, services.Decode);
             case "/api/sessions":
-                return await AskInTurn(state => IfServed(state, ZnodePages.Sessions), Without, gone);
+                var sessions = new SessionScan(OrderOf<SessionOrder>(query), RankedSessions, query["find"].ToString());
+                return await ScanInTurn(sessions, () => Page.Json(sessions.Take(), ControlJson.Default.SessionRanking));
+            case "/api/subtrees":
+                var top = query["path"].ToString();
+                var subtrees = new SubtreeScan(top, OrderOf<SubtreeOrder>(query), RankedSubtrees, options.Settings.SkipAcl);
+                return await ScanInTurn(subtrees, () => Page.Json(subtrees.Take(), ControlJson.Default.SubtreeRanking));
             case var _ when path.StartsWith(Znode, StringComparison.Ordinal):
                 return await AskInTurn(state => IfServed(state, it => _znodes.Znode(it, path[(Znode.Length - 1)..])), Without, gone);
             default:
@@ -102,22 +118,50 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
         Page IfServed(Server state, Func<Server, Page> read) => state.ServesReads ? read(state) : Readiness(state);
 
         Page Without(bool ended) => ended ? Ended() : Unavailable("The server is starting.");
+
+        Task<Page> ScanInTurn(IScan scan, Func<Page> result, Action? afterPortion = null) => InTurn(_scanTurn, async () =>
+        {
+            try
+            {
+                if (server.Queries is { } kernel && await kernel.TryScan(scan, afterPortion, gone))
+                    return result();
+                return await Ask(state => IfServed(state, static _ => Unavailable("The listing was interrupted. Try again.")), Without);
+            }
+            catch (ServerEndedException)
+            {
+                return Ended();
+            }
+        }, gone);
     }
 
-    /// <summary>Makes a page that can be large, unless its caller goes first. Health and status wait for one such page at most.</summary>
-    private async Task<Page> AskInTurn(Func<Server, Page> read, Func<bool, Page> without, CancellationToken gone)
+    private static TOrder OrderOf<TOrder>(IQueryCollection query) where TOrder : struct, Enum =>
+        Enum.TryParse(query["by"].ToString(), ignoreCase: true, out TOrder order) ? order : default;
+
+    /// <summary>Reads an id such as 0x1a. Returns null without a text, and no session for a text that is no id.</summary>
+    private static SessionId? SessionOf(string? text) => text switch
     {
-        var turn = _turn.WaitAsync(gone);
+        null => null,
+        ['0', 'x', .. var hex] when long.TryParse(hex, NumberStyles.HexNumber, CultureInfo.InvariantCulture, out var id) => new(id),
+        _ => SessionId.None,
+    };
+
+    private Task<Page> AskInTurn(Func<Server, Page> read, Func<bool, Page> without, CancellationToken gone) =>
+        InTurn(_turn, () => Ask(read, without), gone);
+
+    /// <summary>Makes a page that can be large, unless its caller goes first. Health and status wait for one such page at most.</summary>
+    private static async Task<Page> InTurn(SemaphoreSlim turns, Func<Task<Page>> make, CancellationToken gone)
+    {
+        var turn = turns.WaitAsync(gone);
         await turn.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (turn.IsCanceled)
             return Unavailable("The caller has gone.");
         try
         {
-            return await Ask(read, without);
+            return await make();
         }
         finally
         {
-            _turn.Release();
+            turns.Release();
         }
     }
 

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Text.Json.Serialization.Metadata;
 
 namespace Quorate.Hosts.Http;
 
@@ -28,12 +29,17 @@ internal sealed record Page(int Status, string Type, ReadOnlyMemory<byte> Body)
             ".html" => "text/html; charset=utf-8",
             ".css" => "text/css; charset=utf-8",
             ".js" => "text/javascript; charset=utf-8",
+            ".txt" => "text/plain; charset=utf-8",
             ".svg" => "image/svg+xml",
             ".wasm" => "application/wasm",
             _ => "application/octet-stream",
         };
         return new(StatusCodes.Status200OK, type, bytes.ToArray());
     }
+
+    /// <summary>Creates a page with a value as JSON.</summary>
+    public static Page Json<T>(T value, JsonTypeInfo<T> type) =>
+        new(StatusCodes.Status200OK, "application/json", JsonSerializer.SerializeToUtf8Bytes(value, type));
 
     /// <summary>Creates a page with a JSON object.</summary>
     public static Page Json(Action<Utf8JsonWriter> members, bool isIndented = false, int status = StatusCodes.Status200OK)

@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Quorate.Tests.Foreign;
 
-/// <summary>The page of the HTTP port, as Chromium shows it.</summary>
+/// <summary>The web console, as Chromium shows it.</summary>
 [Slow]
 public sealed partial class BrowserTests : IAsyncLifetime
 {
@@ -11,7 +11,8 @@ public sealed partial class BrowserTests : IAsyncLifetime
     private readonly QuorateProcess _server;
     private ZooClient? _client;
 
-    public BrowserTests() => _server = new(new Dictionary<string, string> { ["admin.serverPort"] = $"{_port}" });
+    public BrowserTests() =>
+        _server = new(new Dictionary<string, string> { ["admin.serverPort"] = $"{_port}", ["4lw.commands.whitelist"] = "ruok,mntr" });
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
@@ -30,7 +31,7 @@ public sealed partial class BrowserTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task The_page_shows_holders_and_waiters_of_locks_and_live_services()
+    public async Task The_page_shows_holders_and_waiters_of_locks()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var held = await _client!.Lock("/printer").AcquireAsync(cancellationToken: cancel);
@@ -39,15 +40,47 @@ public sealed partial class BrowserTests : IAsyncLifetime
             await Task.Delay(10, cancel);
         var locks = await Text("#/locks");
         Assert.Matches($@"/printer lock .*holds {held.FencingToken} .*waits, 1 ", locks);
-
-        await _client.CreateAsync("/services", cancellationToken: cancel);
-        await _client.CreateAsync("/services/orders", cancellationToken: cancel);
-        await _client.CreateAsync(
-            "/services/orders/a1", """{"endpoint":"http://10.0.0.7:8080"}"""u8.ToArray(), ZnodeKind.Ephemeral, cancellationToken: cancel);
-        Assert.Contains("/services/orders http://10.0.0.7:8080 a1", await Text("#/services"), StringComparison.Ordinal);
-        Assert.Contains("1 leader", await Text("#/members"), StringComparison.Ordinal);
         await held.DisposeAsync();
         await (await waiting).DisposeAsync();
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task The_console_shows_health_services_and_subtrees_and_explains_what_it_cannot_show()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        foreach (var path in (string[])["/services", "/services/billing", "/services/orders"])
+            await _client!.CreateAsync(path, cancellationToken: cancel);
+        var notReady = """{"endpoint":"http://10.0.0.7:8080","status":"notReady","zone":"west","weight":9}"""u8.ToArray();
+        await _client!.CreateAsync("/services/orders/a1", notReady, ZnodeKind.Ephemeral, cancellationToken: cancel);
+        await _client.CreateAsync("/services/billing/b1", "10.0.0.8:80"u8.ToArray(), ZnodeKind.Ephemeral, cancellationToken: cancel);
+        await using var browser = await Browser.Open($"http://localhost:{_port}/", Path.Combine(_server.Folder, "browser"), cancel);
+        await browser.Emulate(1280, 800, isDark: false, reducesMotion: true, cancel);
+        await Shows("single server. Survives 0 more failures .*reads.*[0-9]/s.* 1 standalone .*quorate.maxZnodes 9 of");
+
+        await Open("services");
+        await Shows("orders 0 of 1 ready 0 1 0 billing 1 of 1 ready 1 0 0");
+        await browser.Click("#search", cancel);
+        await browser.Evaluate("document.execCommand('insertText', false, 'ORD')", cancel);
+        await browser.Until("document.querySelectorAll('tbody tr').length === 1 && document.activeElement.id === 'search'", cancel);
+        await browser.Click("tbody a", cancel);
+        await Shows("http://10.0.0.7:8080 not ready west 9 a1");
+        await browser.Click("tbody a[href*=sessions]", cancel);
+        await Shows("allow the list of sessions.* /services/orders/a1");
+
+        await Open("subtrees");
+        await Shows("/ 9 .*/services 5 ");
+        await Open("sessions");
+        await Shows("4lw.commands.whitelist=cons .*quorate sessions");
+        await Open("overview");
+        await Shows("Survives");
+        await _client.DisposeAsync();
+        await _server.Kill();
+        await Shows("no longer current");
+
+        Task Open(string page) => browser.Click($"nav a[href$={page}]", cancel);
+
+        Task Shows(string pattern) =>
+            browser.Until($"RegExp('{pattern}', 'i').test(document.body?.innerText.replace(/\\s+/g, ' '))", cancel);
     }
 
     [Fact(Timeout = 300_000)]
@@ -103,13 +136,16 @@ public sealed partial class BrowserTests : IAsyncLifetime
         var cancel = TestContext.Current.CancellationToken;
         await using var held = await _client!.Lock("/printer").AcquireAsync(cancellationToken: cancel);
         await using var browser = await Browser.Open($"http://localhost:{_port}/", Path.Combine(_server.Folder, "browser"), cancel);
-        await browser.Until("document.title === 'Members - Quorate'", cancel);
+        await browser.Until("document.title === 'Overview - Quorate'", cancel);
         await browser.Press("Tab", cancel);
         await browser.Press("Tab", cancel);
-        Assert.Equal("Locks and leaders", await browser.Evaluate("document.activeElement.textContent", cancel));
+        await browser.Press("Tab", cancel);
+        Assert.Equal("Locks", await browser.Evaluate("document.activeElement.textContent", cancel));
         await browser.Press("Enter", cancel);
         await browser.Until(
             "document.activeElement.id === 'main' && document.querySelector('nav a[aria-current=page]')?.hash === '#/locks'", cancel);
+        await browser.Until("document.querySelector('#search') !== null", cancel);
+        await browser.Press("Tab", cancel);
         await browser.Press("Tab", cancel);
         Assert.Equal("/printer", await browser.Evaluate("document.activeElement.textContent", cancel));
 

@@ -81,6 +81,7 @@ public sealed class HttpCallerLimitTests
 
     [Theory]
     [InlineData("/api/ephemerals"), InlineData("/api/sessions"), InlineData("/api/znode/"), InlineData("/commands/stats")]
+    [InlineData("/api/services"), InlineData("/api/subtrees")]
     public async Task One_large_page_waits_for_the_kernel_and_none_for_a_caller_that_has_gone(string path)
     {
         var cancel = TestContext.Current.CancellationToken;

@@ -154,7 +154,7 @@ public sealed class HttpPortsTests : IDisposable
         Assert.Equal(HttpStatusCode.OK, (await Get(server, 0, "/api/znode/")).Item1);
         await server.Server.Operators!.StopWrites();
         await log.Has("An operator has stopped all writes", Cancel);
-        foreach (var path in (string[])["/readyz", "/api/znode/", "/api/ephemerals"])
+        foreach (var path in (string[])["/readyz", "/api/znode/", "/api/ephemerals", "/api/services", "/api/subtrees"])
             Assert.Equal((HttpStatusCode.ServiceUnavailable, "An export has stopped the ensemble.\n"), await Get(server, 0, path));
         Assert.Contains("\nquorate_serving 0\n", (await Get(server, 1, "/metrics")).Item2, StringComparison.Ordinal);
     }
@@ -229,6 +229,18 @@ public sealed class HttpPortsTests : IDisposable
         var ids = (await Fields(Url(server, 0, $"/commands/{command}"))).Where(IsId).ToList();
         Assert.Contains(ids, static field => field.EndsWith(" String", StringComparison.Ordinal));
         Assert.DoesNotContain(ids, static field => field.EndsWith(" Number", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("cons"), InlineData("dump"), InlineData("wchc")]
+    public async Task A_list_that_is_cut_says_so(string command)
+    {
+        await using var server = await Start(static options => options with { Limits = options.Limits with { ListingLines = 1 } });
+        using var first = await Prepare(server.Port);
+        Assert.DoesNotContain("_truncated", (await Get(server, 0, $"/commands/{command}")).Body, StringComparison.Ordinal);
+        using var second = await RawClient.Connect(server.Port, 20_000, Cancel);
+        await second.Watch("/mine", Cancel);
+        Assert.Contains("_truncated", (await Get(server, 0, $"/commands/{command}")).Body, StringComparison.Ordinal);
     }
 
     private static bool IsId(string field) =>

@@ -112,11 +112,12 @@ public sealed class WaysInTests : IDisposable
     /// <summary>The znodes are ephemeral, since dump lists only those. Their session outlives the restart.</summary>
     private async Task StoreZnodes()
     {
+        const string Instance = """{"endpoint":"http://hidden-data"}""";
         await using var server = await RunningServer.Start(_folder["data"], Cancel);
         using var owner = await RawClient.Connect(server.Port, 40_000, Cancel);
         await owner.Create("/public-name", "public-data"u8.ToArray(), 1, Cancel);
         await owner.Create("/private", "hidden-data"u8.ToArray(), 0, Cancel);
-        await owner.Call(1, new JuteBytes().Text("/private/hidden-name").Text("hidden-data").Acl("digest", "bob:x").Int(1), Cancel);
+        await owner.Call(1, new JuteBytes().Text("/private/hidden-name").Text(Instance).Acl("digest", "bob:x").Int(1), Cancel);
         Assert.Equal(0, (await owner.Call(7, new JuteBytes().Text("/private").Acl("digest", "bob:x").Int(-1), Cancel)).Error);
     }
 
@@ -188,6 +189,7 @@ public sealed class WaysInTests : IDisposable
         var answers = "";
         foreach (var path in (string[])[
             "/", "/livez", "/readyz", "/metrics", "/api/status", "/api/ephemerals", "/api/sessions", .. commands,
+            "/api/counters", "/api/services", "/api/services?path=/private", "/api/subtrees", "/api/subtrees?path=/private/hidden-name",
             .. Words.Select(static word => "/commands/" + word), .. Paths.Select(static path => "/api/znode" + path)])
             answers += await Page(path);
         return answers;

@@ -1,0 +1,46 @@
+using Quorate.Kernel.Machines;
+
+namespace Quorate.Hosts.Http;
+
+/// <summary>The numbers for the graphs and budgets of the web console. The metrics show them too, so every caller gets them.</summary>
+internal static class CountersPage
+{
+    /// <summary>Makes the page, on the kernel thread of a server that has recovered. Times are in milliseconds.</summary>
+    public static Page Make(Server server, HttpCaller caller) => Page.Json(json =>
+    {
+        var view = server.Admin;
+        json.WriteBoolean("isOpen", caller.Refusal() is null);
+        json.WriteBoolean("isServing", server.ServesReads);
+        json.WriteNumber("uptime", view.Uptime.TotalMilliseconds);
+        json.WriteNumber("znodes", view.ZnodeCount);
+        json.WriteNumber("ephemerals", view.EphemeralCount);
+        json.WriteNumber("sessions", view.SessionCount);
+        json.WriteNumber("connections", view.ConnectionCount);
+        json.WriteNumber("watches", view.WatchCount);
+        WriteRequests(json, "reads", view.Statistics.Reads);
+        WriteRequests(json, "writes", view.Statistics.Updates);
+        json.WriteStartArray("budgets");
+        foreach (var use in view.StateSize.Against(view.StateLimits))
+            WriteBudget(json, use);
+        WriteBudget(json, new(ClientBudget.Key, view.ClientMemory.Lasting, view.ClientMemory.Limit, view.ClientMemory.Limit));
+        json.WriteEndArray();
+    });
+
+    private static void WriteRequests(Utf8JsonWriter json, string name, Latencies latencies)
+    {
+        json.WriteStartObject(name);
+        json.WriteNumber("count", latencies.Count);
+        json.WriteNumber("time", TimeSpan.FromMicroseconds(latencies.Sum).TotalMilliseconds);
+        json.WriteEndObject();
+    }
+
+    private static void WriteBudget(Utf8JsonWriter json, LimitUse use)
+    {
+        json.WriteStartObject();
+        json.WriteString("key", use.Key);
+        json.WriteNumber("used", use.Used);
+        json.WriteNumber("limit", use.Limit);
+        json.WriteNumber("usable", use.Usable);
+        json.WriteEndObject();
+    }
+}

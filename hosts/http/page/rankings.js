@@ -1,0 +1,85 @@
+// The rankings of sessions and of subtrees.
+
+import {
+  bar, breadcrumbs, bytes, card, choice, count, dateOf, footnote, heading, hiddenNote, link, nameOf, notice, number, search, sessionLink,
+  table, tag, toolbar,
+} from './markup.js';
+
+export const sessions = {
+  searchesAtServer: true,
+  load: (read, { path, by, find }) =>
+    path === '/' ? read('sessions', { by: by ?? 'watches', find: find.trim() }) : loadSession(read, nameOf(path)),
+  view: (data, place) => place.path === '/' ? rankedSessions(data, place) : oneSession(data, nameOf(place.path)),
+};
+
+export const subtrees = {
+  load: (read, { path, by }) => read('subtrees', { path, by: by ?? 'znodes' }),
+  view: rankedSubtrees,
+};
+
+const extent = (shown, total, noun) => shown < total ? `The top ${shown} of ${count(total, noun)}` : count(total, noun);
+
+function sessionTable(list, by, empty) {
+  const most = list.reduce((max, session) => Math.max(max, session[by] ?? 0), 0);
+  const amount = (session, column) => column === by
+    ? tag('span.amount', bar(session[by] ?? 0, most, by), tag('strong', number(session[by])))
+    : number(session[column]);
+  return table(['Session', 'Client', 'Watches.number', 'Ephemerals.number', 'Requests.number', 'Timeout.number', 'Connected.extra'],
+    list.map(session => [
+      sessionLink(session.id), session.client ?? tag('span.muted', 'not at this member'), amount(session, 'watches'),
+      amount(session, 'ephemerals'), amount(session, 'requests'), `${session.timeout / 1000} s`,
+      session.connected && dateOf(session.connected)]), empty, 'stacked');
+}
+
+function rankedSessions(ranking, place) {
+  const by = place.by ?? 'watches';
+  return [
+    heading('Sessions', extent(ranking.sessions.length, ranking.total, place.find ? 'matching session' : 'session')),
+    tag('section.card',
+      toolbar(search('Search by id or address', place.find),
+        choice('by', by, { watches: 'Watches', ephemerals: 'Ephemerals', requests: 'Requests' })),
+      sessionTable(ranking.sessions, by, 'No session was found.'),
+      footnote('A member knows the address, watches and requests only of its own clients. Requests count since the client connected.')),
+  ];
+}
+
+/** A caller who may not see the client of a session still gets its ephemerals. */
+async function loadSession(read, id) {
+  const ranking = await read('sessions', { find: id }).catch(refusal => refusal.status === 403 ? null : Promise.reject(refusal));
+  return { found: ranking?.sessions.filter(session => session.id === id), ephemerals: await read('ephemerals', { session: id }) };
+}
+
+const oneSession = ({ found, ephemerals }, id) => [
+  heading(tag('span.path', link('sessions', '', 'Sessions'), tag('span.muted', '/'), id)),
+  tag('section.card', found
+    ? sessionTable(found, null, 'This session is not open. Search the logs of the members for its id.')
+    : tag('p.empty', 'To see the client of this session, ', link('sessions', '', 'allow the list of sessions'), '.')),
+  card('Ephemeral znodes', null,
+    !ephemerals.isComplete && notice(`This list is incomplete: the console reads only ${count(ephemerals.znodes.length, 'znode')}.`),
+    table(['Path.long', 'Created.extra'], ephemerals.znodes.map(znode => [link('znode', znode.path), dateOf(znode.created)]), 'None.'),
+    hiddenNote(ephemerals)),
+];
+
+function rankedSubtrees(ranking, place) {
+  const by = place.by === 'bytes' ? 'bytes' : 'znodes';
+  const amount = (subtree, column, format) => column === by
+    ? tag('span.amount', bar(subtree[by], ranking.subtrees[0][by], by), tag('strong', format(subtree[by])))
+    : format(subtree[column]);
+  const pathOf = subtree => {
+    if (subtree.children === 0 || subtree.path === place.path)
+      return link('znode', subtree.path);
+    const deeper = link('subtrees', subtree.path);
+    deeper.hash += `?by=${by}`;
+    return deeper;
+  };
+  return [
+    heading('Largest subtrees', extent(ranking.subtrees.length, ranking.total, 'subtree')),
+    tag('section.card',
+      toolbar(breadcrumbs('subtrees', place.path), choice('by', by, { znodes: 'Znodes', bytes: 'Bytes' })),
+      hiddenNote(ranking),
+      table(['Path.long', 'Znodes.number', 'Size.number', 'Children.number.extra'], ranking.subtrees.map(subtree =>
+        [pathOf(subtree), amount(subtree, 'znodes', number), amount(subtree, 'bytes', bytes), number(subtree.children)]),
+        'No znode was found at this path.'),
+      footnote('A subtree includes all znodes below it. Its size is that of their paths and data.')),
+  ];
+}
