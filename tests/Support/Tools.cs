@@ -49,6 +49,8 @@ internal static class Tools
 
     public static string? Dig { get; } = Candidates("dig").FirstOrDefault();
 
+    public static string? Dnsmasq { get; } = Candidates("dnsmasq", "/usr/sbin/dnsmasq").FirstOrDefault();
+
     public static string? HAProxy { get; } = Candidates("haproxy", "/usr/sbin/haproxy").FirstOrDefault();
 
     public static string? PromTool { get; } = Candidates("promtool").FirstOrDefault();
@@ -155,6 +157,10 @@ internal static class Tools
     public static void NeedPrometheus() => Need(Prometheus is not null && PromTool is not null, "prometheus");
 
     public static void NeedDig() => Need(Dig is not null, "bind9-dnsutils (dig)");
+
+    public static void NeedDnsmasq() => Need(Dnsmasq is not null, "dnsmasq-base");
+
+    public static void NeedJq() => Need(Candidates("jq").Any(), "jq");
 
     public static void NeedHAProxy() => Need(HAProxy is not null, "haproxy");
 

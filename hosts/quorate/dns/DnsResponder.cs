@@ -4,7 +4,8 @@ using ARSoft.Tools.Net.Dns;
 
 namespace Quorate.Cli.NameServer;
 
-/// <summary>An authoritative name server without sockets: it turns a query into its response. It never asks another name server.</summary>
+/// <summary>An authoritative name server without sockets: it turns a query into its response.</summary>
+/// <remarks>It resolves only the host names that instances have registered, and never a name that a caller has chosen.</remarks>
 /// <param name="find">Looks up the labels before .quorate.</param>
 internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumerable<DnsTarget> Targets)>> find)
 {
@@ -18,6 +19,11 @@ internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumer
 
     /// <summary>Nobody may keep an answer, not even a negative one: an instance drains for only a few seconds.</summary>
     private const int Ttl = 0;
+
+    /// <summary>HAProxy divides the weight of an SRV record by this number, and rounds up.</summary>
+    private const int WeightUnit = 256;
+
+    private readonly HostAddresses _hosts = new();
 
     /// <summary>Returns the response; null if the bytes deserve none.</summary>
     public async Task<DnsRawPackage?> Respond(byte[] bytes, bool isDatagram)
@@ -77,21 +83,15 @@ internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumer
             return code;
 
         // Most programs use the first record, and a truncated response has only the first ones.
-        var targets = found.Shuffle()
-            .Select(static target => (target.Port, target.Weight, target.Host, Address: AddressOf(target.Host)))
-            .Where(static target => target.Address is not null || DnsZone.IsName(target.Host.TrimEnd('.')))
-            .ToList();
-        var addresses = targets.Select(static target => target.Address).OfType<IPAddress>().Distinct();
+        var targets = await Task.WhenAll(found.Shuffle()
+            .Where(static target => AddressOf(target.Host) is not null || DnsZone.IsName(target.Host.TrimEnd('.')))
+            .Select(Resolve));
+        var addresses = targets.SelectMany(static target => target.Addresses).Distinct();
         var soa = new SoaRecord(DnsZone.Origin, Ttl, DnsZone.Origin, DnsZone.Origin, serialNumber: 1, 3600, 600, 86400, Ttl);
         if (type == RecordType.Srv)
-        {
-            response.AnswerRecords.AddRange(targets.Where(static target => target.Port >= 0)
-                .GroupBy(static target => (Name: target.Address is { } ip ? DnsZone.NameOf(ip) : NameOf(target.Host), target.Port))
-                .Select(same => new SrvRecord(name, Ttl, priority: 1, (ushort)same.First().Weight, (ushort)same.Key.Port, same.Key.Name)));
-            response.AdditionalRecords.AddRange(addresses.Select(static address => RecordOf(DnsZone.NameOf(address), address)));
-        }
-        else if (type is RecordType.A or RecordType.Aaaa && targets.Count > 0 && !addresses.Any())
-            response.AnswerRecords.Add(new CNameRecord(name, Ttl, NameOf(targets[0].Host)));
+            AddSrvRecords(name, targets, response);
+        else if (type is RecordType.A or RecordType.Aaaa && targets.Length > 0 && !addresses.Any())
+            response.AnswerRecords.Add(new CNameRecord(name, Ttl, targets[0].Name));
         else if (type == RecordType.Soa && name.LabelCount == 1)
             response.AnswerRecords.Add(soa);
         else
@@ -101,6 +101,28 @@ internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumer
             response.AuthorityRecords.Add(soa);
         response.IsAuthoritiveAnswer = true;
         return code;
+    }
+
+    private async Task<ResolvedTarget> Resolve(DnsTarget target)
+    {
+        if (AddressOf(target.Host) is { } address)
+            return new(DnsZone.NameOf(address), [address], target.Port, target.Weight);
+        return new(NameOf(target.Host), await _hosts.Of(target.Host), target.Port, target.Weight);
+    }
+
+    private static void AddSrvRecords(DomainName name, ResolvedTarget[] targets, DnsMessage response)
+    {
+        var listed = targets.Where(static target => target.Port >= 0).DistinctBy(static target => (target.Name, target.Port)).ToList();
+        if (listed.Count == 0)
+            return;
+        var scale = Math.Min(WeightUnit, (double)ushort.MaxValue / listed.Max(static target => target.Weight));
+        foreach (var target in listed)
+        {
+            var weight = (ushort)Math.Round(target.Weight * scale);
+            response.AnswerRecords.Add(new SrvRecord(name, Ttl, priority: 1, weight, (ushort)target.Port, target.Name));
+        }
+        foreach (var host in listed.DistinctBy(static target => target.Name))
+            response.AdditionalRecords.AddRange(host.Addresses.Select(address => RecordOf(host.Name, address)));
     }
 
     private static IPAddress? AddressOf(string host) =>
@@ -134,4 +156,6 @@ internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumer
     // The library offers its encoder only inside its own server, which has no limit on connections and answers responses.
     [UnsafeAccessor(UnsafeAccessorKind.Method)]
     private static extern DnsRawPackage Encode(DnsMessageBase message);
+
+    private sealed record ResolvedTarget(DomainName Name, IPAddress[] Addresses, int Port, int Weight);
 }

@@ -12,7 +12,7 @@ using Quorate.Tests.Foreign;
 
 namespace Quorate.Tests.Processes;
 
-/// <summary>The command quorate dns, asked by the real dig, HAProxy and Prometheus.</summary>
+/// <summary>The command quorate dns, asked by the real dig, dnsmasq, HAProxy and Prometheus.</summary>
 [Slow]
 public sealed partial class DnsTests : IAsyncLifetime
 {
@@ -48,11 +48,11 @@ public sealed partial class DnsTests : IAsyncLifetime
             At("Orders", "http://10.0.0.7:8080") with { Weight = 3, OtherEndpoints = [admin] }, cancel);
         await Register("Orders", "http://[fd00::1]:8081");
         await _registry.RegisterAsync(At("Orders", "http://10.0.0.9:8080") with { Status = ServiceStatus.NotReady }, cancel);
-        await Register("com.example.Stock", "http://stock.example.com:80");
+        await Register("com.example.Stock", "http://stock.invalid:80");
         using var dns = Start();
-        const string Six = "1 1 8081 fd000000000000000000000000000001.addr.quorate.", Four = "1 3 8080 0a000007.addr.quorate.";
+        const string Six = "1 256 8081 fd000000000000000000000000000001.addr.quorate.", Four = "1 768 8080 0a000007.addr.quorate.";
         await Becomes($"{Six}\n{Four}", "orders.service.quorate", "SRV");
-        await Becomes("stock.example.com.", "com.example.stock.service.quorate", "A");
+        await Becomes("stock.invalid.", "com.example.stock.service.quorate", "A");
 
         (string Question, string Answer)[] expected =
         [
@@ -62,8 +62,8 @@ public sealed partial class DnsTests : IAsyncLifetime
             ("orders.service.quorate TXT", "NOERROR"),
             ("_orders._tcp.service.quorate SRV", $"{Six}\n{Four}"),
             ("_http._tcp.orders.service.quorate SRV", $"{Six}\n{Four}"),
-            ("_admin._tcp.orders.service.quorate SRV", "1 3 9090 0a000007.addr.quorate."),
-            ("com.example.stock.service.quorate SRV", "1 1 80 stock.example.com."),
+            ("_admin._tcp.orders.service.quorate SRV", "1 768 9090 0a000007.addr.quorate."),
+            ("com.example.stock.service.quorate SRV", "1 256 80 stock.invalid."),
             ("0a000007.addr.quorate A", "10.0.0.7"),
             ("0a00000g.addr.quorate A", "NXDOMAIN"),
             ("stock.service.quorate A", "NOERROR"),
@@ -95,7 +95,7 @@ public sealed partial class DnsTests : IAsyncLifetime
         await Task.WhenAll(instances.Select(at => Register("orders", $"http://10.0.{at.Host / 256}.{at.Host % 256}:{at.Port}")));
         using var dns = Start();
         var all = string.Join(
-            '\n', instances.Select(static at => $"1 1 {at.Port} 0a00{at.Host:x4}.addr.quorate.").Order(StringComparer.Ordinal));
+            '\n', instances.Select(static at => $"1 256 {at.Port} 0a00{at.Host:x4}.addr.quorate.").Order(StringComparer.Ordinal));
         await Becomes(all, "orders.service.quorate", "SRV");
 
         var idle = Enumerable.Range(0, 300).Select(_ => new TcpClient("127.0.0.1", _port)).ToList();
@@ -130,7 +130,7 @@ public sealed partial class DnsTests : IAsyncLifetime
             await leadership.DisposeAsync();
             Assert.Matches("^(NOERROR|SERVFAIL)$", await Dig("billing.leader.quorate", "A"));
             await election.AcquireLeadershipAsync(cancel);
-            await Becomes("1 1 81 0a000009.addr.quorate.", "_billing._tcp.leader.quorate", "SRV");
+            await Becomes("1 256 81 0a000009.addr.quorate.", "_billing._tcp.leader.quorate", "SRV");
             await Until(() => Task.FromResult(Directory.GetFiles(_folder.Path, "*.json").Length == 3));   // the names, and two services
 
             // The connection stays open, so the name server still believes that its view is current.
@@ -160,7 +160,7 @@ public sealed partial class DnsTests : IAsyncLifetime
         await client.CreateAsync("/billing", acl: AclRule.Creator, cancellationToken: cancel);
         using var elected = new CommandProcess(["elect", "/billing", "--url", "http://10.0.0.7:8080", .. session, "--", "sleep", "600"]);
         using var dns = Start(["--leader", "billing=/billing", .. session[2..]]);
-        await Becomes("1 1 8080 0a000007.addr.quorate.", "billing.leader.quorate", "SRV");
+        await Becomes("1 256 8080 0a000007.addr.quorate.", "billing.leader.quorate", "SRV");
     }
 
     [Theory(Timeout = 300_000)]
@@ -194,7 +194,7 @@ public sealed partial class DnsTests : IAsyncLifetime
             await Becomes("10.0.0.7", "a.service.quorate", "A");
         await Becomes("", "quorate", "SOA", "+tcp");
         using (Start("--layout", "dubbo"))
-            await Becomes("1 7 20880 0a000008.addr.quorate.", "com.example.Stock.service.quorate", "SRV");
+            await Becomes("1 1792 20880 0a000008.addr.quorate.", "com.example.Stock.service.quorate", "SRV");
     }
 
     [Fact(Timeout = 300_000)]
@@ -221,8 +221,7 @@ public sealed partial class DnsTests : IAsyncLifetime
         var guide = MarkdownFile.All.Single(static document => document.Name.EndsWith("dns.md", StringComparison.Ordinal)).Text;
         var job = string.Join(", ", guide[guide.IndexOf("job_name", StringComparison.Ordinal)..].Split('\n')[..3]);
         using var prometheus = new PrometheusProcess($"{{ {job.Replace(":8680", $":{targets}", StringComparison.Ordinal)} }}", "");
-        var config = (await File.ReadAllTextAsync(MarkdownFile.Files("haproxy.cfg").Single(), cancel))
-            .Replace(":8600", $":{_port}", StringComparison.Ordinal).Replace(":8080", $":{front}", StringComparison.Ordinal);
+        var config = await HAProxyConfig(front);
         using var haproxy = Process.Start(Tools.HAProxy!, ["-db", "-q", "-f", _folder.Write("haproxy.cfg", config)]);
         try
         {
@@ -249,6 +248,86 @@ public sealed partial class DnsTests : IAsyncLifetime
             {
                 return false;
             }
+        }
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task Host_names_of_instances_resolve_through_dnsmasq_and_callers_cannot_resolve_names_of_their_choice()
+    {
+        Tools.NeedDnsmasq();
+        var (host, address) = await OwnHost(TestContext.Current.CancellationToken);
+        await Register("orders", $"http://{host}:80");
+        await Register("orders", "http://0.0.0.7:80");
+        await Register("orders", "http://gone.invalid:80");
+        using var dns = Start();
+        var port = ServerProcess.FreePort();
+        using var dnsmasq = Process.Start(Tools.Dnsmasq!,
+        [
+            "--keep-in-foreground", "--conf-file=/dev/null", "--pid-file", "--no-resolv", "--no-hosts", "--bind-interfaces",
+            "--listen-address=127.0.0.1", $"--port={port}", $"--server=/quorate/127.0.0.1#{_port}",
+        ]);
+        try
+        {
+            await Becomes($"0.0.0.7\n{address}", "-p", $"{port}", "orders.service.quorate", "A");
+        }
+        finally
+        {
+            dnsmasq.Kill();
+        }
+        Assert.Equal("REFUSED", await Dig($"{host}.", "A"));
+        Assert.Equal("NXDOMAIN", await Dig($"{host}.addr.quorate", "A"));
+    }
+
+    [Theory(Timeout = 300_000)]
+    [InlineData(9, 1)]
+    [InlineData(900, 100)]
+    public async Task A_canary_with_a_host_name_gets_its_share_of_the_calls_from_HAProxy(int weight, int canaryWeight)
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        Tools.NeedHAProxy();
+        var (host, address) = await OwnHost(cancel);
+        var front = ServerProcess.FreePorts(3);
+        await _registry.RegisterAsync(At("orders", $"http://127.0.0.1:{front + 1}") with { Weight = weight }, cancel);
+        await _registry.RegisterAsync(At("orders", $"http://{host}:{front + 2}") with { Weight = canaryWeight }, cancel);
+        using var dns = Start();
+        var config = (await HAProxyConfig(front)).Replace("balance leastconn", "balance roundrobin", StringComparison.Ordinal)
+            .Replace(" check\n", " resolve-prefer ipv4\n", StringComparison.Ordinal) + $"""
+            frontend stable
+                bind 127.0.0.1:{front + 1}
+                http-request return status 200
+            frontend canary
+                bind {address}:{front + 2}
+                http-request return status 201
+
+            """;
+        using var haproxy = Process.Start(Tools.HAProxy!, ["-db", "-q", "-f", _folder.Write("haproxy.cfg", config)]);
+        try
+        {
+            using var http = new HttpClient { BaseAddress = new($"http://127.0.0.1:{front}") };
+            // A single round could have the right share by chance, if HAProxy learns of an instance in its middle.
+            await Until(async () => await CanaryGetsATenth(http) && await CanaryGetsATenth(http));
+        }
+        finally
+        {
+            haproxy.Kill();
+        }
+
+        async Task<bool> CanaryGetsATenth(HttpClient http)
+        {
+            var calls = 0;
+            try
+            {
+                for (var i = 0; i < 100; i++)
+                {
+                    using var response = await http.GetAsync(http.BaseAddress, cancel);
+                    calls += response.EnsureSuccessStatusCode().StatusCode == HttpStatusCode.Created ? 1 : 0;
+                }
+            }
+            catch (HttpRequestException)
+            {
+                return false;
+            }
+            return calls is >= 8 and <= 12;
         }
     }
 
@@ -282,6 +361,13 @@ public sealed partial class DnsTests : IAsyncLifetime
         await Until(() => Task.FromResult(second.Output.Length > 0));
         Assert.Contains("Answering DNS", second.Output, StringComparison.Ordinal);
     }
+
+    /// <summary>Returns the only name besides localhost that every machine resolves, and its IPv4 address.</summary>
+    private static async Task<(string Name, IPAddress Address)> OwnHost(CancellationToken cancel) =>
+        (Dns.GetHostName(), (await Dns.GetHostAddressesAsync(Dns.GetHostName(), AddressFamily.InterNetwork, cancel))[0]);
+
+    private async Task<string> HAProxyConfig(int front) => (await File.ReadAllTextAsync(MarkdownFile.Files("haproxy.cfg").Single(), Cancel))
+        .Replace(":8600", $":{_port}", StringComparison.Ordinal).Replace(":8080", $":{front}", StringComparison.Ordinal);
 
     private static ServiceInstance At(string service, string url) => new() { Service = service, Endpoint = new(url) };
 

@@ -1,0 +1,90 @@
+namespace Quorate.Cli.NameServer;
+
+/// <summary>The addresses of the host names that instances have registered, from the resolver of this machine.</summary>
+/// <remarks>
+/// A name has one lookup at a time, and its result is used for a while, also if it has failed. So callers cannot multiply the queries to
+/// other name servers, and a name that leads back to this one causes no endless loop.
+/// </remarks>
+internal sealed class HostAddresses
+{
+    private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(5), UnusedMax = TimeSpan.FromMinutes(10);
+
+    /// <summary>How long after the start of a lookup callers wait for it. After that they get the former addresses.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(400);
+
+    private static readonly SemaphoreSlim Threads = new(32);
+
+    private readonly Dictionary<string, Lookup> _lookups = new(StringComparer.OrdinalIgnoreCase);
+    private long _sweptAt = Stopwatch.GetTimestamp();
+
+    /// <summary>Returns the addresses of a host name; none if it has none, or if no name server has answered yet.</summary>
+    public async Task<IPAddress[]> Of(string host)
+    {
+        var lookup = Refresh(host);
+        var left = Patience - lookup.Age;
+        if (left > TimeSpan.Zero)
+            await ((Task)lookup.Answer.WaitAsync(left)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return lookup.Known;
+    }
+
+    private Lookup Refresh(string host)
+    {
+        lock (_lookups)
+        {
+            var last = _lookups.GetValueOrDefault(host);
+            if (last is not null && !last.IsOlderThan(RefreshInterval))
+                return last;
+            DropUnused();
+            var former = last?.Known ?? [];
+            return _lookups[host] = new(LookUp(host, former), former, Stopwatch.GetTimestamp());
+        }
+    }
+
+    private void DropUnused()
+    {
+        if (Stopwatch.GetElapsedTime(_sweptAt) < UnusedMax)
+            return;
+        _sweptAt = Stopwatch.GetTimestamp();
+        foreach (var (host, lookup) in _lookups)
+            if (lookup.IsOlderThan(UnusedMax))
+                _lookups.Remove(host);
+    }
+
+    private static async Task<IPAddress[]> LookUp(string host, IPAddress[] former)
+    {
+        await Threads.WaitAsync();
+        try
+        {
+            // A dead name server would block the threads of the pool, which answer all other queries.
+            return await Task.Factory.StartNew(() => Resolve(host), default, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        }
+        catch (SocketException e)
+        {
+            // The former addresses of a name that is gone may belong to others now.
+            return e.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData ? [] : former;
+        }
+        finally
+        {
+            Threads.Release();
+        }
+    }
+
+    private static IPAddress[] Resolve(string host)
+    {
+        var addresses = Array.FindAll(Dns.GetHostAddresses(host), static address => !address.IsIPv6LinkLocal);
+        if (!host.Equals(Dns.GetHostName(), StringComparison.OrdinalIgnoreCase))
+            return addresses;
+        // For the name of this machine, .NET appends the addresses of all interfaces, such as the bridges of containers.
+        var firstIPv4 = addresses.Where(static address => address.AddressFamily == AddressFamily.InterNetwork).Take(1);
+        return [.. addresses.Take(1).Union(firstIPv4)];
+    }
+
+    private sealed record Lookup(Task<IPAddress[]> Answer, IPAddress[] Former, long BeganAt)
+    {
+        public TimeSpan Age => Stopwatch.GetElapsedTime(BeganAt);
+
+        public IPAddress[] Known => Answer.IsCompletedSuccessfully ? Answer.Result : Former;
+
+        public bool IsOlderThan(TimeSpan span) => Answer.IsCompleted && Age >= span;
+    }
+}
