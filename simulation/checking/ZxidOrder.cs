@@ -1,13 +1,15 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of zxid order. Along the entries that a member applies, indexes increase by one, and neither times nor zxids decrease. A new
-/// epoch begins with counter 0. Within an epoch the counter grows by at most one per entry and stays below its limit
-/// (kernel/docs/design.md#counter-rollover).
+/// The checker of zxid order. Along the entries that a member applies, indexes increase by one, and zxids do not decrease. A new epoch
+/// begins with counter 0. Within an epoch the counter grows by at most one per entry and stays below its limit
+/// (kernel/docs/design.md#counter-rollover). The time decreases only by more than 20 minutes at once (kernel/docs/design.md#leader-time).
 /// </summary>
 /// <param name="counterLimit">The counter value at which a term ends.</param>
 internal sealed class ZxidOrder(uint counterLimit = uint.MaxValue) : Checker
 {
+    private const long WaitMillisecondsMax = 20 * 60_000;
+
     private readonly Dictionary<ServerId, (LogIndex Index, Zxid Zxid, WallTime Time)> _last = [];
 
     /// <inheritdoc/>
@@ -22,7 +24,7 @@ internal sealed class ZxidOrder(uint counterLimit = uint.MaxValue) : Checker
                 Report($"Member {member} is at zxid {zxid} after {last.Zxid} (entry {index}).");
             else if (zxid.Epoch != last.Zxid.Epoch ? zxid.Counter != 0 : zxid.Counter - last.Zxid.Counter > 1)
                 Report($"Member {member} went from zxid {last.Zxid} to {zxid} by one entry ({index}).");
-            if (entry.Time.Milliseconds < last.Time.Milliseconds)
+            if (last.Time.Milliseconds - entry.Time.Milliseconds is > 0 and <= WaitMillisecondsMax)
                 Report($"Entry {index} has the time {entry.Time.Milliseconds} ms, and the one before it {last.Time.Milliseconds} ms.");
         }
         if (zxid.Counter >= counterLimit)

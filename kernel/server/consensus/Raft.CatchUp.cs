@@ -91,6 +91,7 @@ internal sealed partial class Raft
     {
         Invariant.Holds(position.Index > Committed && position.Term <= Term);
         Log.Reset(position.Index, position.Term, position.Chain, time);
+        Time.SkipEntries();
         _flushed = Committed = Applied = position.Index;
         IsImportRejected = false;          // if the superblock named the snapshot before the rejection
         _answerFlags = AnswerFlags.None;   // they concern the replaced log

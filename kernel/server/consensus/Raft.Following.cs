@@ -125,6 +125,7 @@ internal sealed partial class Raft
     /// </summary>
     private bool TryExtend(in Entry entry, ClockReading now, out LogPosition here)
     {
+        Time.Observe(Log.LastTime, entry.Time, now.Instant);
         entry.Body.CopyTo(Log.Append(entry.Term, entry.Time, entry.Body.Length));
         Log.Seal();
         here = Log.LastPosition;

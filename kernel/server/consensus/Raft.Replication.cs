@@ -58,8 +58,7 @@ internal sealed partial class Raft
     public Span<byte> BeginEntry(int length, ClockReading now)
     {
         Invariant.Holds(Role == Role.Leader);
-        // Leader time never goes back (docs/design.md#leader-time). It becomes ctime and mtime; safety does not depend on it.
-        var time = now.Wall.Milliseconds > Log.LastTime.Milliseconds ? now.Wall : Log.LastTime;
+        var time = Time.Next(Log.LastTime, now);
         return Log.Append(Term, time, length);
     }
 

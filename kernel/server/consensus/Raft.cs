@@ -31,6 +31,9 @@ internal sealed partial class Raft(Settings settings, Limits limits, SeededRando
     /// <summary>The newest entries, in memory.</summary>
     public EntryLog Log { get; } = new(limits, more: OpeningEntries + UpkeepEntries);
 
+    /// <summary>The time of the entries. It becomes ctime and mtime; consensus does not depend on it.</summary>
+    public LeaderTime Time { get; } = new();
+
     /// <summary>The identity of this member in its frames.</summary>
     public PeerIdentity Identity { get; private set; } = new(0, 0);
 

@@ -1,6 +1,7 @@
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Machines;
 using Quorate.Kernel.Storage;
+using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel.Members;
 
@@ -99,12 +100,21 @@ internal sealed class LeaderUpkeep(ServerContext context, Proposer proposer)
         var cleaner = context.ContainerCleaner;
         while (CleaningDeadline <= context.Now.Instant && cleaner.TryTake(context.Now, out var slot))
         {
+            if (!IsAgeConfirmed(slot))
+                continue;
             var command = DeletionOf(slot);
             if (!MayDelete(CommandCodec.Length(command)))
                 continue;   // the next round finds it again
             proposer.Propose(command);
             cleaner.Proposed(context.Now);
         }
+    }
+
+    private bool IsAgeConfirmed(int slot)
+    {
+        var tree = context.Machine.Tree;
+        var lifetime = ContainerRules.LifetimeOf(tree, slot, context.Settings.ContainerNeverUsed);
+        return _raft.Time.ConfirmsAge(new(tree.MtimeOf(slot)), lifetime, _raft.Log.LastTime, context.Now);
     }
 
     private bool MayDelete(int length) => proposer.MayUpkeep(length) && _raft.HasRoomBesideUpkeep(length);

@@ -75,11 +75,11 @@ internal sealed class OperatorNotes(ServerContext context)
         if (step >= SmallestClockStep)
             context.Trace.Note(NoteLevel.Warning, 0,
                 $"The computer's clock was set forward by {InWords(step)}. Sessions and elections do not depend on it; "
-                + "while this member leads, the times of znodes follow the clock, and TTL znodes may expire early.");
+                + "while this member leads, the times of znodes follow the clock, and TTL znodes may expire early or late.");
         else if (step <= -SmallestClockStep)
             context.Trace.Note(NoteLevel.Warning, 0,
                 $"The computer's clock was set back by {InWords(-step)}. Sessions and elections do not depend on it; "
-                + "while this member leads, the times of znodes stop until the clock has caught up, and TTL znodes expire later.");
+                + "while this member leads, the times of znodes stop or go back, and existing TTL znodes expire later.");
     }
 
     private static string InWords(TimeSpan span) =>

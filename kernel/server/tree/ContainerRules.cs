@@ -7,6 +7,15 @@ namespace Quorate.Kernel.Trees;
 /// </remarks>
 internal static class ContainerRules
 {
+    /// <summary>Returns the age that has made a znode due; zero for an emptied container, whose age does not matter.</summary>
+    public static TimeSpan LifetimeOf(Tree tree, int slot, TimeSpan neverUsed)
+    {
+        var owner = tree.OwnerOf(slot);
+        if (EphemeralType.IsTtl(owner))
+            return TimeSpan.FromMilliseconds(EphemeralType.TtlOf(owner));
+        return WasUsed(tree, slot) ? TimeSpan.Zero : neverUsed;
+    }
+
     /// <summary>Whether the leader should propose to delete a znode.</summary>
     /// <param name="tree">The tree.</param>
     /// <param name="slot">Any znode.</param>

@@ -1,9 +1,14 @@
+using CsCheck;
+using Quorate.Kernel;
+using Quorate.Kernel.Wire;
+
 namespace Quorate.Tests.Servers;
 
 /// <summary>Changes of the wall clock: the log reports them, and they do not affect sessions, writes or their order.</summary>
 public sealed class ClockTests
 {
     private static readonly TimeSpan Year = TimeSpan.FromDays(365);
+    private static readonly Settings Cleaning = new() { ContainerCheckInterval = TimeSpan.FromSeconds(1) };
 
     [Fact]
     public void A_clock_that_jumps_by_a_year_is_logged_and_affects_neither_sessions_nor_order()
@@ -25,10 +30,9 @@ public sealed class ClockTests
             world.Notes.Where(IsAboutTheClock)
                 .Select(note => note["Warning: The computer's clock ".Length..note.IndexOf('.', StringComparison.Ordinal)]));
 
-        // Times never go back: a znode that was created later has the later time, whatever the clock says.
         var (own, forward, back) = (CreatedAt(world, "/mine"), CreatedAt(world, "/forward"), CreatedAt(world, "/back"));
         Assert.Equal(Year.TotalMilliseconds, forward - own);
-        Assert.InRange(back, forward, forward + 10_000);
+        Assert.Equal(5000 - Year.TotalMilliseconds, back - own);
 
         // Silent sessions still expire in time.
         world.Wait(0.2);
@@ -48,6 +52,97 @@ public sealed class ClockTests
         world.Tick();
         Assert.DoesNotContain(world.Notes, IsAboutTheClock);
     }
+
+    [Fact]
+    public void The_times_of_znodes_wait_for_a_clock_that_is_set_back_by_up_to_twenty_minutes()
+    {
+        var world = World.Serving();
+        world.Client().Create("/first").Call();
+        world.SetWallClock(TimeSpan.FromMinutes(-20));
+        world.Client().Create("/second").Call();
+        Assert.Equal(CreatedAt(world, "/first"), CreatedAt(world, "/second"));
+    }
+
+    [Fact]
+    public void Wrong_clocks_and_restarts_end_no_TTL_early_and_leave_no_lasting_harm()
+    {
+        int[] errors = [0, 0, 1, -1, 24 * 365, -24 * 365];
+        var hours = Gen.Int[0, errors.Length - 1].Select(index => errors[index]);
+        Gen.Select(hours, Gen.Int[1, 60], Gen.Int[0, 30], Gen.Int[0, 3]).Array[1, 8].Sample(static steps =>
+        {
+            var world = World.Serving(Cleaning);
+            var znodes = new List<(string Path, Instant End, bool IsAhead)>();
+            var error = 0;
+            foreach (var (nextError, ttl, seconds, restart) in steps.Append((0, 5, 0, 3)))
+            {
+                world.SetWallClock(TimeSpan.FromHours(nextError - error));
+                error = nextError;
+                if (restart == 0)
+                    world.Execute(OperatorRequest.Snapshot);
+                if (restart <= 1)
+                    world.KillAndRestart();
+                Wait(2);
+                var path = $"/{znodes.Count}";
+                CreateTtl(world, path, ttl);
+                Assert.Equal(world.Now.Wall.Milliseconds, CreatedAt(world, path));
+                znodes.Add((path, world.Now.Instant + TimeSpan.FromSeconds(ttl), error > 0));
+                Wait(seconds);
+            }
+            Wait(62);
+            Assert.DoesNotContain(znodes, znode => !znode.IsAhead && Exists(world, znode.Path));
+
+            void Wait(int seconds)
+            {
+                for (var i = 0; i < seconds; i++)
+                {
+                    world.Wait(1);
+                    Assert.DoesNotContain(znodes, znode => world.Now.Instant < znode.End && !Exists(world, znode.Path));
+                }
+            }
+        });
+    }
+
+    [Theory]
+    [InlineData(-1, 7200, 0)]
+    [InlineData(-24 * 365, 7200, 0)]
+    [InlineData(-1, 7200, 1)]
+    [InlineData(-1, 3600, 2)]
+    public void A_long_TTL_that_begins_under_a_clock_that_is_behind_outlasts_the_correction(int hours, int ttl, int restarts)
+    {
+        var world = World.Serving();
+        world.SetWallClock(TimeSpan.FromHours(hours));
+        CreateTtl(world, "/ttl", ttl);
+        world.SetWallClock(TimeSpan.FromHours(-hours));
+        for (var i = 0; i < restarts; i++)
+            world.KillAndRestart();
+        world.Wait(ttl - 1);
+        Assert.True(Exists(world, "/ttl"));
+        world.Wait(180);
+        Assert.False(Exists(world, "/ttl"));
+    }
+
+    [Fact]
+    public void A_restart_delays_the_end_of_a_long_TTL_by_at_most_an_hour()
+    {
+        var world = World.Serving();
+        CreateTtl(world, "/ttl", seconds: 7200);
+        world.Wait(7000);
+        world.Client().Create("/other").Call();
+        world.KillAndRestart().Wait(3700);
+        Assert.False(Exists(world, "/ttl"));
+    }
+
+    private static void CreateTtl(World world, string path, int seconds) => world.Client().Request("ttl", OpCode.CreateTtl, writer =>
+    {
+        RequestFrames.Text(writer, path);
+        RequestFrames.Text(writer, "");
+        RequestFrames.Open(writer);
+        writer.Int((int)ZnodeKind.PersistentTtl);
+        writer.Long(seconds * 1000L);
+    }).Call();
+
+    private static bool Exists(World world, string path) =>
+        world.Server.Machine.Tree.Find(System.Text.Encoding.UTF8.GetBytes(path)) != Kernel.Trees.Tree.None;
 
     private static bool IsAboutTheClock(string note) => note.Contains("clock was set", StringComparison.Ordinal);
 
