@@ -10,9 +10,10 @@ internal static class BackupReport
             $"{ReportRows.Time(it.Taken.Milliseconds)}, "
             + $"{(it.Member.Value == 0 ? "of a member that does not know its id" : $"of member {it.Member}")}");
         ReportRows.Write("ensemble", $"{ReportRows.Hex(it.Ensemble)}, members {it.Members}");
-        ReportRows.Write("holds", it.IsConfirmed
-            ? $"the log up to entry {it.Index}, term {it.Term}: all acknowledged writes"
-            : $"the log up to entry {it.Index}, term {it.Term}: what this member had, acknowledged or not");
+        var writes = it.IsEarlier ? "an earlier state, without the writes after its zxid"
+            : it.IsConfirmed ? "all acknowledged writes"
+            : "what this member had, acknowledged or not";
+        ReportRows.Write("holds", $"the log up to entry {it.Index}, term {it.Term}: {writes}");
         if (it.LacksAcknowledged)
             ReportRows.Write("", "this member knew that it had lost entries that it had acknowledged");
         ReportRows.Write("last zxid", it.Zxid.ToString());

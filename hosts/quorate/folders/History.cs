@@ -6,9 +6,6 @@ namespace Quorate.Cli;
 /// <summary>quorate history: tells from the data folder of a member what happened to a znode, and who held a lock.</summary>
 internal static class History
 {
-    /// <summary>A running member may delete files while they are read. Then they are read again.</summary>
-    private const int Attempts = 3;
-
     public static Command Command()
     {
         var path = new Argument<string>("PATH") { Description = "The path of a znode: a lock, an election, a leader's ephemeral." };
@@ -43,22 +40,11 @@ internal static class History
     {
         if (!path.StartsWith('/') || (path.Length > 1 && path.EndsWith('/')))
             throw new StartRefusedException($"{path} is no path of a znode. Expected: /a/b.");
-        for (var attempt = 1; ; attempt++)
-        {
-            using var files = new ReadOnlyFiles(folder, logs);
-            if (!Directory.Exists(folder) || files.Found.Count == 0)
-                throw new StartRefusedException(
-                    $"{folder} holds no data of a Quorate server. Name the data folder of a member: --dir DIR.");
-            var history = new ZnodeHistory(path);
-            var inspection = new FolderInspection(history);
-            new DirectDisk(files).Run(inspection.Begin, inspection.Completed);
-            if (StoppedMember.LacksJournal(inspection, files.Found))
-                throw new StartRefusedException($"{folder} is not complete: {StoppedMember.NoJournal}");
-            if (inspection.Refusal is not { } refusal)
-                return history.Since is null ? throw new StartRefusedException($"{folder} has no history yet.") : history;
-            if (attempt == Attempts || DataFolder.HolderOf(folder, acceptsCopy: true) is null)
-                throw new StartRefusedException($"{folder}: {refusal}");
-        }
+        var inspection = FolderHistory.Read(folder, logs, () => new(new ZnodeHistory(path)));
+        if (inspection.FailedEntry is { } failure)
+            Console.Error.WriteLine($"quorate: The history ends early. {failure}");
+        return inspection.History is { Since: not null } history ? history
+            : throw new StartRefusedException($"{folder} has no history yet.");
     }
 
     private static void Print(DataOutput output, List<LockHolder> holders, DateTimeOffset? at)

@@ -42,7 +42,7 @@ internal static class Restore
         var backup = BackupFile.Read(file);
         if (backup.Summary is not { } summary)
             throw new StartRefusedException($"{file}, {backup.Refusal}");
-        if (!summary.IsConfirmed && !unconfirmed)
+        if (!summary.IsConfirmed && !summary.IsEarlier && !unconfirmed)
             throw new StartRefusedException(
                 $"{file} comes from the stopped member {summary.Member} of the ensemble {summary.Members}. Writes that the others "
                 + "acknowledged without it are missing. To accept their loss, add --unconfirmed.");

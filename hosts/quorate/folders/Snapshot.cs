@@ -1,3 +1,5 @@
+using System.CommandLine.Parsing;
+
 namespace Quorate.Cli;
 
 /// <summary>quorate snapshot: makes a backup of a running ensemble through any of its members, or of a single stopped member.</summary>
@@ -13,6 +15,8 @@ internal static class Snapshot
         var logs = ValueOption.Journal();
         var wait = RunningMember.Wait();
         var force = new Option<bool>("--force") { Description = "Replace FILE if it exists, once the new backup is complete." };
+        var zxid = ValueOption.Of<Zxid?>("--zxid", "ZXID", "Write the state right after this zxid, which quorate history --events shows.");
+        zxid.CustomParser = ParseZxid;
         var command = new Command("snapshot", """
             Writes a backup of a running ensemble to one file. The ensemble is not interrupted, and you can use any member.
 
@@ -22,15 +26,30 @@ internal static class Snapshot
             For a stopped member, the backup holds what this member has. It may lack acknowledged writes and contain others that were never
             acknowledged. Use it only if you have no running ensemble, for example after the loss of a majority.
 
+            With --zxid, the backup holds an earlier state from the data folder of a running or stopped member. Use it to undo a delete.
+
             To use the backup, run quorate restore. Exit code 0: done. 1: refused, nothing was written. 2: the file could not be written.
-            """) { folder, dir, to, logs, wait, force, MemberFolder.RefusedServer() };
+            """) { folder, dir, to, zxid, logs, wait, force, MemberFolder.RefusedServer() };
         command.SetAction((parsed, cancel) => Run(
             MemberFolder.Either(parsed.GetValue(dir), parsed.GetValue(folder)), parsed.GetValue(logs), parsed.GetRequiredValue(to),
-            TimeSpan.FromSeconds(parsed.GetValue(wait)), parsed.GetValue(force), cancel));
+            parsed.GetValue(zxid), TimeSpan.FromSeconds(parsed.GetValue(wait)), parsed.GetValue(force), cancel));
         return command;
     }
 
-    private static async Task<int> Run(string? place, string? logs, string to, TimeSpan timeout, bool force, CancellationToken cancel)
+    private static Zxid? ParseZxid(ArgumentResult result)
+    {
+        var text = result.Tokens[0].Value;
+        var isHex = text.StartsWith("0x", StringComparison.OrdinalIgnoreCase);
+        var digits = isHex ? text[2..] : text;
+        var style = isHex ? NumberStyles.AllowHexSpecifier : NumberStyles.None;
+        if (long.TryParse(digits, style, CultureInfo.InvariantCulture, out var value) && value > 0)
+            return new(value);
+        result.AddError($"--zxid {text} is no zxid. Expected: a number such as 0x100000007 or 4294967303.");
+        return null;
+    }
+
+    private static async Task<int> Run(
+        string? place, string? logs, string to, Zxid? zxid, TimeSpan timeout, bool force, CancellationToken cancel)
     {
         try
         {
@@ -42,11 +61,13 @@ internal static class Snapshot
                 throw new StartRefusedException($"{to} is a configuration, and no backup. Name another file after --to.");
             using var pipe = BackupPipe.Open(to);
             using var file = new BackupFile(pipe?.Draft ?? to, force);
-            var isRunning = DataFolder.HolderOf(folder) is not null;
-            if (isRunning)
+            var isRunning = zxid is null && DataFolder.HolderOf(folder) is not null;
+            if (zxid is { } earlier)
+                Write(FolderHistory.Read(folder, Path.GetFullPath(logs ?? dataLogDir ?? folder), () => new(earlier)), file);
+            else if (isRunning)
                 await OfRunning(folder, file, timeout, cancel);
             else
-                OfStopped(folder, logs ?? dataLogDir, file);
+                Write(StoppedMember.Read(folder, logs ?? dataLogDir), file);
             var summary = file.Finish();
             pipe?.Send();
             // The user of the server can read these data anyway, and needs the backup that root has put into a folder of that user.
@@ -54,11 +75,13 @@ internal static class Snapshot
                 && owner == FileStatus.Of(folder)?.Owner)
                 FolderAccess.Inherit(to, isShared: false);
             var target = to == BackupPipe.Standard ? "standard output" : Path.GetFullPath(to);
-            Console.WriteLine(isRunning
-                ? $"Wrote a backup of the running ensemble, from member {summary.Member}, to {target}."
-                : $"Wrote a backup of the stopped member to {target}.");
+            var source = summary.IsEarlier ? $"the state at zxid {summary.Zxid}"
+                : isRunning ? $"the running ensemble, from member {summary.Member},"
+                : "the stopped member";
+            Console.WriteLine($"Wrote a backup of {source} to {target}.");
             BackupReport.Write(summary);
-            var (name, consent) = (pipe is null ? DataFolder.Quoted(to) : "FILE", summary.IsConfirmed ? "" : " --unconfirmed");
+            var name = pipe is null ? DataFolder.Quoted(to) : "FILE";
+            var consent = summary.IsConfirmed || summary.IsEarlier ? "" : " --unconfirmed";
             ReportRows.Write("restore it", $"quorate restore {name} --to NEWDIR{consent}");
             return 0;
         }
@@ -78,9 +101,10 @@ internal static class Snapshot
         file.CopySnapshot(DiskFiles.PathOf(new(DiskFileKind.Snapshot, ready.Snapshot), folder, folder));
     }
 
-    private static void OfStopped(string folder, string? logs, BackupFile file)
+    private static void Write(FolderInspection inspection, BackupFile file)
     {
-        var inspection = StoppedMember.Read(folder, logs);
+        if (inspection.FailedEntry is { } failure)
+            throw new StartRefusedException(failure);
         var backup = new FolderBackup(inspection, new(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()));
         new DirectDisk(file).Run(backup.Begin, (ticket, outcome, _, next) => backup.Completed(ticket, outcome, next));
         if (!backup.IsFinished)

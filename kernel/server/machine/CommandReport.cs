@@ -14,12 +14,21 @@ internal sealed record CommandReport(
     /// <summary>The maximum number of a multi's operations that are shown.</summary>
     private const int OperationsShown = 8;
 
-    /// <summary>Decodes the body of an entry; returns null if it is too short for a command.</summary>
+    /// <summary>Decodes the body of an entry; returns null if it is no command.</summary>
     public static CommandReport? Of(ReadOnlySpan<byte> body)
     {
-        if (body.Length < CommandCodec.HeaderLength)
-            return null;
-        var command = CommandCodec.Read(body);
+        try
+        {
+            return Of(CommandCodec.Read(body));
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return null;   // the codec trusts the lengths in an entry
+        }
+    }
+
+    private static CommandReport Of(in Command command)
+    {
         return new(command.Kind, command.Kind == CommandKind.Write ? command.Op : null, command.Origin, command.Session, command.Attachment,
             command.Sequence, PathOf(command));
     }

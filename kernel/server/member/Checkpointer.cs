@@ -40,6 +40,8 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
     private long _entries, _bytes;   // of the log since the last snapshot began
     private long _entriesAtLastPart;
     private long _lastSnapshotBytes;
+    private bool _isExtra;          // the snapshot under way is written only for a backup (docs/design.md#backups)
+    private ulong? _extraSnapshot;  // the last such snapshot that was finished
 
     /// <summary>When the next part of a snapshot is due. So it ends also without writes (docs/design.md#moving-cursor).</summary>
     public Instant Deadline => context.Machine.Tree.IsInSnapshot && !_writer.IsFull ? context.Now.Instant + Pace : Instant.Never;
@@ -64,8 +66,13 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
         _entries >= _settings.SnapshotEveryEntries * _stagger || _bytes >= _settings.SnapshotEveryBytes * _stagger;
 
     private bool HasManyShortSegments =>
-        _entries > 0 && context.HardState.State.Snapshot.Position.Index is var named
-        && context.Journal.ShortSegmentsAfter(named > _begunAfter ? named : _begunAfter) >= ShortSegmentsMax;
+        _entries > 0 && context.Journal.ShortSegmentsAfter(RegularIndex > _begunAfter ? RegularIndex : _begunAfter) >= ShortSegmentsMax;
+
+    private bool IsNewestExtra => context.HardState.State.Snapshot.Number == _extraSnapshot;
+
+    /// <summary>The last entry of the newest snapshot that is not an extra one.</summary>
+    private LogIndex RegularIndex =>
+        IsNewestExtra ? context.HardState.State.PreviousSnapshot.Position.Index : context.HardState.State.Snapshot.Position.Index;
 
     /// <summary>Requests a snapshot. It starts when the one under way has ended.</summary>
     public void Request() => IsRequested = true;
@@ -106,10 +113,16 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
         var machine = context.Machine;
         Invariant.Holds(machine.AppliedIndex <= _raft.Committed);
         IsRequested = false;
-        _entries = _bytes = _entriesAtLastPart = 0;
+        _isExtra = backup.Stage == BackupStage.Due && !IsDue;
+        if (!_isExtra)
+        {
+            _entries = _bytes = 0;
+            _begunAfter = _raft.Log.Last;
+        }
+        _entriesAtLastPart = _entries;
         _digestAtStart = machine.Digest;
         _membershipAtStart = context.HardState.MembershipOf(machine);
-        (_begunAt, _begunAfter) = (context.Now.Instant, _raft.Log.Last);
+        _begunAt = context.Now.Instant;
         var position = new LogPosition(machine.AppliedIndex, machine.AppliedTerm, _raft.Log.ChainAt(machine.AppliedIndex));
         Span<byte> header = stackalloc byte[SnapshotFraming.HeaderLength];
         SnapshotFraming.WriteHeader(header, position.Chain);
@@ -163,10 +176,22 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
         context.SnapshotFiles.Add(pointer.Number, bytes);
         backup.SnapshotWritten(pointer, bytes);
         context.Front.Statistics.SnapshotTimes.Add(context.Now.Instant - _begunAt);
-        var state = context.HardState.State.WithSnapshot(pointer, _settings.SnapshotsKept) with { Membership = _membershipAtStart };
+        var state = Rotate(pointer) with { Membership = _membershipAtStart };
         context.HardState.Write(HardStateChange.Snapshot, state, effects);
         context.Trace.Note(
             NoteLevel.Information, 0, $"Wrote snapshot {pointer.Number}, up to entry {pointer.Position.Index}: {bytes} bytes.");
+    }
+
+    /// <summary>
+    /// Returns the superblock with a new snapshot. An extra snapshot displaces no regular one, and stays only until the next of any kind.
+    /// </summary>
+    private SuperblockState Rotate(in SnapshotPointer newest)
+    {
+        var state = IsNewestExtra ? context.HardState.State with { Snapshot = default } : context.HardState.State;
+        if (!_isExtra)
+            return state.WithSnapshot(newest, _settings.SnapshotsKept);
+        _extraSnapshot = newest.Number;
+        return state.WithSnapshot(newest, _settings.SnapshotsKept + 1);
     }
 
     /// <summary>
@@ -217,6 +242,8 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
             return;
         hardState.Finish(HardStateChange.Snapshot);
         context.SnapshotFiles.KeepOnly(hardState.State, effects);
+        if (IsNewestExtra && hardState.State.OlderSnapshots.Count == 0)
+            return;   // the history still begins with the journal
         var pinnedMax = PinnedSnapshots * Math.Max(_settings.SnapshotEveryBytes, _lastSnapshotBytes);
         context.Journal.DropBelow(hardState.State.OldestSnapshotIndex.Next, neededFrom, pinnedMax, effects);
     }

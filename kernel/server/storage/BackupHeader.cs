@@ -8,7 +8,7 @@ internal sealed record BackupHeader
 
     private const ulong Magic = 0x5055_4B42_524F_5551;   // "QUORBKUP"
     private const int FixedBytes = 94;
-    private const byte ConfirmedFlag = 1, LacksAcknowledgedFlag = 2;
+    private const byte ConfirmedFlag = 1, LacksAcknowledgedFlag = 2, EarlierFlag = 4;
 
     public required ulong Ensemble { get; init; }
 
@@ -32,6 +32,9 @@ internal sealed record BackupHeader
     /// <summary>Whether the member knew that it had lost acknowledged entries.</summary>
     public bool LacksAcknowledged { get; init; }
 
+    /// <summary>Whether the operator has chosen the state by its zxid. Such a backup is never confirmed.</summary>
+    public bool IsEarlier { get; init; }
+
     public required SnapshotPointer Snapshot { get; init; }
 
     public required long SnapshotBytes { get; init; }
@@ -51,13 +54,16 @@ internal sealed record BackupHeader
     /// <summary>The membership, encoded by consensus.</summary>
     public required byte[] Membership { get; init; }
 
+    private byte Flags =>
+        (byte)((IsConfirmed ? ConfirmedFlag : 0) | (LacksAcknowledged ? LacksAcknowledgedFlag : 0) | (IsEarlier ? EarlierFlag : 0));
+
     public byte[] Write()
     {
         var block = new byte[Bytes];
         var fields = new FieldWriter(SealedBlock.Payload(block));
         fields.ULong(Ensemble);
         fields.Byte(Member.Value);
-        fields.Byte((byte)((IsConfirmed ? ConfirmedFlag : 0) | (LacksAcknowledged ? LacksAcknowledgedFlag : 0)));
+        fields.Byte(Flags);
         fields.UInt(Term.Value);
         fields.ULong((ulong)Taken.Milliseconds);
         fields.ULong(Snapshot.Number);
@@ -91,6 +97,7 @@ internal sealed record BackupHeader
             Member = member,
             IsConfirmed = (flags & ConfirmedFlag) != 0,
             LacksAcknowledged = (flags & LacksAcknowledgedFlag) != 0,
+            IsEarlier = (flags & EarlierFlag) != 0,
             Term = new(fields.UInt()),
             Taken = new((long)fields.ULong()),
             Snapshot = new(fields.ULong(), fields.Position()),

@@ -16,7 +16,7 @@ internal interface IRecoverySink : ISnapshotContent
     /// </summary>
     bool IsAlone { get; }
 
-    /// <summary>Whether the oldest snapshot is delivered, with all entries after it, instead of the newest.</summary>
+    /// <summary>Whether the delivery begins as early as it can: with the first entry of the log, or with the oldest snapshot.</summary>
     bool NeedsHistory => false;
 
     /// <summary>Whether a journal that begins with the first entry is delivered although all snapshots are lost.</summary>

@@ -90,6 +90,7 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink)
     private bool _isRewritten;      // the superblock has changed
     private bool _snapshotIsLost;   // a server gets no entries then, since they would not follow a state
     private bool _isDamaged;
+    private LogIndex? _gapAfter;    // where an earlier attempt to read the history has ended
 
     /// <summary>The result so far.</summary>
     public RecoveryResult Result { get; private set; }
@@ -300,8 +301,15 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink)
             BeginJournal(LogPosition.Start, effects);
             return;
         }
+        if (sink.NeedsHistory && JournalBeginsWithLog && _gapAfter is null)
+        {
+            BeginJournal(LogPosition.Start, effects);
+            return;
+        }
         _candidates.Add(state.Snapshot);
         _candidates.AddRange(state.OlderSnapshots);
+        if (_gapAfter is { } gap)
+            _candidates.RemoveAll(snapshot => snapshot.Position.Index <= gap);
         if (sink.NeedsHistory)
             _candidates.Reverse();
         TrySnapshot(effects);
@@ -348,7 +356,9 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink)
         }
     }
 
-    private bool IsSalvaged => sink.Salvages && _journal!.Segments is [{ HeaderIsValid: true, First.Value: 1 }, ..];
+    private bool IsSalvaged => sink.Salvages && JournalBeginsWithLog;
+
+    private bool JournalBeginsWithLog => _journal!.Segments is [{ HeaderIsValid: true, First.Value: 1 }, ..];
 
     private void BeginJournal(in LogPosition from, Effects effects)
     {
@@ -362,6 +372,11 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink)
     private void NextSegment(Effects effects)
     {
         _segment = _journal!.Next();
+        if (_segment is null && HasGapInHistory)
+        {
+            BeginAgainWithSnapshot(effects);
+            return;
+        }
         if (_segment is null)
         {
             Conclude(effects);
@@ -374,6 +389,19 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink)
         }
         _step = Step.Flush;
         _disk.Flush(effects, new(DiskFileKind.Journal, _segment.Number));
+    }
+
+    private bool HasGapInHistory => sink.NeedsHistory && !_snapshotIsLost && _journal!.Last.Index < _image!.State.Snapshot.Position.Index;
+
+    // No server needs the entries before the newest snapshot, so damage among them only shortens the history.
+    private void BeginAgainWithSnapshot(Effects effects)
+    {
+        sink.SnapshotLost();
+        _gapAfter = _journal!.Last.Index;
+        _candidates.Clear();
+        _journal = new(_image!.State.Birth, sink);
+        _reading = _candidate = 0;
+        ReadNextSegmentHeader(effects);
     }
 
     private void OpenSegment(Effects effects)

@@ -100,6 +100,9 @@ internal sealed record SuperblockState
     /// <summary>Returns whether a snapshot is the newest or one of the older ones that are kept.</summary>
     public bool Keeps(ulong snapshot) => Snapshot.Number == snapshot || OlderSnapshots.Exists(older => older.Number == snapshot);
 
+    /// <summary>The snapshot before the newest; its number is 0 if there is none.</summary>
+    public SnapshotPointer PreviousSnapshot => OlderSnapshots.Count == 0 ? default : OlderSnapshots[0];
+
     /// <summary>The last entry of the oldest snapshot. Earlier entries of the journal are not needed.</summary>
     public LogIndex OldestSnapshotIndex => OlderSnapshots.Count == 0 ? Snapshot.Position.Index : OlderSnapshots[^1].Position.Index;
 }

@@ -121,7 +121,8 @@ internal sealed class BackupReader
             Summary = new(
                 header.Ensemble, Membership.TryDecode(header.Membership, out var members) ? members.ToString() : "?", header.Member,
                 header.Taken, header.IsConfirmed, header.LacksAcknowledged, header.Term, Machine.AppliedIndex, Machine.AppliedTerm,
-                Machine.Zxid, Machine.Digest, Machine.Tree.Count, Machine.Tree.EphemeralCount, Machine.Sessions.Count, _offset);
+                Machine.Zxid, Machine.Digest, Machine.Tree.Count, Machine.Tree.EphemeralCount, Machine.Sessions.Count, _offset,
+                header.IsEarlier);
     }
 
     private void Want(Part part, int bytes, int taken)

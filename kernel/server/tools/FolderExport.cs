@@ -11,8 +11,8 @@ namespace Quorate.Kernel;
 /// <param name="LargestData">The length of the largest znode data, in bytes.</param>
 /// <param name="Sessions">The number of sessions that continue at ZooKeeper.</param>
 /// <param name="Ephemerals">The number of their ephemerals.</param>
-/// <param name="IsComplete">Whether every acknowledged write is included. This is unknown for a stopped member of a larger
-/// ensemble.</param>
+/// <param name="IsComplete">Whether every write that was acknowledged at the time of the state is included. This is unknown for a stopped
+/// member of a larger ensemble.</param>
 internal sealed record ExportSummary(
     Zxid LastZxid, int Znodes, int TtlZnodes, int LargestData, int Sessions, int Ephemerals, bool IsComplete);
 
@@ -35,7 +35,7 @@ internal sealed class FolderExport
     public FolderExport(BackupReader backup, WallTime now)
         : this(
             backup.Machine, backup.Summary!.NewestTerm, now, backup is { Machine.WritesAreStopped: true, Summary.IsConfirmed: true },
-            backup.Summary is { IsConfirmed: true, LacksAcknowledged: false })
+            backup.Summary is { IsConfirmed: true, LacksAcknowledged: false } or { IsEarlier: true })
     {
         Invariant.Holds(backup.Summary is not null);
     }

@@ -40,28 +40,44 @@ internal readonly record struct ZnodeReport(string Path, Stat Stat, bool IsConta
 internal sealed class FolderInspection : IRecoverySink
 {
     private readonly Recovery _recovery;
-    private readonly ZnodeHistory? _history;
+    private readonly Zxid? _target;
     private readonly Changes _changes = new();
     private readonly Arena _reply = new();
     private Effects _asked = new();
     private Effects _spare = new();
     private bool _isWhole = true;   // false while the machine is partly loaded
     private bool _hasContent;
+    private Zxid? _beforeTarget;    // the last zxid below the target that the history has
+    private Term _newestEntryTerm;
+    private (LogIndex Index, string Error)? _unreadable;   // the first record whose command cannot be decoded
     private NewestMembership _newestMembership = null!;
     private SuperblockState _superblock = new();
 
     /// <summary>Creates an inspection, which may also collect the history of some znodes. <see cref="Begin"/> starts it.</summary>
     public FolderInspection(ZnodeHistory? history = null)
     {
-        _history = history;
+        History = history;
         _recovery = new(new(), this);
     }
+
+    /// <summary>Creates an inspection of the state right after a zxid. It applies no later entry.</summary>
+    public FolderInspection(Zxid target) : this() => _target = target;
+
+    public ZnodeHistory? History { get; }
+
+    /// <summary>Which entry cannot be applied, and the way out; null if there is none. The folder has no state then.</summary>
+    public string? FailedEntry { get; private set; }
 
     /// <summary>Whether the folder has been read completely.</summary>
     public bool IsDone => _recovery.Result != RecoveryResult.Reading;
 
-    /// <summary>Why a server would refuse the folder: file, position and remedy. Null if a server would accept it.</summary>
-    public string? Refusal => _recovery.Refusal;
+    /// <summary>Why a server could not start on the folder, or why it lacks the target zxid: position and remedy. Otherwise null.</summary>
+    /// <remarks>Damage after the target does not count. The end of a journal can also look damaged while its member writes it.</remarks>
+    public string? Refusal => IsAtTarget ? null : FailedEntry ?? _recovery.Refusal ?? DescribeMissedTarget();
+
+    private bool IsAtTarget => HasState && _hasContent && Machine.Zxid == _target;
+
+    private bool HasStopped => FailedEntry is not null || (_hasContent && Machine.Zxid >= _target);
 
     /// <summary>Warnings that a server would log when it starts on the folder.</summary>
     public IReadOnlyList<string> Notes => _superblock.IsOutdated ? [RecoveryText.Outdated, .. Recovered] : Recovered;
@@ -126,7 +142,8 @@ internal sealed class FolderInspection : IRecoverySink
     /// <summary>Whether the state certainly holds everything ever acknowledged, as far as the folder of one member can show.</summary>
     internal bool IsComplete => !_superblock.IsOutdated && _superblock.RepairTarget.IsNone && IsOnlyMember(Members(out var self), self);
 
-    internal Term NewestTerm => _superblock.Term;
+    /// <summary>The newest term in the folder, also after the target. Fencing tokens after a restore must exceed its zxids.</summary>
+    internal Term NewestTerm => _newestEntryTerm > _superblock.Term ? _newestEntryTerm : _superblock.Term;
 
     /// <summary>Whether the member belongs to an ensemble and therefore has a journal.</summary>
     public bool HasJournal => _superblock.Ensemble != 0;
@@ -139,15 +156,17 @@ internal sealed class FolderInspection : IRecoverySink
     internal BackupHeader Header(in SnapshotPointer snapshot, long bytes, Digest digest, WallTime taken)
     {
         var membership = Members(out var member);
+        var hasLostEntries = _superblock.IsOutdated || !_superblock.RepairTarget.IsNone || _recovery.Damage is not null;
         return new()
         {
             Ensemble = _superblock.Ensemble,
             Format = _superblock.Format,
             Member = member,
-            Term = _superblock.Term,
+            Term = NewestTerm,
             Taken = taken,
-            IsConfirmed = IsOnlyMember(membership, member),
-            LacksAcknowledged = _superblock.IsOutdated || !_superblock.RepairTarget.IsNone || _recovery.Damage is not null,
+            IsEarlier = _target is not null,
+            IsConfirmed = _target is null && IsOnlyMember(membership, member),
+            LacksAcknowledged = _target is null && hasLostEntries,
             Snapshot = snapshot,
             SnapshotBytes = bytes,
             Zxid = Machine.Zxid,
@@ -185,9 +204,21 @@ internal sealed class FolderInspection : IRecoverySink
 
     bool IRecoverySink.IsAlone => _newestMembership.IsSoleVoter;
 
-    void IRecoverySink.Record(in JournalEntry entry, ReadOnlySpan<byte> body) => _newestMembership.Consider(entry, body);
+    void IRecoverySink.Record(in JournalEntry entry, ReadOnlySpan<byte> body)
+    {
+        if (entry.Term > _newestEntryTerm)
+            _newestEntryTerm = entry.Term;
+        try
+        {
+            _newestMembership.Consider(entry, body);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            _unreadable ??= (entry.Index, e.Message);
+        }
+    }
 
-    bool IRecoverySink.NeedsHistory => _history is not null;
+    bool IRecoverySink.NeedsHistory => (History is not null || _target is not null) && !HasStopped;
 
     bool IRecoverySink.Salvages => true;
 
@@ -204,7 +235,7 @@ internal sealed class FolderInspection : IRecoverySink
         Machine.FinishLoad();
         _isWhole = _hasContent = Machine.Digest == SnapshotFraming.ReadTrailer(trailer);
         if (_isWhole)
-            _history?.Begin(Machine);
+            History?.Begin(Machine);
         return _isWhole;
     }
 
@@ -213,17 +244,60 @@ internal sealed class FolderInspection : IRecoverySink
         Machine = NewMachine();
         _isWhole = _hasContent = false;
         Chain = Storage.Chain.Start;
-        _history?.Clear();
+        _beforeTarget = null;
+        FailedEntry = null;
+        History?.Clear();
     }
 
     void IRecoverySink.Entry(in JournalEntry entry, ReadOnlySpan<byte> body)
+    {
+        if (HasStopped)
+            return;
+        var before = Machine.Zxid;
+        if (_hasContent)
+            _beforeTarget = before;
+        try
+        {
+            if (_unreadable is { } unreadable && unreadable.Index == entry.Index)
+                Fail(entry.Index, before, unreadable.Error);
+            else
+                Apply(entry, body);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            Fail(entry.Index, before, e.Message);
+        }
+    }
+
+    // The checksums match, so this is a bug, and it ends every server that applies the entry. The tools must outlive it.
+    private void Fail(LogIndex index, Zxid before, string error)
+    {
+        _isWhole = false;
+        FailedEntry = $"Entry {index} cannot be applied: {error.TrimEnd('.')}. "
+            + $"To save the state before it: quorate snapshot DIR --zxid {before} --to FILE";
+    }
+
+    private string? DescribeMissedTarget()
+    {
+        if (_target is not { } target)
+            return null;
+        if (!HasState)
+            return $"No state can be rebuilt at zxid {target}. Try another member.";
+        if (Machine.Zxid < target)
+            return $"The history ends at zxid {Machine.Zxid}, before {target}. Check the zxid, or try another member.";
+        if (_beforeTarget is { } before)
+            return $"The history has no zxid {target}. It goes from {before} to {Machine.Zxid}.";
+        return $"The history begins at zxid {Machine.Zxid}, after {target}. Try another member, or use an older backup.";
+    }
+
+    private void Apply(in JournalEntry entry, ReadOnlySpan<byte> body)
     {
         _isWhole = _hasContent = true;
         Chain = entry.Chain;
         _reply.Clear();
         var command = CommandCodec.Read(body);
         Machine.Apply(new(entry.Index, entry.Term, entry.Time), command, _changes, new(_reply));
-        _history?.Applied(Machine, command, _changes);
+        History?.Applied(Machine, command, _changes);
     }
 
     private static Machine NewMachine() => new(hashKey: 0x1D5BEC7);

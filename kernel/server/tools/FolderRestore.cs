@@ -20,8 +20,16 @@ internal sealed class FolderRestore
     public FolderRestore(BackupReader backup, ulong seed, WallTime now, bool keepsSessions = false)
     {
         Invariant.Holds(backup.Summary is not null);
+        if (keepsSessions && backup.Summary.IsEarlier)
+        {
+            Refusal = "It holds the state at an earlier zxid, so its sessions would get back locks that have passed to others since. "
+                + "Leave out --keep-sessions.";
+            return;
+        }
         Cutover = Cutover.From(backup.Machine, backup.Summary.NewestTerm, now, _ => keepsSessions);
-        if (Cutover is not null)
+        if (Cutover is null)
+            Refusal = Cutover.TermsUsedUp;
+        else
             _image = new(backup.Machine, SuperblockState.ForNewDisk(new(seed)) with { Term = Cutover.Term, Format = backup.Format });
     }
 
@@ -29,7 +37,7 @@ internal sealed class FolderRestore
     public Cutover? Cutover { get; }
 
     /// <summary>Why the backup cannot be restored although it is undamaged; null if it can.</summary>
-    public string? Refusal => Cutover is null ? Cutover.TermsUsedUp : null;
+    public string? Refusal { get; }
 
     /// <summary>Whether the new folder is complete and durable.</summary>
     public bool IsDurable => _image is { IsDurable: true };

@@ -35,7 +35,7 @@ public sealed class HistoryTests
                 holders.Select(static holder => holder.TryGetProperty("end", out var end) ? end.GetString() : ""));
         }
         var (_, events, _) = await QuorateProcess.Run(cancel, "history", "/jobs", "--dir", server.Data);
-        Assert.Contains("existed  /jobs/lock", events, StringComparison.Ordinal);
+        Assert.Contains("created  /jobs/lock ", events, StringComparison.Ordinal);
         Assert.Contains("data set /jobs  by session 0x", events, StringComparison.Ordinal);
         Assert.Equal(1, (await QuorateProcess.Run(cancel, "history", "/jobs", "--dir", "/missing")).Code);
     }

@@ -1,0 +1,32 @@
+namespace Quorate.Cli;
+
+/// <summary>Reads the past from the data folder of a member, which may be running.</summary>
+internal static class FolderHistory
+{
+    /// <summary>A running member may delete files while they are read. Then they are read again.</summary>
+    private const int Attempts = 3;
+
+    /// <summary>Replays the history of a folder, up to an entry that cannot be applied.</summary>
+    /// <param name="folder">The data folder.</param>
+    /// <param name="logs">The folder of the journal.</param>
+    /// <param name="create">Creates the inspection for an attempt.</param>
+    /// <exception cref="StartRefusedException">The folder has no data, or is damaged or incomplete.</exception>
+    public static FolderInspection Read(string folder, string logs, Func<FolderInspection> create)
+    {
+        for (var attempt = 1; ; attempt++)
+        {
+            using var files = new ReadOnlyFiles(folder, logs);
+            if (!Directory.Exists(folder) || files.Found.Count == 0)
+                throw new StartRefusedException(
+                    $"{folder} holds no data of a Quorate server. Name the data folder of a member: --dir DIR.");
+            var inspection = create();
+            new DirectDisk(files).Run(inspection.Begin, inspection.Completed);
+            if (StoppedMember.LacksJournal(inspection, files.Found))
+                throw new StartRefusedException($"{folder} is not complete: {StoppedMember.NoJournal}");
+            if (inspection.Refusal is null || inspection.FailedEntry is not null)
+                return inspection;
+            if (attempt == Attempts || DataFolder.HolderOf(folder, acceptsCopy: true) is null)
+                throw new StartRefusedException($"{folder}: {inspection.Refusal}");
+        }
+    }
+}
