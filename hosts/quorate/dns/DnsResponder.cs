@@ -105,9 +105,12 @@ internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumer
 
     private async Task<ResolvedTarget> Resolve(DnsTarget target)
     {
-        if (AddressOf(target.Host) is { } address)
-            return new(DnsZone.NameOf(address), [address], target.Port, target.Weight);
-        return new(NameOf(target.Host), await _hosts.Of(target.Host), target.Port, target.Weight);
+        IPAddress[] addresses = AddressOf(target.Host) is { } literal ? [literal] : await _hosts.Of(target.Host);
+        // An SRV record stands for one instance, so it names one address: IPv4 if there is any, and always the same.
+        var ordered = addresses.OrderBy(static it => it.AddressFamily).ThenBy(static it => it.ToString(), StringComparer.Ordinal).ToArray();
+        // Callers ask this server for the target of an SRV record, and would be refused a host name.
+        var name = ordered is [var first, ..] ? DnsZone.NameOf(first) : NameOf(target.Host);
+        return new(name, ordered, target.Port, target.Weight);
     }
 
     private static void AddSrvRecords(DomainName name, ResolvedTarget[] targets, DnsMessage response)
@@ -122,7 +125,7 @@ internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumer
             response.AnswerRecords.Add(new SrvRecord(name, Ttl, priority: 1, weight, (ushort)target.Port, target.Name));
         }
         foreach (var host in listed.DistinctBy(static target => target.Name))
-            response.AdditionalRecords.AddRange(host.Addresses.Select(address => RecordOf(host.Name, address)));
+            response.AdditionalRecords.AddRange(host.Addresses.Take(1).Select(address => RecordOf(host.Name, address)));
     }
 
     private static IPAddress? AddressOf(string host) =>
