@@ -68,6 +68,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     internal LeaderHistory Leaders { get; } = new();
 
     /// <summary>Reads the certificates and secrets whose files have changed. The server also does that within a few seconds.</summary>
+    /// <remarks>The call returns when the files have been read, so it blocks while their file system hangs.</remarks>
     public void ReloadFiles() => Files?.Reload();
 
     /// <inheritdoc cref="FileReloader.RequestReload"/>

@@ -46,7 +46,8 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
         var nextWarning = DateTimeOffset.MinValue;
         for (var isRequested = false; !_isDisposed; isRequested = _requests.TryTake(out _, Interval))
         {
-            Reload(isRequested);
+            ReadChanged(isRequested);
+            RecheckConnections();
             if (DateTimeOffset.UtcNow < nextWarning)
                 continue;
             nextWarning = DateTimeOffset.UtcNow + WarningInterval;
@@ -55,10 +56,17 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
         }
     }
 
-    /// <summary>Reads the files that have changed, by default because an operator has asked for it, and checks all connections.</summary>
-    public void Reload(bool isRequested = true)
+    /// <summary>Reads the files that have changed, however long that takes, and lets all connections check their credentials.</summary>
+    public void Reload()
     {
-        ReadChanged(isRequested);
+        Task.WaitAll([.. _late.Values]);
+        foreach (var value in values)
+            Read(value);
+        RecheckConnections();
+    }
+
+    private void RecheckConnections()
+    {
         foreach (var value in values)
             value.BeginRound();
     }

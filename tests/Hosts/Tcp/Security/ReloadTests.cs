@@ -460,15 +460,17 @@ public sealed class ReloadTests : IDisposable
         {
             _folder.Write("first", text);
             _folder.Write("second", text);
-            await Task.Run(() => files.Reload(), Cancel);
+            await Task.Run(() => files.ReadChanged(isRequested: true), Cancel);
             Assert.Equal((text, 2), (sound.Current, reads));
             var problem = HostRules.Judge(Assert.Single(files.Warnings()));
             Assert.Equal("file-read-hangs", problem.Code);
             Assert.Contains($"stuck={first}", problem.Detail, StringComparison.Ordinal);
         }
+        var reloading = Task.Run(files.Reload, Cancel);
+        await Assert.ThrowsAsync<TimeoutException>(() => reloading.WaitAsync(TimeSpan.FromSeconds(1), Cancel));
         answers.Set();
-        while (files.Warnings().Any())
-            await Task.Delay(10, Cancel);
+        await reloading;
+        Assert.Empty(files.Warnings());
     }
 
     [Fact]
