@@ -23,7 +23,7 @@ internal static class Import
         var trustSnapshot = ValueOption.Flag("--trust-snapshot", "Accept a snapshot without logs: nothing was written after the snapshot.");
         var ignoreDigests = ValueOption.Flag("--ignore-digests", "Do not compare the tree with the digests ZooKeeper logged.");
         Option<bool> follow = new("--follow") { Description = "Import while ZooKeeper runs, follow its logs, and serve after a takeover." };
-        Option<bool> takeOver = new("--take-over") { Description = "Tell the follower to take over as soon as ZooKeeper has ended." };
+        Option<bool> takeOver = new("--take-over") { Description = "Tell the importer to take over as soon as ZooKeeper has ended." };
         Option<bool> dryRun = new("--dry-run") { Description = "Only say what would not work: settings, JVM options, ACLs and sizes." };
         var noWait = CutoverWait.Option();
         var command = new Command("import", """
