@@ -9,4 +9,11 @@ internal abstract class SimulatedContext : SynchronizationContext
 {
     /// <summary>Whether the caller runs in a simulation.</summary>
     public static bool IsSimulated => Current is SimulatedContext;
+
+    /// <summary>
+    /// The transport of the simulated application that runs on this thread, or null. Such an application has no synchronization context,
+    /// and passes no transport to its clients.
+    /// </summary>
+    [field: ThreadStatic]
+    public static ClientTransport? SimulatedTransport { get; set; }
 }

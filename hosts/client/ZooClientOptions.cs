@@ -115,7 +115,7 @@ public sealed record ZooClientOptions
     }
 
     internal ClientTransport TransportTo(ConnectionString servers) =>
-        Transport ?? InProcessServers.Find(servers.Servers[0]) ?? new TcpTransport(Tls);
+        Transport ?? SimulatedTransport ?? InProcessServers.Find(servers.Servers[0]) ?? new TcpTransport(Tls);
 
     /// <summary>Returns a time that a timer accepts.</summary>
     internal static TimeSpan Counted(TimeSpan span) => span <= LongestTimer ? span : Timeout.InfiniteTimeSpan;

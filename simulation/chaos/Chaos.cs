@@ -65,23 +65,32 @@ public static class Chaos
         ArgumentNullException.ThrowIfNull(scenario);
         ArgumentNullException.ThrowIfNull(world);
         var given = ScenarioText.Parse(scenario);
-        var outcome = Watchdog.Run(() => new ChaosRun(world, given) { ReadsCode = true });
+        ChaosRun run = null!;
+        var outcome = Watchdog.Run(() => run = new(world, given) { ReadsCode = true });
         if (outcome.Violation is not null)
-            throw Watchdog.RunOnThread(() => new ChaosReport(world, name, outcome).ToException(shrinks: false));
+            throw new ChaosReport(world, name, run, outcome).ToException(shrinks: false);
     }
 
     private static void Check(ulong seed, Func<ChaosWorld, Task> world, string name, bool twice, bool reads)
     {
-        ChaosRun last = null!;
-        var outcome = Watchdog.Run(() => last = new(world, seed, twice) { ReadsCode = reads });
-        if (outcome.Violation is not null)
-            throw Watchdog.RunOnThread(() => new ChaosReport(world, name, outcome).ToException(shrinks: true));
+        var first = Run(reads);
+        if (first.Outcome.Violation is not null)
+            throw new ChaosReport(world, name, first.Run, first.Outcome).ToException(shrinks: true);
         if (!twice)
             return;
-        var before = last!;
-        var again = Watchdog.Run(() => last = new(world, seed, keepsTurns: true));
-        if (again.Digest != outcome.Digest)
-            throw ChaosReport.NotRepeatable(seed, before, last);
+        var second = Run(readsCode: false);
+        // The libraries of an application do some things only once in a process, and its author cannot change that.
+        if (second.Outcome.Digest != first.Outcome.Digest && first.Run.HasApplications && second.Outcome.Violation is null)
+            first = Run(readsCode: false);
+        if (second.Outcome.Digest != first.Outcome.Digest || second.Outcome.Violation is not null)
+            throw ChaosReport.NotRepeatable(seed, first.Run, second.Run, second.Outcome.Violation);
+
+        (ChaosRun Run, Outcome Outcome) Run(bool readsCode)
+        {
+            ChaosRun run = null!;
+            var outcome = Watchdog.Run(() => run = new(world, seed, keepsTurns: twice) { ReadsCode = readsCode });
+            return (run, outcome);
+        }
     }
 
     private static ulong? OnlySeed() => Environment.GetEnvironmentVariable(SeedVariable) switch

@@ -26,6 +26,9 @@ public sealed class ChaosComputer
     /// <summary>The programs that run each time the computer starts.</summary>
     internal IReadOnlyList<Func<Task>> Programs => _programs;
 
+    /// <inheritdoc cref="ProgramComputer.NewApplication"/>
+    internal Func<ProgramComputer, ProgramRun>? NewApplication { get; private set; }
+
     internal ProgramComputer? Simulated { get; set; }
 
     private ProgramComputer Started => Simulated
@@ -42,7 +45,19 @@ public sealed class ChaosComputer
     {
         ArgumentNullException.ThrowIfNull(program);
         _run.RequireNotStarted("Run must be called");
+        if (NewApplication is not null)
+            throw new InvalidOperationException($"{Name} runs an application. Give the program a computer of its own.");
         _programs.Add(() => program(this));
+    }
+
+    /// <summary>Installs an application, whose process starts itself.</summary>
+    internal void Install(Func<ProgramComputer, ProgramRun> newApplication)
+    {
+        _run.RequireNotStarted("RunApplication must be called");
+        if (NewApplication is not null || _programs.Count > 0)
+            throw new InvalidOperationException($"{Name} already runs something. Give the application a computer of its own.");
+        NewApplication = newApplication;
+        _run.HasApplications = true;
     }
 
     /// <summary>Opens a session, as <see cref="ZooClient.ConnectAsync(ZooClientOptions, CancellationToken)"/> does.</summary>

@@ -4,10 +4,10 @@ using Quorate.Simulation.Timelines;
 namespace Quorate.Simulation;
 
 /// <summary>Builds the report of a failed run: its story, a command that repeats it, the smallest scenario and a page.</summary>
-internal sealed class ChaosReport(Func<ChaosWorld, Task> world, string name, Outcome outcome)
+internal sealed class ChaosReport(Func<ChaosWorld, Task> world, string name, ChaosRun failed, Outcome outcome)
 {
-    /// <summary>Limits of the search for a smaller scenario, in runs and in events. They keep it to a few seconds.</summary>
-    private const int RunsMax = 400;
+    /// <summary>Limits of the search for a smaller scenario, in runs and in events. They keep it to seconds.</summary>
+    private const int RunsMax = 400, ApplicationRunsMax = 40;
     private const long EventsMax = 4_000_000;
 
     private readonly Violation _violation = outcome.Violation!;
@@ -30,7 +30,9 @@ internal sealed class ChaosReport(Func<ChaosWorld, Task> world, string name, Out
         text.Append(CultureInfo.InvariantCulture, $"\n{what}, for Chaos.Replay(text, world):\n{words}");
         if (verdict.Text != _violation.Text)
             text.Append(CultureInfo.InvariantCulture, $"# {verdict.Checker} at {verdict.At}: {verdict.Text}\n");
-        var (summary, diagram) = Record(scenario, verdict);
+        var (summary, diagram, repeats) = Record(scenario, verdict);
+        if (!repeats)
+            return new(_violation.Checker, seed, $"{text}\nAnother run did not fail in this way, so there is no story. {Causes(failed)}");
         var page = Draw(scenario, summary, diagram, out var why);
         text.Append(CultureInfo.InvariantCulture, $"\n{(page is null ? $"The run could not be drawn: {why}" : $"Drawn in {page}")}");
         var told = FailureSummary.Print(summary.Events);
@@ -42,23 +44,27 @@ internal sealed class ChaosReport(Func<ChaosWorld, Task> world, string name, Out
     }
 
     /// <summary>Creates the exception for two different runs of the same seed. It names the first difference.</summary>
-    public static ChaosException NotRepeatable(ulong seed, ChaosRun one, ChaosRun other)
+    public static ChaosException NotRepeatable(ulong seed, ChaosRun one, ChaosRun other, Violation? violation)
     {
         var (first, second) = (one.WorldThread.Turns!, other.WorldThread.Turns!);
         var at = first.ToArray().CommonPrefixLength(second.ToArray());
         var where = at < Math.Min(first.Count, second.Count)
             ? $"They first differ at {first[at].At}, on {one.NameOf(first[at].Node)}."
             : "The programs ran at the same times, but did something different.";
-        return new("Determinism", seed,
-            $"Two runs of seed {seed} differ. {where} The code depends on something outside of the simulation: DateTime.Now, "
-            + "Stopwatch, Random, Guid.NewGuid, the order of a hash table, or a static field. Take the time from computer.Time, "
-            + "and random numbers from the world's Seed.");
+        var failure = violation is null ? "" : $"\n\nOnly the second run failed. {violation.Checker} at {violation.At}: {violation.Text}";
+        return new("Determinism", seed, $"Two runs of seed {seed} differ. {where} {Causes(one)}{failure}");
     }
+
+    private static string Causes(ChaosRun run) => run.HasApplications
+        ? "The code depends on something outside of the simulation: a static field, a file, or a variable that the test creates outside "
+            + "of its world. All computers and all runs share these. Keep such state in a service."
+        : "The code depends on something outside of the simulation: DateTime.Now, Stopwatch, Random, Guid.NewGuid, the order of a hash "
+            + "table, or a static field. Take the time from computer.Time, and random numbers from the world's Seed.";
 
     private (Scenario Scenario, Violation Violation, int Runs) Shrink()
     {
         var events = 0L;
-        var trials = new Trials(RunsMax, () => events >= EventsMax);
+        var trials = new Trials(failed.HasApplications ? ApplicationRunsMax : RunsMax, () => events >= EventsMax);
         var shrinker = new Shrinker(outcome.Scenario, _violation, trials, static _ => { }, candidate => Run(candidate).Violation);
         if (Run(outcome.Scenario).Violation is null)
             return (outcome.Scenario, _violation, 0);
@@ -67,24 +73,26 @@ internal sealed class ChaosReport(Func<ChaosWorld, Task> world, string name, Out
 
         Outcome Run(Scenario candidate)
         {
-            var run = new ChaosRun(world, candidate, _violation.Checker).Run();
+            var run = Watchdog.Run(() => new(world, candidate, failed.Broken));
             events += run.Events;
             return run;
         }
     }
 
     /// <summary>Runs the scenario again, for its story and the diagram of its messages.</summary>
-    private (FailureSummary Summary, string Diagram) Record(Scenario scenario, Violation verdict)
+    private (FailureSummary Summary, string Diagram, bool Repeats) Record(Scenario scenario, Violation verdict)
     {
         FailureSummary summary = null!;
+        var repeats = false;
         var (diagram, _) = SpaceTimeDiagram.Draw(scenario, verdict, $"{Chaos.SeedVariable}={outcome.Scenario.Seed}, {name}", diagramData =>
         {
-            var run = new ChaosRun(world, scenario, verdict.Checker, diagramData);
-            var again = run.Run();
+            ChaosRun run = null!;
+            var again = Watchdog.Run(() => run = new(world, scenario, failed.Broken, diagramData));
+            repeats = again.Violation?.Checker == verdict.Checker;
             summary = new(new(run, diagramData), again.Violation ?? verdict);
             return again;
         });
-        return (summary, diagram);
+        return (summary, diagram, repeats);
     }
 
     private string? Draw(Scenario scenario, FailureSummary summary, string diagram, out string why)

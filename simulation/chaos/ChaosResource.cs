@@ -13,23 +13,26 @@ public class ChaosResource
 
     private readonly ChaosRun _run;
     private readonly SortedDictionary<string, int> _sent = new(StringComparer.Ordinal);
+    private readonly List<Act> _acts = [];
 
-    internal ChaosResource(ChaosRun run, string name, bool comparesTokens)
+    /// <summary>This resource, and the databases of which it is a key. An action counts for all of them.</summary>
+    private readonly ChaosResource[] _selfAndParents;
+
+    internal ChaosResource(ChaosRun run, string name, bool comparesTokens, ChaosResource? parent = null)
     {
         _run = run;
-        Fenced = new(name, () => run.Now, run.Acted) { ComparesTokens = comparesTokens };
-        NeverTwoActors = new(Fenced.StaleMaster.Name, () =>
-            Fenced.StaleMaster.Finding is { } text ? (text, Fenced.StaleMaster.FoundAt) : null);
-        NeverAcceptsOlder = new(Fenced.TokenOrder.Name, () =>
-            Fenced.TokenOrder.Finding is { } text ? (text, Fenced.TokenOrder.FoundAt) : null);
-        KeepsAdvancing = new(nameof(KeepsAdvancing), () => FindIdleCalm() is { } text ? (text, run.Now) : null);
+        _selfAndParents = [this, .. parent?._selfAndParents ?? []];
+        Fenced = new(name, () => run.Now, Record) { ComparesTokens = comparesTokens };
+        NeverTwoActors = Never(Fenced.StaleMaster);
+        NeverAcceptsOlder = Never(Fenced.TokenOrder);
+        KeepsAdvancing = new(nameof(KeepsAdvancing), () => FindIdleCalm() is { } text ? (text, run.Now) : null) { Resource = this };
     }
 
     /// <summary>The name of the resource.</summary>
     public string Name => Fenced.Name;
 
-    /// <summary>All actions in the order of true time, including refused ones.</summary>
-    public IReadOnlyList<Act> Acts => Fenced.Acts;
+    /// <summary>All actions with a token in the order of true time, including refused ones.</summary>
+    public IReadOnlyList<Act> Acts => _acts;
 
     /// <summary>
     /// Requires that no program acts after another has begun to act with a newer token, accepted or not, and that no program acts after its
@@ -49,7 +52,10 @@ public class ChaosResource
     internal List<TimedAct> History { get; } = [];
 
     /// <summary>The first action that violated each of the two checkers.</summary>
-    internal List<(string Name, TrueTime At, TimedAct Act)> Violations { get; } = [];
+    internal List<StaleAct> Violations { get; } = [];
+
+    /// <summary>Whether an action that is sent now may take seconds.</summary>
+    private protected virtual bool MayBeSlow => true;
 
     /// <summary>
     /// Acts on the resource at once, in the name of the calling program. Returns false if the resource has seen a newer token and refuses.
@@ -57,7 +63,13 @@ public class ChaosResource
     /// <param name="token">The fencing token: the czxid of the znode that makes the program the leader or lock holder.</param>
     /// <param name="mayAct">Whether the program believes that it may act.</param>
     /// <param name="what">A description for reports.</param>
-    public bool Act(long token, bool mayAct = true, string what = "") => Arrive(Begin(token, mayAct, what, isDelayed: false));
+    public bool Act(long token, bool mayAct = true, string what = "")
+    {
+        var act = Begin(token, mayAct, what, isDelayed: false);
+        Arrive(act);
+        _run.Require(_run.Invariants, act);
+        return act.IsAccepted;
+    }
 
     /// <summary>Acts on the resource at once, with the fencing token of a lock or leadership. Returns false on a refusal.</summary>
     /// <param name="lease">The lock or leadership that the program holds, or believes to hold.</param>
@@ -85,7 +97,8 @@ public class ChaosResource
         if (delay is { } given)
             ArgumentOutOfRangeException.ThrowIfLessThan(given, TimeSpan.Zero, nameof(delay));
         var answer = new TaskCompletionSource<bool>();
-        Dispatch(token, mayAct, what, delay, answer.SetResult);
+        var reply = ReplyToCaller();
+        Dispatch(token, mayAct, what, delay, accepted => reply(() => answer.SetResult(accepted)));
         return new(answer.Task);
     }
 
@@ -110,72 +123,116 @@ public class ChaosResource
     public void Send(Lease lease, string what = "", TimeSpan? delay = null) => _ = SendAsync(lease, what, delay).AsTask();
 
     /// <summary>Sends a request, and returns its answer. The lease that the calling program has for the token says if it may act.</summary>
-    /// <remarks>
-    /// The task always ends in an event of the world, where there is no synchronization context. So libraries that await it with
-    /// ConfigureAwait(false), such as HttpClient, continue at once on the thread of the world.
-    /// </remarks>
-    private protected Task<T> Call<T>(long token, string what, Func<bool, T> respond, CancellationToken cancellationToken)
+    private protected Task<T> Call<T>(long? token, string what, Func<bool, T> respond, CancellationToken cancellationToken)
     {
         if (cancellationToken.IsCancellationRequested)
             return Task.FromCanceled<T>(cancellationToken);
         var answer = new TaskCompletionSource<T>();
-        var cancelling = cancellationToken.Register(() => _run.Deliver(TimeSpan.Zero, () => answer.TrySetCanceled(cancellationToken)));
+        var reply = ReplyToCaller();
+        var cancelling = cancellationToken.Register(
+            () => _run.Deliver(TimeSpan.Zero, () => reply(() => answer.TrySetCanceled(cancellationToken))));
         var mayAct = _run.WorldThread.Current?.Leases.FindLast(lease => lease.Token == token)?.MayAct ?? true;
         Dispatch(token, mayAct, what, delay: null, accepted =>
         {
             cancelling.Dispose();
             try
             {
-                answer.TrySetResult(respond(accepted));
+                var result = respond(accepted);
+                reply(() => answer.TrySetResult(result));
             }
             catch (Exception problem)
             {
-                answer.TrySetException(problem);
+                reply(() => answer.TrySetException(problem));
             }
         });
         return answer.Task;
     }
 
-    private void Dispatch(long token, bool mayAct, string what, TimeSpan? delay, Action<bool> arrived)
+    /// <summary>Returns the function with which an event of the world completes a task of the calling code.</summary>
+    /// <remarks>
+    /// The task of a program ends in the event, where there is no synchronization context. So libraries that await it with
+    /// ConfigureAwait(false), such as HttpClient, continue at once on the thread of the world. All code of an application would continue
+    /// there, even during a pause or after a crash, so its task ends in its own queue.
+    /// </remarks>
+    private Action<Action> ReplyToCaller()
     {
-        var act = Begin(token, mayAct, what, isDelayed: true);
-        Fenced.Sent(act.Who, new(token), mayAct, what);
-        NoteViolations(act);
-        _run.Deliver(delay ?? DrawDelay(act.Who), () => arrived(Arrive(act)));
+        if (_run.WorldThread.Current is { RunsApplication: true, Running: { } process })
+            return complete => process.Post(_ => complete(), null);
+        return static complete => complete();
     }
 
-    private TimedAct Begin(long token, bool mayAct, string what, bool isDelayed)
+    private void Dispatch(long? token, bool mayAct, string what, TimeSpan? delay, Action<bool> arrived)
     {
+        var act = Begin(token, mayAct, what, isDelayed: true);
+        if (token is { } given)
+            Fenced.Sent(act.Who, new(given), mayAct, what);
+        if (NoteViolations(act))
+            _run.Require(_run.Invariants, act);
+        _run.Deliver(delay ?? DrawDelay(act.Who), () =>
+        {
+            Arrive(act);
+            arrived(act.IsAccepted);
+            _run.Require(_run.Invariants, act);
+        });
+    }
+
+    private TimedAct Begin(long? token, bool mayAct, string what, bool isDelayed)
+    {
+        if (_run.WorldThread is { IsOver: true } or { Current.Running.IsOver: true })
+            throw new InvalidOperationException($"The process or the world that acts on {Name} has ended.");
         History.Add(new(Name, _run.CurrentProgram, token, mayAct, what, _run.Now, isDelayed));
         return History[^1];
     }
 
-    private bool Arrive(TimedAct act)
+    private void Arrive(TimedAct act)
     {
-        (act.Arrived, act.IsAccepted) = (_run.Now, Fenced.Act(act.Who, new(act.Token), act.MayAct, act.What, act.IsDelayed));
+        act.Arrived = _run.Now;
+        if (act.Token is not { } token)
+        {
+            act.IsAccepted = true;
+            _run.Acted(act.Who, token: 0, act.What, $"{act.Who} acts on {Name} without a token ({act.What})");
+            return;
+        }
+        act.IsAccepted = Fenced.Act(act.Who, new(token), act.MayAct, act.What, act.IsDelayed);
         NoteViolations(act);
-        return act.IsAccepted;
     }
 
-    private void NoteViolations(TimedAct act)
+    private void Record(Act act)
     {
-        foreach (var requirement in (ReadOnlySpan<Requirement>)[NeverTwoActors, NeverAcceptsOlder])
-            if (requirement.Find() is not null && !Violations.Exists(found => found.Name == requirement.Name))
-                Violations.Add((requirement.Name, _run.Now, act));
+        foreach (var resource in _selfAndParents)
+            resource._acts.Add(act);
+        _run.Acted(act);
+    }
+
+    private Requirement Never(Checker checker) =>
+        new(checker.Name, () => ViolationOf(checker) is { } found ? (found.Text, found.At) : null) { Resource = this };
+
+    private StaleAct? ViolationOf(Checker checker) => Violations.Find(found => found.Name == checker.Name);
+
+    /// <summary>Returns whether an action is the first that violates one of the checkers.</summary>
+    private bool NoteViolations(TimedAct act)
+    {
+        var before = Violations.Count;
+        foreach (var checker in (ReadOnlySpan<Checker>)[Fenced.StaleMaster, Fenced.TokenOrder])
+            foreach (var resource in _selfAndParents)
+                if (checker.Finding is { } text && resource.ViolationOf(checker) is null)
+                    resource.Violations.Add(new(checker.Name, text, _run.Now, act));
+        return Violations.Count > before;
     }
 
     private TimeSpan DrawDelay(string who)
     {
         var number = _sent[who] = _sent.GetValueOrDefault(who) + 1;
         var chance = new RandomStream(_run.Seed, string.Create(CultureInfo.InvariantCulture, $"{who} to {Name}, {number}"));
-        return chance.Below(8) == 0 ? chance.Between(TimeSpan.Zero, LongestDelay) : chance.Exponential(UsualDelay);
+        var isSlow = chance.Below(8) == 0 && MayBeSlow;
+        return isSlow ? chance.Between(TimeSpan.Zero, LongestDelay) : chance.Exponential(UsualDelay);
     }
 
     private string? FindIdleCalm()
     {
         foreach (var (from, to) in _run.Calms)
-            if (!Fenced.Acts.Any(act => act.Accepted && act.At >= from && act.At < to))
+            if (!_acts.Any(act => act.Accepted && act.At >= from && act.At < to))
                 return $"No act on {Name} was accepted in the calm from {from} to {to}.";
-        return Fenced.Acts.Any(static act => act.Accepted) ? null : $"No act on {Name} was accepted during the run.";
+        return _acts.Any(static act => act.Accepted) ? null : $"No act on {Name} was accepted during the run.";
     }
 }

@@ -1,4 +1,5 @@
 using Quorate.Simulation.Programs;
+using Quorate.Simulation.Timelines;
 
 namespace Quorate.Simulation;
 
@@ -11,13 +12,14 @@ internal sealed class ChaosRun : IEventTarget
     private static readonly TimeSpan IdleLimit = TimeSpan.FromHours(1);
     private static readonly TimeSpan FinalCalm = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan InspectionInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan InvariantInterval = TimeSpan.FromSeconds(1);
 
-    private const int Ends = 0, Inspects = 1, Arrives = 2;
+    private const int Ends = 0, Inspects = 1, Arrives = 2, ChecksInvariants = 3;
 
     private readonly Func<ChaosWorld, Task> _description;
     private readonly Scenario? _given;
     private readonly DiagramData? _diagramData;
-    private readonly string? _verdict;
+    private readonly Requirement? _expected;
     private readonly RunQueue _queue;
     private readonly OrderedDictionary<string, ChaosComputer> _computers = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, ChaosResource> _resources = new(StringComparer.Ordinal);
@@ -54,10 +56,10 @@ internal sealed class ChaosRun : IEventTarget
     /// <summary>Creates the world of a scenario.</summary>
     /// <param name="test">Describes the world.</param>
     /// <param name="given">The scenario. Computers that it does not name stay off.</param>
-    /// <param name="verdict">The name of the known violation. The run ends as soon as it occurs.</param>
+    /// <param name="expected">The requirement that an earlier run broke. If a stale action breaks it again, the run ends there.</param>
     /// <param name="diagramData">Records what the diagram shows.</param>
-    public ChaosRun(Func<ChaosWorld, Task> test, Scenario given, string? verdict = null, DiagramData? diagramData = null)
-        : this(test, given.Seed) => (_given, _verdict, _diagramData) = (given, verdict, diagramData);
+    public ChaosRun(Func<ChaosWorld, Task> test, Scenario given, Requirement? expected = null, DiagramData? diagramData = null)
+        : this(test, given.Seed) => (_given, _expected, _diagramData) = (given, expected, diagramData);
 
     public ulong Seed { get; }
 
@@ -79,13 +81,28 @@ internal sealed class ChaosRun : IEventTarget
 
     public IEnumerable<ChaosResource> Resources => _resources.Values;
 
+    /// <summary>Whether a computer runs an application. Other threads read it.</summary>
+    public bool HasApplications { get; set; }
+
+    public List<Requirement> Invariants { get; } = [];
+
+    /// <summary>The requirement that has ended the run, or null.</summary>
+    public Requirement? Broken { get; private set; }
+
+    /// <summary>The action that has broken an invariant, or null.</summary>
+    public TimedAct? BreakingAct { get; private set; }
+
+    /// <summary>Whether the code that describes the world waits for a calm.</summary>
+    public bool IsCalm => _period is { Faults: Faults.None };
+
     /// <summary>The calm periods so far, including the current one.</summary>
     public IReadOnlyList<(TrueTime From, TrueTime To)> Calms => _calms;
 
     /// <summary>Runs the world to its end, or to the first violation.</summary>
     public Outcome Run()
     {
-        using var faults = new UnobservedExceptions(() => (CurrentProgram, Now));
+        // As in production, an application and its libraries may leave failed tasks behind.
+        using var faults = new UnobservedExceptions(() => WorldThread.Current is { RunsApplication: true } ? null : (CurrentProgram, Now));
         _faults = faults;
         Task? test = null;
         try
@@ -101,7 +118,7 @@ internal sealed class ChaosRun : IEventTarget
             _world = new(scenario with { Faults = [] }, diagramData: _diagramData, newProgram: NewProgram);
             return _world.RunCourse(() =>
             {
-                if (ReadsCode)
+                if (ReadsCode && !HasApplications)
                     ScanCode();
                 RunDescription(test);
                 LookForFaults(TrueTime.Start);
@@ -113,6 +130,8 @@ internal sealed class ChaosRun : IEventTarget
         {
             WorldThread.IsOver = true;
             _queue.End();
+            foreach (var computer in _computers.Values)
+                computer.Simulated?.Release();
         }
     }
 
@@ -143,11 +162,11 @@ internal sealed class ChaosRun : IEventTarget
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         if (!_resources.TryGetValue(name, out var resource))
+        {
             _resources.Add(name, resource = create());
-        if (_verdict is not null)
-            foreach (var checker in (Checker[])[resource.Fenced.StaleMaster, resource.Fenced.TokenOrder])
-                if (checker.Name == _verdict)
-                    checker.Reported = found => _world?.Checkers.Report(found.Name, found.Finding!);
+            if (name == _expected?.Resource?.Name)
+                Invariants.AddRange(new[] { resource.NeverTwoActors, resource.NeverAcceptsOlder }.Where(own => own.Name == _expected.Name));
+        }
         return resource as T ?? throw new ArgumentException($"{name} is another kind of resource. Choose another name.", nameof(name));
     }
 
@@ -175,11 +194,18 @@ internal sealed class ChaosRun : IEventTarget
         return _period.Completion.Task;
     }
 
-    public void Require(IReadOnlyList<Requirement> requirements)
+    /// <summary>Reports the first requirement that does not hold.</summary>
+    /// <param name="requirements">The requirements.</param>
+    /// <param name="after">The action before which they held, or null.</param>
+    public void Require(IReadOnlyList<Requirement> requirements, TimedAct? after = null)
     {
         foreach (var requirement in requirements)
-            if (requirement.Find() is { } found)
-                _world?.Checkers.Report(requirement.Name, found.Text, found.At);
+        {
+            if (_world is not { Checkers.Violation: null } || requirement.Find() is not { } found)
+                continue;
+            (Broken, BreakingAct) = (requirement, after);
+            _world.Checkers.Report(requirement.Name, found.Text, found.At);
+        }
     }
 
     /// <summary>Schedules an action that arrives later, whatever happens to its sender.</summary>
@@ -192,15 +218,18 @@ internal sealed class ChaosRun : IEventTarget
     }
 
     /// <summary>Records an action on a resource.</summary>
-    public void Acted(Act act)
+    public void Acted(Act act) => Acted(act.Who, act.Token.Value, act.What, act.ToString());
+
+    /// <summary>Records an action in the digest, and its description in the log and the diagram.</summary>
+    public void Acted(string who, long token, string what, string description)
     {
         if (_world is null)
             return;
-        _world.Checkers.Write(act.ToString());
-        if (!_computers.TryGetValue(act.Who, out var named) || named.Simulated is not { } computer)
+        _world.Checkers.Write(description);
+        if (!_computers.TryGetValue(who, out var named) || named.Simulated is not { } computer)
             return;
-        _diagramData?.AddNote(computer.Node, act.ToString());
-        computer.Mark(act.Token.Value, System.Text.Encoding.UTF8.GetBytes(act.What));
+        _diagramData?.AddNote(computer.Node, description);
+        computer.Mark(token, System.Text.Encoding.UTF8.GetBytes(what));
     }
 
     /// <inheritdoc/>
@@ -212,6 +241,15 @@ internal sealed class ChaosRun : IEventTarget
             _world!.Events.Add(Now + InspectionInterval, this, Inspects);
             return;
         }
+        if (what == ChecksInvariants)
+        {
+            // An invariant may be about state that changes without an action. It need not hold once the computers are switched off.
+            if (_period is null)
+                return;
+            Require(Invariants);
+            _world!.Events.Add(Now + InvariantInterval, this, ChecksInvariants);
+            return;
+        }
         if (what == Arrives)
         {
             _inTransit[(int)subject]();
@@ -219,6 +257,7 @@ internal sealed class ChaosRun : IEventTarget
         }
         var period = _period!;
         _period = null;
+        Require(Invariants);
         if (period.Faults == Faults.None)
             LookForFaults(_calms[^1].From);
         else
@@ -234,6 +273,7 @@ internal sealed class ChaosRun : IEventTarget
         var world = _world!;
         world.Enter(Phase.WarmUp);
         world.Events.Add(Now + InspectionInterval, this, Inspects);
+        world.Events.Add(Now + InvariantInterval, this, ChecksInvariants);
         if (!RunUntil(world.Now + world.Scenario.WarmUp))
             return;
         while (!test.IsCompleted)
@@ -375,7 +415,8 @@ internal sealed class ChaosRun : IEventTarget
                 WarmUp = from,
                 Storm = period.Duration
             };
-            return new SwarmFaults(part, FaultRates.ForApplications(period.Faults)).Draw();
+            var faults = new SwarmFaults(part, FaultRates.ForApplications(period.Faults));
+            return HasApplications ? faults.DrawForApplications() : faults.Draw();
         }
         var own = _given.Faults.Skip(_faultsUsed).TakeWhile(fault => fault.At < from + period.Duration).ToList();
         _faultsUsed += own.Count;
@@ -423,6 +464,9 @@ internal sealed class ChaosRun : IEventTarget
     {
         if (!_computers.TryGetValue(plan.Program!, out var computer))
             throw new ArgumentException($"The scenario contains the computer {plan.Program}, which the test does not create.");
-        return computer.Simulated = new(world, computer.Name, node, plan.Number, clock, WorldThread, computer.Programs);
+        return computer.Simulated = new(world, computer.Name, node, plan.Number, clock, WorldThread, computer.Programs)
+        {
+            NewApplication = computer.NewApplication,
+        };
     }
 }

@@ -78,4 +78,14 @@ public sealed class ChaosWorld
         ArgumentNullException.ThrowIfNull(requirements);
         _run.Require(requirements);
     }
+
+    /// <summary>
+    /// Adds invariants: requirements that are checked after each action on a resource, once a second, and after each storm and calm.
+    /// The run and its story end at the action that breaks one.
+    /// </summary>
+    public void RequireAlways(params IReadOnlyList<Requirement> invariants)
+    {
+        ArgumentNullException.ThrowIfNull(invariants);
+        _run.Invariants.AddRange(invariants);
+    }
 }

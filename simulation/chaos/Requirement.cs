@@ -1,6 +1,6 @@
 namespace Quorate.Simulation;
 
-/// <summary>A requirement on a simulated world, checked by <see cref="ChaosWorld.Require"/>.</summary>
+/// <summary>A requirement on a simulated world, checked by <see cref="ChaosWorld.Require"/> or as an invariant.</summary>
 public sealed class Requirement
 {
     internal Requirement(string name, Func<(string Text, TrueTime At)?> finding) => (Name, Find) = (name, finding);
@@ -17,6 +17,9 @@ public sealed class Requirement
         ArgumentNullException.ThrowIfNull(finding);
         return new(name, () => finding() is { } text ? (text, TrueTime.Never) : null);
     }
+
+    /// <summary>The resource that has this requirement; null for one of the user.</summary>
+    internal ChaosResource? Resource { get; init; }
 
     /// <summary>Returns what is wrong and since when, or null if the requirement holds.</summary>
     internal Func<(string Text, TrueTime At)?> Find { get; }

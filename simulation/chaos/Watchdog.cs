@@ -11,6 +11,9 @@ internal static class Watchdog
     /// <summary>How long a world may make no progress before its code is reported as blocking. No event takes nearly as long.</summary>
     private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(60);
 
+    /// <summary>The first start of an application loads and compiles its frameworks in one event, and the machine may be busy.</summary>
+    private static readonly TimeSpan ApplicationStallTimeout = TimeSpan.FromMinutes(10);
+
     /// <summary>Runs a world.</summary>
     /// <exception cref="ChaosException">The code blocks the thread.</exception>
     public static Outcome Run(Func<ChaosRun> world, TimeSpan? timeout = null)
@@ -23,13 +26,10 @@ internal static class Watchdog
                 CultureInfo.InvariantCulture,
                 $"{run.CurrentProgram} blocks the simulation in seed {run.Seed}, at {run.Now}: it waits with .Result, .Wait() or "
                 + $"Thread.Sleep, or loops without awaiting.")),
-            timeout);
+            () => run is { HasApplications: true } ? ApplicationStallTimeout : timeout ?? StallTimeout);
     }
 
-    /// <summary>Runs a function on a separate thread.</summary>
-    public static T RunOnThread<T>(Func<T> work) => RunOnThread(work, static () => 0, null, null);
-
-    private static T RunOnThread<T>(Func<T> work, Func<long> progress, Func<ChaosException>? blocked, TimeSpan? timeout)
+    private static T RunOnThread<T>(Func<T> work, Func<long> progress, Func<ChaosException> blocked, Func<TimeSpan> timeout)
     {
         var (result, problem) = (default(T), default(ExceptionDispatchInfo));
         var thread = new Thread(() =>
@@ -50,7 +50,7 @@ internal static class Watchdog
         {
             if (progress() is var now && now != seen)
                 (seen, since) = (now, Stopwatch.GetTimestamp());
-            else if (blocked is not null && !Debugger.IsAttached && Stopwatch.GetElapsedTime(since) > (timeout ?? StallTimeout))
+            else if (!Debugger.IsAttached && Stopwatch.GetElapsedTime(since) > timeout())
                 throw blocked();
         }
         problem?.Throw();

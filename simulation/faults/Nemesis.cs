@@ -212,6 +212,7 @@ internal sealed class Nemesis(World world) : IEventTarget
             case FaultKind.Reset:
                 foreach (var link in (computer as ClientComputer)?.Links ?? world.Network.Clients.Where(link => link.Member == computer))
                     link.Reset();
+                (computer as ClientComputer)?.ResetOtherConnections();
                 break;
             case FaultKind.Lookup:
                 computer.LookupTime += TimeSpan.FromMilliseconds(fault.Amount);

@@ -26,6 +26,9 @@ internal abstract class ClientComputer(World world, string name, int node, Drift
     /// <summary>Handles a connection that failed or was closed.</summary>
     public void Closed(ClientLink link) => PostOf(link, Kind.Closed, default);
 
+    /// <summary>Resets the connections that do not lead to a member.</summary>
+    public virtual void ResetOtherConnections() { }
+
     /// <summary>Tells the client that the storm has ended.</summary>
     public abstract void Finish();
 
@@ -54,9 +57,12 @@ internal abstract class ClientComputer(World world, string name, int node, Drift
         SwitchOff();
     }
 
-    protected void SwitchOff()
+    protected void SwitchOff() => EndProcess(powered: false);
+
+    /// <summary>Ends the process. A computer that keeps its power resets the connections.</summary>
+    protected void EndProcess(bool powered)
     {
-        End(powered: false);
+        End(powered);
         for (var i = Links.Count - 1; i >= 0; i--)
             Links[i].Ended(this);
         Unload();

@@ -1,3 +1,6 @@
+using System.Net;
+using Quorate.Simulation.Timelines;
+
 namespace Quorate.Simulation.Programs;
 
 /// <summary>
@@ -10,6 +13,9 @@ internal sealed class ProgramComputer(
 {
     /// <summary>The kinds of program steps and resource actions in the digest of a run.</summary>
     private const int TurnMark = 200, ActMark = 201;
+
+    /// <summary>The kinds of events besides that of the base class.</summary>
+    private const int Exits = 1, Restarts = 2;
 
     private const int FramesMax = 6;
 
@@ -28,6 +34,19 @@ internal sealed class ProgramComputer(
     private uint _startedProcess;
 
     public WorldThread WorldThread { get; } = stage;
+
+    /// <summary>Creates the process of an application, for which .NET itself is simulated; null for plain programs.</summary>
+    public Func<ProgramComputer, ProgramRun>? NewApplication { get; init; }
+
+    public bool RunsApplication => NewApplication is not null;
+
+    public IPAddress Address => field ??= new([10, 0, (byte)(number >> 8), (byte)number]);
+
+    /// <summary>What the application has logged, also before crashes. It is empty unless <see cref="KeepsLog"/>.</summary>
+    public List<LoggedLine> Log { get; } = [];
+
+    /// <summary>Whether this run is the one from which a failure is told.</summary>
+    public bool KeepsLog => World.DiagramData is not null;
 
     public ProgramTime Time => field ??= new(this);
 
@@ -61,6 +80,45 @@ internal sealed class ProgramComputer(
     /// <summary>Adds an action of a program to the digest. Two runs of a seed must have the same actions.</summary>
     public void Mark(long what, ReadOnlySpan<byte> bytes) => World.Digest.Add(Node, ActMark, (ulong)what, World.Now.Ticks, bytes);
 
+    /// <summary>Records a line for the story and the diagram.</summary>
+    /// <param name="text">The rest of a sentence that begins with the name of the computer.</param>
+    /// <param name="isWarning">Whether something has gone wrong.</param>
+    public void Note(string text, bool isWarning)
+    {
+        if (World.DiagramData is not { } diagram)
+            return;
+        Log.Add(new(World.Now, Name, text, isWarning));
+        diagram.AddNote(Node, text);
+    }
+
+    /// <summary>Ends the process after its current step, and starts it again a second later, as a supervisor would.</summary>
+    public void Exit(string reason)
+    {
+        Note($"exited: {reason}", isWarning: true);
+        Running!.End();
+        World.Events.Add(World.Now, this, Exits, ProcessNumber);
+    }
+
+    public override void HandleEvent(int what, ulong subject, PooledBytes bytes)
+    {
+        switch (what)
+        {
+            case Exits when IsUp && subject == ProcessNumber:
+                ResetOtherConnections();
+                EndProcess(powered: true);
+                World.Events.Add(World.Now + RestartPause, this, Restarts);
+                break;
+            case Exits:
+                break;   // a crash came first
+            case Restarts:
+                Start();
+                break;
+            default:
+                base.HandleEvent(what, subject, bytes);
+                break;
+        }
+    }
+
     public ProgramLink Connect(MemberComputer member, ILinkOwner owner)
     {
         var link = new ProgramLink(this, World.Network.Connect(this, member), owner);
@@ -82,11 +140,12 @@ internal sealed class ProgramComputer(
     public void Forget(ProgramLink link) => _links.Remove(link.Number);
 
     /// <summary>Returns an escape if a program waits for something outside the simulation, or null.</summary>
-    public Escape? FindEscape() =>
-        Running?.Roots.Select(root => SuspendedCode.FindEscape(Name, root)).FirstOrDefault(static escape => escape is not null);
+    public Escape? FindEscape() => RunsApplication
+        ? null
+        : Running?.Roots.Select(root => SuspendedCode.FindEscape(Name, root)).FirstOrDefault(static escape => escape is not null);
 
     /// <summary>Returns unobserved exceptions of tasks that the programs still reference.</summary>
-    public IEnumerable<Exception> Unobserved() => Running?.Roots.SelectMany(SuspendedCode.Unobserved) ?? [];
+    public IEnumerable<Exception> Unobserved() => RunsApplication ? [] : Running?.Roots.SelectMany(SuspendedCode.Unobserved) ?? [];
 
     /// <summary>Completes an escape without a known method with the methods in which the programs wait.</summary>
     public Escape Locate(Escape escape) => escape.Method is not null
@@ -99,13 +158,24 @@ internal sealed class ProgramComputer(
     /// <summary>Turns the computer off for good.</summary>
     public void StopPrograms()
     {
+        DownFaults++;
         if (IsUp)
             SwitchOff();
     }
 
+    /// <summary>Frees all processes, after the end of the world.</summary>
+    public void Release()
+    {
+        StopPrograms();
+        foreach (var life in _pastRuns)
+            life.Release();
+    }
+
+    public override void ResetOtherConnections() => Running?.ResetConnections();
+
     public override void Finish() { }
 
-    protected override void Load() => Running = new(this, WorldThread);
+    protected override void Load() => Running = NewApplication?.Invoke(this) ?? new(this);
 
     protected override void Unload()
     {
@@ -178,8 +248,7 @@ internal sealed class ProgramComputer(
                 await root;
                 return;
             }
-            catch (Exception problem) when (
-                problem is ConnectionLossException or UnknownOutcomeException or SessionExpiredException or StaleFencingTokenException)
+            catch (Exception problem) when (IsCausedByFault(problem))
             {
                 World.Checkers.Write($"{Name} ended and is restarted: {problem.Message}");
             }
@@ -193,7 +262,12 @@ internal sealed class ProgramComputer(
         }
     }
 
-    private void Fail(Exception problem)
+    /// <summary>Returns whether correct code can end with an exception, because it has lost a connection, a session or a lease.</summary>
+    public static bool IsCausedByFault(Exception problem) =>
+        problem is ConnectionLossException or UnknownOutcomeException or SessionExpiredException or StaleFencingTokenException;
+
+    /// <summary>Fails the run.</summary>
+    public void Fail(Exception problem)
     {
         World.Checkers.Write($"{Name} failed: {problem}");
         World.Checkers.Report("Exception", $"{Name} failed: {Describe(problem)}");

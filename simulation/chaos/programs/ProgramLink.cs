@@ -10,6 +10,9 @@ internal sealed class ProgramLink(ProgramComputer computer, ClientLink link, ILi
     public MemberComputer Member => link.Member;
 
     /// <inheritdoc/>
+    public System.Net.IPAddress? LocalAddress => computer.RunsApplication ? computer.Address : null;
+
+    /// <inheritdoc/>
     public void Send(ReadOnlySpan<byte> bytes)
     {
         if (bytes.IsEmpty)

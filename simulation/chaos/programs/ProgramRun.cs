@@ -4,10 +4,12 @@ namespace Quorate.Simulation.Programs;
 /// The programs of a computer between two crashes, with their queued continuations and their timers, which use the computer's clock. When
 /// the computer loses power, all of this is discarded: no continuation, finally block or timer runs any more.
 /// </summary>
-internal sealed class ProgramRun(ProgramComputer computer, WorldThread stage) : RunQueue(computer.Name, stage)
+internal class ProgramRun(ProgramComputer computer) : RunQueue(computer.Name, computer.WorldThread)
 {
     private readonly PriorityQueue<(Timer Timer, int Setting), (long Due, long Number)> _timers = new();
     private long _set;
+
+    public ProgramComputer Computer => computer;
 
     /// <summary>The tasks that the programs returned.</summary>
     public List<Task> Roots { get; } = [];
@@ -37,9 +39,15 @@ internal sealed class ProgramRun(ProgramComputer computer, WorldThread stage) : 
 
     public void FireDue(Instant now)
     {
-        while (NextDeadline <= now)
+        while (!IsOver && NextDeadline <= now)
             _timers.Dequeue().Timer.Fire();
     }
+
+    /// <summary>Resets the connections to other programs.</summary>
+    public virtual void ResetConnections() { }
+
+    /// <summary>Frees what the garbage collector cannot, such as threads. It is called when the world has ended.</summary>
+    public virtual void Release() { }
 
     protected override void Posted() => computer.HasMore();
 

@@ -10,6 +10,9 @@ internal sealed class ProgramTransport(ProgramComputer computer, ProgramRun life
     public static string ConnectionString(int members) => string.Join(',', Enumerable.Range(1, members).Select(static id =>
         string.Create(CultureInfo.InvariantCulture, $"{Prefix}{id}:2181")));
 
+    /// <summary>Sets the transport of the clients that this thread creates without one.</summary>
+    public static void UseOnThisThread(ProgramTransport? transport) => SimulatedContext.SimulatedTransport = transport;
+
     public override IClientLink Connect(ServerAddress server, ILinkOwner owner)
     {
         life.WorldThread.RequireWorldThread(life.Name);
@@ -22,8 +25,9 @@ internal sealed class ProgramTransport(ProgramComputer computer, ProgramRun life
         return new UnreachableLink();
     }
 
+    // This work cancels the tokens of ended leases. A real client does that on its own threads, and not behind the application's work.
     protected internal override void Run(IThreadPoolWorkItem work) =>
-        life.Post(static work => ((IThreadPoolWorkItem)work!).Execute(), work);
+        life.Post(static work => ((IThreadPoolWorkItem)work!).Execute(), work, isUrgent: computer.RunsApplication);
 
     internal override void Acquired(LeaseKind kind, string path, ContenderHandle lease) =>
         computer.Leases.Add(new(computer, kind, path, lease));

@@ -10,7 +10,7 @@ internal class RunQueue(string name, WorldThread stage)
     /// <summary>Flows with the execution context of the code. If it appears on another thread, code has left the simulation.</summary>
     private static readonly AsyncLocal<RunQueue?> Origin = new(Moved);
 
-    private readonly Queue<(SendOrPostCallback Callback, object? State)> _ready = new();
+    private readonly Queue<(SendOrPostCallback Callback, object? State)> _ready = new(), _urgent = new();
 
     public string Name { get; } = name;
 
@@ -19,15 +19,15 @@ internal class RunQueue(string name, WorldThread stage)
     private Scheduler OwnScheduler => field ??= new(this);
 
     /// <summary>Whether a continuation is ready to run.</summary>
-    public bool HasWork => !IsOver && _ready.Count > 0;
+    public bool HasWork => !IsOver && _ready.Count + _urgent.Count > 0;
 
     public bool IsOver { get; private set; }
 
     /// <summary>Ends the queue. No queued or later continuation runs.</summary>
     public void End() => IsOver = true;
 
-    /// <summary>Adds a continuation.</summary>
-    public void Post(SendOrPostCallback callback, object? state)
+    /// <summary>Adds a continuation. An urgent one passes those that are not.</summary>
+    public void Post(SendOrPostCallback callback, object? state, bool isUrgent = false)
     {
         if (WorldThread.IsElsewhere)
         {
@@ -36,12 +36,13 @@ internal class RunQueue(string name, WorldThread stage)
         }
         if (IsOver)
             return;
-        _ready.Enqueue((callback, state));
+        var queue = isUrgent ? _urgent : _ready;
+        queue.Enqueue((callback, state));
         Posted();
     }
 
     /// <summary>Runs a function with the context and the scheduler of this queue.</summary>
-    public void Enter(Action what)
+    public virtual void Enter(Action what)
     {
         var before = SynchronizationContext.Current;
         SynchronizationContext.SetSynchronizationContext(new TurnContext(this));
@@ -67,11 +68,18 @@ internal class RunQueue(string name, WorldThread stage)
     /// <summary>Runs the next continuation. Returns false if there is none.</summary>
     public bool RunNext()
     {
-        if (IsOver || !_ready.TryDequeue(out var next))
+        var queue = _urgent.Count > 0 ? _urgent : _ready;
+        if (IsOver || !queue.TryDequeue(out var next))
             return false;
-        SynchronizationContext.SetSynchronizationContext(new TurnContext(this));
-        next.Callback(next.State);
+        RunStep(next.Callback, next.State);
         return true;
+    }
+
+    /// <summary>Runs a continuation that has left the queue.</summary>
+    protected virtual void RunStep(SendOrPostCallback callback, object? state)
+    {
+        SynchronizationContext.SetSynchronizationContext(new TurnContext(this));
+        callback(state);
     }
 
     private void Run(SendOrPostCallback callback, object? state)

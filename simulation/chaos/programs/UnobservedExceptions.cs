@@ -12,7 +12,7 @@ namespace Quorate.Simulation.Programs;
 internal sealed class UnobservedExceptions : IDisposable
 {
     private readonly int _thread = Environment.CurrentManagedThreadId;
-    private readonly Func<(string Program, TrueTime At)> _here;
+    private readonly Func<(string Program, TrueTime At)?> _here;
     private readonly Lock _gate = new();
     private readonly Dictionary<Exception, Observation> _thrown = new(ReferenceEqualityComparer.Instance);
     private Observation? _first;
@@ -22,8 +22,8 @@ internal sealed class UnobservedExceptions : IDisposable
     public sealed record Observation(int Number, string Program, TrueTime At, Exception Problem);
 
     /// <summary>Records exceptions until it is disposed. It must be created on the thread of the world.</summary>
-    /// <param name="here">Returns the current program and the true time.</param>
-    public UnobservedExceptions(Func<(string Program, TrueTime At)> here)
+    /// <param name="here">Returns the current program and the true time, or null if its exceptions do not count.</param>
+    public UnobservedExceptions(Func<(string Program, TrueTime At)?> here)
     {
         _here = here;
         AppDomain.CurrentDomain.FirstChanceException += Thrown;
@@ -59,9 +59,8 @@ internal sealed class UnobservedExceptions : IDisposable
 
     private void Thrown(object? sender, FirstChanceExceptionEventArgs what)
     {
-        if (Environment.CurrentManagedThreadId != _thread)
+        if (Environment.CurrentManagedThreadId != _thread || _here() is not var (program, at))
             return;
-        var (program, at) = _here();
         lock (_gate)
             _thrown.TryAdd(what.Exception, new(_thrown.Count, program, at, what.Exception));
     }

@@ -7,11 +7,13 @@ internal sealed class WorldThread
 
     private static readonly TimeSpan NameTimeout = TimeSpan.FromMilliseconds(200);
 
-    private readonly int _thread = Environment.CurrentManagedThreadId;
     private Escape? _escape;
 
+    /// <summary>The managed id of the thread. It is another one while the world waits for a thread that it has lent its turn.</summary>
+    public int Id { get; set; } = Environment.CurrentManagedThreadId;
+
     /// <summary>Whether the caller runs on another thread.</summary>
-    public bool IsElsewhere => Environment.CurrentManagedThreadId != _thread;
+    public bool IsElsewhere => Environment.CurrentManagedThreadId != Id;
 
     /// <summary>The computer whose program runs now, or null.</summary>
     public ProgramComputer? Current { get; set; }

@@ -3,20 +3,27 @@ namespace Quorate.Simulation.Timelines;
 /// <summary>The few events of a run that explain its failure.</summary>
 internal sealed class FailureSummary
 {
-    private const int FaultsMax = 3, SuccessorsMax = 2, RecentMax = 4;
+    private const int FaultsMax = 3, SuccessorsMax = 2, RecentMax = 4, EarlierActsMax = 3, LinesMax = 2;
+
+    /// <summary>An action that takes less time is told in one line.</summary>
+    private static readonly TimeSpan NotableDelay = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>How long after its end a fault can still cause an event, by a timeout or an expired session.</summary>
+    private static readonly TimeSpan Aftermath = TimeSpan.FromSeconds(10);
+
+    private readonly Subject _subject;
 
     public FailureSummary(Timeline timeline, Violation violation)
     {
-        (Timeline, Violation) = (timeline, violation);
-        var stale = timeline.Resources.SelectMany(static resource => resource.Violations).Where(found => found.At <= violation.At)
-            .OrderBy(found => found.Name != violation.Checker).ThenBy(static found => found.At).FirstOrDefault();
-        var isVerdict = stale.Name == violation.Checker;
-        // A requirement of the user is checked long after its cause, which is likely an action that a former holder got accepted.
-        var isCause = isVerdict
-            || (stale.Act is { IsAccepted: true } && violation.Checker is not ("Exception" or nameof(ChaosResource.KeepsAdvancing)));
-        Moment = isCause ? stale.At : violation.At;
-        List<TimelineEvent> events = [.. (isCause ? Around(stale.Act) : Recent()).Where(IsKnown).OrderBy(static told => told.At)];
-        if (!isVerdict)
+        (Timeline, Violation, Moment) = (timeline, violation, violation.At);
+        _subject = new(
+            timeline.Broken?.Resource?.Name ?? violation.Text,
+            timeline.Acts.Select(static act => act.What).Concat(timeline.Log.Select(static line => line.Text)));
+        var stale = StaleCause();
+        if (stale is not null)
+            Moment = stale.At;
+        List<TimelineEvent> events = [.. Choose(stale).Distinct().Where(IsKnown).OrderBy(static told => told.At)];
+        if (stale?.Name != violation.Checker)
             events.Add(new(violation.At, "", violation.Text));
         Events = events;
     }
@@ -36,6 +43,72 @@ internal sealed class FailureSummary
 
     private bool IsKnown(TimelineEvent told) => told.At <= Moment;
 
+    /// <summary>Returns the stale action that is the failure, or its likely cause; null if there is none.</summary>
+    private StaleAct? StaleCause()
+    {
+        if (Timeline.Broken?.Resource is { } resource)
+            return resource.Violations.Find(found => found.Name == Violation.Checker);
+        if (Timeline.Broken is null || Timeline.BreakingAct is not null)
+            return null;
+        // A requirement of the user is checked long after its cause, which is likely an action that a former holder got accepted.
+        var first = Timeline.Resources.SelectMany(static any => any.Violations).MinBy(static found => found.At);
+        return first is { Act.IsAccepted: true } ? first : null;
+    }
+
+    private IEnumerable<TimelineEvent> Choose(StaleAct? stale)
+    {
+        if (stale is not null)
+            return Around(stale.Act);
+        if (Timeline.BreakingAct is { } breaking)
+            return LeadingTo(breaking, Moment, EarlierActsMax);
+        if (Timeline.Broken?.Resource is { Acts: [.., var final] })
+        {
+            // The resource has stopped advancing, most likely when its last holder lost the lease.
+            var last = Timeline.Acts.Last(act => act.Resource == final.Resource && act.Token == final.Token.Value);
+            return LeadingTo(last, Timeline.LeaseOf(last)?.End.At ?? last.Sent, earlierMax: 0);
+        }
+        if (Timeline.Broken is not null && Timeline.Acts.LastOrDefault(act => act.IsAccepted && _subject.IsIn(act.What)) is { } named)
+            return LeadingTo(named, named.Arrived, EarlierActsMax);
+        return Recent();
+    }
+
+    /// <summary>Returns an action, those before it on its resource or with its subject, and their leases, faults and log lines.</summary>
+    /// <param name="last">The action.</param>
+    /// <param name="until">The time after which faults no longer matter.</param>
+    /// <param name="earlierMax">The number of earlier actions of each of the two kinds.</param>
+    private IEnumerable<TimelineEvent> LeadingTo(TimedAct last, TrueTime until, int earlierMax)
+    {
+        var others = Timeline.Acts.Where(act => act != last).OrderBy(static act => act.Arrived).ToList();
+        var acts = others.Where(act => act.Resource == last.Resource && act.Arrived <= last.Arrived).TakeLast(earlierMax)
+            .Union(others.Where(act => _subject.IsIn(act.What)).TakeLast(earlierMax)).Append(last).ToList();
+        var mentions = Timeline.Log.Where(line => line.At <= Moment && _subject.IsIn(line.Text)).TakeLast(LinesMax).ToList();
+        var since = acts.Select(static act => act.Sent).Concat(mentions.Select(static line => line.At)).Min();
+        var computers = acts.Select(static act => act.Who).Union(mentions.Select(static line => line.Who)).ToList();
+        var leases = acts.Select(Timeline.LeaseOf).OfType<Programs.ProgramLease>().Select(Timeline.Describe).ToList();
+        var faults = Timeline.Faults.Where(fault => fault.Begun <= until && fault.Ended >= since + -Aftermath)
+            .OrderBy(fault => Timeline.LanesOf(fault).Intersect(computers).Any()).TakeLast(FaultsMax);
+        // Events of the same time keep this order, so a lease encloses what was done under it.
+        return
+        [
+            .. faults.Select(Timeline.Describe),
+            .. leases.Select(static told => told.First()),
+            .. acts.SelectMany(act => Timeline.Describe(act).TakeLast(act.Arrived - act.Sent < NotableDelay ? 1 : 2)),
+            .. Lines(computers, since, until),
+            .. leases.SelectMany(static told => told.Skip(1)),
+        ];
+    }
+
+    /// <summary>Returns the last log lines about the subject, and the lines and warnings of some computers near a time.</summary>
+    private IEnumerable<TimelineEvent> Lines(IReadOnlyList<string> computers, TrueTime since, TrueTime near)
+    {
+        var known = Timeline.Log.Where(line => line.At <= Moment).ToList();
+        var others = known.Where(line => line.At >= since && line.At <= near + Aftermath && computers.Contains(line.Who))
+            .OrderBy(line => (line.At - near).Duration()).ToList();
+        var chosen = known.Where(line => _subject.IsIn(line.Text)).TakeLast(LinesMax)
+            .Union(others.Take(LinesMax)).Union(others.Where(static line => line.IsWarning).Take(LinesMax));
+        return known.Intersect(chosen).Select(Timeline.Describe);
+    }
+
     /// <summary>Returns how a program got its token, what disturbed it, who came after it, and its stale action.</summary>
     private List<TimelineEvent> Around(TimedAct stale)
     {
@@ -53,13 +126,18 @@ internal sealed class FailureSummary
         // The same action by a successor shows the harm best.
         if (newer.MinBy(act => (act.What != stale.What, act.Arrived)) is { } next)
             events.Add(Timeline.Describe(next).Last(IsKnown));
+        events.AddRange(Lines([stale.Who], since, stale.Sent));
+        if (Timeline.LeaseOf(stale)?.Path is { } path)
+            events.AddRange(Timeline.Log.Where(line => line.Who == stale.Who && line.Text.Contains(path, StringComparison.Ordinal))
+                .Select(Timeline.Describe).Where(IsKnown).TakeLast(1));
         events.AddRange(Timeline.Describe(stale));
         return events;
     }
 
     /// <summary>Returns the last events of each kind, so that frequent actions do not hide the faults and leases.</summary>
     private IEnumerable<TimelineEvent> Recent() => Last(Timeline.Faults.Select(Timeline.Describe))
-        .Concat(Last(Timeline.Leases.SelectMany(Timeline.Describe))).Concat(Last(Timeline.Acts.SelectMany(Timeline.Describe)));
+        .Concat(Last(Timeline.Leases.SelectMany(Timeline.Describe))).Concat(Last(Timeline.Acts.SelectMany(Timeline.Describe)))
+        .Concat(Last(Timeline.Log.Select(Timeline.Describe)));
 
     private IEnumerable<TimelineEvent> Last(IEnumerable<TimelineEvent> events) =>
         events.Where(IsKnown).OrderBy(static told => told.At).TakeLast(RecentMax);

@@ -24,7 +24,10 @@ internal sealed class FailureSummaryPicture
             span = summary.Moment - second.At;
         var margin = span / 10 + TimeSpan.FromMilliseconds(5);
         (From, _to) = (summary.Moment + -(span + margin), summary.Moment + margin);
-        _leases = [.. _timeline.Leases.Where(lease => Overlaps(lease.Begun, lease.End.At))];
+        // An application may hold hundreds of other locks.
+        var toldPaths = _timeline.Leases.Where(lease => _timeline.Describe(lease).Any(summary.Events.Contains))
+            .Select(static lease => lease.Path).ToHashSet();
+        _leases = [.. _timeline.Leases.Where(lease => toldPaths.Contains(lease.Path) && Overlaps(lease.Begun, lease.End.At))];
         _paths = [.. _leases.Select(static lease => lease.Path).Distinct()];
         _lanes =
         [
@@ -49,6 +52,7 @@ internal sealed class FailureSummaryPicture
         DrawFaults();
         DrawLeases();
         DrawActs();
+        DrawLog();
         Add($"<path class='moment' d='M{X(_summary.Moment)} {Top}V{Height}'/>");
         DrawNumbers();
         return _svg.Append("</svg>").ToString();
@@ -96,7 +100,9 @@ internal sealed class FailureSummaryPicture
 
     private void DrawActs()
     {
-        foreach (var act in _timeline.Acts.Where(act => Overlaps(act.Sent, act.Arrived)))
+        var resources = _timeline.Acts.Where(act => _timeline.Describe(act).Any(_summary.Events.Contains))
+            .Select(static act => act.Resource).ToHashSet();
+        foreach (var act in _timeline.Acts.Where(act => resources.Contains(act.Resource) && Overlaps(act.Sent, act.Arrived)))
         {
             var marks = _timeline.Describe(act).Where(told => Overlaps(told.At, told.At) && _lanes.Contains(told.Lane)).ToList();
             var kind = marks.Exists(told => told.At == _summary.Moment && _summary.Events.Contains(told)) ? "act stale"
@@ -105,6 +111,15 @@ internal sealed class FailureSummaryPicture
                 Add($"<path class='{kind}' d='M{X(sent.At)} {MarkY(sent.Lane)}L{X(arrived.At)} {MarkY(arrived.Lane)}'/>");
             foreach (var (at, lane, text) in marks)
                 Add($"<path class='{kind}' d='M{X(at)} {MarkY(lane) - 6}l5 6l-5 6l-5 -6z'><title>{HtmlEncode(text)}</title></path>");
+        }
+    }
+
+    private void DrawLog()
+    {
+        foreach (var line in _timeline.Log.Where(line => Overlaps(line.At, line.At) && _lanes.Contains(line.Who)))
+        {
+            var kind = line.IsWarning ? "log warning" : "log";
+            Add($"<circle class='{kind}' cx='{X(line.At)}' cy='{MarkY(line.Who)}' r='3'><title>{HtmlEncode(line.Text)}</title></circle>");
         }
     }
 

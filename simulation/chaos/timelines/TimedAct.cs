@@ -1,10 +1,13 @@
 namespace Quorate.Simulation.Timelines;
 
 /// <summary>An action from the decision of its program to its arrival at the resource.</summary>
-internal sealed record TimedAct(string Resource, string Who, long Token, bool MayAct, string What, TrueTime Sent, bool IsDelayed)
+internal sealed record TimedAct(string Resource, string Who, long? Token, bool MayAct, string What, TrueTime Sent, bool IsDelayed)
 {
     /// <summary>When the action arrived; <see cref="TrueTime.Never"/> while it is on its way.</summary>
     public TrueTime Arrived { get; set; } = TrueTime.Never;
 
     public bool IsAccepted { get; set; }
 }
+
+/// <summary>The first action that has violated a checker of its resource, with the name and the finding of that checker.</summary>
+internal sealed record StaleAct(string Name, string Text, TrueTime At, TimedAct Act);

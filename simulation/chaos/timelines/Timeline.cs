@@ -8,11 +8,13 @@ namespace Quorate.Simulation.Timelines;
 /// <param name="Text">A sentence without the time.</param>
 internal sealed record TimelineEvent(TrueTime At, string Lane, string Text);
 
-/// <summary>The leases, actions and faults of a finished run, and a sentence for each of them.</summary>
+/// <summary>The leases, actions, faults and log lines of a finished run, and a sentence for each of them.</summary>
 internal sealed class Timeline
 {
     /// <summary>The lane of all members.</summary>
     public const string Ensemble = "the ensemble";
+
+    private const int NamesMax = 3;
 
     private readonly World _world;
     private readonly List<long> _tokens;
@@ -22,7 +24,9 @@ internal sealed class Timeline
         (_world, Faults, Resources) = (diagramData.World, diagramData.Faults, [.. run.Resources]);
         Leases = [.. _world.Computers.OfType<ProgramComputer>().SelectMany(static at => at.Leases).OrderBy(static lease => lease.Begun)];
         Acts = [.. Resources.SelectMany(static resource => resource.History).OrderBy(static act => act.Sent)];
-        _tokens = [.. Leases.Select(static lease => lease.Token).Union(Acts.Select(static act => act.Token)).Order()];
+        _tokens = [.. Leases.Select(static lease => lease.Token).Union(Acts.Select(static act => act.Token).OfType<long>()).Order()];
+        Log = [.. _world.Computers.OfType<ProgramComputer>().SelectMany(static at => at.Log).OrderBy(static line => line.At)];
+        (Broken, BreakingAct) = (run.Broken, run.BreakingAct);
     }
 
     public IReadOnlyList<ChaosResource> Resources { get; }
@@ -33,14 +37,22 @@ internal sealed class Timeline
 
     public IReadOnlyList<FaultSpan> Faults { get; }
 
+    public IReadOnlyList<LoggedLine> Log { get; }
+
+    /// <inheritdoc cref="ChaosRun.Broken"/>
+    public Requirement? Broken { get; }
+
+    /// <inheritdoc cref="ChaosRun.BreakingAct"/>
+    public TimedAct? BreakingAct { get; }
+
     /// <summary>All events in the order of time.</summary>
-    public IEnumerable<TimelineEvent> Events =>
-        Faults.Select(Describe).Concat(Leases.SelectMany(Describe)).Concat(Acts.SelectMany(Describe)).OrderBy(static told => told.At);
+    public IEnumerable<TimelineEvent> Events => Faults.Select(Describe).Concat(Leases.SelectMany(Describe))
+        .Concat(Log.Select(Describe)).Concat(Acts.SelectMany(Describe)).OrderBy(static told => told.At);
 
     public static string Seconds(TimeSpan span) => string.Create(CultureInfo.InvariantCulture, $"{span.TotalSeconds:0.000} s");
 
     /// <summary>Names a token by its rank in the run. Only the order of tokens matters, and real tokens are too long to compare.</summary>
-    public string NameOf(long token) => $"token {_tokens.BinarySearch(token) + 1}";
+    public string NameOf(long? token) => token is { } given ? $"token {_tokens.BinarySearch(given) + 1}" : "no token";
 
     public ProgramLease? LeaseOf(TimedAct act) => Leases.FirstOrDefault(lease => lease.Token == act.Token);
 
@@ -76,6 +88,8 @@ internal sealed class Timeline
                 act.Arrived, act.Resource, $"{act.Resource} {(act.IsAccepted ? "accepted" : "refused")} {what} of {act.Who} with {token}");
     }
 
+    public TimelineEvent Describe(LoggedLine line) => new(line.At, line.Who, $"{line.Who} {line.Text}");
+
     public TimelineEvent Describe(FaultSpan fault)
     {
         var (who, was) = (Names(fault.Targets), fault.Targets.Count == 1 ? "was" : "were");
@@ -84,15 +98,19 @@ internal sealed class Timeline
         return new(fault.Begun, LanesOf(fault).First(), fault.Kind switch
         {
             "pause" => $"{who} {was} paused{time}",
+            "crash" or "kill" when time.Length == 0 => $"{who} crashed",
             "crash" or "kill" => $"{who} crashed and {was} down{time}",
             "restart" => $"{who} {was} restarted",
             "cut" => $"{who} could not reach {others}{time}",
             "clog" => $"messages from {who} to {others} were delayed{time}",
+            "reset" => $"the connections of {who} were reset",
             "jump" => $"the wall clock of {who} jumped",
             "rate" => $"the clock of {who} changed its speed{time}",
             _ => $"{who} had the fault '{fault.Kind}'{time}",
         });
     }
 
-    private string Names(IReadOnlyList<int> nodes) => string.Join(" and ", nodes.Select(node => _world.Computers[node].Name));
+    private string Names(IReadOnlyList<int> nodes) => nodes.Count > NamesMax
+        ? $"{nodes.Count} computers"
+        : string.Join(" and ", nodes.Select(node => _world.Computers[node].Name));
 }

@@ -12,15 +12,11 @@ internal sealed class StaleMaster : Checker
 {
     private Act? _newest;
 
-    public TrueTime FoundAt { get; private set; }
-
     /// <summary>Checks an action, accepted or refused.</summary>
     public void Acted(Act act)
     {
         if (act.IsLate)
             return;
-        if (Finding is null)
-            FoundAt = act.At;
         if (!act.MayAct)
             Report($"{act}, at {act.At}, although its lease had ended.");
         else if (_newest is { } newest && act.Token < newest.Token)

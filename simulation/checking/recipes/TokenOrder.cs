@@ -11,15 +11,11 @@ internal sealed class TokenOrder : Checker
     /// <inheritdoc/>
     public override string Name => nameof(FencedResource);
 
-    public TrueTime FoundAt { get; private set; }
-
     /// <summary>Checks an action, accepted or refused.</summary>
     public void Acted(Act act)
     {
         if (!act.Accepted)
             return;
-        if (Finding is null)
-            FoundAt = act.At;
         if (act.Token < _highest)
             Report($"{act}, at {act.At}, and was accepted, although the newer token {_highest} had been accepted before.");
         _highest = act.Token > _highest ? act.Token : _highest;

@@ -23,15 +23,15 @@ internal static class Reductions
     /// <summary>Reduces the operations of all clients.</summary>
     public static List<Scenario> FewerOperations(Scenario scenario)
     {
-        var most = scenario.Clients.Where(HasOperations).Select(static client => client.Operations).DefaultIfEmpty().Max();
+        var most = scenario.Clients.Select(static client => client.Operations).DefaultIfEmpty().Max();
         return [.. OperationCounts.Where(count => count < most).Select(count => WithClients(
-            scenario, client => client.Operations <= count || !HasOperations(client) ? client : client with { Operations = count }))];
+            scenario, client => client.Operations <= count ? client : client with { Operations = count }))];
     }
 
     /// <summary>Reduces the operations of a client.</summary>
     public static List<Scenario> FewerOperations(Scenario scenario, int number) =>
         [.. OperationCounts.Append(scenario.Clients[number - 1].Operations * 3 / 4).Append(scenario.Clients[number - 1].Operations - 1)
-            .Where(count => count >= 0 && count < scenario.Clients[number - 1].Operations && HasOperations(scenario.Clients[number - 1]))
+            .Where(count => count >= 0 && count < scenario.Clients[number - 1].Operations)
             .Order()
             .Select(count => WithClients(scenario, client => client.Number == number ? client with { Operations = count } : client))];
 
@@ -138,9 +138,6 @@ internal static class Reductions
 
     private static IEnumerable<Scenario> Reseeded(Scenario scenario) =>
         Enumerable.Range(0, SeedsTried).Select(offset => scenario with { Seed = scenario.Seed + (ulong)offset });
-
-    /// <summary>Returns whether the number of operations can be changed, which is not possible for user code.</summary>
-    private static bool HasOperations(ClientPlan client) => client.Program is null;
 
     /// <summary>Halves a time and rounds it to seconds or milliseconds, but never to zero, since a fault needs a duration.</summary>
     private static TimeSpan Half(TimeSpan span) =>

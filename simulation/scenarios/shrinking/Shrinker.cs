@@ -35,13 +35,20 @@ internal sealed class Shrinker(
             Step("up to the violation", EndAtViolation);
             Step("expectations", DropExpectations);
             Step("faults", DropFaults);
-            Step("clients", () => Repeat(Reductions.FewerClients));
-            Step("members", () => Repeat(Reductions.FewerMembers));
-            Step("operations", DropOperations);
-            Step("settings", () => TakeAll(Reductions.WithDefaults));
-            Step("latencies", () => TakeAll(Reductions.WithoutVariation));
+            // A user's requirements may rest on any computer, member, setting or limit. Without it, correct code would fail too.
+            if (!Scenario.HasPrograms)
+                ReduceWorld();
             Step("durations", () => TakeAll(Reductions.Shorter));
         }
+    }
+
+    private void ReduceWorld()
+    {
+        Step("clients", () => Repeat(Reductions.FewerClients));
+        Step("members", () => Repeat(Reductions.FewerMembers));
+        Step("operations", DropOperations);
+        Step("settings", () => TakeAll(Reductions.WithDefaults));
+        Step("latencies", () => TakeAll(Reductions.WithoutVariation));
     }
 
     private void Step(string what, Action step)

@@ -1,0 +1,34 @@
+namespace Quorate.Simulation;
+
+// The faults of connections between applications.
+internal sealed partial class SwarmFaults
+{
+    /// <summary>Draws the usual faults, and those of the connections that clients have with each other.</summary>
+    public IReadOnlyList<Fault> DrawForApplications()
+    {
+        DrawKind(Faults.Partitions, "application reset", (at, ref chance) => Add(At(at, FaultKind.Reset, AnyClient(ref chance))));
+        DrawKind(Faults.Partitions, "application isolation", (at, ref chance) => Add(OnClient(FaultKind.Cut, at, ref chance) with
+        {
+            Receivers = [FaultTarget.Others, FaultTarget.Clients],
+            BothWays = true,
+        }));
+        if (scenario.Clients.Count > 1)
+        {
+            DrawKind(Faults.Partitions, "application cut", (at, ref chance) => Add(BetweenClients(FaultKind.Cut, at, ref chance)));
+            DrawKind(Faults.Delays, "application clog", (at, ref chance) => Add(BetweenClients(FaultKind.Clog, at, ref chance)));
+        }
+        return Draw();
+    }
+
+    /// <summary>Returns a fault between a client and one or all of the others.</summary>
+    private Fault BetweenClients(FaultKind kind, TimeSpan at, ref RandomStream chance)
+    {
+        var fault = OnClient(kind, at, ref chance);
+        FaultTarget[] others = [.. scenario.Clients.Select(static client => FaultTarget.Client(client.Number)).Except(fault.Targets)];
+        return fault with
+        {
+            Receivers = chance.Below(2) == 0 ? others : [Swarm.Pick(ref chance, others)],
+            BothWays = chance.Below(2) == 0,
+        };
+    }
+}

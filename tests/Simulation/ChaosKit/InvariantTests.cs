@@ -1,0 +1,83 @@
+using Quorate.Simulation;
+
+namespace Quorate.Tests.Simulation.ChaosKit;
+
+/// <summary>The keys of a database, invariants, and scenarios that fail because of their bug.</summary>
+public class InvariantTests
+{
+    private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
+
+    [Fact]
+    public void Each_key_has_its_own_token_and_counts_for_its_database() => Chaos.Check(seeds: 1, async world =>
+    {
+        var database = world.Database("shop");
+        var reads = 0;
+        world.Computer("a").Run(async _ =>
+        {
+            await database.Key("x").TransactAsync(9, "write", () => { });
+            await database.Key("y").TransactAsync(5, "write", () => { });
+            Assert.Null(database.NeverTwoActors.Find());
+            await Assert.ThrowsAsync<StaleFencingTokenException>(() => database.Key("x").TransactAsync(5, "write", () => { }).AsTask());
+            while (reads < 100)
+                await database.Key("x").TransactAsync("read", () => reads++);
+        });
+        await world.CalmAsync(Second);
+        Assert.Equal(100, reads);   // in a storm, some of them would take seconds
+        Assert.Equal([("shop/x", true), ("shop/y", true), ("shop/x", false)], database.Acts.Select(act => (act.Resource, act.Accepted)));
+        Assert.NotNull(database.NeverTwoActors.Find());
+        Assert.Null(database.Key("y").NeverTwoActors.Find());
+    });
+
+    [Fact]
+    public void The_story_of_an_invariant_ends_at_the_action_that_broke_it()
+    {
+        var found = Assert.Throws<ChaosException>(() => Chaos.Check(seeds: 1, async world =>
+        {
+            var database = world.Database("shop");
+            var paid = new List<int>();
+            world.Computer("a").Run(async _ =>
+            {
+                foreach (var number in (int[])[1, 2, 3, 4, 5, 6, 7, 2, 8])
+                {
+                    await database.Key("payments").TransactAsync($"pay {number}", () => paid.Add(number));
+                    await database.Key("other").TransactAsync("ship", () => { });
+                }
+            });
+            world.RequireAlways(Requirement.That("Once", () => paid.Distinct().Count() < paid.Count ? $"Paid {paid[^1]} twice." : null));
+            await world.CalmAsync(Second);
+        }));
+        int[] told = [2, 5, 6, 7, 2];
+        Assert.Equal(
+            [.. told.Select(static number => $"shop/payments accepted \"pay {number}\" of a with no token"), "Paid 2 twice."],
+            found.Story!.Split('\n').Select(static line => line.Split(" s  ")[1]));
+    }
+
+    [Fact]
+    public void Repaired_code_passes_the_shrunk_scenario()
+    {
+        var found = Assert.Throws<ChaosException>(() => Chaos.Check(seeds: 20, world => Worker(world, retakes: false)));
+        Assert.Equal("KeepsAdvancing", found.Verdict);
+        Assert.Throws<ChaosException>(() => Chaos.Replay(found.Scenario!, world => Worker(world, retakes: false)));
+        Chaos.Replay(found.Scenario!, world => Worker(world, retakes: true));
+    }
+
+    private static async Task Worker(ChaosWorld world, bool retakes)
+    {
+        var ensemble = world.Ensemble();
+        var ledger = world.Resource("ledger");
+        world.Computer("worker").Run(async computer =>
+        {
+            await using var connection = new QuorateConnection(computer.Options(ensemble));
+            do
+            {
+                await using var lease = await connection.Lock("/partition").AcquireAsync();
+                for (; lease.MayAct; await Task.Delay(Second, computer.Time))
+                    ledger.Act(lease);
+            }
+            while (retakes);
+        });
+        await world.StormAsync(Faults.Pauses, 120 * Second);
+        await world.CalmAsync(40 * Second);
+        world.Require(ledger.KeepsAdvancing);
+    }
+}
