@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 namespace Quorate;
 
 /// <summary>The check of a request's fencing token, and its responses: hosts/docs/dotnet/fencing.md#the-http-protocol.</summary>
-internal sealed partial class FencingMiddleware(TokenStore store, ILogger<FencingMiddleware> logger)
+internal sealed partial class FencingMiddleware(ITokenStore store, ILogger<FencingMiddleware> logger)
 {
     public async Task InvokeAsync(HttpContext context, string resource, RequestDelegate next)
     {

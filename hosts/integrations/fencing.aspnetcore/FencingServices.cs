@@ -20,7 +20,7 @@ public static class FencingServices
         ArgumentNullException.ThrowIfNull(createConnection);
         // AddProblemDetails provides the JSON of a refusal in trimmed applications.
         return services.AddProblemDetails()
-            .AddSingleton(provider => new TokenStore(fence, () => createConnection(provider)))
+            .AddSingleton<ITokenStore>(provider => new TokenStore(fence, () => createConnection(provider)))
             .AddSingleton<FencingMiddleware>();
     }
 }

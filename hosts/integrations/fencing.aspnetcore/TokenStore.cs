@@ -9,7 +9,7 @@ namespace Quorate;
 /// Invariant: when a request begins to run, its token is durable and the highest of its resource, and no other request of the resource
 /// runs on an instance that is still connected to the database.
 /// </remarks>
-internal sealed class TokenStore(SqlFence fence, Func<DbConnection> createConnection) : IDisposable
+internal sealed class TokenStore(SqlFence fence, Func<DbConnection> createConnection) : ITokenStore, IDisposable
 {
     /// <summary>Separates these rows from those that an endpoint guards itself. Otherwise it would wait for its own request.</summary>
     private const string RowPrefix = "http:";
@@ -22,7 +22,6 @@ internal sealed class TokenStore(SqlFence fence, Func<DbConnection> createConnec
 
     private volatile bool _hasTable;
 
-    /// <exception cref="StaleFencingTokenException">The resource has seen a higher token.</exception>
     public async Task RunAsync(string resource, long token, Func<Task> request, CancellationToken cancellationToken)
     {
         // Requests wait here without a connection. SQLite locks the whole file, and its driver blocks a thread while it waits.

@@ -1,0 +1,9 @@
+global using System.Diagnostics;
+global using System.Net;
+global using System.Net.Sockets;
+global using System.Reflection;
+global using System.Runtime.CompilerServices;
+global using Microsoft.Extensions.DependencyInjection;
+global using Quorate.Simulation.Applications;
+global using Quorate.Simulation.Hooks;
+global using Quorate.Simulation.Programs;

@@ -1,0 +1,73 @@
+namespace Quorate.Simulation.Hooks;
+
+/// <summary>The hooks on calls that block a thread. A process can wait for a task or a time. Nothing could end the other waits.</summary>
+internal sealed class BlockingHooks : HookGroup
+{
+    public override void Install()
+    {
+        Before(Methods(typeof(Task), "SpinThenBlockingWait"), WaitForTask);
+        Before(Methods(typeof(Thread), nameof(Thread.Sleep), typeof(int)), Sleep);
+        Before(Methods(typeof(Thread), nameof(Thread.Sleep), typeof(TimeSpan)), SleepFor);
+        Before(Methods(typeof(Monitor), nameof(Monitor.Wait), typeof(object), typeof(int)), RefuseToBlock);
+        Before(Methods(typeof(SemaphoreSlim), "WaitUntilCountOrTimeout"), RefuseToBlock);
+        Before(Methods(typeof(ManualResetEventSlim), "Wait", typeof(int), typeof(CancellationToken)), WaitForEvent);
+        Before(Methods(typeof(WaitHandle), nameof(WaitHandle.WaitOne)), WaitForHandle);
+    }
+
+    public override void Test(SelfTest test)
+    {
+        const string Block = nameof(IProcess.Block), Refusal = nameof(IProcess.Refuse);
+        // Without its hook, such a wait would never end, because the simulated clock stands still.
+        using var giveUp = new CancellationTokenSource(TimeSpan.FromSeconds(30));
+        using var semaphore = new SemaphoreSlim(0);
+        using var signal = new ManualResetEventSlim();
+        test.Expect(Block, () => new TaskCompletionSource().Task.Wait(giveUp.Token));
+        test.Expect(Block, () => Thread.Sleep(2));
+        test.Expect(Block, () => Thread.Sleep(TimeSpan.FromMilliseconds(2)));
+        test.Expect(Refusal, () => semaphore.Wait(giveUp.Token));
+        test.Expect(Refusal, () => signal.Wait(giveUp.Token));
+        test.Expect(Refusal, () => signal.WaitHandle.WaitOne(2));
+    }
+
+    private static bool WaitForTask(Task __instance, int __0, CancellationToken __1, ref bool __result)
+    {
+        if (IProcess.Current is not { } process || __0 == 0)
+            return RunOriginal;
+        process.Block(Task.WhenAny(__instance, Task.Delay(__0, __1)));
+        __result = __instance.IsCompleted;
+        if (!__result)
+            __1.ThrowIfCancellationRequested();
+        return SkipOriginal;
+    }
+
+    private static bool Sleep(int __0)
+    {
+        // Spin locks sleep for up to a millisecond while a thread of another test is in their way.
+        if (IProcess.Current is not { } process || __0 is 0 or 1)
+            return RunOriginal;
+        process.Block(Task.Delay(__0));
+        return SkipOriginal;
+    }
+
+    private static bool SleepFor(TimeSpan __0) => Sleep((int)__0.TotalMilliseconds);
+
+    private static void WaitForEvent(ManualResetEventSlim __instance, int __0)
+    {
+        if (!__instance.IsSet && __0 != 0)
+            RefuseToBlock();
+    }
+
+    private static bool WaitForHandle(WaitHandle __instance, ref bool __result)
+    {
+        if (IProcess.Current is null)
+            return RunOriginal;
+        __result = WaitHandle.WaitAny([__instance], millisecondsTimeout: 0) != WaitHandle.WaitTimeout;
+        if (__result)
+            return SkipOriginal;
+        RefuseToBlock();
+        return RunOriginal;
+    }
+
+    private static void RefuseToBlock() =>
+        Refuse("blocks a thread until another one signals it. Await a task, or replace the service that blocks");
+}

@@ -1,0 +1,72 @@
+using HarmonyLib;
+
+namespace Quorate.Simulation.Hooks;
+
+/// <summary>The hooks for one part of the runtime, and the calls that show whether they work.</summary>
+/// <remarks>
+/// A hook runs before its method, and returns whether the method should run too. Harmony passes values by the names of the parameters:
+/// __instance, __result, __0 for the first argument, and three underscores before the name of a field.
+/// </remarks>
+internal abstract class HookGroup
+{
+    protected const bool RunOriginal = true, SkipOriginal = false;
+
+    private static readonly Harmony Harmony = new("Quorate.Simulation.Hosting");
+
+    public abstract void Install();
+
+    public abstract void Test(SelfTest test);
+
+    protected static Type PrivateType(string name) => Type.GetType(name, throwOnError: true)!;
+
+    /// <summary>Returns the overload with the given parameters, or all overloads if none are given.</summary>
+    protected static MethodBase[] Methods(Type type, string name, params Type[] parameters)
+    {
+        MethodBase[] found = [.. type.GetMember(name, AccessTools.allDeclared).OfType<MethodBase>().Where(Matches)];
+        return found.Length > 0 ? found : throw new MissingMethodException(type.FullName, name);
+
+        bool Matches(MethodBase method) =>
+            parameters.Length == 0 || method.GetParameters().Select(static one => one.ParameterType).SequenceEqual(parameters);
+    }
+
+    protected static void Before(MethodBase[] methods, Delegate hook) =>
+        Array.ForEach(methods, method => Harmony.Patch(method, prefix: new(hook.Method)));
+
+    protected static void After(MethodBase[] methods, Delegate hook) =>
+        Array.ForEach(methods, method => Harmony.Patch(method, postfix: new(hook.Method)));
+
+    /// <summary>Compiles methods again whose precompiled code may contain an inlined copy of a method with a hook.</summary>
+    protected static void Recompile(Type type, params string[] names)
+    {
+        foreach (var method in names.SelectMany(name => Methods(type, name)))
+            Harmony.Patch(method);
+    }
+
+    /// <summary>Replaces the result of a method if a simulated process calls it.</summary>
+    protected static bool Answer<T>(ref T result, Func<IProcess, T> simulated)
+    {
+        if (IProcess.Current is not { } process)
+            return RunOriginal;
+        result = simulated(process);
+        return SkipOriginal;
+    }
+
+    /// <summary>Throws if a simulated process is the caller.</summary>
+    protected static void Refuse(string what)
+    {
+        if (IProcess.Current?.Refuse(what) is not { } refusal)
+            return;
+        // The run has failed either way. An exception here would make the type useless for all other tests.
+        if (!IsInStaticConstructor())
+            throw refusal;
+    }
+
+    protected static bool IsInStaticConstructor() =>
+        new StackTrace().GetFrames().Any(static frame => frame.GetMethod() is ConstructorInfo { IsStatic: true });
+
+    protected static void DisposeSubstitute(object __instance)
+    {
+        if (IProcess.Current is { } process && process.Substitutes.Remove(__instance, out var substitute))
+            substitute.Dispose();
+    }
+}

@@ -1,0 +1,74 @@
+using System.Security.Cryptography;
+
+namespace Quorate.Simulation.Hooks;
+
+/// <summary>The hooks that take the random numbers of a process from the seed.</summary>
+internal sealed class RandomHooks : HookGroup
+{
+    private static readonly string[] Draws = ["Next", "NextInt64", "NextDouble", "NextSingle", "NextBytes"];
+
+    public override void Install()
+    {
+        // Each draw gets a new state, because a Random in a static field outlives the run that has created it.
+        foreach (var draw in Draws)
+            Before(Methods(PrivateType("System.Random+XoshiroImpl"), draw), Reseed);
+        Recompile(typeof(Random), Draws);
+        Recompile(Random.Shared.GetType(), Draws);
+        Before(Methods(typeof(Guid), nameof(Guid.NewGuid)), NewGuid);
+        var generator = PrivateType("System.Security.Cryptography.RandomNumberGeneratorImplementation, System.Security.Cryptography");
+        Before(Methods(generator, "FillSpan"), Fill);
+        Before(Methods(generator, "GetBytes", typeof(Span<byte>)), Fill);
+        Recompile(typeof(RandomNumberGenerator), nameof(RandomNumberGenerator.Fill));
+    }
+
+    public override void Test(SelfTest test)
+    {
+        const string NextRandom = nameof(IProcess.NextRandom);
+        foreach (var random in (Random[])[Random.Shared, new()])
+        {
+            test.Expect(NextRandom, () => random.Next());
+            test.Expect(NextRandom, () => random.Next(8));
+            test.Expect(NextRandom, () => random.Next(1, 9));
+            test.Expect(NextRandom, () => random.NextInt64());
+            test.Expect(NextRandom, () => random.NextDouble());
+            test.Expect(NextRandom, () => random.NextSingle());
+            test.Expect(NextRandom, () => random.NextBytes(new byte[1]));
+            test.Expect(NextRandom, () => random.Shuffle(new int[2]));
+        }
+        test.Expect(NextRandom, () => Guid.NewGuid());
+        test.Expect(NextRandom, () => Guid.CreateVersion7());
+        test.Expect(NextRandom, () => RandomNumberGenerator.GetBytes(1));
+        test.Expect(NextRandom, () => RandomNumberGenerator.GetInt32(8));
+        test.Expect(NextRandom, () => RandomNumberGenerator.GetHexString(2));
+        test.Expect(NextRandom, () => RandomNumberGenerator.Fill(new byte[1]));
+        test.Expect(NextRandom, () => RandomNumberGenerator.Create().GetBytes(new byte[1]));
+    }
+
+    private static void Reseed(ref ulong ____s0, ref ulong ____s1, ref ulong ____s2, ref ulong ____s3)
+    {
+        if (IProcess.Current is { } process)
+            (____s0, ____s1, ____s2, ____s3) = (process.NextRandom(), process.NextRandom(), process.NextRandom(), process.NextRandom());
+    }
+
+    private static bool NewGuid(ref Guid __result)
+    {
+        Span<byte> bytes = stackalloc byte[16];
+        if (Fill(bytes) == RunOriginal)
+            return RunOriginal;
+        // The version and the variant of RFC 9562.
+        bytes[6] = (byte)((bytes[6] & 0x0F) | 0x40);
+        bytes[8] = (byte)((bytes[8] & 0x3F) | 0x80);
+        __result = new(bytes, bigEndian: true);
+        return SkipOriginal;
+    }
+
+    private static bool Fill(Span<byte> __0)
+    {
+        // A static constructor runs in only one run. If it drew from the seed, all later numbers of that run would be different.
+        if (IProcess.Current is not { } process || IsInStaticConstructor())
+            return RunOriginal;
+        foreach (ref var one in __0)
+            one = (byte)process.NextRandom();
+        return SkipOriginal;
+    }
+}

@@ -1,0 +1,48 @@
+using System.Runtime.InteropServices;
+
+namespace Quorate.Simulation.Hooks;
+
+/// <summary>All hooks. They are installed once in a process, and tested before the first application runs.</summary>
+internal static class RuntimeHooks
+{
+    private static readonly HookGroup[] Groups =
+    [
+        new ThreadPoolHooks(), new TimerHooks(), new ClockHooks(), new RandomHooks(), new BlockingHooks(), new NetworkHooks(),
+        new EnvironmentHooks(),
+    ];
+
+    private static readonly Lazy<Exception?> InstallationFailure =
+        new(static () => Try(static () => Array.ForEach(Groups, static group => group.Install())));
+
+    private static readonly Lazy<Exception?> Failure = new(static () => InstallationFailure.Value ?? Test(Groups));
+
+    /// <summary>Installs the hooks. A failure is kept for the tests that need them.</summary>
+    public static void Install() => _ = InstallationFailure.Value;
+
+    /// <exception cref="PlatformNotSupportedException">A hook cannot be installed, or has no effect.</exception>
+    public static void Require()
+    {
+        if (Failure.Value is { } failure)
+            throw new PlatformNotSupportedException(failure.Message, failure.InnerException);
+    }
+
+    /// <summary>Returns why the hooks of some groups do not work, or null if they do.</summary>
+    public static Exception? Test(params HookGroup[] groups) => Try(() => SelfTest.Run(groups));
+
+    private static PlatformNotSupportedException? Try(Action action)
+    {
+        try
+        {
+            action();
+            return null;
+        }
+        catch (Exception problem)
+        {
+            return new(
+                $"Applications cannot be simulated on {RuntimeInformation.FrameworkDescription} ({RuntimeInformation.RuntimeIdentifier}): "
+                + $"{problem.GetBaseException().Message} Run this test on .NET 10 for linux-x64, or use ChaosComputer.Run, "
+                + "which needs no hooks in the runtime.",
+                problem);
+        }
+    }
+}

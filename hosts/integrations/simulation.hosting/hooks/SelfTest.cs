@@ -1,0 +1,83 @@
+namespace Quorate.Simulation.Hooks;
+
+/// <summary>A process that only records what the hooks ask of it. It shows that calls of .NET's public API reach the simulation.</summary>
+internal sealed class SelfTest : TimeProvider, IProcess
+{
+    private readonly HashSet<string> _used = [];
+    private readonly Dictionary<object, IDisposable> _substitutes = [];
+    private readonly List<string> _failures = [];
+
+    string IProcess.Name => Use("self-test");
+
+    int IProcess.Id => Use(1);
+
+    Dictionary<string, string> IProcess.Variables => Use(new Dictionary<string, string>());
+
+    TimeProvider IProcess.Clock => Use(this);
+
+    Dictionary<object, IDisposable> IProcess.Substitutes => Use(_substitutes);
+
+    /// <summary>The last work that was queued or given to a timer.</summary>
+    public Action? Work { get; private set; }
+
+    public bool HasFailed => _failures.Count > 0;
+
+    /// <exception cref="NotSupportedException">A hook has no effect.</exception>
+    public static void Run(HookGroup[] groups)
+    {
+        var test = new SelfTest();
+        foreach (var group in groups)
+            group.Test(test);
+        if (test.HasFailed)
+            throw new NotSupportedException($"These calls escape the simulation: {string.Join("; ", test._failures)}.");
+    }
+
+    /// <summary>Makes a call as a simulated process, and checks that it reaches a member of <see cref="IProcess"/>.</summary>
+    public void Expect(string member, Action call, [CallerArgumentExpression(nameof(call))] string text = "")
+    {
+        _used.Clear();
+        IProcess.Current = this;
+        try
+        {
+            call();
+        }
+        catch (Exception) when (member is nameof(IProcess.Refuse) or nameof(IProcess.Exit))
+        {
+            // These hooks end the call with an exception.
+        }
+        finally
+        {
+            IProcess.Current = null;
+        }
+        if (!_used.Contains(member))
+            _failures.Add(text);
+    }
+
+    public override long GetTimestamp() => 0;
+
+    public override DateTimeOffset GetUtcNow() => DateTimeOffset.UnixEpoch;
+
+    ulong IProcess.NextRandom() => Use(0x0123_4567_89AB_CDEFUL);
+
+    void IProcess.Queue(Action work) => Work = Use(work);
+
+    IDisposable IProcess.StartTimer(Action callback, TimeSpan due, TimeSpan period)
+    {
+        Work = Use(callback);
+        return Stream.Null;
+    }
+
+    ValueTask<Stream> IProcess.ConnectAsync(DnsEndPoint server, CancellationToken cancellationToken) => new(Use(Stream.Null));
+
+    void IProcess.Block(Task until) => Use(until);
+
+    void IProcess.Exit(int code) => Use(code);
+
+    Exception IProcess.Refuse(string what) => Use(new NotSupportedException(what));
+
+    private T Use<T>(T result, [CallerMemberName] string member = "")
+    {
+        _used.Add(member);
+        return result;
+    }
+}

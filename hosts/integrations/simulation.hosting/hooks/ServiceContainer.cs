@@ -1,0 +1,12 @@
+namespace Quorate.Simulation.Hooks;
+
+/// <summary>The private list of Microsoft's container. Without it, runs have the same results, but keep their memory.</summary>
+internal static class ServiceContainer
+{
+    /// <summary>Returns the services that a root scope would dispose, the newest first; none for a container of another kind.</summary>
+    public static IEnumerable<object> DisposablesOf(IServiceScopeFactory root)
+    {
+        var field = root.GetType().GetField("_disposables", BindingFlags.Instance | BindingFlags.NonPublic);
+        return field?.GetValue(root) is IEnumerable<object> services ? [.. services.Reverse()] : [];
+    }
+}

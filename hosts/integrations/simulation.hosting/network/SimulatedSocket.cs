@@ -1,0 +1,128 @@
+using System.IO.Pipelines;
+using Microsoft.AspNetCore.Connections;
+
+namespace Quorate.Simulation.Applications;
+
+/// <summary>One end of a TCP connection between two applications.</summary>
+/// <remarks>
+/// Bytes arrive in the queue of the process, so a paused one does not answer. A computer that loses power tells nobody. It resets the
+/// connection when more bytes arrive after its restart. The buffers have no limit.
+/// </remarks>
+internal sealed class SimulatedSocket : Stream
+{
+    private static readonly PipeOptions Unlimited = new(pauseWriterThreshold: 0, useSynchronizationContext: false);
+
+    private readonly Pipe _received = new(Unlimited);
+    private readonly CancellationTokenSource _ended = new();
+    private readonly ApplicationProcess _process;
+    private readonly Wire _wire;
+    private SimulatedSocket _peer = null!;
+    private bool _isDisposed, _isReset;
+
+    private SimulatedSocket(ApplicationProcess process, Wire wire)
+    {
+        (_process, _wire) = (process, wire);
+        process.Sockets.Open.Add(this);
+    }
+
+    public PipeReader Input => _received.Reader;
+
+    /// <summary>The token that is cancelled when no more bytes will arrive.</summary>
+    public CancellationToken Ended => _ended.Token;
+
+    public override bool CanRead => !_isDisposed;
+
+    public override bool CanWrite => !_isDisposed;
+
+    public override bool CanSeek => false;
+
+    public override long Length => throw new NotSupportedException();
+
+    public override long Position { get => throw new NotSupportedException(); set => throw new NotSupportedException(); }
+
+    private bool IsClosed => _isDisposed || _isReset || _process.IsOver;
+
+    /// <summary>Creates the two ends of a connection.</summary>
+    public static (SimulatedSocket Client, SimulatedSocket Server) Pair(
+        ApplicationProcess client, Wire toServer, ApplicationProcess server, Wire toClient)
+    {
+        var near = new SimulatedSocket(client, toServer);
+        near._peer = new(server, toClient) { _peer = near };
+        return (near, near._peer);
+    }
+
+    /// <summary>Breaks the connection: at this end at once, and at the other end when it hears of it.</summary>
+    public void Reset()
+    {
+        ReceiveReset();
+        _wire.Send(_peer.ReceiveReset);
+    }
+
+    public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
+        Input.AsStream().ReadAsync(buffer, cancellationToken);
+
+    public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
+        Input.AsStream().ReadAsync(buffer, offset, count, cancellationToken);
+
+    public override int Read(byte[] buffer, int offset, int count) => Input.AsStream().Read(buffer, offset, count);
+
+    public override void Write(ReadOnlySpan<byte> buffer)
+    {
+        if (IsClosed || buffer.IsEmpty)
+            return;   // the next read reports a broken connection
+        var bytes = buffer.ToArray();
+        _wire.Send(() => _peer.Receive(bytes));
+    }
+
+    public override void Write(byte[] buffer, int offset, int count) => Write(buffer.AsSpan(offset, count));
+
+    public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        Write(buffer.Span);
+        return ValueTask.CompletedTask;
+    }
+
+    public override Task WriteAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
+        WriteAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
+
+    public override void Flush() { }
+
+    public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
+
+    public override void SetLength(long value) => throw new NotSupportedException();
+
+    protected override void Dispose(bool disposing)
+    {
+        base.Dispose(disposing);
+        if (_isDisposed || _process.IsOver)
+            return;
+        _isDisposed = true;
+        _process.Sockets.Open.Remove(this);
+        _wire.Send(() => _peer.EndInput(null));
+        EndInput(new IOException("The connection was closed.", new SocketException((int)SocketError.OperationAborted)));
+    }
+
+    private void Receive(byte[] bytes)
+    {
+        if (IsClosed)
+            _wire.Send(_peer.ReceiveReset);
+        else
+            _process.Queue(() => _ = _received.Writer.WriteAsync(bytes).AsTask());
+    }
+
+    private void ReceiveReset()
+    {
+        _isReset = true;
+        EndInput(new ConnectionResetException("The connection was reset.", new SocketException((int)SocketError.ConnectionReset)));
+    }
+
+    private void EndInput(Exception? error) => _process.Queue(() =>
+    {
+        if (_ended.IsCancellationRequested)
+            return;
+        _received.Writer.Complete(error);
+        _ended.Cancel();
+    });
+}

@@ -1,0 +1,194 @@
+namespace Quorate.Simulation.Applications;
+
+/// <summary>An application from its start to its crash or exit. It gives the hooks what a real process gets from the runtime.</summary>
+/// <remarks>
+/// The queue of the computer takes the place of the thread pool. As there, code has no synchronization context. A step cannot block the
+/// thread of the world, but an ordinary Main blocks in app.Run(), perhaps after some awaits. So each step runs on a coroutine until the
+/// host has started. Later steps do without, because a switch of threads costs more than most of them.
+/// </remarks>
+internal sealed class ApplicationProcess : ProgramRun, IProcess
+{
+    private const int FailedStartsMax = 10;
+
+    private static readonly TimeSpan ShortLife = TimeSpan.FromSeconds(5);
+
+    private readonly ChaosApplication _application;
+    private readonly Times.TrueTime _started;
+    private readonly ExecutionContext _cleanContext = ExecutionContext.Capture()!;
+    private readonly List<Coroutine> _coroutines = [];
+    private readonly ProgramTransport _transport;
+    private RandomStream _random;
+
+    public ApplicationProcess(ProgramComputer computer, ChaosApplication application)
+        : base(computer)
+    {
+        _application = application;
+        _started = computer.World.Now;
+        _transport = new(computer, this);
+        _random = new(computer.Draw(), "process");
+        Id = 1 + _random.Below(4_000_000);
+        Sockets = new(this);
+        Host = new(this, application.Overrides);
+        Variables = new(StringComparer.OrdinalIgnoreCase)
+        {
+            ["ConnectionStrings__quorate"] = ProgramTransport.ConnectionString(computer.World.Members.Length),
+            ["ASPNETCORE_URLS"] = "http://*:80",
+            ["HOSTNAME"] = Name,
+            // A watcher of files would need a thread.
+            ["DOTNET_hostBuilder__reloadConfigOnChange"] = "false",
+            ["DOTNET_USE_POLLING_FILE_WATCHER"] = "true",
+        };
+        foreach (var (name, value) in application.Variables)
+            Variables[name] = value;
+        Queue(() => Begin(() => RunMain(application.Main)));
+    }
+
+    /// <summary>The process whose code runs on this thread, or null.</summary>
+    public static ApplicationProcess? Current
+    {
+        get => IProcess.Current as ApplicationProcess;
+        set
+        {
+            IProcess.Current = value;
+            ProgramTransport.UseOnThisThread(value?._transport);
+        }
+    }
+
+    public int Id { get; }
+
+    public Dictionary<string, string> Variables { get; }
+
+    public TimeProvider Clock => Computer.Time;
+
+    public Dictionary<object, IDisposable> Substitutes { get; } = new(ReferenceEqualityComparer.Instance);
+
+    public SocketTable Sockets { get; }
+
+    public HostInterceptor Host { get; }
+
+    public ulong NextRandom() => _random.Next();
+
+    public void Queue(Action work) => Post(static work => ((Action)work!)(), work);
+
+    // The callback waits in the queue, as it does in the pool. So after a pause, the client ends its leases first, as its own thread does.
+    public IDisposable StartTimer(Action callback, TimeSpan due, TimeSpan period) => NewTimer(_ => Queue(callback), null, due, period);
+
+    public ValueTask<Stream> ConnectAsync(DnsEndPoint server, CancellationToken cancellationToken) =>
+        Sockets.ConnectAsync(server, cancellationToken);
+
+    public void Block(Task until)
+    {
+        if (Coroutine.Current is not { } coroutine)
+            throw Refuse("blocks a thread after its host has started. Use the asynchronous method, or replace the service that blocks");
+        until.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(() => Queue(coroutine.Resume));
+        coroutine.Suspend();
+    }
+
+    public Exception Refuse(string what)
+    {
+        var message = $"{Name} left the simulation: it {what}.";
+        // The exception alone would not do, because the application may catch it.
+        if (!IsOver)
+            Computer.World.Checkers.Report(nameof(Escape), $"{message}\n{StackOfApplication()}");
+        return new NotSupportedException(message);
+    }
+
+    public void Exit(int code) => Exit($"it called Environment.Exit({code})", hasFailed: code != 0);
+
+    public void MainReturned(int code)
+    {
+        Host.ThrowIfServiceFailed();
+        Exit($"Main has returned {code}", hasFailed: code != 0 || Host is { IsConfigured: true, HasStarted: false });
+    }
+
+    public override void ResetConnections() => Sockets.ResetAll();
+
+    public override void Enter(Action what)
+    {
+        var before = Current;
+        Current = this;
+        try
+        {
+            what();
+        }
+        catch (Exception) when (IsOver)
+        {
+            // The process has exited in the middle of a step.
+        }
+        finally
+        {
+            Current = before;
+        }
+    }
+
+    public override void Release() => Enter(() =>
+    {
+        _coroutines.ForEach(static coroutine => coroutine.Dispose());
+        Host.DisposeServices();
+    });
+
+    protected override void RunStep(SendOrPostCallback callback, object? state)
+    {
+        if (Host.HasStarted)
+            Step();
+        else
+            IdleCoroutine().Run(Step);
+
+        void Step() => ExecutionContext.Run(_cleanContext, callback.Invoke, state);
+    }
+
+    private void Exit(string reason, bool hasFailed)
+    {
+        if (IsOver)
+            return;
+        Computer.Exit(reason);
+        // An application that never gets to work would break no invariant.
+        var world = Computer.World;
+        var isFailedStart = hasFailed && world.Phase != Phase.Storm && world.Now - _started < ShortLife;
+        _application.FailedStarts = isFailedStart ? _application.FailedStarts + 1 : 0;
+        if (_application.FailedStarts == FailedStartsMax)
+            world.Checkers.Report("CrashLoop", $"{Name} has failed at its start {FailedStartsMax} times without a fault: {reason}");
+    }
+
+    private Coroutine IdleCoroutine()
+    {
+        if (_coroutines.Find(static coroutine => coroutine.IsIdle) is { } idle)
+            return idle;
+        _coroutines.Add(new(this));
+        return _coroutines[^1];
+    }
+
+    private async Task RunMain(Func<Task> main)
+    {
+        try
+        {
+            await main();
+            Host.ThrowIfServiceFailed();
+        }
+        catch (Exception problem) when (IsOver || IsCausedByFault(problem))
+        {
+            Exit(problem.Message, hasFailed: true);
+        }
+        catch (Exception problem)
+        {
+            Computer.Fail(problem);
+        }
+    }
+
+    private bool IsCausedByFault(Exception? problem) => problem switch
+    {
+        null => false,
+        TimeoutException or HttpRequestException when !Host.HasStarted => true,   // a start may need settings or another service
+        _ => ProgramComputer.IsCausedByFault(problem) || IsCausedByFault(problem.InnerException),
+    };
+
+    /// <summary>Returns the stack without the frames of the simulator and of the compiler's helpers.</summary>
+    private static string StackOfApplication()
+    {
+        string[] hidden = ["Quorate.Simulation", "System.Runtime.CompilerServices", "System.Reflection"];
+        var frames = new StackTrace(fNeedFileInfo: true).GetFrames().Where(frame => !IsHidden(frame.GetMethod()?.DeclaringType?.Namespace));
+        return new StackTrace(frames).ToString().TrimEnd();
+
+        bool IsHidden(string? space) => space is not null && hidden.Any(prefix => space.StartsWith(prefix, StringComparison.Ordinal));
+    }
+}

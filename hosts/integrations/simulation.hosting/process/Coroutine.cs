@@ -1,0 +1,107 @@
+using System.Runtime.ExceptionServices;
+
+namespace Quorate.Simulation.Applications;
+
+/// <summary>A thread for steps that may block. It runs only while its caller waits, so the world still does one thing at a time.</summary>
+internal sealed class Coroutine : IDisposable
+{
+    /// <summary>How often code may try to block again after the end of its world.</summary>
+    private const int InterruptionsMax = 100;
+
+    private readonly SemaphoreSlim _resumed = new(0), _yielded = new(0);
+    private readonly ApplicationProcess _process;
+    private readonly Thread _thread;
+    private Action? _step;
+    private ExceptionDispatchInfo? _failure;
+    private bool _hasStarted, _isDisposed;
+    private int _interruptions;
+
+    public Coroutine(ApplicationProcess process)
+    {
+        _process = process;
+        _thread = new(Loop) { IsBackground = true, Name = $"Quorate world: {process.Name}" };
+    }
+
+    /// <summary>The coroutine of this thread, or null.</summary>
+    [field: ThreadStatic]
+    public static Coroutine? Current { get; private set; }
+
+    public bool IsIdle => _step is null;
+
+    /// <summary>Runs a step until it ends or is suspended. Its exception goes to the caller.</summary>
+    public void Run(Action step)
+    {
+        _step = step;
+        Resume();
+    }
+
+    /// <summary>Continues the suspended step until it ends or is suspended again.</summary>
+    public void Resume()
+    {
+        SwitchToThread();
+        _failure?.Throw();
+    }
+
+    /// <summary>Returns to the caller of <see cref="Run"/> or <see cref="Resume"/>. The step itself calls this.</summary>
+    /// <exception cref="ThreadInterruptedException">The world has ended. Only an exception can free the thread.</exception>
+    public void Suspend()
+    {
+        // A loop that catches everything would never end. It keeps its thread, and is never resumed.
+        if (!_isDisposed || ++_interruptions > InterruptionsMax)
+            Switch(_yielded, _resumed);
+        if (_isDisposed)
+            throw new ThreadInterruptedException($"The simulated world of {_process.Name} has ended.");
+    }
+
+    /// <summary>Ends the thread. The finally blocks of a suspended step run now, when they can no longer change the run.</summary>
+    public void Dispose()
+    {
+        _isDisposed = true;
+        SwitchToThread();
+    }
+
+    private void SwitchToThread()
+    {
+        _process.WorldThread.Id = _thread.ManagedThreadId;
+        Switch(_resumed, _yielded);
+        _process.WorldThread.Id = Environment.CurrentManagedThreadId;
+    }
+
+    /// <summary>Wakes the other thread and waits for it. The hooks must not take this for the application's doing.</summary>
+    private void Switch(SemaphoreSlim other, SemaphoreSlim own)
+    {
+        ApplicationProcess.Current = null;
+        if (_hasStarted)
+            other.Release();
+        else
+        {
+            _hasStarted = true;
+            _thread.UnsafeStart();
+        }
+        own.Wait();
+        ApplicationProcess.Current = _process;
+    }
+
+    private void Loop()
+    {
+        Current = this;
+        ApplicationProcess.Current = _process;
+        while (!_isDisposed)
+        {
+            try
+            {
+                _failure = null;
+                _step!();
+            }
+            catch (Exception problem)
+            {
+                _failure = ExceptionDispatchInfo.Capture(problem);
+            }
+            _step = null;
+            if (!_isDisposed)
+                Switch(_yielded, _resumed);
+        }
+        ApplicationProcess.Current = null;
+        _yielded.Release();
+    }
+}

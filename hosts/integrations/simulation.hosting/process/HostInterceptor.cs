@@ -1,0 +1,99 @@
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.DataProtection.KeyManagement;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Http;
+using Microsoft.Extensions.Logging;
+
+namespace Quorate.Simulation.Applications;
+
+/// <summary>The changes to the generic host of a process. It finds the host by the events that WebApplicationFactory uses, too.</summary>
+internal sealed class HostInterceptor(ApplicationProcess process, Action<IServiceCollection>? overrides)
+{
+    private static readonly Lazy<IDisposable> Subscription =
+        new(static () => DiagnosticListener.AllListeners.Subscribe(new Observer<DiagnosticListener>(ListenerCreated)));
+
+    private readonly List<IServiceScopeFactory> _containers = [];
+    private Task? _failedService;
+
+    public bool IsConfigured { get; private set; }
+
+    public bool HasStarted { get; private set; }
+
+    public static void Subscribe() => _ = Subscription.Value;
+
+    /// <summary>Throws the exception of a background service that has stopped the host. The host only logs it.</summary>
+    public void ThrowIfServiceFailed() => _failedService?.GetAwaiter().GetResult();
+
+    /// <summary>Disposes the singletons after the end of the world. Static lists of meters and listeners would keep it alive.</summary>
+    /// <remarks>The container itself would stop at the first service that fails or waits, as many do without their world.</remarks>
+    public void DisposeServices()
+    {
+        foreach (var service in _containers.SelectMany(ServiceContainer.DisposablesOf))
+            try
+            {
+                if (service is IDisposable disposable)
+                    disposable.Dispose();
+                else
+                    _ = ((IAsyncDisposable)service).DisposeAsync().AsTask();
+            }
+            catch (Exception)
+            {
+                // The run has its result already.
+            }
+    }
+
+    private static void ListenerCreated(DiagnosticListener listener)
+    {
+        if (listener.Name == "Microsoft.Extensions.Hosting" && ApplicationProcess.Current is { } current)
+            listener.Subscribe(new Observer<KeyValuePair<string, object?>>(current.Host.Handle));
+    }
+
+    private void Handle(KeyValuePair<string, object?> hostEvent)
+    {
+        if (hostEvent.Value is IHostBuilder builder)
+            builder.ConfigureServices(Configure);
+        else if (hostEvent.Value is IHost host)
+            Follow(host.Services);
+    }
+
+    private void Configure(IServiceCollection services)
+    {
+        IsConfigured = true;
+        services.RemoveAll<IConnectionListenerFactory>().AddSingleton<IConnectionListenerFactory>(process.Sockets);
+        services.RemoveAll<ILoggerProvider>().AddSingleton<ILoggerProvider>(new StoryLoggerProvider(process));
+        services.RemoveAll<IHostLifetime>().AddSingleton<IHostLifetime, LifetimeWithoutSignals>();
+        // The garbage collector decides when an expired handler closes its connections, and no seed could repeat that.
+        services.PostConfigureAll<HttpClientFactoryOptions>(static options => options.HandlerLifetime = Timeout.InfiniteTimeSpan);
+        // Keys that follow from a seed must never reach a real key ring.
+        services.PostConfigure<KeyManagementOptions>(options => options.XmlRepository = KeyRing.Of(process.Computer.World));
+        overrides?.Invoke(services);
+    }
+
+    private void Follow(IServiceProvider services)
+    {
+        _containers.Add(services.GetRequiredService<IServiceScopeFactory>());
+        var lifetime = services.GetRequiredService<IHostApplicationLifetime>();
+        lifetime.ApplicationStarted.Register(() => HasStarted = true);
+        // The host has not cancelled its services yet. So a cancelled one has failed, for example by the timeout of an HttpClient.
+        lifetime.ApplicationStopping.Register(() => _failedService = services.GetServices<IHostedService>().OfType<BackgroundService>()
+            .Select(static service => service.ExecuteTask)
+            .FirstOrDefault(static task => task is { IsFaulted: true } or { IsCanceled: true }));
+    }
+
+    private sealed class LifetimeWithoutSignals : IHostLifetime
+    {
+        public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    }
+
+    private sealed class Observer<T>(Action<T> next) : IObserver<T>
+    {
+        public void OnNext(T value) => next(value);
+
+        public void OnError(Exception error) { }
+
+        public void OnCompleted() { }
+    }
+}
