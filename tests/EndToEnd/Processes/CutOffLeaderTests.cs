@@ -2,7 +2,7 @@ namespace Quorate.Tests.Processes;
 
 /// <summary>
 /// Leaders whose network connection is cut while they work. They stop before the next leader starts, although the network is still down,
-/// and become candidates again when it is back. One runs in this process; the other is the sample MasterElection in a separate process.
+/// and become candidates again when it is back. One runs in this process; the other is tests/candidate in a separate process.
 /// </summary>
 [Slow]
 public sealed class CutOffLeaderTests : IAsyncLifetime

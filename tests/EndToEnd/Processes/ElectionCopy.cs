@@ -5,7 +5,7 @@ using System.Text.RegularExpressions;
 
 namespace Quorate.Tests.Processes;
 
-/// <summary>A copy of the sample MasterElection, built with the tests.</summary>
+/// <summary>A copy of tests/candidate, built with the tests.</summary>
 internal sealed class ElectionCopy : IDisposable
 {
     private readonly StringBuilder _output = new();
@@ -14,7 +14,7 @@ internal sealed class ElectionCopy : IDisposable
     public ElectionCopy(string servers, string name)
     {
         var start = new ProcessStartInfo(
-            Tools.Dotnet, [QuorateProcess.FileOf("hosts/samples/MasterElection", "MasterElection"), servers, name])
+            Tools.Dotnet, [QuorateProcess.FileOf("tests/candidate", "Candidate"), servers, name])
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,

@@ -5,7 +5,7 @@ using System.Text.RegularExpressions;
 namespace Quorate.Tests.Processes;
 
 /// <summary>
-/// Two copies of the sample MasterElection with three members. The master is suspended (SIGSTOP) for longer than its session, and then
+/// Two copies of tests/candidate with three members. The master is suspended (SIGSTOP) for longer than its session, and then
 /// continues.
 /// </summary>
 [Slow]

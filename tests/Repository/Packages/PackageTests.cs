@@ -17,7 +17,8 @@ public sealed partial class PackageTests
     private static readonly string[] Expected =
         ["Quorate.Client", "Quorate.Client.Extensions", "Quorate.Core", "Quorate.Hosts.Memory", "Quorate.Hosts.Tcp", "Quorate.Kernel",
             "Quorate.Simulation", "Quorate.Aspire.Hosting", "Quorate.Clustering.Orleans", "Quorate.DistributedLock", "Quorate.Fencing",
-            "Quorate.Fencing.AspNetCore", "Quorate.Fencing.EntityFrameworkCore", "Quorate.Hosts.Server", Tool];
+            "Quorate.Fencing.AspNetCore", "Quorate.Fencing.EntityFrameworkCore", "Quorate.Hosts.Server", "Quorate.Simulation.Hosting",
+            Tool];
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 

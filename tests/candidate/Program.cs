@@ -1,18 +1,11 @@
-// A batch job with several copies, each in its own process. Only the master works. It writes its results in transactions of its leadership.
-// So a master that was paused or cut off until another was elected cannot write any more.
-//
-//   dotnet run --project hosts/samples/MasterElection                         three servers and three copies; the master is cut off
-//   dotnet run --project hosts/samples/MasterElection -- 127.0.0.1:2181 NAME  one copy; uses running Quorate or ZooKeeper servers
+// A candidate in its own process, which the tests pause and cut off. Only the master works, in transactions of its leadership.
+// The arguments are the servers and the name of the candidate.
 using System.Text;
-using MasterElection;
 using Quorate;
 
 const string Election = "/batch/master", Ledger = "/batch-ledger";
 
-if (args.Length > 0)
-    await BeCandidate(args[0], args.ElementAtOrDefault(1) ?? $"copy-{Environment.ProcessId}");
-else
-    await Story.Run(Election);
+await BeCandidate(args[0], args[1]);
 
 // Sessions can end. In each new session, this copy becomes a candidate again.
 async Task BeCandidate(string servers, string name)

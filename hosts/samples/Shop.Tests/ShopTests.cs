@@ -1,0 +1,9 @@
+using Quorate.Simulation;
+
+namespace Shop.Tests;
+
+public sealed class ShopTests
+{
+    [Fact]
+    public void The_shop_survives_all_faults() => Chaos.Check(seeds: 20, ShopWorld.RunAsync);
+}

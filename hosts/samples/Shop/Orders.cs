@@ -1,0 +1,27 @@
+using Quorate;
+
+namespace Shop;
+
+/// <summary>The order service. Any instance can change any order, while it holds the lock of that order.</summary>
+public sealed class Orders(QuorateConnection quorate, IStore store, ILogger<Orders> log)
+{
+    public Task<string[]> ListAsync(int order, CancellationToken aborted) => store.ReadPaymentsAsync(order, token: null, aborted);
+
+    public async Task<IResult> PayAsync(int order, string payment, CancellationToken aborted)
+    {
+        await using var lease = await quorate.Lock($"/shop/orders/{order}").TryAcquireAsync(TimeSpan.FromSeconds(5), aborted);
+        if (lease is null)
+            return Results.StatusCode(StatusCodes.Status503ServiceUnavailable);
+
+        // The read has the token too. After it, the store refuses a late write of the previous holder, which this one has not seen.
+        var payments = await store.ReadPaymentsAsync(order, lease.FencingToken, lease.CancellationToken);
+
+        // A caller that got no answer sends the same payment again.
+        if (payments.Contains(payment))
+            return Results.Ok();
+
+        await store.WritePaymentsAsync(order, [.. payments, payment], lease.FencingToken, lease.CancellationToken);
+        log.LogInformation("Added payment {Payment} to order {Order}", payment, order);
+        return Results.Ok();
+    }
+}

@@ -1,0 +1,36 @@
+// A shop of several processes. The setting Role says what this one does. Nothing here knows of the simulator.
+using Shop;
+
+var builder = WebApplication.CreateBuilder(args);
+builder.Configuration.AddQuorate("/shop/settings", optional: true);
+builder.AddQuorateClient("quorate");
+builder.Services.AddSingleton<IStore, SqliteStore>();
+
+var role = builder.Configuration["Role"];
+switch (role)
+{
+    case "orders":
+        builder.Services.AddQuorateServiceInstance("orders").AddSingleton<Orders>();
+        break;
+    case "checkout":
+        builder.Services.AddHostedService<Checkout>();
+        builder.Services.AddHttpClient("orders", http => http.BaseAddress = new("http://orders"))
+            .AddQuorateServiceDiscovery().AddStandardResilienceHandler();
+        break;
+    case "worker":
+        builder.Services.AddLeaderService<NightlyBilling>("/shop/billing/leader");
+        builder.Services.AddHostedService<Shipping>();
+        break;
+    default:
+        throw new InvalidOperationException("Set --Role to orders, checkout or worker. The project Shop.Demo starts them all.");
+}
+
+var app = builder.Build();
+app.MapHealthChecks("/health");
+if (role == "orders")
+{
+    var orders = app.Services.GetRequiredService<Orders>();
+    app.MapGet("/orders/{order}/payments", orders.ListAsync);
+    app.MapPut("/orders/{order}/payments/{payment}", orders.PayAsync);
+}
+app.Run();

@@ -1,0 +1,106 @@
+using System.Diagnostics;
+using System.Net;
+using System.Net.Http.Json;
+using Microsoft.AspNetCore.DataProtection;
+using Microsoft.AspNetCore.Http;
+
+namespace Quorate.Tests.Hosting;
+
+/// <summary>Kestrel and HttpClient on the simulated network.</summary>
+public class HttpTests
+{
+    private static readonly HttpClient Shared = new() { Timeout = Seconds(30) };
+
+    /// <summary>The call begins at 10 s, and its endpoint takes 2 s.</summary>
+    [Theory]
+    [InlineData("", "b at 12 s")]
+    [InlineData("at 9s cut c1 -> c2 for 11s", "b at 22 s")]
+    [InlineData("at 11s clog c2 -> c1 for 9s", "b at 20 s")]
+    [InlineData("at 9s pause c2 for 11s", "b at 22 s")]
+    [InlineData("at 11s reset c2", "HttpRequestException at 11 s")]
+    [InlineData("at 11s crash c2 for 1s keep", "TaskCanceledException at 40 s")]
+    [InlineData("at 5s crash c2 for 1s keep", "HttpRequestException at 10 s")]
+    public void A_call_meets_the_faults_of_the_network(string fault, string expected)
+    {
+        var outcome = "";
+        RunPair(fault, world =>
+        {
+            world.Computer("b").RunApplication(_ =>
+            {
+                var app = WebApplication.Create();
+                app.MapPost("/", async () =>
+                {
+                    await Task.Delay(Seconds(2));
+                    return Environment.MachineName;
+                });
+                return app.RunAsync();
+            });
+            world.Computer("a").RunApplication(async _ =>
+            {
+                var watch = Stopwatch.StartNew();
+                await Task.WhenAll(Call(), Task.Delay(Seconds(10)));   // leaves an open connection
+                var problem = await Record.ExceptionAsync(async () => outcome = await Call());
+                outcome = $"{problem?.GetType().Name ?? outcome} at {watch.Elapsed.TotalSeconds:0} s";
+            });
+        });
+        Assert.Equal(expected, outcome);
+
+        static async Task<string> Call() => await (await Shared.PostAsJsonAsync("http://b", 1)).Content.ReadAsStringAsync();
+    }
+
+    [Fact]
+    public void A_closed_port_refuses_and_an_unknown_host_is_reported()
+    {
+        RunAlone(() => Assert.ThrowsAsync<HttpRequestException>(() => Shared.GetAsync("http://app:81")));
+        var found = Assert.Throws<ChaosException>(() => RunAlone(() => Shared.GetAsync("http://bank.example")));
+        Assert.Contains("calls the host bank.example", found.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void An_application_with_controllers_and_authentication_serves_long_bodies_and_stops() => RunAlone(async () =>
+    {
+        var builder = WebApplication.CreateBuilder();
+        builder.Services.AddMemoryCache().AddAuthentication().AddCookie();
+        builder.Services.AddControllers();
+        await using var app = builder.Build();
+        app.MapControllers();
+        app.MapPost("/", (HttpRequest request) => Results.Stream(request.Body));
+        await app.StartAsync();
+        var text = app.Services.GetDataProtector("test").Protect(new string('x', 200_000));
+        Assert.Equal(text, await (await Shared.PostAsync("http://localhost", new StringContent(text))).Content.ReadAsStringAsync());
+        await app.StopAsync();
+    });
+
+    [Fact]
+    public void The_fencing_middleware_refuses_a_stale_token_after_a_crash_in_the_middle_of_a_request()
+    {
+        var statuses = new List<HttpStatusCode>();
+        Chaos.Replay("members 1\nclient 1 program=a\nclient 2 program=b\nat 33s crash c2 for 1s keep", async world =>
+        {
+            world.Computer("b").RunApplication(_ =>
+            {
+                var builder = WebApplication.CreateBuilder();
+                builder.Services.AddFencing(SqlFence.PostgreSql, _ => throw new InvalidOperationException("There is no real database."));
+                var app = builder.Build();
+                app.MapPost("/{seconds}", (int seconds) => Task.Delay(Seconds(seconds))).RequireFencingToken("charges");
+                return app.RunAsync();
+            }).UseFencingDatabase(world.Database("tokens"));
+            world.Computer("a").RunApplication(async computer =>
+            {
+                _ = Charge(token: 2, seconds: 100);
+                await Task.Delay(Seconds(45));
+                await Charge(token: 1, seconds: 0);
+                await Charge(token: 3, seconds: 0);
+            });
+            await world.StormAsync(Faults.All, Seconds(35));
+            await world.CalmAsync(Seconds(20));
+        });
+        Assert.Equal([HttpStatusCode.Conflict, HttpStatusCode.OK], statuses);
+
+        async Task Charge(int token, int seconds)
+        {
+            using var http = new HttpClient { DefaultRequestHeaders = { { "Fencing-Token", $"{token}" } } };
+            statuses.Add((await http.PostAsync($"http://b/{seconds}", null)).StatusCode);
+        }
+    }
+}

@@ -1,0 +1,135 @@
+using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Threading.Channels;
+using Polly;
+using Quorate.Simulation.Hooks;
+
+namespace Quorate.Tests.Hosting;
+
+/// <summary>What .NET does inside a simulated application, and outside of it.</summary>
+public class RuntimeTests
+{
+    private static readonly Random StaticRandom = new();
+    private static readonly TimeSpan Wait = Seconds(20);
+
+    /// <summary>Each of these takes 20 simulated seconds.</summary>
+    private static readonly Dictionary<string, Func<Task>> Blocks = new()
+    {
+        ["Task.Run"] = () => Task.Run(() => Task.Delay(Wait)),
+        ["ConfigureAwait"] = async () => await Task.Delay(Wait).ConfigureAwait(ConfigureAwaitOptions.ForceYielding),
+        ["PeriodicTimer"] = () => new PeriodicTimer(Wait).WaitForNextTickAsync().AsTask(),
+        ["Parallel.ForEachAsync"] = () => Parallel.ForEachAsync([1], async (_, cancel) => await Task.Delay(Wait, cancel)),
+        ["SemaphoreSlim"] = () => new SemaphoreSlim(0).WaitAsync(Wait),
+        ["CancelAfter"] = () => Task.WhenAny(Task.Delay(Timeout.Infinite, new CancellationTokenSource(Wait).Token)),
+        ["Sleep at the start"] = () => Task.Run(() => Thread.Sleep(Wait)),
+        ["Wait at the start"] = () => Task.Run(() => Assert.False(Task.Delay(Timeout.Infinite).Wait(Wait))),
+        ["Polly"] = () => Assert.ThrowsAsync<IOException>(async () => await new ResiliencePipelineBuilder()
+            .AddRetry(new() { MaxRetryAttempts = 2, Delay = Wait / 2 }).Build().ExecuteAsync(_ => throw new IOException())),
+        ["Channel"] = async () =>
+        {
+            var channel = Channel.CreateBounded<int>(1);
+            await using var timer = new Timer(_ => channel.Writer.TryWrite(1), null, Wait / 2, Wait / 2);
+            await channel.Reader.ReadAllAsync().Take(2).ToListAsync();
+        },
+    };
+
+    private static readonly Dictionary<string, Action> Escapes = new()
+    {
+        ["starts a thread"] = () => new Thread(() => { }).Start(),
+        ["blocks a thread after"] = () => Task.Delay(10).Wait(),
+        ["blocks a thread until"] = () => new SemaphoreSlim(0).Wait(),
+        ["uses the real network"] = () => new TcpClient().Connect(IPAddress.Loopback, 1),
+    };
+
+    public static TheoryData<string> BlockNames => [.. Blocks.Keys];
+
+    public static TheoryData<string> EscapeNames => [.. Escapes.Keys];
+
+    [Theory, MemberData(nameof(BlockNames))]
+    public void A_building_block_runs_in_simulated_time(string name) => RunAlone(async () =>
+    {
+        var watch = Stopwatch.StartNew();
+        await Blocks[name]();
+        Assert.InRange(watch.Elapsed, Wait, Wait + Seconds(0.1));
+    });
+
+    [Theory, MemberData(nameof(EscapeNames))]
+    public void What_cannot_be_simulated_is_reported_with_its_stack_even_if_the_application_catches_it(string what)
+    {
+        var found = Assert.Throws<ChaosException>(() => RunAlone(() => HostOf(async stopping =>
+        {
+            await Task.Delay(100, stopping);
+            _ = Record.Exception(Escapes[what]);
+        }).RunAsync()));
+        Assert.Equal("Escape", found.Verdict);
+        Assert.Matches($"(?s)app left the simulation: it {what}.*RuntimeTests.cs:line", found.Message);
+    }
+
+    [Fact]
+    public void Random_numbers_and_clocks_follow_from_the_seed_and_the_computer()
+    {
+        var drawn = new List<object>();
+        Chaos.Check(seeds: 2, async world =>
+        {
+            foreach (var name in (string[])["a", "b"])
+                world.Computer(name).RunApplication(_ => Task.Run(() => drawn.AddRange(
+                    Guid.NewGuid(), Random.Shared.Next(), StaticRandom.Next(), RandomNumberGenerator.GetHexString(16), DateTime.UtcNow)));
+            await world.CalmAsync(Seconds(1));
+        });
+        Assert.Equal(drawn[..10], drawn[10..20]);   // the first seed runs twice
+        Assert.Equal(20, drawn.Distinct().Count());
+    }
+
+    [Fact]
+    public void State_that_outlives_a_run_is_reported()
+    {
+        var runs = 0;
+        var found = Assert.Throws<ChaosException>(() => RunAlone(() => Task.Delay(Seconds(++runs))));
+        Assert.Equal("Determinism", found.Verdict);
+        Assert.Contains("static field", found.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_failure_that_does_not_repeat_says_so()
+    {
+        var runs = 0;
+        var found = Assert.Throws<ChaosException>(() => RunAlone(() => runs++ == 0 ? throw new IOException() : Task.CompletedTask));
+        Assert.Contains("Another run did not fail in this way", found.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Other_threads_keep_the_real_runtime_while_an_application_runs()
+    {
+        var stage = 0;
+        var simulation = Task.Run(() => RunAlone(() =>
+        {
+            Assert.Equal(("app", 2023), (Environment.MachineName, DateTime.UtcNow.Year));
+            Interlocked.CompareExchange(ref stage, 1, 0);
+            SpinWait.SpinUntil(() => Volatile.Read(ref stage) == 2);
+            return Task.CompletedTask;
+        }));
+        while (Volatile.Read(ref stage) == 0 && !simulation.IsCompleted)
+            await Task.Delay(10);
+        new TcpClient().Dispose();
+        var seen = await Task.Run(() => (Thread.CurrentThread.IsThreadPoolThread, DateTime.UtcNow.Year > 2023));
+        Volatile.Write(ref stage, 2);
+        await simulation;
+        Assert.Equal((true, true), seen);
+    }
+
+    [Fact]
+    public void A_hook_without_effect_is_named()
+    {
+        var failure = Assert.IsType<PlatformNotSupportedException>(RuntimeHooks.Test(new MissingHook()));
+        Assert.Matches(@"cannot be simulated on \.NET .*Environment.CpuUsage.*ChaosComputer.Run", failure.Message);
+    }
+
+    private sealed class MissingHook : HookGroup
+    {
+        public override void Install() { }
+
+        public override void Test(SelfTest test) => test.Expect(nameof(IProcess.Clock), () => _ = Environment.CpuUsage);
+    }
+}

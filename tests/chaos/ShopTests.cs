@@ -1,0 +1,110 @@
+using Shop;
+using Shop.Tests;
+
+namespace Quorate.Tests.Hosting;
+
+/// <summary>The sample Shop, without and with planted bugs.</summary>
+public class ShopTests
+{
+    private const string Crashes = """
+        at 5s crash c1 for 1s keep
+        at 22s crash c1 for 1s keep
+        at 42s crash c1 for 1s keep
+        at 60s crash c1 for 1s keep
+        at 102s crash c1 for 1s keep
+        """;
+
+    [Fact]
+    public void The_shop_passes_with_repeatable_histories_and_leaves_nothing_behind()
+    {
+        var histories = new List<string>();
+        var databases = new List<WeakReference>();
+        Chaos.Check(seeds: 2, World);
+        Chaos.Replay(seed: 1, World);
+        Assert.Equal([0, 0, 2, 0, 0], histories.Select(history => histories.IndexOf(history)));
+        for (var round = 0; round < 3; round++)
+        {
+            GC.Collect();
+            GC.WaitForPendingFinalizers();
+        }
+        // The threads of the last runs may not have ended yet.
+        Assert.DoesNotContain(databases[..3], static database => database.IsAlive);
+
+        async Task World(ChaosWorld world)
+        {
+            await ShopWorld.RunAsync(world);
+            histories.Add(string.Concat(world.Database("shop").Acts.Select(static act => $"{act.At.Ticks} {act}")));
+            databases.Add(new(world.Database("shop")));
+        }
+    }
+
+    [Theory]
+    [InlineData(Bug.IgnoresCancellation, "worker-1", "at 20s kill 1 for 90s", "StaleMaster",
+        "lease of worker-1 ended.*ignores its cancellation token.*add bill.*after its lease had ended$")]
+    [InlineData(Bug.CheckpointFirst, "worker-1", Crashes, "BilledOnce",
+        @"worker-1 crashed.*logged: Billing continues with bill \S+.*Bill \S+ was left out.$")]
+    [InlineData(Bug.BillsTwice, "worker-1", Crashes, "BilledOnce",
+        @"add bill ([\d-]+).*worker-1 crashed.*logged: Billing continues with bill \1.*Bill \1 exists twice.$")]
+    [InlineData(Bug.NeverRetakes, "worker-1", "at 20s pause c1 for 15s", "KeepsAdvancing",
+        "worker-1 was paused.*lease of worker-1 ended.*warned: Lost partition-0.*No act on shop/partition-0")]
+    [InlineData(Bug.RetryPaysTwice, "orders-1 checkout-1 checkout-2", "", "PaidOnce",
+        @"logged: Sending payment (\w+).*logged: Added payment \1.*accepted .add payment \1.*Payment \1 is stored twice.$")]
+    public void The_story_of_a_planted_bug_shows_its_cause(Bug bug, string computers, string faults, string verdict, string story)
+    {
+        Planted.Active.Value = bug;
+        var clients = string.Concat(computers.Split(' ').Select(static (name, index) => $"client {index + 1} program={name}\n"));
+        // Which transactions are slow depends on the seed.
+        var found = Enumerable.Range(1, 30)
+            .Select(seed => Record.Exception(() => Chaos.Replay($"seed {seed}\nmembers 1\n{clients}{faults}", World, $"{bug}")))
+            .OfType<ChaosException>().First();
+        TestContext.Current.TestOutputHelper!.WriteLine(found.Story!);
+        Assert.Equal(verdict, found.Verdict);
+        Assert.Matches($"(?s){story}", found.Story);
+        Assert.Contains("<circle class='log", File.ReadAllText(found.Page!), StringComparison.Ordinal);
+
+        // With only some of its computers, the shop cannot meet all its requirements on progress.
+        Task World(ChaosWorld world) => bug == Bug.NeverRetakes ? ShopWorld.RunAsync(world) : Storm(world);
+    }
+
+    [Fact]
+    public void After_a_pause_the_token_of_a_lock_is_cancelled_before_an_older_answer_is_read()
+    {
+        bool? wasCancelled = null;
+        RunPair("at 5s pause c1 for 20s", world =>
+        {
+            world.Computer("b");
+            world.Computer("a").RunApplication(async _ =>
+            {
+                var lease = await new QuorateConnection("member-1").Lock("/order").AcquireAsync();
+                await world.Resource("ledger").SendAsync(lease, delay: Seconds(6));
+                wasCancelled = lease.CancellationToken.IsCancellationRequested;
+            });
+        });
+        Assert.True(wasCancelled);
+    }
+
+    /// <summary>Searches and shrinks as a user's test does, and prints the report. It takes minutes.</summary>
+    [Theory(Explicit = true), MemberData(nameof(Bugs))]
+    public void Seeds_find_a_planted_bug(Bug bug)
+    {
+        Planted.Active.Value = bug;
+        var found = Assert.Throws<ChaosException>(() => Chaos.Check(seeds: 500, ShopWorld.RunAsync, $"{bug}"));
+        TestContext.Current.TestOutputHelper!.WriteLine(found.Message);
+        Planted.Active.Value = Bug.None;
+        Chaos.Replay(found.Scenario!, ShopWorld.RunAsync);
+    }
+
+    public static TheoryData<Bug> Bugs => [.. Enum.GetValues<Bug>().Skip(1).Reverse()];
+
+    private static async Task Storm(ChaosWorld world)
+    {
+        var store = new SimulatedStore(world.Database("shop"));
+        ShopWorld.Start(world, store, "orders", "orders-1");
+        ShopWorld.Start(world, store, "checkout", "checkout-1", "checkout-2");
+        ShopWorld.Start(world, store, "worker", "worker-1");
+        world.RequireAlways(
+            world.Database("shop").NeverTwoActors, Requirement.That("PaidOnce", store.FindDoublePayment),
+            Requirement.That("BilledOnce", store.FindWrongBill));
+        await world.StormAsync(Faults.All, Seconds(120));
+    }
+}
