@@ -15,6 +15,7 @@ public sealed class BackupStories
         var first = (await Backups(release))[0];
         await Until("a newer backup has replaced it", async () => !(await Backups(release)).Contains(first));
         await release.Upgrade("--set backup.schedule=");
+        await Until("no backup is under way", async () => await release.Home.Read("kubectl get pods -l job-name -o name") == "");
         await release.Quorate("set /kept mistake");
         var backup = Assert.Single(await Backups(release));
 
