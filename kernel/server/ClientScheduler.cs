@@ -27,7 +27,6 @@ public interface IClientPorts
 /// <typeparam name="TPorts">The ports of the host; a struct, so that the compiler binds the calls statically.</typeparam>
 public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TPorts ports) where TPorts : struct, IClientPorts
 {
-    private const int FramesPerBatch = 512;
     private const int FramesPerTurn = 32;
 
     /// <summary>The buffers of one connection that a host fills without a turn. Beyond them, it may never read up to the end.</summary>
@@ -141,7 +140,7 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
     public int Serve(int taken, int queued)
     {
         var (turns, frames) = (0, 0);
-        for (var scheduled = _scheduled.Count; turns < scheduled && frames < FramesPerBatch; turns++)
+        for (var scheduled = _scheduled.Count; turns < scheduled && frames < limits.FramesPerBatch; turns++)
         {
             var connection = _scheduled.Dequeue();
             Invariant.Holds(connection.IsScheduled);

@@ -114,6 +114,9 @@ public sealed record Limits
     /// <summary>Bytes of these lines. When they are reached, further lines are left out.</summary>
     public int ListingBytes { get; init; } = 4 << 20;
 
+    /// <summary>Frames of clients after which a batch gives no further connection a turn.</summary>
+    internal int FramesPerBatch { get; init; } = 512;
+
     /// <summary>Entries applied per batch. Further entries wait for the next batch, so that other requests run in between.</summary>
     public int EntriesPerBatch { get; init; } = 1024;
 
@@ -271,6 +274,7 @@ public sealed record Limits
         Demand(SaslExchanges >= 1 && HttpConnections >= 1, "SaslExchanges and HttpConnections must be at least 1");
         Demand(QueuedRequestBytes >= 1 && MultiReadBytes >= 1 && ListBytes >= 1,
             "QueuedRequestBytes, MultiReadBytes and ListBytes must be at least 1");
+        Demand(FramesPerBatch >= 1, "FramesPerBatch must be at least 1");
         Demand(EntriesPerBatch >= 1 && WorkPerBatch >= 1 && ListingLines >= 1 && ListingBytes >= 1,
             "EntriesPerBatch, WorkPerBatch, ListingLines and ListingBytes must be at least 1");
         Demand(WatchesPerConnection >= 1 && NotificationsPerTransaction >= 1 && AclEntriesPerTransaction >= 1,

@@ -2,15 +2,28 @@ namespace Quorate.Simulation.Checking;
 
 /// <summary>
 /// The checker of hand-overs by priority (kernel/docs/design.md#priorities). They go upwards only, and a leader lets a probation pass after
-/// its election, and between two attempts with the same successor. So the leadership does not flap.
+/// its election, and between two attempts with the same successor. So the leadership does not flap. None undoes an operator's move.
 /// </summary>
 internal sealed class PriorityRule(World world) : Checker
 {
+    private static readonly TimeSpan MoveHold = TimeSpan.FromMinutes(10);
+
+    private readonly Dictionary<ServerId, (Term Term, Instant Until)> _moves = [];
     private readonly Dictionary<(ServerId Leader, ServerId Successor), Instant> _probationFrom = [];   // without a successor: for all
 
     /// <inheritdoc/>
     public override void Became(ServerId member, Role role, Term term, ServerId leader) =>
         _probationFrom[(member, default)] = ClockOf(member);
+
+    /// <inheritdoc/>
+    public override void Started(ServerId member) => _moves.Remove(member);
+
+    /// <summary>Records an input that tells a member that an operator has chosen it, before the member reads that input.</summary>
+    public void Reads(MemberComputer member, in Input input)
+    {
+        if (IsMoveTo(member, input) && member.Server!.State == ServerState.Serving)
+            _moves[member.Id] = (member.Leads ? member.Term : member.Term.Next, input.Now.Instant + MoveHold);
+    }
 
     /// <summary>Checks a hand-over when it begins.</summary>
     public void HandsOver(ServerId member, ServerId to)
@@ -21,7 +34,19 @@ internal sealed class PriorityRule(World world) : Checker
             Report($"Member {member} hands over to member {successor.Id}, whose priority is not higher.");
         else if (ClockOf(member) - from < 10 * leader.Settings.ElectionTimeout)
             Report($"Member {member} hands over to member {successor.Id} without a probation, so the leadership can flap.");
+        else if (_moves.TryGetValue(member, out var move) && move.Term == leader.Term && ClockOf(member) < move.Until)
+            Report($"Member {member} hands over to member {successor.Id}, and so undoes the move of an operator.");
         _probationFrom[(member, successor.Id)] = ClockOf(member);
+    }
+
+    private static bool IsMoveTo(MemberComputer member, in Input input)
+    {
+        if (input is { Kind: InputKind.Operator, Subject: (ulong)OperatorRequest.MoveLeadership })
+            return member.Server!.Raft.IsEstablishedLeader && input.Bytes.SequenceEqual([member.Id.Value]);
+        if (input.Kind != InputKind.PeerFrame || PeerCodec.KindOf(input.Bytes) != PeerKind.MoveLeadership)
+            return false;
+        return PeerCodec.TryRead(input.Bytes, out var message) && message.Sender.Ensemble == member.Server!.Identity.Ensemble
+            && message.Term == member.Term && message.Body.SequenceEqual([member.Id.Value]);
     }
 
     private Instant ClockOf(ServerId member) => world.Members[world.NodeOf(member)].Clock.Read(world.Now).Instant;

@@ -86,6 +86,7 @@ internal static class Knobs
         Knob<Limits>.Of("clientBytes", l => l.ClientBytes, (l, v) => l with { ClientBytes = v }),
         Knob<Limits>.Of("queuedRequests", l => l.QueuedRequestBytes, (l, v) => l with { QueuedRequestBytes = v }),
         Knob<Limits>.Of("readWindow", l => l.ReadWindowMax, (l, v) => l with { ReadWindowMax = v }),
+        Knob<Limits>.Of("batchFrames", l => l.FramesPerBatch, (l, v) => l with { FramesPerBatch = v }),
         Knob<Limits>.Of("batchEntries", l => l.EntriesPerBatch, (l, v) => l with { EntriesPerBatch = v }),
         Knob<Limits>.Of("batchWork", l => l.WorkPerBatch, (l, v) => l with { WorkPerBatch = v }),
         Knob<Limits>.Of("sessions", l => l.Sessions, (l, v) => l with { Sessions = v }),

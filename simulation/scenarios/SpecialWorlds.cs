@@ -25,6 +25,8 @@ internal static class SpecialWorlds
         _ when scenario.Members == 1 && scenario.Seed % 32 == 25 =>
             WithGrowth(Quiet(scenario), 2500 + scenario.Choice("swarm growth").Below(600)),
         _ when scenario.Members == 1 && scenario.Seed % 64 == 41 => WithCutWhileJoint(Quiet(scenario)),
+        _ when scenario.Seed % 128 is 16 or 32 => WithReusedSlots(scenario),
+        _ when scenario.Seed % 128 == 27 => WithWaitingTurns(Quiet(scenario)),
         _ when scenario.Members < 3 => null,
         _ when scenario.Choice("swarm installs").Below(64) == 0 => WithRestartAtInstall(Quiet(scenario)),
         <= 75 => WithRevertedDisk(Quiet(scenario)),
@@ -50,6 +52,7 @@ internal static class SpecialWorlds
         _ when scenario.Seed % 64 == 26 => WithLateCopies(Quiet(scenario)),
         _ when scenario.Seed % 64 == 42 => WithSyncsAfterSilence(Quiet(scenario)),
         _ when scenario.Seed % 64 == 48 => WithLeaderBehind(Quiet(scenario)),
+        _ when scenario.Seed % 64 == 52 => WithMovesUnderPriorities(Quiet(scenario)),
         _ when scenario.Seed % 64 == 55 => WithLostForwards(Quiet(scenario)),
         _ => null,
     };
@@ -170,6 +173,55 @@ internal static class SpecialWorlds
         BatchInputs = 1,
         Clients = Crowd(4, "pipeline", TimeSpan.FromMilliseconds(100)),
     }, LatePinger.Name, 12);
+
+    /// <summary>Lets connections wait several batches for a turn. A session whose ping waits for its turn must not expire.</summary>
+    /// <remarks>The load comes and goes, because a steady delay of all pings would endanger no session.</remarks>
+    private static Scenario WithWaitingTurns(Scenario scenario)
+    {
+        var readers = Crowd(16 * scenario.Members, "readers", TimeSpan.FromMilliseconds(60));
+        return WithClients(scenario with
+        {
+            Storm = TimeSpan.FromSeconds(8),
+            Settings = new() { MinSessionTimeout = TimeSpan.FromSeconds(2) },
+            BatchTime = TimeSpan.FromMilliseconds(6),
+            Limits = scenario.Limits with { FramesPerBatch = 1 + scenario.Choice("swarm turns").Below(3) },
+            Clients = readers,
+            Faults = [Parse($"at 3s pause {string.Join(',', readers.Select(static it => $"c{it.Number}"))} for 800ms every 1300ms")],
+        }, LatePinger.Name, 12 * scenario.Members);
+    }
+
+    /// <summary>Caches even short replies, and lets new znodes take the slots of those that were read, among the ordinary faults.</summary>
+    private static Scenario WithReusedSlots(Scenario scenario)
+    {
+        scenario = scenario with
+        {
+            Limits = scenario.Limits with { CachedListBytes = 1 },
+            Clients = Crowd(3, Recycler.Name, TimeSpan.FromMilliseconds(150)),
+        };
+        return scenario with { Faults = new SwarmFaults(scenario).Draw() };
+    }
+
+    /// <summary>Lets an operator move the leadership among members with priorities. Many moves outlast a probation.</summary>
+    private static Scenario WithMovesUnderPriorities(Scenario scenario)
+    {
+        const int StormMilliseconds = 20_000;
+        var chance = scenario.Choice("swarm moves");
+        var faults = new List<Fault>();
+        for (var at = 0; at < StormMilliseconds; at += 1 + chance.Below(Pick(ref chance, 20, 5000, 5000, 5000)))
+        {
+            var move = $"ask {Pick(ref chance, "leader", "follower")} moveLeadership {chance.Below(scenario.Members + 1)}";
+            var other = Pick(ref chance, "transfer leader", "restart leader", "kill follower for 400ms", "cut leader | others for 400ms");
+            faults.Add(Parse($"at {(int)scenario.WarmUp.TotalMilliseconds + at}ms {Pick(ref chance, move, move, other)}"));
+        }
+        return scenario with
+        {
+            Storm = TimeSpan.FromMilliseconds(StormMilliseconds),
+            Settings = new() { ElectionTimeout = TimeSpan.FromMilliseconds(150), HeartbeatInterval = TimeSpan.FromMilliseconds(50) },
+            Priorities = [.. scenario.Ids.Select(id => id.Value + chance.Below(2))],
+            Clients = Crowd(2, "mixed", TimeSpan.FromMilliseconds(200)),
+            Faults = faults,
+        };
+    }
 
     private static List<ClientPlan> Crowd(int count, string workload, TimeSpan thinkTime) =>
         [.. Enumerable.Range(1, count).Select(number => Endless(number, workload, thinkTime, TimeSpan.FromSeconds(8)))];

@@ -389,6 +389,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         World.Digest.Add(Node, 0x100 + (int)input.Kind, input.Subject, input.Now.Instant.Ticks, input.Bytes);
         var work = new StepWork(_driver!.Server, input.Bytes.Length);
         Processor.CountInput();
+        World.PriorityRule?.Reads(this, input);
         World.AutopilotRule?.Reads(this, input);
         _driver.Deliver(in input);
         Check(work, input.Kind);

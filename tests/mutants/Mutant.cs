@@ -662,6 +662,15 @@ internal enum Mutants
 
     [Planted("Autopilot", 3, "The autopilot does not remove the leader.")]
     LeaderNeverLeaves,
+
+    [Planted("Priorities", 3, "An operator's move overrules priorities only in the term before the successor is elected.")]
+    MoveEndsAtElection,
+
+    [Planted("Large replies", 3, "Cached data are identified by slot and version number, which a new znode can repeat.")]
+    CachedDataOutlivesZnode,
+
+    [Planted("Late hosts", 3, "A pass through the waiting inputs ends before each connection has had its turn.")]
+    PassSkipsTurns,
 }
 
 /// <summary>The description of a planted bug.</summary>
