@@ -56,6 +56,7 @@ public class ClientBudgetTests
             watchers.ForEach(static watcher => watcher.Grow(1));
         Assert.DoesNotContain(watchers, static watcher => watcher.Client.IsGone);
         watchers[0].Client.AddWatch("/more" + Padding, mode: 0).SendAll().Expect("add SystemError");
+        watchers[0].Client.Exists("/more" + Padding, watch: true).SendAll().Expect("exists SystemError");
         Assert.Contains(world.Notes, static note => note.Contains("exceeds quorate.maxClientBytes", StringComparison.Ordinal));
 
         var newcomers = Enumerable.Range(0, 20).Select(_ => world.Open().Handshake(0, new byte[16], 8000).SendAll()).ToList();

@@ -78,6 +78,21 @@ public class ConnectionBoundTests
     }
 
     [Fact]
+    public void A_small_answered_request_does_not_end_the_hold_for_large_ones()
+    {
+        var world = World.Serving(limits: Base with { FrameBytes = 4096, RequestBytesPerConnection = 10_000 });
+        var client = world.Client();
+        world.SlowDisk = true;
+        client.Create("/small").SendAll();
+        for (var i = 1; i <= 3; i++)
+            client.Create($"/large{i}", new string('d', 3500)).SendAll();
+        while (client.Count == 0 && world.Disk.Waiting > 0)
+            world.Finish(requests: 1);
+        client.Expect("create /small");
+        Assert.True(client.IsHeld);
+    }
+
+    [Fact]
     public void Requests_that_the_host_had_read_before_the_hold_are_accepted()
     {
         var world = World.Serving(limits: Base with { RequestsPerConnection = 4 });

@@ -22,6 +22,18 @@ public class DamagedLogTests
         Assert.Contains("c", world[3].Applied);
     }
 
+    /// <summary>The journal can reach the disk before the superblock with its term, and be damaged afterwards.</summary>
+    [Fact]
+    public void A_damaged_member_starts_in_the_term_of_the_entries_that_it_lost()
+    {
+        var (world, mark) = Damaged(member: 3, keep: 1, out var disk);
+        world.Stop(1);
+        world.Stop(2);
+        var lost = mark with { Term = disk.Term.Next };
+        world.Start(3, disk, repairTarget: new(lost, IsUnknown: false));
+        Assert.Equal((lost.Term, default), (world[3].Raft.Term, world[3].Raft.VotedFor));
+    }
+
     [Fact]
     public void A_damaged_member_is_no_candidate_before_its_repair_is_complete()
     {

@@ -67,6 +67,14 @@ public class DivergenceTests
     }
 
     [Fact]
+    public void An_agreement_from_an_earlier_term_does_not_outvote_a_member()
+    {
+        Compare(3, 64, isSame: true);
+        Compare(2, 64, isSame: false, term: 2);
+        Assert.Equal(DivergedSide.Unknown, Judge(2, voters: 3));
+    }
+
+    [Fact]
     public void A_new_term_starts_the_comparison_again()
     {
         Compare(2, 64, isSame: false);

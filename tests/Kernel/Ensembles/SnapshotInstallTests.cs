@@ -95,6 +95,40 @@ public class SnapshotInstallTests
     }
 
     [Fact]
+    public void A_backup_begins_again_when_a_received_snapshot_replaces_its_state()
+    {
+        var settings = new Settings { SegmentBytes = 4096, SnapshotsKept = 1 };
+        var limits = new Limits { LogRingEntries = 16, SnapshotBytesInFlight = 4096 };
+        var world = new ServerWorld(3, 0, settings, limits, static (_, _) => { }, static _ => { });
+        world.Elect(1);
+        world.Connect("writer", 1);
+        var paths = Enumerable.Range(0, 40).Select(static i => $"/large{i}").ToList();
+        paths.ForEach(path => world.Client("writer").Create(path, new('x', 100_000)));
+        world.Run(settings.ElectionTimeout);
+        world[3].IsDiskSlow = true;
+        world[3].Step(InputKind.Operator, (ulong)OperatorRequest.Backup, default);
+        world.Run(settings.HeartbeatInterval);
+        var backup = world[3].Server.Backup;
+        Assert.Equal(BackupStage.Writing, backup.Stage);
+        var abandoned = backup.Snapshot;
+
+        // The leader's snapshot becomes small, so that it overtakes that of the backup.
+        world.Cut(1, 3);
+        paths.ForEach(path => world.Client("writer").Set(path, ""));
+        Write(world, 150);
+        world.Run(2 * settings.ElectionTimeout);
+        world[1].Step(InputKind.Operator, (ulong)OperatorRequest.Snapshot, default);
+        world.Run(settings.HeartbeatInterval);
+        world.Heal();
+        world.Run(4 * settings.HeartbeatInterval);
+        Assert.True(world[1].Server.Raft.AwaitsSnapshot(world[3].Id));
+
+        ExpectCatchUp(world);
+        Assert.Equal(BackupStage.Ready, backup.Stage);
+        Assert.NotEqual(abandoned, backup.Snapshot);
+    }
+
+    [Fact]
     public void A_member_without_a_state_serves_no_client_and_takes_no_snapshot()
     {
         var told = new List<string>();

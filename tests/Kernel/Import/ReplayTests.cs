@@ -179,6 +179,17 @@ public class ReplayTests
         Assert.Equal((4, new Zxid(10)), (import.Tree!.Count, import.Tree.LastZxid));
     }
 
+    [Theory]
+    [InlineData(OpCode.GetData)]   // no transaction has this type
+    [InlineData(OpCode.Delete)]    // the record is longer than that of a delete
+    public void A_multi_with_an_unreadable_part_is_not_imported_without_it(OpCode type)
+    {
+        var snapshot = new SnapshotFile();
+        snapshot.SystemNodes();
+        var log = new LogFile().Txn(9, OpCode.Multi, writer => Multi(writer, (OpCode.Create, "/a"), (type, "/b")));
+        Assert.NotNull(Vectors.Import(Files(snapshot, log)).Error);
+    }
+
     [Fact]
     public void A_multi_changes_everything_at_one_time()
     {
