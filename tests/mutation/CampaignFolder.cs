@@ -1,0 +1,63 @@
+using System.Diagnostics;
+using System.Text.Json;
+
+namespace Quorate.Mutation;
+
+/// <summary>The files of a campaign. They include a copy of the programs, so later builds do not disturb it.</summary>
+internal sealed class CampaignFolder(string path)
+{
+    private static readonly string OwnProgram = typeof(Worker).Assembly.Location;
+
+    public string Programs => Path.Combine(path, "bin");
+
+    public string Journal => Path.Combine(path, "journal.jsonl");
+
+    public string Report => Path.Combine(path, "report.txt");
+
+    private string Plan => Path.Combine(path, "campaign.json");
+
+    /// <summary>Forgets an earlier campaign, and copies the built tests with this program and its simulator.</summary>
+    public void Reset(string builtTests)
+    {
+        Directory.CreateDirectory(path);
+        File.Delete(Plan);
+        File.Delete(Journal);
+        File.Delete(Report);
+        foreach (var file in Directory.GetFiles(builtTests, "*", SearchOption.AllDirectories))
+            Copy(builtTests, file);
+        Copy(AppContext.BaseDirectory, OwnProgram);
+        Copy(AppContext.BaseDirectory, typeof(Simulation.Swarm).Assembly.Location);
+    }
+
+    public void Save(Campaign campaign) => File.WriteAllText(Plan, JsonSerializer.Serialize(campaign));
+
+    public Campaign Load() => JsonSerializer.Deserialize<Campaign>(File.ReadAllText(Plan))!;
+
+    public string[] ListTests()
+    {
+        using var process = Process.Start(WorkerCommand(Worker.ListsTests))!;
+        var names = process.StandardOutput.ReadToEnd().Split(Environment.NewLine, StringSplitOptions.RemoveEmptyEntries);
+        process.WaitForExit();
+        return process.ExitCode == 0 ? names : throw new InvalidOperationException($"The tests in {Programs} cannot be listed.");
+    }
+
+    /// <summary>Returns the command that runs the copy of this program with the libraries of the tests.</summary>
+    public ProcessStartInfo WorkerCommand(params string[] arguments)
+    {
+        var tests = Path.Combine(Programs, "Quorate.Tests");
+        string[] host = ["exec", "--depsfile", $"{tests}.deps.json", "--runtimeconfig", $"{tests}.runtimeconfig.json"];
+        return new("dotnet", [.. host, Path.Combine(Programs, Path.GetFileName(OwnProgram)), .. arguments])
+        {
+            RedirectStandardOutput = true,
+            // A mutant may allocate without end, so the heap has 4 GiB. The switch counts the iterations of one thread.
+            Environment = { ["DOTNET_GCHeapHardLimit"] = "0x100000000", ["CsCheck_Threads"] = "1" },
+        };
+    }
+
+    private void Copy(string folder, string file)
+    {
+        var copy = Path.Combine(Programs, Path.GetRelativePath(folder, file));
+        Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
+        File.Copy(file, copy, overwrite: true);
+    }
+}

@@ -1,0 +1,45 @@
+namespace Quorate.Mutation;
+
+/// <summary>The search for the mutants that a trial kills, by group testing.</summary>
+/// <remarks>
+/// Nearly all runs of a campaign pass, so the mutants share them. A group that fails is halved until single mutants fail. One mutant can
+/// hide another. So each trial begins with two random halves, which separate any pair in about every second trial.
+/// </remarks>
+internal sealed class KillSearch(Func<RunRequest, RunResult> run)
+{
+    /// <summary>A run hangs if it needs this many times the iterations of the unmutated run, and the allowance on top.</summary>
+    private const long HangFactor = 10, HangAllowance = 2_000_000;
+
+    /// <summary>Runs a trial. It kills a mutant if it fails with that mutant alone, and passes without it before and afterwards.</summary>
+    public TrialResult Try(Trial trial, IEnumerable<int> alive, Random random)
+    {
+        var unmutated = new RunRequest(trial, []);
+        var baseline = run(unmutated);
+        if (baseline.Failure is not null)
+            return new(trial, baseline.Failure, [], []);
+        var reached = baseline.Reached.Intersect(alive).ToArray();
+        random.Shuffle(reached);
+        var kills = new Dictionary<int, string>();
+        TryHalves(new(trial, reached, HangFactor * baseline.Iterations + HangAllowance), kills);
+        if (kills.Count > 0 && run(unmutated).Failure is { } failure)
+            return new(trial, failure, [], []);
+        return new(trial, null, reached, kills);
+    }
+
+    private void TryHalves(RunRequest group, Dictionary<int, string> kills)
+    {
+        var middle = group.Active.Length / 2;
+        TryGroup(group with { Active = group.Active[..middle] }, kills);
+        TryGroup(group with { Active = group.Active[middle..] }, kills);
+    }
+
+    private void TryGroup(RunRequest group, Dictionary<int, string> kills)
+    {
+        if (group.Active.Length == 0 || run(group).Failure is not { } failure)
+            return;
+        if (group.Active is [var mutant])
+            kills[mutant] = failure;
+        else
+            TryHalves(group, kills);
+    }
+}

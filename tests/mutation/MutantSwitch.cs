@@ -1,0 +1,44 @@
+namespace Quorate.Mutation;
+
+/// <summary>The switch that a mutated kernel consults. It belongs to the whole process, which runs one trial at a time.</summary>
+public static class MutantSwitch
+{
+    private static bool[] s_isActive = [], s_isReached = [];
+    private static long s_iterations, s_iterationsMax = long.MaxValue;
+
+    /// <summary>Returns whether a mutant is active, and records that the run has reached it.</summary>
+    public static bool IsOn(int mutant)
+    {
+        if (mutant >= s_isActive.Length)
+            return false;
+        s_isReached[mutant] = true;
+        return s_isActive[mutant];
+    }
+
+    /// <summary>Counts an iteration of a loop. So an endless loop ends at the same point on any machine, and keeps the process.</summary>
+    public static void CountIteration()
+    {
+        if (++s_iterations > s_iterationsMax)
+            throw new TimeoutException("The kernel has exceeded its limit of iterations.");
+    }
+
+    /// <summary>Runs a trial, which returns its failure or null, with the mutants of a request.</summary>
+    internal static RunResult Run(RunRequest request, int mutantCount, Func<string?> trial)
+    {
+        (s_isReached, s_isActive) = (new bool[mutantCount], new bool[mutantCount]);
+        foreach (var mutant in request.Active)
+            s_isActive[mutant] = true;
+        (s_iterations, s_iterationsMax) = (0, request.IterationsMax);
+        string? failure;
+        try
+        {
+            failure = trial();
+        }
+        catch (Exception e)
+        {
+            failure = e.GetBaseException().GetType().Name;
+        }
+        var reached = Enumerable.Range(0, mutantCount).Where(static mutant => s_isReached[mutant]);
+        return new(s_iterations > s_iterationsMax ? RunResult.Hang : failure, [.. reached], s_iterations);
+    }
+}

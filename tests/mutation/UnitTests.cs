@@ -1,0 +1,52 @@
+using System.Reflection;
+using Xunit;
+using Xunit.Sdk;
+using Xunit.v3;
+
+namespace Quorate.Mutation;
+
+/// <summary>The quick, synchronous tests of the kernel. A campaign calls them itself, to save thousands of starts.</summary>
+internal static class UnitTests
+{
+    private const string Project = "Quorate.Tests";
+
+    /// <summary>The namespaces of tests/Kernel and of the transcripts. Purity is left out: any mutated kernel fails it.</summary>
+    private static readonly string[] Areas =
+    [
+        "", ".Admission", ".Allocation", ".Bounds", ".Clients", ".Consensus", ".Discovery", ".Ensembles", ".Fronts", ".Import", ".Machines",
+        ".Recipes", ".Scripts", ".Servers", ".Storage", ".Trees", ".Wire", ".Transcripts",
+    ];
+
+    private static readonly Dictionary<string, MethodInfo> Methods = Assembly.Load(Project).GetExportedTypes()
+        .Where(static type => Areas.Any(area => type.Namespace == Project + area) && !type.IsAbstract && !IsSlow(type))
+        .SelectMany(static type => type.GetMethods())
+        .Where(static method => method.GetCustomAttribute<FactAttribute>() is { Explicit: false, Skip: null })
+        .Where(static method => method.ReturnType == typeof(void) && !IsSlow(method))
+        .ToDictionary(static method => $"{method.ReflectedType!.FullName![(Project.Length + 1)..]}.{method.Name}");
+
+    /// <summary>The names, as in Storage.JournalTests.METHOD.</summary>
+    public static IEnumerable<string> Names => Methods.Keys.Order(StringComparer.Ordinal);
+
+    /// <summary>Runs a method with each of its rows, and throws if one fails.</summary>
+    public static async Task Run(string name)
+    {
+        var method = Methods[name];
+        if (method.GetParameters().Length == 0)
+            Call(method, []);
+        await using var disposables = new DisposalTracker();
+        foreach (var source in ExtensibilityPointFactory.GetMethodDataAttributes(method))
+            foreach (var row in await source.GetData(method, disposables))
+                Call(method, row.GetData());
+    }
+
+    private static void Call(MethodInfo method, object?[] row)
+    {
+        Type[] types = [.. method.GetParameters().Select(static parameter => parameter.ParameterType)];
+        var instance = Activator.CreateInstance(method.ReflectedType!);
+        using (instance as IDisposable)
+            method.Invoke(instance, TypeHelper.ConvertArguments(method.ResolveMethodArguments(row), types));
+    }
+
+    private static bool IsSlow(MemberInfo member) =>
+        member.GetCustomAttributes().OfType<ITraitAttribute>().Any(static it => it.GetTraits().Contains(new("Category", "Slow")));
+}

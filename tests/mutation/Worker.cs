@@ -1,0 +1,40 @@
+using System.Globalization;
+using System.Text.Json;
+using Quorate.Simulation;
+
+namespace Quorate.Mutation;
+
+/// <summary>The child process, which has the mutated kernel, the simulator and the tests beside it.</summary>
+internal static class Worker
+{
+    public const string Serves = "worker-serves", ListsTests = "worker-lists-tests";
+
+    /// <summary>Answers each request on the standard input, until that ends.</summary>
+    public static int Serve(string mutantCount)
+    {
+        var count = int.Parse(mutantCount, CultureInfo.InvariantCulture);
+        var answers = Console.Out;
+        Console.SetOut(TextWriter.Null);
+        while (Console.ReadLine() is { } line)
+        {
+            var request = JsonSerializer.Deserialize<RunRequest>(line)!;
+            answers.WriteLine(JsonSerializer.Serialize(MutantSwitch.Run(request, count, () => Run(request.Trial))));
+        }
+        return 0;
+    }
+
+    public static int ListTests()
+    {
+        foreach (var name in UnitTests.Names)
+            Console.WriteLine(name);
+        return 0;
+    }
+
+    private static string? Run(Trial trial)
+    {
+        if (trial.Seed is { } seed)
+            return Outcome.Of(Swarm.Expand(seed)).Violation?.Checker;
+        UnitTests.Run(trial.Test!).GetAwaiter().GetResult();
+        return null;
+    }
+}
