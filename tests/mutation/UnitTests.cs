@@ -14,7 +14,7 @@ internal static class UnitTests
     private static readonly string[] Areas =
     [
         "", ".Admission", ".Allocation", ".Bounds", ".Clients", ".Consensus", ".Discovery", ".Ensembles", ".Fronts", ".Import", ".Machines",
-        ".Recipes", ".Scripts", ".Servers", ".Storage", ".Trees", ".Wire", ".Transcripts",
+        ".Recipes", ".Scans", ".Scripts", ".Servers", ".Storage", ".Trees", ".Wire", ".Transcripts",
     ];
 
     private static readonly Dictionary<string, MethodInfo> Methods = Assembly.Load(Project).GetExportedTypes()

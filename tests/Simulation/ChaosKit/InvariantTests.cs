@@ -17,7 +17,8 @@ public class InvariantTests
             await database.Key("x").TransactAsync(9, "write", () => { });
             await database.Key("y").TransactAsync(5, "write", () => { });
             Assert.Null(database.NeverTwoActors.Find());
-            await Assert.ThrowsAsync<StaleFencingTokenException>(() => database.Key("x").TransactAsync(5, "write", () => { }).AsTask());
+            await Assert.ThrowsAsync<StaleFencingTokenException>(
+                () => database.Key("x").TransactAsync(5, "write", () => { }, CancellationToken.None).AsTask());
             while (reads < 100)
                 await database.Key("x").TransactAsync("read", () => reads++);
         });
