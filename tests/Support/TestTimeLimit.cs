@@ -13,6 +13,12 @@ public sealed class TestTimeLimit : INotifyTestLifecycle
 
     private readonly ConcurrentDictionary<string, Timer> _timers = new();
 
+    public TestTimeLimit() =>
+        AppDomain.CurrentDomain.UnhandledException += static (_, crash) => File.AppendAllText(CrashLog, $"{crash.ExceptionObject}\n");
+
+    /// <summary>Says why the program has ended early, because dotnet test drops its last words. .ci/run prints the file.</summary>
+    private static string CrashLog => Path.Combine(AppContext.BaseDirectory, "crash.log");
+
     public void OnTestStarting(IXunitTest test)
     {
         // Explicit tests are campaigns, which may run for hours.
@@ -26,5 +32,10 @@ public sealed class TestTimeLimit : INotifyTestLifecycle
             timer.Dispose();
     }
 
-    private static void Stop(object? name) => Environment.FailFast($"{name} has not ended after {Limit.TotalMinutes} minutes.");
+    private static void Stop(object? name)
+    {
+        var reason = $"{name} has not ended after {Limit.TotalMinutes} minutes.";
+        File.AppendAllText(CrashLog, $"{reason}\n");
+        Environment.FailFast(reason);
+    }
 }
