@@ -232,7 +232,7 @@ public class StateSpaceTests
     private static class StateHash
     {
         private static readonly Type[] Ignored = [typeof(SeededRandom), typeof(Settings), typeof(Limits), typeof(Kernel.ITrace),
-            typeof(IReplica), typeof(WallTime), typeof(TimeSpan), typeof(byte[])];
+            typeof(IReplica), typeof(WallTime), typeof(LeaderTime), typeof(TimeSpan), typeof(byte[])];
         private static readonly string[] IgnoredNames = ["_answers", "_frames", "_framedBytes", "_digestTold"];
         private static readonly Dictionary<Type, FieldInfo[]> Fields = [];
 
