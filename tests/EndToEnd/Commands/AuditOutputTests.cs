@@ -15,6 +15,9 @@ public sealed class AuditOutputTests : IDisposable
 {
     private const int Operations = 10_000;
 
+    /// <summary>The client sends no pings while a test waits for the log, so its session must last as long as a test may.</summary>
+    private const int SessionTimeout = 300_000;
+
     private readonly TempFolder _folder = new();
 
     public AuditOutputTests() => Assert.SkipUnless(OperatingSystem.IsLinux(), "needs pipes and signals");
@@ -238,12 +241,12 @@ public sealed class AuditOutputTests : IDisposable
     private async Task Audit(string prefix, Func<RawClient, StreamReader, Task> test, Func<Task>? killed = null)
     {
         var port = ServerProcess.FreePort();
-        using var server =
-            Shell($"{prefix} \"$@\" serve --dataDir {_folder["data"]} --clientPort {port} --audit.enable true --log-level error");
+        using var server = Shell($"{prefix} \"$@\" serve --dataDir {_folder["data"]} --clientPort {port} "
+            + $"--maxSessionTimeout {SessionTimeout} --audit.enable true --log-level error");
         try
         {
             await server.StandardOutput.ReadLineAsync(Cancel);
-            using var client = await RawClient.Connect(port, 40_000, Cancel);
+            using var client = await RawClient.Connect(port, SessionTimeout, Cancel);
             await client.Create("/n", [], 0, Cancel);
             await test(client, server.StandardError);
         }
