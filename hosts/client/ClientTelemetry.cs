@@ -34,7 +34,9 @@ public static class ClientTelemetry
     /// Whether requests are measured. Measuring adds a continuation to each request, and any test of a process can add a listener. So in a
     /// simulation it would keep a seed from repeating.
     /// </summary>
-    internal static bool IsObserved => (Durations.Enabled || Source.HasListeners()) && !IsSimulated && SimulatedTransport is null;
+    internal static bool IsObserved => HasListeners && !IsSimulated && SimulatedTransport is null;
+
+    private static bool HasListeners => Durations.Enabled || Source.HasListeners();
 
     /// <summary>Counts a change of a session's state.</summary>
     internal static void Became(SessionState state, SessionState before)

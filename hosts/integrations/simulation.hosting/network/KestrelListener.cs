@@ -12,8 +12,11 @@ internal sealed class KestrelListener(IPEndPoint address) : IConnectionListener
 
     public EndPoint EndPoint => address;
 
-    public bool ListensOn(int port, bool isLocal) =>
-        _isBound && port == address.Port && (isLocal || !IPAddress.IsLoopback(address.Address));
+    public bool ListensOn(int port, bool isLocal)
+    {
+        var isReachable = isLocal || !IPAddress.IsLoopback(address.Address);
+        return _isBound && isReachable && port == address.Port;
+    }
 
     public void Add(SimulatedSocket socket, IPEndPoint local, IPEndPoint remote)
     {
