@@ -40,6 +40,8 @@ public class RuntimeTests
         ["starts a thread"] = () => new Thread(() => { }).Start(),
         ["blocks a thread after"] = () => Task.Delay(10).Wait(),
         ["blocks a thread until"] = () => new SemaphoreSlim(0).Wait(),
+        ["blocks a thread until.*WaitAny"] = () => WaitHandle.WaitAny([new ManualResetEvent(false)], 10),
+        ["blocks a thread until.*WaitAll"] = () => WaitHandle.WaitAll([new ManualResetEvent(false)], 10),
         ["uses the real network"] = () => new TcpClient().Connect(IPAddress.Loopback, 1),
     };
 
@@ -66,6 +68,18 @@ public class RuntimeTests
         Assert.Equal("Escape", found.Verdict);
         Assert.Matches($"(?s)app left the simulation: it {what}.*RuntimeTests.cs:line", found.Message);
     }
+
+    [Fact]
+    public void A_wait_for_a_handle_is_allowed_if_it_does_not_block() => RunAlone(() =>
+    {
+        using ManualResetEvent unset = new(false), set = new(true);
+        Assert.False(unset.WaitOne(0));
+        Assert.False(unset.WaitOne(TimeSpan.Zero));
+        Assert.False(WaitHandle.WaitAll([unset, set], 0));
+        Assert.True(set.WaitOne());
+        Assert.Equal(1, WaitHandle.WaitAny([unset, set]));
+        return Task.CompletedTask;
+    });
 
     [Fact]
     public void Random_numbers_and_clocks_follow_from_the_seed_and_the_computer()

@@ -12,6 +12,10 @@ internal sealed class BlockingHooks : HookGroup
         Before(Methods(typeof(SemaphoreSlim), "WaitUntilCountOrTimeout"), RefuseToBlock);
         Before(Methods(typeof(ManualResetEventSlim), "Wait", typeof(int), typeof(CancellationToken)), WaitForEvent);
         Before(Methods(typeof(WaitHandle), nameof(WaitHandle.WaitOne)), WaitForHandle);
+        Before(PublicWaits(nameof(WaitHandle.WaitAny)), WaitForAnyHandle);
+        Before(PublicWaits(nameof(WaitHandle.WaitAll)), WaitForAllHandles);
+
+        static MethodBase[] PublicWaits(string name) => Array.FindAll(Methods(typeof(WaitHandle), name), static wait => wait.IsPublic);
     }
 
     public override void Test(SelfTest test)
@@ -27,6 +31,8 @@ internal sealed class BlockingHooks : HookGroup
         test.Expect(Refusal, () => semaphore.Wait(giveUp.Token));
         test.Expect(Refusal, () => signal.Wait(giveUp.Token));
         test.Expect(Refusal, () => signal.WaitHandle.WaitOne(2));
+        test.Expect(Refusal, () => WaitHandle.WaitAny([signal.WaitHandle], 2));
+        test.Expect(Refusal, () => WaitHandle.WaitAll([signal.WaitHandle], 2));
     }
 
     private static bool WaitForTask(Task __instance, int __0, CancellationToken __1, ref bool __result)
@@ -57,12 +63,30 @@ internal sealed class BlockingHooks : HookGroup
             RefuseToBlock();
     }
 
-    private static bool WaitForHandle(WaitHandle __instance, ref bool __result)
+    private static bool WaitForHandle(WaitHandle __instance, object[] __args, ref bool __result) =>
+        WaitForAllHandles([__instance], __args, ref __result);
+
+    private static bool WaitForAllHandles(WaitHandle[] __0, object[] __args, ref bool __result)
     {
-        if (IProcess.Current is null)
+        if (IProcess.Current is null || HasZeroTimeout(__args))
             return RunOriginal;
-        __result = WaitHandle.WaitAny([__instance], millisecondsTimeout: 0) != WaitHandle.WaitTimeout;
-        if (__result)
+        __result = WaitHandle.WaitAll(__0, millisecondsTimeout: 0);
+        return RefuseUnless(isSignaled: __result);
+    }
+
+    private static bool WaitForAnyHandle(WaitHandle[] __0, object[] __args, ref int __result)
+    {
+        if (IProcess.Current is null || HasZeroTimeout(__args))
+            return RunOriginal;
+        __result = WaitHandle.WaitAny(__0, millisecondsTimeout: 0);
+        return RefuseUnless(isSignaled: __result != WaitHandle.WaitTimeout);
+    }
+
+    private static bool HasZeroTimeout(object[] arguments) => arguments.Any(static argument => argument is 0 or TimeSpan { Ticks: 0 });
+
+    private static bool RefuseUnless(bool isSignaled)
+    {
+        if (isSignaled)
             return SkipOriginal;
         RefuseToBlock();
         return RunOriginal;

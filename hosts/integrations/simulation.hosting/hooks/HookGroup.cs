@@ -5,7 +5,7 @@ namespace Quorate.Simulation.Hooks;
 /// <summary>The hooks for one part of the runtime, and the calls that show whether they work.</summary>
 /// <remarks>
 /// A hook runs before its method, and returns whether the method should run too. Harmony passes values by the names of the parameters:
-/// __instance, __result, __0 for the first argument, and three underscores before the name of a field.
+/// __instance, __result, __args, __0 for the first argument, and three underscores before the name of a field.
 /// </remarks>
 internal abstract class HookGroup
 {
