@@ -6,13 +6,14 @@ public sealed class InstallStories
     [Fact]
     public async Task An_install_passes_its_test_and_outlasts_a_deleted_leader_and_an_uninstall()
     {
-        await using var release = await Release.Start("install");
+        await using var release = await Release.Start("install", @"--set 'config.admin\.serverPort=2170'");
         var clients = await Clients.Start(release);
         await release.Home.Type("helm test quorate");
         await release.Quorate("create /kept yes --server quorate:2181");
         var http = $"kubectl get --raw /api/v1/namespaces/{release.Home.Name}/pods/quorate-0:8080/proxy";
         await release.Home.Read($"{http}/metrics");
         Assert.NotEqual(0, (await release.Home.Try($"{http}/api/znode/")).Exit);
+        await AssertConsoleNeedsPortForwarding(release.Home);
         Assert.Contains("\"level\":", release.Home.Log("quorate-0"), StringComparison.Ordinal);
         Assert.DoesNotContain("unknown key", release.Home.Log("quorate-0"), StringComparison.OrdinalIgnoreCase);
 
@@ -70,5 +71,16 @@ public sealed class InstallStories
 
         await home.Read("test $(stat -c %s large.backup) -gt 100000000");
         Assert.Equal("0 0 0", await home.Field("pods -l app.kubernetes.io/name=quorate", "..restartCount"));
+    }
+
+    private static async Task AssertConsoleNeedsPortForwarding(Space home)
+    {
+        var root = await home.Type($"""
+            env kubectl -n {home.Name} port-forward quorate-0 2170 >/dev/null &
+            trap "kill $!" EXIT
+            curl --silent --fail --noproxy localhost --retry 60 --retry-delay 1 --retry-all-errors http://localhost:2170/api/znode/
+            """);
+        Assert.Contains("kept", root, StringComparison.Ordinal);
+        Assert.NotEqual(0, (await Shell($": </dev/tcp/{await home.Field("pod/quorate-0", ".status.podIP")}/2170")).Exit);
     }
 }
