@@ -37,7 +37,7 @@ public sealed class AspireTests
         await resources.WaitForResourceAsync("quorate", static now => now.Snapshot.HealthStatus == HealthStatus.Unhealthy, Cancel);
         await Execute("quorate-2", KnownResourceCommands.StartCommand);
         var console = Assert.Single((await resources.WaitForResourceHealthyAsync("quorate", Cancel)).Snapshot.Urls);
-        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        using var http = new HttpClient();
         Assert.Contains("page.js", await http.GetStringAsync(console.Url, Cancel));
         await host.StopAsync(Cancel);
 

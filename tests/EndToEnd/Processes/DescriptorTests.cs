@@ -53,7 +53,7 @@ public sealed class DescriptorTests
                 + "(quorate.reservedDescriptors)";
             Assert.True(await server.Prints(refusal, TimeSpan.FromSeconds(30), cancel), server.Output);
             await WriteSegments(client, "/a", cancel);
-            using var probe = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+            using var probe = new HttpClient();
             using var answer = await probe.GetAsync(new Uri($"http://127.0.0.1:{http}/livez"), cancel);
             Assert.Equal(HttpStatusCode.OK, answer.StatusCode);
             Assert.Equal(0, (await client.Create("/gone", [], 0, cancel)).Error);

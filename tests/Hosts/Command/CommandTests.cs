@@ -53,7 +53,7 @@ public sealed class CommandTests : IDisposable
         using var second = Start("serve", "--dataDir", _folder["second"], "--clientPort", Text(ServerProcess.FreePort()));
         try
         {
-            using var browser = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+            using var browser = new HttpClient();
             foreach (var server in (Process[])[first, second])
             {
                 var row = Assert.Single(await Greeting(server), static line => line.StartsWith("  console ", StringComparison.Ordinal));

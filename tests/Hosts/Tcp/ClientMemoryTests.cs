@@ -81,7 +81,12 @@ public sealed class ClientMemoryTests : IDisposable
         var path = "/" + new string('x', 100_000);
         Assert.Equal(0, (await other.Create(path, [], 0, Cancel)).Error);
         for (var i = 0; i < clients; i++)
-            await Send(await Greedy(server), new JuteBytes().Int(1).Int(AddWatch).Text("/").Int(Recursive).ToFrame());
+        {
+            var watcher = await Greedy(server);
+            await Send(watcher, new JuteBytes().Int(1).Int(AddWatch).Text("/").Int(Recursive).ToFrame());
+            // The first byte of the reply shows that the watch is set.
+            await QuorateServerTests.Exactly(watcher, new byte[1]);
+        }
         for (var i = 0; !_log.All.Any(static line => line.Contains("it does not read", StringComparison.Ordinal)); i++)
         {
             Assert.True(i < 100, "the server keeps all events");

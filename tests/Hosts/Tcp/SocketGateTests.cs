@@ -33,8 +33,14 @@ public sealed class SocketGateTests
         _ = listener.Run();
 
         var taken = new QueuedInput[1];
-        while (taken[0].Kind != InputKind.ClientOpened && services.Gate.Report.Abandoned == 0)
-            await Task.Run(() => mailbox.Take(taken, TimeSpan.FromSeconds(1)), cancel);
+        while (taken[0].Kind != InputKind.ClientOpened)
+        {
+            // A connection that has reached the server also counts as abandoned later, so the mailbox is read after the count.
+            var isAbandoned = services.Gate.Report.Abandoned > 0;
+            var count = await Task.Run(() => mailbox.Take(taken, TimeSpan.FromMilliseconds(100)), cancel);
+            if (isAbandoned && count == 0)
+                break;
+        }
         Assert.Equal(reachesServer, taken[0].Kind == InputKind.ClientOpened);
         mailbox.Close();
     }

@@ -35,7 +35,6 @@ internal sealed class Deployment : IAsyncDisposable
     /// <summary>Creates a handler that trusts the certificate of the instances.</summary>
     public static SocketsHttpHandler Trusting() => new()
     {
-        UseProxy = false,
         SslOptions =
         {
             CertificateChainPolicy = new() { TrustMode = X509ChainTrustMode.CustomRootTrust, CustomTrustStore = { Certificate } },

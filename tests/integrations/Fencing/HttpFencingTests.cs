@@ -22,7 +22,7 @@ public sealed class HttpFencingTests(Databases databases)
         using (FencingScope.Begin(7))
             Assert.Throws<StaleFencingTokenException>(() => receiver.Http.Send(new(HttpMethod.Post, "账本"), Cancel));
 
-        using var plain = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = receiver.Http.BaseAddress };
+        using var plain = new HttpClient { BaseAddress = receiver.Http.BaseAddress };
         using var response = await plain.SendAsync(new(HttpMethod.Post, "账本") { Headers = { { "Fencing-Token", "7" } } }, Cancel);
         Assert.Equal(HttpStatusCode.Conflict, response.StatusCode);
         var problem = await response.Content.ReadFromJsonAsync<JsonElement>(Cancel);

@@ -31,7 +31,7 @@ internal sealed class Receiver : IAsyncDisposable
         _app.MapPost("/{resource}", Add).RequireFencingToken(static context => (string?)context.Request.RouteValues["resource"]);
     }
 
-    public HttpClient Http { get; } = new(new FencingTokenHandler { InnerHandler = new SocketsHttpHandler { UseProxy = false } });
+    public HttpClient Http { get; } = new(new FencingTokenHandler { InnerHandler = new SocketsHttpHandler() });
 
     public ConcurrentQueue<string> Entries { get; } = new();
 
