@@ -16,6 +16,9 @@ public sealed class ApplicationTests : IDisposable
     private readonly string _folder = Directory.CreateTempSubdirectory().FullName;
     private readonly CancellationTokenSource _timeout = new(TimeSpan.FromMinutes(3));
 
+    // If the variable http_proxy is set, .NET sends even the requests for 127.0.0.1 to that proxy.
+    public ApplicationTests() => HttpClient.DefaultProxy = new WebProxy();
+
     [Fact]
     public async Task An_export_is_refused_while_another_instance_exports()
     {
