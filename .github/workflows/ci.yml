@@ -17,8 +17,6 @@ jobs:
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v5
-        with:
-          fetch-depth: 0   # the test of rolling upgrades builds the previous release
       - uses: ./.github/actions/setup
       - run: .ci/run
 

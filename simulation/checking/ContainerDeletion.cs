@@ -9,11 +9,11 @@ internal sealed class ContainerDeletion(CommittedHistory history, ServiceRules r
 {
     internal override void EntryCommitted(CommittedEntry entry)
     {
-        if (entry.Kind is not (CommandKind.DeleteUnused or CommandKind.DeleteContainer))
+        if (entry.Kind != CommandKind.DeleteUnused)
             return;
         for (var back = 1u; back <= Math.Min(entry.Zxid.Counter, 1 << 20); back++)
             if (CommittedHistory.Model.Find(entry.Path, new(entry.Zxid.Value - back)) is { Children.Count: 0, IsKeptContainer: false } znode
-                && (entry.Czxid is null || entry.Czxid == znode.Czxid) && IsDue(znode, age: entry.Time.Milliseconds - znode.Mtime))
+                && entry.Czxid == znode.Czxid && IsDue(znode, age: entry.Time.Milliseconds - znode.Mtime))
                 return;
         Report($"Member {entry.Origin} deletes {entry.Path} in entry {entry.Index}, but it is no container or TTL znode that is due.");
     }

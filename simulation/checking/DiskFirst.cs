@@ -110,7 +110,8 @@ internal sealed class DiskFirst(World world) : Checker
             case (EffectKind.DiskFlush, DiskFileKind.Journal):
                 known.Batches.Add(new(request.Ticket, known.Written));
                 break;
-            case (EffectKind.DiskWrite, DiskFileKind.Superblock) when SuperblockImage.Read(bytes, 0, out var image) == BlockCondition.Valid:
+            case (EffectKind.DiskWrite, DiskFileKind.Superblock)
+                when SuperblockImage.Read(bytes, 0, out var image, FormatVersion.ForTests) == BlockCondition.Valid:
                 ref var slot = ref known.WrittenStates[request.Place.Offset / SuperblockImage.SlotBytes];
                 if (image!.State.Snapshot.Position.Index < slot?.Snapshot.Position.Index
                     && world.Members[world.NodeOf(member)] is { Disk.HasFailed: false, Server.Raft.IsImportRejected: false })

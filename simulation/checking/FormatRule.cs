@@ -20,8 +20,7 @@ internal sealed class FormatRule(World world) : Checker
     public static bool KeepsPreviousOut(MemberComputer member, bool isDurable) =>
         member.Disk.Files.FirstOrDefault(static file => file.Name.Kind == DiskFileKind.Superblock) is { } file
         && (isDurable ? file.Flushed() : file.Read(0, file.Length).Span.ToArray()) is var bytes
-        && Enumerable.Range(0, 2).Any(slot =>
-            SuperblockImage.Read(bytes, slot, out var image) == BlockCondition.Valid && image!.State.Format == FormatVersion.Newest);
+        && Enumerable.Range(0, 2).Any(slot => SuperblockImage.Read(bytes, slot, out _) == BlockCondition.Newer);
 
     /// <inheritdoc/>
     public override void Started(ServerId member)
@@ -39,17 +38,17 @@ internal sealed class FormatRule(World world) : Checker
     /// <summary>Checks a member at a disk request, and without one after each batch.</summary>
     public void Check(MemberComputer member, in Effect request = default)
     {
-        if (member.Server!.Identity.Format != FormatVersion.Newest)
+        if (member.Server!.Identity.Format != FormatVersion.ForTests)
             return;
         if (member.RunsPreviousRelease || (!IsUpgraded && (HasOldMember(member) || (_isFounded && !AskedToCommit.Contains(member.Id)))))
-            Report($"Member {member.Id} uses format version {FormatVersion.Newest} before all members could follow a commit.");
+            Report($"Member {member.Id} uses format version {FormatVersion.ForTests} before all members could follow a commit.");
         if (!IsUpgraded && _isFounded)
             world.Counts.Fired(FaultClass.Upgrade);
         IsUpgraded = true;
         ref var isKeptOut = ref _members[member.Node].KeepsPreviousOut;
         if (request is { Kind: EffectKind.DiskWrite, Place.File.Kind: DiskFileKind.Journal } && !member.Disk.HasFailed
             && !(isKeptOut = isKeptOut || KeepsPreviousOut(member, isDurable: true)))
-            Report($"Member {member.Id} writes its journal in format version {FormatVersion.Newest}, which its superblock lacks.");
+            Report($"Member {member.Id} writes its journal in format version {FormatVersion.ForTests}, which its superblock lacks.");
     }
 
     private bool HasOldMember(MemberComputer member) => world.Members.Any(it => !_members[it.Node].HasRunNewest

@@ -122,8 +122,7 @@ internal sealed class Liveness(World world) : Checker
     {
         var expiry = world.HistoryCheckers.Expiry;
         expiry.TimedOut(session, leader.Id, leader.Taken);
-        var canPostpone = leader == world.Leader && leader.Server!.Identity.Format >= FormatVersion.PostponedExpiry;
-        if (canPostpone && world.Members.Any(HasReportedWaitingClients))
+        if (leader == world.Leader && world.Members.Any(HasReportedWaitingClients))
             expiry.TimedOutWhileClientsWait(session, leader.Id, world.QuorumHealth.ElectedAt);
 
         bool HasReportedWaitingClients(MemberComputer member) =>

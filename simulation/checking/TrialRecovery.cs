@@ -39,7 +39,8 @@ internal sealed class TrialRecovery(World world, TreeAgreement states) : Checker
         var kind = Swarm.Pick(ref _rare, DiskFileKind.Journal, DiskFileKind.Snapshot, DiskFileKind.Superblock, DiskFileKind.TailMark);
         var isNeeded = kind == DiskFileKind.Journal ? !sound.IsInSnapshot(sound.Last.Index)
             : kind != DiskFileKind.Snapshot || sound.NamedSnapshots.Count > 0;
-        var version = kind == DiskFileKind.Superblock && _rare.Below(2) == 0 ? FormatVersion.First - 1 : FormatVersion.Newest + 1;
+        var isTooOld = kind == DiskFileKind.Superblock && _rare.Below(2) == 0;
+        var version = isTooOld ? FormatVersion.First - 1 : member.Settings.NewestFormat + 1;
         switch (_rare.Below(16))
         {
             case < 2:

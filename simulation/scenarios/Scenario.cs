@@ -251,6 +251,12 @@ internal sealed record Scenario
         return null;
     }
 
+    /// <summary>
+    /// The format version of the newest release. Members run the release that ships, unless the scenario has an upgrade. The release that
+    /// ships is then the previous one.
+    /// </summary>
+    public uint NewestFormat => Has(FaultKind.Downgrade) ? FormatVersion.ForTests : FormatVersion.Newest;
+
     /// <summary>Returns the settings of a server. A spare knows the members and itself, but the members do not know it.</summary>
     /// <param name="id">The server.</param>
     /// <param name="common">The settings of all members, or null for <see cref="Settings"/>.</param>

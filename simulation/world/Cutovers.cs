@@ -130,7 +130,7 @@ internal sealed class Cutovers(World world) : IEventTarget
 
     private BackupReader Read(byte[] backup)
     {
-        var reader = new BackupReader();
+        var reader = new BackupReader(FormatVersion.ForTests);
         for (int at = 0, part; reader.Wanted > 0; at += part)
             reader.Give(backup.AsSpan(at, part = Math.Min(reader.Wanted, backup.Length - at)));
         if (reader.Refusal is { } refusal)

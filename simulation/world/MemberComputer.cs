@@ -59,7 +59,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     public Limits Limits { get; private set; }
 
     /// <summary>Whether the current server is the previous release. It differs only in the newest format version that it knows.</summary>
-    public bool RunsPreviousRelease => Settings.NewestFormat < FormatVersion.Newest;
+    public bool RunsPreviousRelease { get; private set; }
 
     public FailpointSwitches Switches { get; }
 
@@ -139,7 +139,8 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         World.FaultAtlas.Starting(this);
         if (ProcessNumber == 1)
             (Settings, Limits) = (World.Scenario.SettingsOf(Id, World.Scenario.NextSettings), World.Scenario.NextLimits ?? Limits);
-        Settings = Settings with { NewestFormat = FormatVersion.Newest - (_downgrades > 0 ? 1u : 0) };
+        RunsPreviousRelease = _downgrades > 0;
+        Settings = Settings with { NewestFormat = RunsPreviousRelease ? FormatVersion.Newest : World.Scenario.NewestFormat };
         Settings = World.Orchestrator?.Configure(this) ?? Settings;
         var limits = Limits with { FirstSequenceNumber = World.Scenario.FirstSequenceNumber };
         Follower?.Import();

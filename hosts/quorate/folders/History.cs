@@ -111,7 +111,7 @@ internal static class History
     {
         CommandKind.ExpireSession => $"  session {change.Session} expired",
         CommandKind.CloseSession => $"  session {change.Session} was closed",
-        CommandKind.DeleteUnused or CommandKind.DeleteContainer => "  by the server",
+        CommandKind.DeleteUnused => "  by the server",
         _ when change.Session != SessionId.None => $"  by session {change.Session}",
         _ => "",
     };

@@ -25,7 +25,7 @@ internal readonly ref struct HandshakeRecord(ReadOnlySpan<byte> bytes)
     public const int PrefixLength = 8;
 
     private const int VersionAt = 6, KindAt = 8, FaultAt = 9, FromAt = 10, ToAt = 11, FlagsAt = 12, RunAt = 16, PayloadAt = 32;
-    private const ushort Version = 4;
+    private const ushort Version = 5;
     private const byte HasSecretFlag = 1;
 
     private readonly ReadOnlySpan<byte> _bytes = bytes;

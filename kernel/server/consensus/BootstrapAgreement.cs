@@ -9,35 +9,28 @@ namespace Quorate.Kernel.Consensus;
 /// <param name="HoldsImage">Whether the initial state lies on this member's disk. If not, the member has promised to wait for it.</param>
 internal readonly record struct BootstrapStatus(LogPosition Image, bool HoldsImage)
 {
-    /// <summary>The length in bytes of a status that is not <see cref="Empty"/>.</summary>
     public const int Length = 21;
 
     /// <summary>The status of an empty disk without an initial state.</summary>
     public static BootstrapStatus Empty => default;
 
-    /// <summary>Writes the status into the body of a hello message. <see cref="Empty"/> takes no bytes.</summary>
-    public ReadOnlySpan<byte> Write(Span<byte> into)
+    public void Write(ref FieldWriter fields)
     {
-        if (this == Empty)
-            return [];
-        var fields = new FieldWriter(into);
         fields.Byte(HoldsImage ? (byte)1 : (byte)0);
         fields.Position(Image);
-        return into[..fields.Length];
     }
 
-    /// <summary>Reads a status from a hello message. Returns false if the length is wrong.</summary>
-    public static bool TryRead(ReadOnlySpan<byte> body, out BootstrapStatus status)
-    {
-        status = Empty;
-        if (body.Length == Length)
-        {
-            var fields = new FieldReader(body);
-            var holdsIt = fields.Byte() == 1;
-            status = new(fields.Position(), holdsIt);
-        }
-        return body.Length is 0 or Length;
-    }
+    public static BootstrapStatus Read(ref FieldReader fields) => new(HoldsImage: fields.Byte() == 1, Image: fields.Position());
+}
+
+/// <summary>The hello message of a member that belongs to no ensemble, as a view over its bytes.</summary>
+internal readonly ref struct BootstrapHello
+{
+    /// <summary>The newest format version that its program supports.</summary>
+    public required uint NewestFormat { get; init; }
+    public required BootstrapStatus Status { get; init; }
+    /// <summary>The ids and roles of the members with which it would start an ensemble.</summary>
+    public required ReadOnlySpan<byte> Members { get; init; }
 }
 
 /// <summary>
@@ -64,16 +57,21 @@ internal sealed class BootstrapAgreement(IReadOnlyList<EnsembleMember> configure
     private readonly uint[] _formats = new uint[byte.MaxValue + 1];
 
     /// <summary>The longest hello message of a member that belongs to no ensemble, in bytes.</summary>
-    public const int HelloBytesMax = 1 + 2 * byte.MaxValue + BootstrapStatus.Length;
+    public const int HelloBytesMax = HelloHeaderBytes + 2 * byte.MaxValue;
+
+    private const int HelloHeaderBytes = sizeof(uint) + BootstrapStatus.Length;
 
     private readonly byte[] _configuredMembers = RosterOf(configured);
 
     /// <summary>The status of this member. It must be durable.</summary>
     public BootstrapStatus OwnStatus { get; set; }
 
-    /// <summary>Records the birth id and the status of a configured member.</summary>
-    public void SetStatus(ServerId member, ulong itsBirth, in BootstrapStatus status) =>
-        (_births[member.Value], _statuses[member.Value]) = (itsBirth, status);
+    /// <summary>Records the birth id and the hello message of a configured member.</summary>
+    public void Record(ServerId member, ulong itsBirth, in BootstrapHello hello) =>
+        (_births[member.Value], _statuses[member.Value], _formats[member.Value]) = (itsBirth, hello.Status, hello.NewestFormat);
+
+    /// <summary>Forgets what a member has reported.</summary>
+    public void Forget(ServerId member) => Record(member, 0, default);
 
     /// <summary>Whether every configured member has reported the same initial state, or none, and one of them holds it.</summary>
     public bool IsComplete
@@ -113,15 +111,6 @@ internal sealed class BootstrapAgreement(IReadOnlyList<EnsembleMember> configure
         }
     }
 
-    /// <summary>
-    /// Encodes the newest format version that a server supports for the header of its hello message. A server without an ensemble has no
-    /// term, so the field is free. Programs of the first version send 0 there, and refuse a longer body.
-    /// </summary>
-    public static Term OfferOf(uint newestFormat) => new(newestFormat - FormatVersion.First);
-
-    /// <summary>Records the newest format version that a configured member supports, encoded by <see cref="OfferOf"/>.</summary>
-    public void SetOffer(ServerId member, Term offer) => _formats[member.Value] = FormatVersion.First + offer.Value;
-
     /// <summary>Returns the newest format version that all configured members support, given that of this member.</summary>
     public uint CommonFormat(uint newest)
     {
@@ -141,26 +130,27 @@ internal sealed class BootstrapAgreement(IReadOnlyList<EnsembleMember> configure
     }
 
     /// <summary>
-    /// Writes the hello message of a member that belongs to no ensemble: the number of configured members (1 byte), for each its id and its
-    /// role (1 byte each; 1 is a voter, 2 an observer; ascending by id), and the status.
+    /// Writes the hello message of a member that belongs to no ensemble: the newest format version that it supports (4 bytes), its status,
+    /// and the id and the role of each configured member (1 byte each; 1 is a voter, 2 an observer; ascending by id).
     /// </summary>
-    public ReadOnlySpan<byte> WriteHello(Span<byte> into)
+    public ReadOnlySpan<byte> WriteHello(Span<byte> into, uint newestFormat)
     {
-        into[0] = (byte)(_configuredMembers.Length / 2);
-        _configuredMembers.CopyTo(into[1..]);
-        var word = OwnStatus.Write(into[(1 + _configuredMembers.Length)..]);
-        return into[..(1 + _configuredMembers.Length + word.Length)];
+        var fields = new FieldWriter(into);
+        fields.UInt(newestFormat);
+        OwnStatus.Write(ref fields);
+        fields.Bytes(_configuredMembers);
+        return into[..fields.Length];
     }
 
     /// <summary>Reads a message written by <see cref="WriteHello"/>. Returns false if it is malformed.</summary>
-    public static bool TryRead(ReadOnlySpan<byte> body, out ReadOnlySpan<byte> configuredMembers, out BootstrapStatus status)
+    public static bool TryRead(ReadOnlySpan<byte> body, out BootstrapHello hello)
     {
-        configuredMembers = [];
-        status = BootstrapStatus.Empty;
-        if (body.IsEmpty || body.Length < 1 + 2 * body[0])
+        hello = default;
+        if (body.Length < HelloHeaderBytes)
             return false;
-        configuredMembers = body.Slice(1, 2 * body[0]);
-        return BootstrapStatus.TryRead(body[(1 + configuredMembers.Length)..], out status);
+        var fields = new FieldReader(body);
+        hello = new() { NewestFormat = fields.UInt(), Status = BootstrapStatus.Read(ref fields), Members = body[HelloHeaderBytes..] };
+        return hello.NewestFormat >= FormatVersion.First;
     }
 
     /// <summary>

@@ -28,9 +28,7 @@ internal enum AnswerFlags : byte
 /// <summary>The body of a follower's answer to appends and heartbeats. It has the present state, so one covers a whole batch.</summary>
 internal readonly record struct FollowerAnswer
 {
-    public const int Bytes = 1 + HeldEntry.Bytes + 8 + 8 + 8 + 20 + 8 + 16 + 8;
-
-    private const int PriorityShift = 5;   // in the byte of the flags, where programs without priorities send zeros and read nothing
+    public const int Bytes = 1 + 1 + HeldEntry.Bytes + 8 + 8 + 8 + 20 + 8 + 16 + 8;
 
     public AnswerFlags Flags { get; init; }
     /// <summary>The priority with which the member asks for the leadership.</summary>
@@ -61,7 +59,8 @@ internal readonly record struct FollowerAnswer
     public void Write(Span<byte> body)
     {
         var fields = new FieldWriter(body);
-        fields.Byte((byte)((int)Flags | Priority << PriorityShift));
+        fields.Byte((byte)Flags);
+        fields.Byte((byte)Priority);
         Held.Write(ref fields);
         fields.ULong(Received.Value);
         fields.ULong(Round);
@@ -76,11 +75,10 @@ internal readonly record struct FollowerAnswer
     public static FollowerAnswer Read(ReadOnlySpan<byte> body)
     {
         var fields = new FieldReader(body);
-        var flags = fields.Byte();
         return new()
         {
-            Flags = (AnswerFlags)(flags % (1 << PriorityShift)),
-            Priority = flags >> PriorityShift,
+            Flags = (AnswerFlags)fields.Byte(),
+            Priority = fields.Byte(),
             Held = HeldEntry.Read(ref fields),
             Received = new(fields.ULong()),
             Round = fields.ULong(),

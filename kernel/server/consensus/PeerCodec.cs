@@ -4,8 +4,8 @@ namespace Quorate.Kernel.Consensus;
 
 /// <summary>Encodes and decodes frames between members. All integers are little-endian.</summary>
 /// <remarks>
-/// Header: format version less 1 (1 byte), kind (1), CRC-32C of everything else (4), ensemble id (8), the sender's birth id (8), its term
-/// (4). The checksum detects the rare errors that TCP does not. It does not authenticate: that is done by the transport.
+/// Header: format version (1 byte), kind (1), CRC-32C of everything else (4), ensemble id (8), the sender's birth id (8), its term (4).
+/// The checksum detects the rare errors that TCP does not. It does not authenticate: that is done by the transport.
 /// </remarks>
 internal static class PeerCodec
 {
@@ -17,8 +17,9 @@ internal static class PeerCodec
     public static bool TryRead(ReadOnlySpan<byte> frame, out PeerMessage message)
     {
         message = default;
-        if (frame.Length < HeaderBytes || FormatOf(frame) is < FormatVersion.First or > FormatVersion.Newest
-            || BinaryPrimitives.ReadUInt32LittleEndian(frame[ChecksumAt..]) != Checksum(frame))
+        if (frame.Length < HeaderBytes || FormatOf(frame) is < FormatVersion.First or > FormatVersion.ForTests)
+            return false;
+        if (BinaryPrimitives.ReadUInt32LittleEndian(frame[ChecksumAt..]) != Checksum(frame))
             return false;
         var fields = new FieldReader(frame[SenderAt..]);
         message = new()
@@ -37,7 +38,7 @@ internal static class PeerCodec
     /// <summary>Writes the header of a frame whose body is complete.</summary>
     public static void Seal(Span<byte> frame, PeerKind kind, in PeerIdentity sender, Term term)
     {
-        (frame[0], frame[1]) = ((byte)(sender.Format - 1), (byte)kind);
+        (frame[0], frame[1]) = ((byte)sender.Format, (byte)kind);
         var fields = new FieldWriter(frame[SenderAt..]);
         fields.ULong(sender.Ensemble);
         fields.ULong(sender.Birth);
@@ -70,7 +71,7 @@ internal static class PeerCodec
         _ => false,
     };
 
-    private static uint FormatOf(ReadOnlySpan<byte> frame) => frame[0] + 1u;
+    private static uint FormatOf(ReadOnlySpan<byte> frame) => frame[0];
 
     private static uint Checksum(ReadOnlySpan<byte> frame) => Crc32C.Of(frame[SenderAt..], (uint)(frame[0] | frame[1] << 8));
 }

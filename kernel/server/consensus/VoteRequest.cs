@@ -9,10 +9,10 @@ namespace Quorate.Kernel.Consensus;
 /// <param name="Forced">
 /// Whether a leader requested this election itself. The receiver then grants its vote even if it has heard the leader recently.
 /// </param>
-/// <param name="Priority">The candidate's priority in a pre-vote, where programs without priorities ignore its byte; otherwise 0.</param>
+/// <param name="Priority">The candidate's priority in a pre-vote; otherwise 0.</param>
 internal readonly record struct VoteRequest(Term Term, LogIndex LastIndex, Term LastTerm, bool Forced, int Priority = 0)
 {
-    public const int Bytes = 17;
+    public const int Bytes = 18;
 
     public void Write(Span<byte> body)
     {
@@ -20,13 +20,14 @@ internal readonly record struct VoteRequest(Term Term, LogIndex LastIndex, Term 
         fields.UInt(Term.Value);
         fields.ULong(LastIndex.Value);
         fields.UInt(LastTerm.Value);
-        fields.Byte((byte)((Forced ? 1 : 0) | Priority << 1));
+        fields.Byte(Forced ? (byte)1 : (byte)0);
+        fields.Byte((byte)Priority);
     }
 
     public static VoteRequest Read(ReadOnlySpan<byte> body)
     {
         var fields = new FieldReader(body);
-        return new(new(fields.UInt()), new(fields.ULong()), new(fields.UInt()), (body[Bytes - 1] & 1) != 0, body[Bytes - 1] >> 1);
+        return new(new(fields.UInt()), new(fields.ULong()), new(fields.UInt()), fields.Byte() != 0, fields.Byte());
     }
 }
 

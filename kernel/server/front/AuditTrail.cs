@@ -41,7 +41,7 @@ internal sealed class AuditTrail(ITrace trace)
             Written(command, outcome, reply);
         else if (isOwn && command.Kind == CommandKind.ExpireSession)
             Report(server, OpCode.CloseSession, default, outcome.Error);
-        var isCleaning = command.Kind is CommandKind.DeleteUnused or CommandKind.DeleteContainer;
+        var isCleaning = command.Kind == CommandKind.DeleteUnused;
         if (isOwn && (isCleaning || command.Kind is CommandKind.CloseSession or CommandKind.ExpireSession))
             for (var i = 0; i < changes.Count; i++)
                 Report(server, OpCode.Delete, machine.Tree.PathAt(changes[i].Path), ErrorCode.Ok);

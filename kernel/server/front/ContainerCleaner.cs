@@ -109,7 +109,7 @@ internal sealed class ContainerCleaner(Settings settings, Limits limits, Tree tr
     /// <summary>Learns from an entry that this leader has applied.</summary>
     public void Applied(CommandKind kind, ErrorCode error, Changes changes)
     {
-        if (kind is CommandKind.DeleteUnused or CommandKind.DeleteContainer)
+        if (kind == CommandKind.DeleteUnused)
             DeletionApplied(changes);
         else
             WriteApplied(error, changes);

@@ -19,8 +19,10 @@ internal enum CommandKind : byte
     ExpireSession = 6,
     /// <summary>A client's write, numbered by the session. The body is the unchanged request record.</summary>
     Write = 7,
-    /// <summary>What format version 5 has in place of <see cref="DeleteUnused"/>. The body is the path.</summary>
-    DeleteContainer = 8,
+    /// <summary>
+    /// Deletes an empty container or an expired TTL znode; proposed by the leader. The body is an <see cref="UnusedZnode"/>.
+    /// </summary>
+    DeleteUnused = 8,
     /// <summary>
     /// Records for later leaders how long a session has been silent (docs/design.md#silence-in-the-log). The body has the time in
     /// milliseconds. Takes no zxid.
@@ -38,15 +40,10 @@ internal enum CommandKind : byte
     /// <summary>Stops all changes of znodes and sessions for good, before an export. Takes no zxid.</summary>
     StopWrites = 13,
     /// <summary>
-    /// Deletes an empty container or an expired TTL znode; proposed by the leader. The body is an <see cref="UnusedZnode"/>. Since format
-    /// version 6.
-    /// </summary>
-    DeleteUnused = 14,
-    /// <summary>
     /// Records a silence as <see cref="Silent"/> does, and that the leader has postponed the expiry of the session once more
     /// (docs/design.md#postponed-expiry). Takes no zxid.
     /// </summary>
-    Postponed = 15,
+    Postponed = 14,
 }
 
 /// <summary>
@@ -68,14 +65,12 @@ internal enum ReplicatedSettings : ushort
     Reconfig = 8,
     /// <summary>Whether ACLs may have x509 entries, because the server has a secure port.</summary>
     X509 = 16,
-    /// <summary>Whether the initial access control list of the root lets only the super user write.</summary>
+    /// <summary>Whether only the super user may write to the root with its initial ACL, and to /zookeeper and the znodes below it.</summary>
     ClosedRoot = 32,
     /// <summary>Whether ACLs may have sasl entries, because clients can authenticate with SASL.</summary>
     Sasl = 64,
-    /// <summary>Whether only the super user may change /zookeeper and the znodes below it. Since format version 6.</summary>
-    ClosedSystemNodes = 128,
-    /// <summary>Whether new sessions get the password that ZooKeeper would give them. Since format version 6.</summary>
-    Probation = 256,
+    /// <summary>Whether new sessions get the password that ZooKeeper would give them.</summary>
+    Probation = 128,
 }
 
 /// <summary>A run of a member: the birth id of its disk, and the number of its starts on that disk.</summary>

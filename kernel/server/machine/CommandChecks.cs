@@ -17,8 +17,8 @@ internal static class CommandChecks
             return false;
         return command.Kind switch
         {
-            CommandKind.Open or CommandKind.CloseSession or CommandKind.ExpireSession or CommandKind.DeleteContainer
-                or CommandKind.Touched or CommandKind.StopWrites => true,
+            CommandKind.Open or CommandKind.CloseSession or CommandKind.ExpireSession or CommandKind.Touched
+                or CommandKind.StopWrites => true,
             CommandKind.DeleteUnused => command.Body.Length > UnusedZnode.HeaderLength,
             CommandKind.Imported => ZooKeeperReplay.CanApply(command.Body),
             CommandKind.Limits => command.Body.Length == ReplicatedLimits.Length,

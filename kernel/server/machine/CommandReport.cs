@@ -35,7 +35,6 @@ internal sealed record CommandReport(
 
     private static string PathOf(in Command command) => command.Kind switch
     {
-        CommandKind.DeleteContainer => Encoding.UTF8.GetString(command.Body),
         CommandKind.DeleteUnused => Encoding.UTF8.GetString(UnusedZnode.Read(command.Body).Path),
         CommandKind.Write when command.Op == OpCode.Multi => Operations(command.Body),
         CommandKind.Write => FirstBuffer(command.Body),

@@ -119,7 +119,7 @@ internal sealed partial class Machine
         StoreLimits(ReplicatedLimits.Read(record[28..]));
     }
 
-    /// <remarks>Only a postponed session has the last byte, so format version 5, which postpones none, keeps its layout.</remarks>
+    /// <remarks>Only a postponed session has the last byte. Backups have this layout too, so a change must keep reading it.</remarks>
     private static void WriteSession(ISnapshotSink sink, in Session session)
     {
         var isPostponed = session.Postponements > 0;

@@ -5,24 +5,17 @@ namespace Quorate.Kernel.Machines;
 /// <summary>The deletion of empty containers and expired TTL znodes.</summary>
 internal sealed partial class Machine
 {
-    /// <summary>Deletes the znode that the container cleaner found, unless it was replaced or has got data to keep since then.</summary>
+    /// <summary>
+    /// Deletes the znode that the container cleaner found, unless it was replaced or has got data or children since then, or the entry's
+    /// time does not permit it.
+    /// </summary>
     private Outcome DeleteUnused(WallTime time, UnusedZnode unused, Changes changes)
     {
+        var zxid = TakeZxid();
         var slot = Tree.Find(unused.Path);
         if (slot == Tree.None || Tree.CzxidOf(slot) != unused.Czxid)
-            return new(ApplyStatus.Applied, ErrorCode.NoNode, TakeZxid(), SessionId.None, 0, default);
-        if (ContainerRules.KeepsData(Tree, slot))
-            return new(ApplyStatus.Applied, ErrorCode.NotEmpty, TakeZxid(), SessionId.None, 0, default);
-        return DeleteContainer(time, slot, changes);
-    }
-
-    /// <summary>Deletes a container or a TTL znode, if it has no children and the entry's time still permits it.</summary>
-    private Outcome DeleteContainer(WallTime time, int slot, Changes changes)
-    {
-        var zxid = TakeZxid();
-        if (slot == Tree.None)
             return new(ApplyStatus.Applied, ErrorCode.NoNode, zxid, SessionId.None, 0, default);
-        if (!ContainerRules.MayDelete(Tree, slot, time))
+        if (ContainerRules.KeepsData(Tree, slot) || !ContainerRules.MayDelete(Tree, slot, time))
             return new(ApplyStatus.Applied, ErrorCode.NotEmpty, zxid, SessionId.None, 0, default);
         Tree.Begin();
         Remove(slot, zxid, changes);

@@ -296,9 +296,14 @@ internal sealed partial class Machine
         && (!IsForSuperUser(requester, slot, permission) || Access.IsSuper(Tree.Acls, requester.Identities));
 
     /// <summary>The ACLs in /zookeeper do not count in a closed ensemble: every client could set them before it was closed.</summary>
-    private bool IsForSuperUser(in RequestContext requester, int slot, Permissions permission) => slot == Tree.Root
-        ? requester.Has(ReplicatedSettings.ClosedRoot) && Tree.AclOf(slot) == AclTable.OpenToAll
-        : requester.Has(ReplicatedSettings.ClosedSystemNodes) && permission != Permissions.Read && SystemNodes.Contains(Tree.PathOf(slot));
+    private bool IsForSuperUser(in RequestContext requester, int slot, Permissions permission)
+    {
+        if (!requester.Has(ReplicatedSettings.ClosedRoot))
+            return false;
+        if (slot == Tree.Root)
+            return Tree.AclOf(slot) == AclTable.OpenToAll;
+        return permission != Permissions.Read && SystemNodes.Contains(Tree.PathOf(slot));
+    }
 
     private static AclList ReadList(ReadOnlySpan<byte> bytes)
     {

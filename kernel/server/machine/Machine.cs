@@ -98,7 +98,6 @@ internal sealed partial class Machine
             CommandKind.Touched => Silence(command),
             CommandKind.Postponed => Postpone(command),
             CommandKind.Membership => SetMembership(entry.Time, command, changes),
-            CommandKind.DeleteContainer => DeleteContainer(entry.Time, Tree.Find(command.Body), changes),
             CommandKind.DeleteUnused => DeleteUnused(entry.Time, UnusedZnode.Read(command.Body), changes),
             _ => throw new BrokenInvariantException($"entry {entry.Index} has the unknown kind {command.Kind}"),
         };

@@ -78,7 +78,7 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
     private void SendHello(ServerId to, Effects effects)
     {
         addresses.Ask(to, effects);
-        Span<byte> status = stackalloc byte[BootstrapAgreement.HelloBytesMax];
+        Span<byte> body = stackalloc byte[BootstrapAgreement.HelloBytesMax];
         if (context.IsInEnsemble)
         {
             context.PeerBody.Clear();
@@ -88,8 +88,8 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
         }
         else if (context.HardState.IsDurable(HardStateChange.Start))
             effects.Send(to, PeerCodec.Write(
-                effects, PeerKind.Hello, new(0, context.HardState.State.Birth), BootstrapAgreement.OfferOf(_settings.NewestFormat),
-                _agreement!.WriteHello(status)));
+                effects, PeerKind.Hello, new(0, context.HardState.State.Birth), term: default,
+                _agreement!.WriteHello(body, _settings.NewestFormat)));
     }
 
     /// <summary>
@@ -111,7 +111,7 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
     {
         nonMembers.Forget(peer);
         (_obstacles[peer.Value], context.HasInitialState[peer.Value]) = (null, false);
-        _agreement?.SetStatus(peer, 0, BootstrapStatus.Empty);   // that server may be wiped now, or may have had a wrong id
+        _agreement?.Forget(peer);   // that server may be wiped now, or may have had a wrong id
         if (context.IsInEnsemble)
             _raft.Linked(peer, isUp, context.Now);
         if (isUp)
@@ -149,7 +149,7 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
             if (message.Sender.Ensemble == 0)
             {
                 context.HasInitialState[from.Value] =
-                    BootstrapAgreement.TryRead(message.Body, out _, out var its) && its != BootstrapStatus.Empty;
+                    BootstrapAgreement.TryRead(message.Body, out var hello) && hello.Status != BootstrapStatus.Empty;
                 SendHello(from, effects);
                 nonMembers.OfferToJoin(from, message.Sender.Birth, effects);
             }
@@ -162,9 +162,8 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
         _obstacles[from.Value] = null;
         if (message.Sender.Ensemble == 0)
         {
-            _agreement!.SetOffer(from, message.Term);
-            if (_settings.MayFoundEnsemble && BootstrapAgreement.TryRead(message.Body, out var configuredMembers, out var status))
-                BootstrapStatusReceived(from, message.Sender.Birth, configuredMembers, status, effects);
+            if (_settings.MayFoundEnsemble && BootstrapAgreement.TryRead(message.Body, out var hello))
+                BootstrapHelloReceived(from, message.Sender.Birth, hello, effects);
         }
         else if (message.Body.Length >= sizeof(ulong) && Membership.TryDecode(message.Body[sizeof(ulong)..], out var membership))
         {
@@ -196,15 +195,15 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
     private bool MayJoin(ulong ensemble, Membership membership) =>
         _agreement!.OwnStatus == BootstrapStatus.Empty || BootstrapAgreement.IdOf(membership) == ensemble;
 
-    private void BootstrapStatusReceived(
-        ServerId from, ulong birth, ReadOnlySpan<byte> configuredMembers, in BootstrapStatus status, Effects effects)
+    private void BootstrapHelloReceived(ServerId from, ulong birth, in BootstrapHello hello, Effects effects)
     {
-        if (!_agreement!.HasSameMembers(configuredMembers))
+        if (!_agreement!.HasSameMembers(hello.Members))
         {
             Contradict(from);
             return;
         }
-        _agreement.SetStatus(from, birth, status);
+        _agreement.Record(from, birth, hello);
+        var status = hello.Status;
         if (status.Image != LogPosition.Start && _agreement.OwnStatus == BootstrapStatus.Empty)
             Promise(from, status.Image, effects);
         else if (_agreement.IsAbandoned)

@@ -5,14 +5,12 @@ namespace Quorate.Kernel.Members;
 
 /// <summary>Reports on the ensemble for operators. The members describe themselves when they are asked.</summary>
 /// <remarks>
-/// An answer has a header and the mode. If the query is not empty, a zero byte and the fields for upgrades follow. Programs of the first
-/// format version send empty queries, and never send these fields. Then come two lists of ids, each after its length (1 byte), and the
-/// report of the host. A program that does not know them ignores them.
+/// A query has no body. An answer has a header of fixed fields, then the mode and two lists of ids, each after its length (1 byte), and
+/// then the report of the host.
 /// </remarks>
 internal sealed class EnsembleReporter(ServerContext context, AdminView admin, NonMembers nonMembers, Bootstrap bootstrap)
 {
-    private const int HeaderBytes = 2 * sizeof(ulong) + sizeof(uint);
-    private const int UpgradeBytes = 1 + 2 * sizeof(uint) + sizeof(ulong);
+    private const int HeaderBytes = 3 * sizeof(ulong) + 3 * sizeof(uint);
     public const int HostReportBytesMax = 16 << 10;
 
     private readonly Raft _raft = context.Raft;
@@ -50,29 +48,24 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
     {
         _answers[id.Value] = null;
         if (context.IsLinked[id.Value])
-            context.SendPeer(id, PeerKind.StateQuery, [1], effects);
+            context.SendPeer(id, PeerKind.StateQuery, [], effects);
     }
 
     /// <summary>Sends the state of this member to another.</summary>
-    public void Answer(ServerId to, ReadOnlySpan<byte> query, Effects effects)
+    public void Answer(ServerId to, Effects effects)
     {
         var state = OwnState;
-        byte[] health = [(byte)state.Unlinked.Length, .. state.Unlinked, (byte)state.Behind.Length, .. state.Behind, .. state.HostReport];
-        var body = new byte[HeaderBytes + state.Mode.Length + UpgradeBytes + health.Length];
-        var fields = new FieldWriter(body);
+        Span<byte> header = stackalloc byte[HeaderBytes];
+        var fields = new FieldWriter(header);
         fields.ULong(state.Applied.Value);
         fields.ULong((ulong)state.DiskBytes);
         fields.UInt((uint)state.Connections);
-        fields.Bytes(Encoding.ASCII.GetBytes(state.Mode));
-        if (!query.IsEmpty)
-        {
-            fields.Byte(0);
-            fields.UInt(state.Format);
-            fields.UInt(state.NewestFormat);
-            fields.ULong(state.MembersHash);
-            fields.Bytes(health);
-        }
-        context.SendPeer(to, PeerKind.State, body.AsSpan(0, fields.Length), effects);
+        fields.UInt(state.Format);
+        fields.UInt(state.NewestFormat);
+        fields.ULong(state.MembersHash);
+        var mode = Encoding.ASCII.GetBytes(state.Mode);
+        byte[] body = [.. header, .. WithLength(mode), .. WithLength(state.Unlinked), .. WithLength(state.Behind), .. state.HostReport];
+        context.SendPeer(to, PeerKind.State, body, effects);
     }
 
     /// <summary>Processes the state of another member.</summary>
@@ -83,24 +76,25 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
         var fields = new FieldReader(body);
         var (applied, disk, connections) = (fields.ULong(), fields.ULong(), fields.UInt());
         var rest = body[HeaderBytes..];
-        var mode = fields.Bytes(rest.IndexOf((byte)0) is >= 0 and var end ? end : rest.Length);
-        var state = new MemberState(Encoding.ASCII.GetString(mode), new(applied), (int)connections, (long)disk);
-        if (rest.Length - mode.Length >= UpgradeBytes)
+        var mode = Encoding.ASCII.GetString(TakeWithLength(ref rest));
+        _answers[from.Value] = new(mode, new(applied), (int)connections, (long)disk)
         {
-            fields.Byte();
-            state = state with { Format = fields.UInt(), NewestFormat = fields.UInt(), MembersHash = fields.ULong() };
-            rest = rest[(mode.Length + UpgradeBytes)..];
-            state = state with { Unlinked = TakeIds(ref rest), Behind = TakeIds(ref rest) };
-            state = state with { HostReport = rest.Length <= HostReportBytesMax ? rest.ToArray() : [] };
-        }
-        _answers[from.Value] = state;
+            Format = fields.UInt(),
+            NewestFormat = fields.UInt(),
+            MembersHash = fields.ULong(),
+            Unlinked = TakeWithLength(ref rest),
+            Behind = TakeWithLength(ref rest),
+            HostReport = rest.Length <= HostReportBytesMax ? rest.ToArray() : [],
+        };
     }
 
-    private static byte[] TakeIds(ref ReadOnlySpan<byte> bytes)
+    private static byte[] WithLength(byte[] bytes) => [(byte)bytes.Length, .. bytes];
+
+    private static byte[] TakeWithLength(ref ReadOnlySpan<byte> bytes)
     {
-        var ids = !bytes.IsEmpty && bytes[0] < bytes.Length ? bytes.Slice(1, bytes[0]) : [];
-        bytes = bytes[Math.Min(bytes.Length, 1 + ids.Length)..];
-        return ids.ToArray();
+        var taken = !bytes.IsEmpty && bytes[0] < bytes.Length ? bytes.Slice(1, bytes[0]) : [];
+        bytes = bytes[Math.Min(bytes.Length, 1 + taken.Length)..];
+        return taken.ToArray();
     }
 
     private byte[] OtherMembers(Predicate<ServerId> matches) =>

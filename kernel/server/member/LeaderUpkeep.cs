@@ -1,6 +1,5 @@
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Machines;
-using Quorate.Kernel.Storage;
 using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel.Members;
@@ -122,8 +121,6 @@ internal sealed class LeaderUpkeep(ServerContext context, Proposer proposer)
     private Command DeletionOf(int slot)
     {
         var tree = context.Machine.Tree;
-        if (context.Format < FormatVersion.DeleteUnused)
-            return new() { Kind = CommandKind.DeleteContainer, Origin = context.Settings.Id, Body = tree.PathOf(slot) };
         _deletion.Clear();
         new UnusedZnode(tree.CzxidOf(slot), tree.PathOf(slot)).Write(_deletion);
         return new() { Kind = CommandKind.DeleteUnused, Origin = context.Settings.Id, Body = _deletion.Written };

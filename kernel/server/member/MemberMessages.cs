@@ -54,7 +54,7 @@ internal sealed class MemberMessages(
                 survey.AnswerReceived(from, message);
                 break;
             case PeerKind.StateQuery:
-                reporter.Answer(from, message.Body, effects);
+                reporter.Answer(from, effects);
                 break;
             case PeerKind.State:
                 reporter.AnswerReceived(from, message.Body);

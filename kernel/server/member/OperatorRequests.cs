@@ -56,7 +56,7 @@ internal sealed class OperatorRequests(
             case OperatorRequest.ExpireSession when _raft.IsEstablishedLeader && bytes.Length == sizeof(long):
                 upkeep.Expire(new(BinaryPrimitives.ReadInt64LittleEndian(bytes)));
                 break;
-            case OperatorRequest.StopWrites when context.FollowsAnother && context.Format >= Storage.FormatVersion.WayBack:
+            case OperatorRequest.StopWrites when context.FollowsAnother:
                 context.SendPeer(context.Followed.Leader, PeerKind.StopWrites, [], effects);
                 break;
             case OperatorRequest.StopWrites:

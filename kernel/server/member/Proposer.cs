@@ -1,7 +1,6 @@
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Fronts;
 using Quorate.Kernel.Machines;
-using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Members;
 
@@ -52,12 +51,9 @@ internal sealed class Proposer(
         (_settings.ExtendedTypes ? ReplicatedSettings.ExtendedTypes : 0) | (_settings.EnforceQuota ? ReplicatedSettings.EnforceQuota : 0) |
         (_settings.SkipAcl ? ReplicatedSettings.SkipAcl : 0) | (_settings.ReconfigEnabled ? ReplicatedSettings.Reconfig : 0) |
         (_settings.X509Enabled ? ReplicatedSettings.X509 : 0) | (_settings.ClosedRoot ? ReplicatedSettings.ClosedRoot : 0) |
-        (_settings.SaslEnabled ? ReplicatedSettings.Sasl : 0) |
-        (_settings.ClosedRoot && context.Format >= FormatVersion.ClosedSystemNodes ? ReplicatedSettings.ClosedSystemNodes : 0) |
-        (IsOnProbation ? ReplicatedSettings.Probation : 0);
+        (_settings.SaslEnabled ? ReplicatedSettings.Sasl : 0) | (IsOnProbation ? ReplicatedSettings.Probation : 0);
 
-    private bool IsOnProbation =>
-        (ulong)context.Now.Wall.Milliseconds < (ulong)_settings.ProbationEnd.Milliseconds && context.Format >= FormatVersion.WayBack;
+    private bool IsOnProbation => (ulong)context.Now.Wall.Milliseconds < (ulong)_settings.ProbationEnd.Milliseconds;
 
     private bool IsHeld => context.Now.Instant < HeldUntil;
 
@@ -106,7 +102,7 @@ internal sealed class Proposer(
     /// <summary>Appends the entry after which nothing changes, if this member leads and has room. The operator asks again.</summary>
     public void StopWrites()
     {
-        if (MayUpkeep(CommandCodec.HeaderLength) && context.Format >= FormatVersion.WayBack)
+        if (MayUpkeep(CommandCodec.HeaderLength))
             Propose(new() { Kind = CommandKind.StopWrites, Origin = _settings.Id });
     }
 

@@ -1,6 +1,5 @@
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Fronts;
-using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Members;
 
@@ -152,8 +151,6 @@ internal sealed class ReadIndex(ServerContext context)
                     _deferred.Add(report.Session);
                     break;
             }
-        if (_deferred.Count > 0 && context.Format < FormatVersion.DeferredTouches)
-            return;   // the member will report all of them again
         _reportsToAnswer.Enqueue(new(from, number, _raft.RequestReadIndex(), IndexToApply, _refused.ToArray(), _deferred.ToArray()));
     }
 

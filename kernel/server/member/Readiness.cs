@@ -34,7 +34,7 @@ internal sealed class Readiness(ServerContext context)
         if (WasReady || now < _asksAt || !context.FollowsAnother)
             return;
         _asksAt = now + context.Settings.ElectionTimeout;
-        context.SendPeer(_raft.Leader, PeerKind.StateQuery, [1], effects);
+        context.SendPeer(_raft.Leader, PeerKind.StateQuery, [], effects);
     }
 
     /// <summary>Ends the wait if the leader says that it lacks the same links.</summary>

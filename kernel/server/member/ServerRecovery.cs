@@ -31,7 +31,7 @@ internal sealed class ServerRecovery : IRecoverySink
         _context = context;
         (_settings, _raft, _trace, _random) = (context.Settings, context.Raft, context.Trace, context.Random);
         (_applier, _logWriter, _proposer, _bootstrap) = (applier, logWriter, proposer, bootstrap);
-        _recovery = new(context.Tickets, this);
+        _recovery = new(context.Tickets, this, _settings.NewestFormat);
         context.SetAside = _recovery.SetAside;
     }
 

@@ -1,5 +1,4 @@
 using Quorate.Kernel.Consensus;
-using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Members;
 
@@ -15,7 +14,7 @@ internal sealed class WaitingClients(ServerContext context)
     private Instant _reportAt = Instant.Origin;
     private bool _areHere;
 
-    private bool MayPostpone => context.IsRecovered && context.IsInEnsemble && context.Format >= FormatVersion.PostponedExpiry;
+    private bool MayPostpone => context.IsRecovered && context.IsInEnsemble;
 
     /// <summary>Records that the host begins or ceases to keep clients waiting.</summary>
     public void Changed(bool areHere)

@@ -82,10 +82,10 @@ internal sealed record BackupHeader
     }
 
     /// <summary>Reads the header of an untrusted file.</summary>
-    public static BlockCondition Read(ReadOnlySpan<byte> block, out BackupHeader? header)
+    public static BlockCondition Read(ReadOnlySpan<byte> block, uint newestFormat, out BackupHeader? header)
     {
         header = null;
-        var condition = SealedBlock.Read(block, Magic, out var payload, FixedBytes);
+        var condition = SealedBlock.Read(block, Magic, out var payload, FixedBytes, newestFormat);
         if (condition != BlockCondition.Valid)
             return condition;
         var fields = new FieldReader(payload);

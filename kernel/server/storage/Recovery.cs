@@ -44,7 +44,7 @@ internal sealed record RecoveredFolder(
 /// under repair until it is complete, however often it restarts (docs/design.md#damaged-members).
 /// </para>
 /// </remarks>
-internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink)
+internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, uint newestFormat = FormatVersion.Newest)
 {
     private enum Step : byte
     {
@@ -215,8 +215,8 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink)
 
     private void ReadSuperblock(ReadOnlySpan<byte> file, Effects effects)
     {
-        var a = SuperblockImage.Read(file, 0, out var first);
-        var b = SuperblockImage.Read(file, 1, out var second);
+        var a = SuperblockImage.Read(file, 0, out var first, newestFormat);
+        var b = SuperblockImage.Read(file, 1, out var second, newestFormat);
         foreach (var refused in (ReadOnlySpan<BlockCondition>)[BlockCondition.Newer, BlockCondition.Older])
             if (a == refused || b == refused)
             {

@@ -51,7 +51,9 @@ internal static class SealedBlock
     }
 
     /// <summary>Checks a block, and returns its payload if it is valid. A payload that is too short counts as damage.</summary>
-    public static BlockCondition Read(ReadOnlySpan<byte> block, ulong magic, out ReadOnlySpan<byte> payload, int payloadBytesMin = 0)
+    public static BlockCondition Read(
+        ReadOnlySpan<byte> block, ulong magic, out ReadOnlySpan<byte> payload, int payloadBytesMin = 0,
+        uint newestFormat = FormatVersion.Newest)
     {
         payload = default;
         if (!block.ContainsAnyExcept((byte)0))
@@ -62,7 +64,7 @@ internal static class SealedBlock
         if (length < 0 || length > block.Length - PrefixBytes
             || BinaryPrimitives.ReadUInt32LittleEndian(block[ChecksumAt..]) != Checksum(block, length))
             return BlockCondition.Damaged;
-        if (VersionOf(block) > FormatVersion.Newest)
+        if (VersionOf(block) > newestFormat)
             return BlockCondition.Newer;
         payload = block.Slice(PrefixBytes, length);
         return length < payloadBytesMin ? BlockCondition.Damaged : BlockCondition.Valid;

@@ -156,10 +156,11 @@ internal sealed record SuperblockImage(int Slot, ulong Generation, SuperblockSta
     }
 
     /// <summary>Reads a slot. The file may be too short.</summary>
-    public static BlockCondition Read(ReadOnlySpan<byte> file, int slot, out SuperblockImage? image)
+    public static BlockCondition Read(
+        ReadOnlySpan<byte> file, int slot, out SuperblockImage? image, uint newestFormat = FormatVersion.Newest)
     {
         image = null;
-        var condition = SealedBlock.Read(Bytes(file, slot), Magic, out var payload);
+        var condition = SealedBlock.Read(Bytes(file, slot), Magic, out var payload, newestFormat: newestFormat);
         if (condition != BlockCondition.Valid)
             return condition;
         var format = SealedBlock.VersionOf(Bytes(file, slot));

@@ -9,7 +9,7 @@ namespace Quorate.Kernel;
 /// Does no I/O: <see cref="Wanted"/> is the number of bytes needed next, and <see cref="Give"/> takes them. Fewer bytes mean the end of the
 /// file. Lengths are verified by a checksum before memory is reserved for them.
 /// </remarks>
-internal sealed class BackupReader
+internal sealed class BackupReader(uint newestFormat = FormatVersion.Newest)
 {
     private enum Part : byte
     {
@@ -64,7 +64,7 @@ internal sealed class BackupReader
 
     private void TakeHeader(ReadOnlySpan<byte> bytes)
     {
-        switch (BackupHeader.Read(bytes, out _header))
+        switch (BackupHeader.Read(bytes, newestFormat, out _header))
         {
             case BlockCondition.Valid:
                 _checks = new(_header!.Snapshot.Number, _state);
@@ -132,7 +132,7 @@ internal sealed class BackupReader
     }
 
     private void RefuseNewer(uint version) =>
-        Say($"the backup has format version {version}, and this program reads up to {FormatVersion.Newest}. Use a newer version.");
+        Say($"the backup has format version {version}, and this program reads up to {newestFormat}. Use a newer version.");
 
     private void Refuse(string what) => Say($"{what}. {AnotherCopy}");
 

@@ -71,7 +71,6 @@ internal sealed class CommittedEntry
             },
             Path = command.Kind switch
             {
-                CommandKind.DeleteContainer => RequestReader.Text(command.Body),
                 CommandKind.DeleteUnused => RequestReader.Text(UnusedZnode.Read(command.Body).Path),
                 _ => "",
             },

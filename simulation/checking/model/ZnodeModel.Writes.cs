@@ -17,7 +17,7 @@ internal sealed partial class ZnodeModel
 
         public bool May(string path, Znode znode, Permissions permission) =>
             (path == PathRules.Root && znode.Acl == Acl.Open && Has(ReplicatedSettings.ClosedRoot))
-            || (Has(ReplicatedSettings.ClosedSystemNodes) && permission != Permissions.Read
+            || (Has(ReplicatedSettings.ClosedRoot) && permission != Permissions.Read
                 && (path + "/").StartsWith("/zookeeper/", StringComparison.Ordinal))
                 ? Entry.ProvenIdentities.Any(static proof => proof.Scheme == "super")
                 : AccessRules.Allows(znode.Acl, permission, Entry.ProvenIdentities, Has(ReplicatedSettings.SkipAcl));

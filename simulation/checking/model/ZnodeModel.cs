@@ -98,7 +98,7 @@ internal sealed partial class ZnodeModel
                 return new(ErrorCode.NoNode, Take());
             case CommandKind.DeleteUnused when Current(entry.Path)!.IsKeptContainer:
                 return new(ErrorCode.NotEmpty, Take());
-            case CommandKind.DeleteUnused or CommandKind.DeleteContainer:
+            case CommandKind.DeleteUnused:
                 return DeleteContainer(entry.Path, entry.Time, Take());
             case CommandKind.Write or CommandKind.CloseSession:
                 return IsNext(entry, out var refusal) ? Perform(entry, Take()) : refusal;

@@ -1,142 +1,156 @@
 using System.Text;
+using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 using Quorate.Kernel.Storage;
-using Quorate.Tests.Packages;
+using Quorate.Tests.Hosts;
 
 namespace Quorate.Tests.Processes;
 
-/// <summary>The members are upgraded one after the other, and can return to the previous release until the commit.</summary>
-[Collection("builds")]
+/// <summary>
+/// The members are upgraded one after the other, and can return to the previous release until the commit. They run in this process,
+/// because only tests can give a server a second format version. The commands run as processes.
+/// </summary>
 [Slow]
-public sealed class RollingUpgradeTests
+public sealed class RollingUpgradeTests : IAsyncDisposable
 {
     private const int Timeout = 60_000;
-    private const uint Old = PreviousRelease.Format, New = FormatVersion.Newest;
+    private const uint Old = FormatVersion.Newest, New = FormatVersion.ForTests;
     private const string Unreadable = "sent a frame that this version cannot read";
 
     /// <summary>Each member writes a snapshot after each round, so that both releases also read the snapshots of the other.</summary>
     private const int WritesPerRound = 60;
 
+    private static readonly int[] Ids = [1, 2, 3];
+
+    private readonly Dictionary<int, uint> _releases = Ids.ToDictionary(static id => id, static _ => Old);
+    private readonly ConfiguredMembers _members;
     private int _rounds;
+
+    public RollingUpgradeTests() => _members = new()
+    {
+        Adjust = options => options with
+        {
+            Settings = options.Settings with
+            {
+                NewestFormat = _releases[options.Settings.Id.Value],
+                SnapshotEveryEntries = 50,
+                MaxSessionTimeout = TimeSpan.FromMilliseconds(Timeout),
+            },
+        },
+    };
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public ValueTask DisposeAsync() => _members.DisposeAsync();
 
     [Fact(Timeout = 900_000)]
     public async Task Members_of_two_releases_work_together_and_the_upgrade_can_be_taken_back_until_it_is_committed()
     {
-        var cancel = TestContext.Current.CancellationToken;
-        var previous = await PreviousRelease.Build(cancel);
-        await using var trio = Trio.OfQuorate(("snapCount", "50"));
-        var present = ((QuorateProcess)trio.Members[0]).Program;
-        foreach (var member in trio.Members)
-            ((QuorateProcess)member).Program = previous;
-        await trio.Start(cancel);
-        await WriteThroughAll(trio, cancel);
-        var servers = string.Join(',', trio.Members.Select(static member => member.Endpoint));
+        await _members.StartThree();
+        await WriteThroughAll();
+        var servers = string.Join(',', Ids.Select(id => $"127.0.0.1:{_members.Clients[id]}"));
         await using var owner = await ZooClient.ConnectAsync(
-            new ZooClientOptions { ConnectionString = servers, SessionTimeout = TimeSpan.FromMilliseconds(Timeout) }, cancel);
-        await owner.CreateAsync("/session", kind: ZnodeKind.Ephemeral, cancellationToken: cancel);
-        foreach (var program in (string[])[present, previous])
-        {
-            var leader = await trio.Leader(cancel);
-            await Replace(trio, [.. trio.Others(leader), leader], program, cancel);
-        }
+            new ZooClientOptions { ConnectionString = servers, SessionTimeout = TimeSpan.FromMilliseconds(Timeout) }, Cancel);
+        await owner.CreateAsync("/session", kind: ZnodeKind.Ephemeral, cancellationToken: Cancel);
+        await Install(New, Ids);
+        await Install(Old, Ids);
 
-        var (first, last) = (trio.Members[0], trio.Members[2]);
-        await Replace(trio, trio.Others(last), present, cancel);
-        await Expect(trio, first, "upgrade commit", 1, $"not committed. Member 3 supports only format version {Old}.", cancel);
-        await Expect(trio, first, "status", 0, "upgrade   The members run different releases.", cancel);
-        await Replace(trio, [last], present, cancel);
-        await Expect(trio, last, "upgrade status", 0, "All members are ready.", cancel);
-        await Expect(trio, last, "upgrade commit", 0, $"Format version {New} is committed.", cancel);
-        await Expect(trio, first, "upgrade commit --json", 0, "\"isCommitted\":true", cancel);
-        await WriteThroughAll(trio, cancel);
-        Assert.DoesNotContain(trio.Members, static member => member.Output.Contains(Unreadable, StringComparison.Ordinal));
+        await Install(New, 1, 2);
+        await Expect(1, "upgrade commit", 1, $"not committed. Member 3 supports only format version {Old}.");
+        await Expect(1, "status", 0, "upgrade   The members run different releases.");
+        await Install(New, 3);
+        await Expect(3, "upgrade status", 0, "All members are ready.");
+        await Expect(3, "upgrade commit", 0, $"Format version {New} is committed.");
+        await Expect(1, "upgrade commit --json", 0, "\"isCommitted\":true");
+        await WriteThroughAll();
+        AssertNoLogHas(Unreadable);
 
-        Assert.Equal(0, await last.Terminate(cancel));
-        var files = DataFiles(last);
-        ((QuorateProcess)last).Program = previous;
-        last.Launch();
-        Assert.Equal(1, await last.Ended(cancel));
-        await Prints(trio, last, $"has format version {New}; this program reads up to {Old}. Use a newer version.", cancel);
-        Assert.Equal(files, DataFiles(last));
+        await _members.Stop(3);
+        var files = DataFiles(3);
+        _releases[3] = Old;
+        var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => _members.Start(3));
+        Assert.Contains($"has format version {New}; this program reads up to {Old}.", refusal.Message, StringComparison.Ordinal);
+        Assert.Equal(files, DataFiles(3));
 
-        MissCommit(last);
-        last.Launch();
-        await Prints(trio, last, Unreadable, cancel);
-        await Expect(trio, first, "status", 1, "older-release", cancel);
-        Assert.Null(await last.Mode(cancel));
-        await Replace(trio, [last], present, cancel);
-        using var reader = await RawClient.Connect(last, Timeout, cancel);
-        Assert.Equal(0, (await reader.Exists("/session", cancel)).Error);
-        Assert.DoesNotContain(trio.Members, static member => member.Output.Contains("cannot be read", StringComparison.Ordinal));
+        MissCommit(3);
+        await _members.Start(3);
+        await _members.Log(3).Has(Unreadable, Cancel);
+        await Expect(1, "status", 1, "older-release");
+        await Install(New, 3);
+        using var reader = await RawClient.Connect(_members.Clients[3], Timeout, Cancel);
+        Assert.Equal(0, (await reader.Exists("/session", Cancel)).Error);
+        AssertNoLogHas("cannot be read");
     }
 
-    private static Task Prints(Trio trio, ServerProcess member, string text, CancellationToken cancel) =>
-        trio.Until(() => member.Output.Contains(text, StringComparison.Ordinal), $"the log says: {text}", cancel);
+    private void AssertNoLogHas(string text) =>
+        Assert.DoesNotContain(Ids.SelectMany(id => _members.Log(id).All), line => line.Contains(text, StringComparison.Ordinal));
 
     /// <summary>Repeats a command until it has the expected result. On a slow machine, members may answer it too late.</summary>
-    private static Task Expect(Trio trio, ServerProcess member, string command, int code, string text, CancellationToken cancel) =>
-        trio.Until(
-            async () =>
-            {
-                var result = await QuorateProcess.Run(cancel, [.. command.Split(' '), "--dir", member.Data]);
-                TestContext.Current.TestOutputHelper?.WriteLine($"{command}: {result.Code}\n{result.Output}{result.Errors}");
-                return result.Code == code && (result.Output + result.Errors).Contains(text, StringComparison.Ordinal);
-            },
-            $"{command} says: {text}", cancel);
+    private Task Expect(int id, string command, int code, string text) => _members.Until(
+        async () =>
+        {
+            var result = await QuorateProcess.Run(Cancel, [.. command.Split(' '), "--dir", _members.DataFolder(id)]);
+            TestContext.Current.TestOutputHelper?.WriteLine($"{command}: {result.Code}\n{result.Output}{result.Errors}");
+            return result.Code == code && (result.Output + result.Errors).Contains(text, StringComparison.Ordinal);
+        },
+        $"{command} says: {text}");
 
-    private static string[] DataFiles(ServerProcess member) =>
+    private string[] DataFiles(int id) =>
     [
-        .. ((string[])["superblock", "tailmark", "journal-*", "snapshot-*"]).SelectMany(name => Directory.GetFiles(member.Data, name))
+        .. ((string[])["superblock", "tailmark", "journal-*", "snapshot-*"])
+            .SelectMany(name => Directory.GetFiles(_members.DataFolder(id), name))
             .Order(StringComparer.Ordinal).Select(static file => $"{file} {Digest.Of(File.ReadAllBytes(file))}"),
     ];
 
     /// <summary>Gives a folder the superblock of a member that was stopped between its answer and the commit.</summary>
-    private static void MissCommit(ServerProcess member)
+    private void MissCommit(int id)
     {
-        var path = Path.Combine(member.Data, "superblock");
+        var path = Path.Combine(_members.DataFolder(id), "superblock");
         var file = File.ReadAllBytes(path);
         for (var slot = 0; slot < 2; slot++)
         {
-            SuperblockImage.Read(file, slot, out var image);
+            SuperblockImage.Read(file, slot, out var image, New);
             (image! with { State = image.State with { Format = Old } })
                 .Write(file.AsSpan(slot * SuperblockImage.SlotBytes, SuperblockImage.SlotBytes));
         }
         File.WriteAllBytes(path, file);
     }
 
-    /// <summary>Restarts members with another program, with writes after each.</summary>
-    private async Task Replace(Trio trio, ServerProcess[] members, string program, CancellationToken cancel)
+    /// <summary>Restarts members with a release, with writes after each.</summary>
+    private async Task Install(uint release, params int[] ids)
     {
-        foreach (var member in members)
+        foreach (var id in ids)
         {
-            Assert.Equal(0, await member.Terminate(cancel));
-            ((QuorateProcess)member).Program = program;
-            await trio.Restart(member, cancel);
-            await WriteThroughAll(trio, cancel);
+            AssertNoLogHas("cannot be read");
+            await _members.Stop(id);
+            _releases[id] = release;
+            await _members.Start(id);
+            await _members.Serves(_members.Clients[id]);
+            await WriteThroughAll();
         }
     }
 
     /// <summary>Writes through each member, and reads through each other one what all rounds have written.</summary>
-    private async Task WriteThroughAll(Trio trio, CancellationToken cancel)
+    private async Task WriteThroughAll()
     {
         _rounds++;
-        foreach (var member in trio.Members)
+        foreach (var id in Ids)
         {
-            using var client = await RawClient.Connect(member, Timeout, cancel);
-            if (_rounds == 1 && member == trio.Members[0])
-                Assert.Equal(0, (await client.Create("/rounds", [], 0, cancel)).Error);
-            for (var i = 0; i < WritesPerRound / trio.Members.Count; i++)
-                Assert.Equal(0, (await client.Set("/rounds", Encoding.ASCII.GetBytes($"{_rounds}"), cancel)).Error);
-            Assert.Equal(0, (await client.Create($"/{_rounds}-{member.Port}", [], 0, cancel)).Error);
+            using var client = await RawClient.Connect(_members.Clients[id], Timeout, Cancel);
+            if (_rounds == 1 && id == 1)
+                Assert.Equal(0, (await client.Create("/rounds", [], 0, Cancel)).Error);
+            for (var i = 0; i < WritesPerRound / Ids.Length; i++)
+                Assert.Equal(0, (await client.Set("/rounds", Encoding.ASCII.GetBytes($"{_rounds}"), Cancel)).Error);
+            Assert.Equal(0, (await client.Create($"/{_rounds}-{id}", [], 0, Cancel)).Error);
         }
-        foreach (var member in trio.Members)
+        foreach (var id in Ids)
         {
-            using var client = await RawClient.Connect(member, Timeout, cancel);
-            Assert.Equal(0, (await client.Sync("/rounds", cancel)).Error);
-            Assert.Equal($"{_rounds}", Encoding.ASCII.GetString((await client.Get("/rounds", cancel)).Data));
+            using var client = await RawClient.Connect(_members.Clients[id], Timeout, Cancel);
+            Assert.Equal(0, (await client.Sync("/rounds", Cancel)).Error);
+            Assert.Equal($"{_rounds}", Encoding.ASCII.GetString((await client.Get("/rounds", Cancel)).Data));
             for (var round = 1; round <= _rounds; round++)
-                foreach (var writer in trio.Members)
-                    Assert.Equal(0, (await client.Exists($"/{round}-{writer.Port}", cancel)).Error);
+                foreach (var writer in Ids)
+                    Assert.Equal(0, (await client.Exists($"/{round}-{writer}", Cancel)).Error);
         }
     }
 }

@@ -41,6 +41,8 @@ internal sealed class ConfiguredMembers : IAsyncDisposable
     /// <summary>The log of a member since its last start.</summary>
     public LogLines Log(int id) => _logs[id];
 
+    public string DataFolder(int id) => _folder[$"{id}"];
+
     public QuorateServer Server(int id) => _running[id].Server;
 
     public void Configure(int id, params string[] lines)

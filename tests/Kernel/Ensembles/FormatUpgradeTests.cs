@@ -8,7 +8,7 @@ namespace Quorate.Tests.Ensembles;
 /// <summary>The commit of a format version. Three voters and an observer began with the old release, and run the new release.</summary>
 public class FormatUpgradeTests
 {
-    private const uint Old = FormatVersion.Newest - 1, New = FormatVersion.Newest;
+    private const uint Old = FormatVersion.Newest, New = FormatVersion.ForTests;
     private const int Observer = 4;
 
     private static readonly TimeSpan While = TimeSpan.FromSeconds(3);
@@ -184,7 +184,7 @@ public class FormatUpgradeTests
     }
 
     [Theory]
-    [InlineData(1, New), InlineData(0, New + 1)]
+    [InlineData(1, New), InlineData(0, New + 1), InlineData(0, FormatVersion.First - 1)]
     public void A_frame_of_another_ensemble_or_of_an_unknown_version_changes_nothing(ulong otherEnsemble, uint format)
     {
         var (effects, sender) = (new Effects(), _world[2].Server.Identity);
@@ -192,15 +192,6 @@ public class FormatUpgradeTests
         _world[1].Step(InputKind.PeerFrame, 2, effects.Arena[frame]);
         _world.Settle();
         Assert.Equal([Old, Old, Old, Old], Formats());
-    }
-
-    [Fact]
-    public void The_answer_to_a_query_of_the_first_version_ends_with_the_mode()
-    {
-        var effects = new Effects();
-        var frame = PeerCodec.Write(effects, PeerKind.StateQuery, _world[2].Server.Identity, default, []);
-        _world[1].Step(InputKind.PeerFrame, 2, effects.Arena[frame]);
-        Assert.True(Assert.Single(_world.Flights).Frame.AsSpan().EndsWith("leader"u8));
     }
 
     private void AssertRefused(int through, string reason)

@@ -1,6 +1,5 @@
 using Quorate.Kernel;
 using Quorate.Kernel.Consensus;
-using Quorate.Kernel.Storage;
 using static Quorate.Tests.Ensembles.Zones;
 
 namespace Quorate.Tests.Ensembles;
@@ -200,12 +199,5 @@ public class PriorityTests
         zones.World.End(1, keeps: null);
         zones.Until(() => zones.Leader != 0);
         Assert.Equal(winner, zones.Leader);
-    }
-
-    [Fact]
-    public void Priorities_need_no_upgrade_of_the_format()
-    {
-        var zones = new Zones([1, 0, 0], settings: new() { NewestFormat = FormatVersion.First });
-        zones.Until(() => zones.Leader == 1);
     }
 }

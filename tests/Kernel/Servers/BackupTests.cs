@@ -1,3 +1,4 @@
+using System.IO.Compression;
 using CsCheck;
 using Quorate.Hosts.Memory;
 using Quorate.Kernel;
@@ -35,23 +36,50 @@ public class BackupTests
     }
 
     [Theory]
-    [InlineData(FormatVersion.First), InlineData(FormatVersion.Newest)]
+    [InlineData(FormatVersion.Newest), InlineData(FormatVersion.ForTests)]
     public void A_backup_and_its_restored_folder_have_the_committed_format_and_the_new_ensemble_has_the_newest(uint format)
     {
         var disks = Disks(1);
-        MemoryEnsemble.Start(Options() with { Disks = disks, Settings = new() { NewestFormat = FormatVersion.First } }).Dispose();
-        using var server = Start(disks);
-        if (format == FormatVersion.Newest)
+        Start(disks).Dispose();
+        using var server = StartNextRelease(disks);
+        if (format == FormatVersion.ForTests)
             server.Ask(OperatorRequest.CommitUpgrade);
         var backup = Backups.Take(server, 0, disks[0]);
         Assert.Equal(format, SealedBlock.VersionOf(backup));
-        var (restored, effects) = (Backups.Restore(backup), new Effects());
+        Assert.Equal(format == FormatVersion.Newest, Backups.Read(backup).Refusal is null);
+        var (restored, effects) = (Restore(), new Effects());
         effects.DiskRead(new(1), new(DiskFileKind.Superblock, 0), 0, SuperblockImage.SlotBytes);
         Assert.Equal(format, SealedBlock.VersionOf(restored.Perform(effects[0], []).Found));
-        foreach (var folders in (MemoryDisk[][])[[restored], [Backups.Restore(backup), new(), new()], Disks(1)])
+        foreach (var folders in (MemoryDisk[][])[[restored], [Restore(), new(), new()], Disks(1)])
         {
-            using var ensemble = Start(folders);
-            Assert.All(ensemble.Members, static member => Assert.Equal(FormatVersion.Newest, member.Server.ReportEnsemble().Format));
+            using var ensemble = StartNextRelease(folders);
+            Assert.All(ensemble.Members, static member => Assert.Equal(FormatVersion.ForTests, member.Server.ReportEnsemble().Format));
+        }
+
+        MemoryDisk Restore() => Backups.Restore(backup, newestFormat: FormatVersion.ForTests);
+
+        MemoryEnsemble StartNextRelease(MemoryDisk[] folders) => MemoryEnsemble.Start(
+            Options() with { Disk = folders[0], Disks = folders, Settings = new() { NewestFormat = FormatVersion.ForTests } },
+            folders.Length);
+    }
+
+    /// <summary>A build with format version 6 has made this backup of three members, while a session had an ephemeral.</summary>
+    [Fact]
+    public void A_backup_of_format_version_6_is_restored_in_the_present_format()
+    {
+        using var file = new GZipStream(
+            File.OpenRead(Path.Combine(AppContext.BaseDirectory, "Kernel/Servers/vectors/format-6.backup.gz")), CompressionMode.Decompress);
+        using var bytes = new MemoryStream();
+        file.CopyTo(bytes);
+        var backup = bytes.ToArray();
+        Assert.Equal(6u, SealedBlock.VersionOf(backup));
+
+        using var ensemble = Start([Backups.Restore(backup), new(), new()]);
+        foreach (var server in ensemble.Members.Select(static member => member.Server))
+        {
+            var tree = server.Machine.Tree;
+            Assert.Equal("hello"u8, tree.DataOf(tree.Find("/greeting"u8), out _));
+            Assert.Equal((1, 1, FormatVersion.Newest), (tree.EphemeralCount, server.SessionCount, server.ReportEnsemble().Format));
         }
     }
 

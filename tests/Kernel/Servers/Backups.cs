@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Quorate.Hosts.Memory;
 using Quorate.Kernel;
+using Quorate.Kernel.Storage;
 using Quorate.Tests.Import;
 
 namespace Quorate.Tests.Servers;
@@ -41,9 +42,9 @@ internal static class Backups
         return disk.Perform(effects[0], []).Found;
     }
 
-    public static BackupReader Read(ReadOnlySpan<byte> backup)
+    public static BackupReader Read(ReadOnlySpan<byte> backup, uint newestFormat = FormatVersion.Newest)
     {
-        var reading = new BackupReader();
+        var reading = new BackupReader(newestFormat);
         while (reading.Wanted > 0)
         {
             var part = backup[..Math.Min(reading.Wanted, backup.Length)];
@@ -54,9 +55,9 @@ internal static class Backups
     }
 
     /// <summary>Restores a backup to a new disk.</summary>
-    public static MemoryDisk Restore(byte[] backup, ulong seed = 7, bool keepsSessions = true)
+    public static MemoryDisk Restore(byte[] backup, ulong seed = 7, bool keepsSessions = true, uint newestFormat = FormatVersion.Newest)
     {
-        var reading = Read(backup);
+        var reading = Read(backup, newestFormat);
         Assert.Null(reading.Refusal);
         var restore = new FolderRestore(reading, seed, now: default, keepsSessions);
         Assert.Null(restore.Refusal);

@@ -1,5 +1,4 @@
 using Quorate.Kernel.Fronts;
-using Quorate.Kernel.Storage;
 using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Servers;
@@ -124,11 +123,10 @@ public class UpkeepTests
         Assert.DoesNotContain("QuotaExceeded", client.Create("/q/b").Call(), StringComparison.Ordinal);
     }
 
-    [Theory]
-    [InlineData(FormatVersion.First), InlineData(FormatVersion.Newest)]
-    public void One_round_deletes_a_nested_path_up_to_a_container_with_written_data(uint format)
+    [Fact]
+    public void One_round_deletes_a_nested_path_up_to_a_container_with_written_data()
     {
-        var world = World.Serving(new() { ContainerCheckInterval = Second, NewestFormat = format });
+        var world = World.Serving(new() { ContainerCheckInterval = Second });
         var client = LockAndRelease(world.Client(), "/locks/customer/7/order/9").Set("/locks/customer", "checkpoint").SendAll();
         world.Wait(1.5);
         Assert.Equal(SystemZnodes + 2, world.Server.ZnodeCount);

@@ -146,14 +146,14 @@ public class SuperblockTests
         foreach (var slot in (ReadOnlySpan<int>)[0, 1])
         {
             var block = folder.Disk[DiskFileKind.Superblock].AsSpan(slot * SuperblockImage.SlotBytes, SuperblockImage.SlotBytes);
-            BinaryPrimitives.WriteUInt32LittleEndian(block[8..], 1);
+            BinaryPrimitives.WriteUInt32LittleEndian(block[8..], FormatVersion.First - 1);
             var payload = block.Slice(SealedBlock.PrefixBytes, BinaryPrimitives.ReadInt32LittleEndian(block[12..]));
             BinaryPrimitives.WriteUInt32LittleEndian(block[16..], Crc32C.Of(payload, Crc32C.Of(block[..16])));
         }
         var before = folder.Disk.Contents();
         var next = new StorageHarness(folder.Disk);
         Assert.Equal(RecoveryResult.Refused, next.Recover());
-        Assert.Contains("format version 1, which this program no longer reads", next.Recovery.Refusal);
+        Assert.Contains("format version 6, which this program no longer reads", next.Recovery.Refusal);
         Assert.Equal(before, folder.Disk.Contents());
     }
 

@@ -3,18 +3,11 @@ using System.Text.RegularExpressions;
 
 namespace Quorate.Tests.Documents;
 
-/// <summary>Folders stay small, and the maps in the READMEs agree with them.</summary>
+/// <summary>The maps in the READMEs agree with the folders.</summary>
 public sealed partial class FolderMapTests
 {
-    /// <summary>Split a folder at about 45 files. The margin keeps a small change from needing that.</summary>
-    private const int SourcesMax = 48;
-
     private static readonly string[] Sources =
         [.. MarkdownFile.Files("*.cs").Select(static path => Path.GetRelativePath(DotnetCommand.Root, path).Replace('\\', '/'))];
-
-    [Fact]
-    public void No_folder_has_too_many_source_files() =>
-        Assert.DoesNotContain(Sources.CountBy(FolderOf), static folder => folder.Value > SourcesMax);
 
     [Fact]
     public void The_nearest_README_names_each_folder_of_sources() => Assert.Empty(

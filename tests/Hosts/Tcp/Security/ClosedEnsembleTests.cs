@@ -1,5 +1,4 @@
 using Quorate.Hosts.Tcp;
-using Quorate.Kernel.Storage;
 using Quorate.Tests.Processes;
 
 namespace Quorate.Tests.Hosts;
@@ -83,15 +82,6 @@ public sealed class ClosedEnsembleTests : IDisposable
         await bob.CreateAsync("/zookeepers/x", cancellationToken: Cancel);
     }
 
-    /// <summary>A member of the previous release would carry out the write, and then differ from the others.</summary>
-    [Fact]
-    public async Task The_rule_for_the_znodes_of_the_service_waits_for_the_commit_of_an_upgrade()
-    {
-        await using var server = await Start(format: FormatVersion.First);
-        await using var bob = await Connect(server, "bob:pw");
-        await bob.CreateAsync("/zookeeper/x", cancellationToken: Cancel);
-    }
-
     [Fact]
     public async Task A_password_in_the_place_of_its_hash_stops_the_start_and_is_not_shown()
     {
@@ -121,12 +111,12 @@ public sealed class ClosedEnsembleTests : IDisposable
         Assert.Throws<StartRefusedException>(() => new ZooConfig().AddOption("quorate.closed", "true")
             .AddOption("secureClientPort", "2281").AddOption("ssl.keyStore.location", "/k.pem").Build()).Message, StringComparison.Ordinal);
 
-    private Task<RunningServer> Start(string users = Bob, uint format = FormatVersion.Newest)
+    private Task<RunningServer> Start(string users = Bob)
     {
         var options = new ZooConfig().AddOption("quorate.closed", "true").AddOption("quorate.digestFile", _folder.Write("users", users))
             .AddOption("DigestAuthenticationProvider.superDigest", Super).Build();
         return RunningServer.Start(_folder["data"], Cancel, given =>
-            given with { Settings = options.Settings with { NewestFormat = format }, DigestFile = options.DigestFile });
+            given with { Settings = options.Settings, DigestFile = options.DigestFile });
     }
 
     private static async Task<ZooClient> Connect(RunningServer server, string? credential)
