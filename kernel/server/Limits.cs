@@ -236,6 +236,9 @@ public sealed record Limits
     /// <summary>Bytes of a snapshot on their way to the disk, or to another member. At the limit, the snapshot waits.</summary>
     internal int SnapshotBytesInFlight { get; init; } = 4 << 20;
 
+    /// <summary>Bytes of changing znodes that a waiting snapshot still takes. At the limit, the next entry waits to be applied.</summary>
+    internal int SnapshotOverflowBytes { get; init; } = Trees.TreeCursor.OverflowBytes;
+
     /// <summary>The last value of the zxid counter. The next entry needs a new term.</summary>
     internal uint ZxidCounter { get; init; } = uint.MaxValue;
 

@@ -43,6 +43,9 @@ public sealed class Server : IReplica
     private readonly LeaderUpkeep _upkeep;
     private readonly DivergenceCheck _divergence;
     private readonly Applier _applier;
+    private readonly ApplyStall _applyStall;
+    private readonly DiskProbe _diskProbe;
+    private readonly StalledLeader _stalledLeader;
     private readonly ServerRecovery _recovery;
     private readonly LeaderlessMode _leaderless;
     private readonly Shutdown _shutdown;
@@ -92,6 +95,9 @@ public sealed class Server : IReplica
         _upkeep = new(_context, _proposer);
         _divergence = new(_context);
         _applier = new(_context, _forwarder, _checkpointer, _nonMembers, _divergence, _upkeep, new(_context, _forwarder, _proposer));
+        _applyStall = new(_context);
+        _diskProbe = new(_context, _applyStall);
+        _stalledLeader = new(_context, _applyStall);
         _recovery = new(_context, _applier, _logWriter, _proposer, _bootstrap);
         _leaderless = new(_context);
         _shutdown = new(_context, _checkpointer);
@@ -104,8 +110,9 @@ public sealed class Server : IReplica
         _waitingClients = new(_context);
         Readiness = new(_context);
         _memberMessages = new(
-            _context, _proposer, _forwarder, _readIndex, _installer, _catchUp, _reporter, _agreement, _waitingClients, Readiness, survey);
-        _diskCompletions = new(_context, _bootstrap, _logWriter, _checkpointer, _catchUp, _installer, _importReset);
+            _context, _proposer, _forwarder, _readIndex, _installer, _catchUp, _reporter, _agreement, _waitingClients, Readiness, survey,
+            _diskProbe, _stalledLeader);
+        _diskCompletions = new(_context, _bootstrap, _logWriter, _checkpointer, _catchUp, _installer, _importReset, _applyStall);
         _takeover = new(_context, _applier, _logWriter, _checkpointer);
         _operatorRequests = new(
             _context, _checkpointer, Backup, _upkeep, _shutdown, _reporter, _upgrade, _proposer, _takeover, survey, _candidates);
@@ -373,6 +380,9 @@ public sealed class Server : IReplica
         _proposer.OpenTerm();                      // the first entry of a new leader comes before all others of its term
         _logWriter.CountUnflushed();
         _applier.Apply(effects);                   // everything below judges the state as applied
+        _applyStall.Update();
+        _diskProbe.Advance(effects);
+        _stalledLeader.Advance(effects);
         _agreement.Advance(effects);
         _importReset.Advance(effects);
         _bootstrap.ScheduleHello();

@@ -196,7 +196,7 @@ public sealed record Settings
     /// <summary>Whether the server begins by following ZooKeeper, on a folder that was imported for that.</summary>
     internal bool FollowsZooKeeper { get; init; }
 
-    /// <summary>The newest format version of its folder and its members that the server accepts. Tests raise it for a later release.</summary>
+    /// <summary>The newest format version of folders and members that the server accepts. Tests raise it.</summary>
     internal uint NewestFormat { get; init; } = FormatVersion.Newest;
 
     /// <summary>Returns the member, and no secret.</summary>

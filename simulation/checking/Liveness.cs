@@ -35,6 +35,9 @@ internal sealed class Liveness(World world) : Checker
     /// <summary>The shortest calm phase. In every 16th seed it lasts until raised timeouts must have come down.</summary>
     public TimeSpan CalmMin => world.Seed % 16 == 5 && world.Scenario.Members > 1 ? 1.3 * Memory : TimeSpan.Zero;
 
+    /// <summary>The time in which a leader that cannot apply must be replaced, also if its first transfer fails.</summary>
+    public TimeSpan HandoverLimit => OnAnyClock(6 * AllowedTimeout) + Slack;
+
     private TimeSpan Slack => Second + 20 * Hop;
 
     private TimeSpan LeaderlessLimit => OnAnyClock(_settings.LeaderlessTimeout * 5 / 3) + 2 * Second + Slack;

@@ -62,6 +62,8 @@ internal static class PeerText
         PeerKind.ClientsWait => "clients wait: postpone expiry",
         PeerKind.SurveyQuery => "which members are wanted?",
         PeerKind.SurveyAnswer => "wanted members and links",
+        PeerKind.DiskQuery => "do your disks work?",
+        PeerKind.DiskAnswer => "my disks work",
         _ => "greeting",
     };
 

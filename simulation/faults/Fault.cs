@@ -77,6 +77,8 @@ internal enum FaultKind
     Swap,
     /// <summary>Makes a disk complete no flush until the end.</summary>
     Stall,
+    /// <summary>Makes a disk complete no request for one kind of file until the end.</summary>
+    Hang,
     /// <summary>Resets the connections of a client, or those of all clients at a member, as a proxy does when it restarts.</summary>
     Reset,
     /// <summary>Changes the file from which a server takes the wanted members.</summary>
@@ -207,7 +209,7 @@ internal sealed record Fault
     /// <summary>The membership change of a reconfig.</summary>
     public MemberChange Change { get; init; }
 
-    /// <summary>The kind of file that is damaged or whose flush triggers the fault.</summary>
+    /// <summary>The kind of file that is damaged, that hangs, or whose flush triggers the fault.</summary>
     public DiskFileKind FileKind { get; init; } = DiskFileKind.Journal;
 
     /// <summary>The flush that a crash or a kill waits for. The fault affects the first target that flushes such a file.</summary>

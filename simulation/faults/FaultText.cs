@@ -26,7 +26,7 @@ internal static class FaultText
             FaultKind.Jump or FaultKind.Lookup => " by " + ScenarioValueText.Span(TimeSpan.FromMilliseconds(fault.Amount)),
             FaultKind.Crash => " " + ScenarioValueText.Name(fault.Mode),
             FaultKind.Ask => string.Create(CultureInfo.InvariantCulture, $" {ScenarioValueText.Name(fault.Request)} {fault.Amount}"),
-            FaultKind.Rot or FaultKind.Misdirect or FaultKind.Tamper =>
+            FaultKind.Rot or FaultKind.Misdirect or FaultKind.Tamper or FaultKind.Hang =>
                 " " + ScenarioValueText.Name(fault.FileKind) + (fault.IsAtEnd ? " end" : ""),
             FaultKind.Reconfig => " " + ScenarioValueText.Name(fault.Change),
             FaultKind.Want when fault.Wanted.Count > 0 => " " + string.Join(',', fault.Wanted),
@@ -106,7 +106,7 @@ internal static class FaultText
             FaultKind.Want => fault with { Wanted = [.. word.Split(',').Select(ScenarioValueText.ParseId)] },
             FaultKind.Ask when !char.IsAsciiLetter(word[0]) => fault with { Amount = ScenarioValueText.ParseInt(word) },
             FaultKind.Ask => fault with { Request = ScenarioValueText.ParseName<OperatorRequest>(word, "request of an operator") },
-            FaultKind.Rot or FaultKind.Misdirect or FaultKind.Tamper =>
+            FaultKind.Rot or FaultKind.Misdirect or FaultKind.Tamper or FaultKind.Hang =>
                 fault with { FileKind = ScenarioValueText.ParseName<DiskFileKind>(word, "kind of file") },
             FaultKind.Enable when ScenarioValueText.ParseName<Failpoint>(word, "failpoint") is < Failpoints.FirstMoment and var branch =>
                 fault with { Branch = branch },

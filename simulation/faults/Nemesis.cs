@@ -128,7 +128,7 @@ internal sealed class Nemesis(World world) : IEventTarget
         if (number < _ended || _triggeredBy[number] is not null)
             return false;
         _triggeredBy[number] = member.Node;
-        if (world.Scenario.Faults[number] is { HasTwoSides: true } or { Kind: FaultKind.Slow or FaultKind.Stall })
+        if (world.Scenario.Faults[number] is { HasTwoSides: true } or { Kind: FaultKind.Slow or FaultKind.Stall or FaultKind.Hang })
             Begin(number);
         else
             world.Events.Add(world.Now, this, Begins, (ulong)number);
@@ -153,7 +153,7 @@ internal sealed class Nemesis(World world) : IEventTarget
         FaultKind.Jump => world.Counts[FaultClass.ClockJump],
         FaultKind.Rate => world.Counts[FaultClass.ClockRate],
         FaultKind.Slow => world.Counts[FaultClass.SlowDisk],
-        FaultKind.Stall => world.Counts[FaultClass.DiskStall],
+        FaultKind.Stall or FaultKind.Hang => world.Counts[FaultClass.DiskStall],
         FaultKind.Full => world.Counts[FaultClass.DiskFull],
         FaultKind.FailWrites => world.Counts[FaultClass.FailedWrite],
         FaultKind.FailFlushes => world.Counts[FaultClass.FailedFlush],
@@ -297,6 +297,9 @@ internal sealed class Nemesis(World world) : IEventTarget
                 break;
             case FaultKind.Stall:
                 member.Disk.StallUntil(world.Now + fault.Duration);
+                break;
+            case FaultKind.Hang:
+                member.Disk.HangUntil(fault.FileKind, world.Now + fault.Duration);
                 break;
             case FaultKind.Wipe:
                 member.Wipe();

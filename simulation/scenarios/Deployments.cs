@@ -6,7 +6,7 @@ namespace Quorate.Simulation;
 internal static class Deployments
 {
     /// <summary>Varies a scenario that has its faults.</summary>
-    public static Scenario Vary(Scenario scenario) => WithUpgrade(WithZones(WithSlowProcessors(scenario)));
+    public static Scenario Vary(Scenario scenario) => HungDisks.Vary(WithUpgrade(WithZones(WithSlowProcessors(scenario))));
 
     /// <summary>Returns a world in which writers keep slow processors busy. The ensemble must keep its throughput and its leader.</summary>
     public static Scenario BusyProcessors(ulong seed) => ScenarioText.Parse($"""

@@ -113,6 +113,7 @@ internal static class Knobs
         Knob<Limits>.Of("pacedRate", l => l.PacedBytesPerSecond, (l, v) => l with { PacedBytesPerSecond = v }),
         Knob<Limits>.Of("znodes", l => l.Znodes, (l, v) => l with { Znodes = v }),
         Knob<Limits>.Of("snapshotInflight", l => l.SnapshotBytesInFlight, (l, v) => l with { SnapshotBytesInFlight = v }),
+        Knob<Limits>.Of("snapshotOverflow", l => l.SnapshotOverflowBytes, (l, v) => l with { SnapshotOverflowBytes = v }),
         Knob<Limits>.Of("zxidCounter", l => (long)l.ZxidCounter, (l, v) => l with { ZxidCounter = checked((uint)v) }),
     ];
 

@@ -28,6 +28,7 @@ internal static class SpecialWorlds
         _ when scenario.Seed % 128 is 16 or 32 => WithReusedSlots(scenario),
         _ when scenario.Seed % 128 == 27 => WithWaitingTurns(Quiet(scenario)),
         _ when scenario.Members < 3 => null,
+        _ when scenario.Seed % 32 == 6 => HungDisks.Draw(Quiet(scenario)),
         _ when scenario.Choice("swarm installs").Below(64) == 0 => WithRestartAtInstall(Quiet(scenario)),
         <= 75 => WithRevertedDisk(Quiet(scenario)),
         <= 100 => WithRepairByObserver(Quiet(scenario)),

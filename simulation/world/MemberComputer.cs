@@ -328,6 +328,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         World.FormatRule.Check(this);
         World.Cutovers.Collect(this, server);
         World.Liveness.Ran(this);
+        World.HandoverRule?.Ran(this);
         World.TakeoverRule?.Ran(this);
         _hasServed |= server.State == ServerState.Serving;
         if (server.State is ServerState.Failed or ServerState.Stopped)
@@ -391,6 +392,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         var work = new StepWork(_driver!.Server, input.Bytes.Length);
         Processor.CountInput();
         World.PriorityRule?.Reads(this, input);
+        World.HandoverRule?.Reads(this, input);
         World.AutopilotRule?.Reads(this, input);
         _driver.Deliver(in input);
         Check(work, input.Kind);

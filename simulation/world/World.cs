@@ -69,6 +69,7 @@ internal sealed class World : IEventTarget
         DiskFirst = checkers is null ? new(this) : null;
         QuorumRule = DiskFirst is null ? null : new(this, DiskFirst);
         (RecoveryRule, PriorityRule) = checkers is null ? (new RecoveryRule(this), new PriorityRule(this)) : default;
+        HandoverRule = checkers is null ? new(this) : null;
         LastCopy = checkers is null ? new(this, _logAgreement) : null;
         EventDelay = checkers is null ? new(this) : null;
         FaultAtlas = new(this);
@@ -147,6 +148,8 @@ internal sealed class World : IEventTarget
     public RecoveryRule? RecoveryRule { get; }
 
     public PriorityRule? PriorityRule { get; }
+
+    public HandoverRule? HandoverRule { get; }
 
     /// <summary>The checker of deletions, or null if other checkers were given.</summary>
     public LastCopy? LastCopy { get; }
@@ -490,7 +493,7 @@ internal sealed class World : IEventTarget
         new ElectionSafety(), new CommitRule(), _logAgreement, _treeAgreement, new ZxidOrder(Scenario.Limits.ZxidCounter),
         new OwnProposals(), new BoundedMemory(this), new SpuriousFailure(this), DiskFirst!, Liveness,
         QuorumRule!, RecoveryRule!, LastCopy!, new Rest(this), FormatRule, new RestoreOrder(),
-        PriorityRule!, new TrialRecovery(this, _treeAgreement), new LoadRecovery(this),
+        PriorityRule!, HandoverRule!, new TrialRecovery(this, _treeAgreement), new LoadRecovery(this),
         .. HistoryCheckers.All, .. LockHistory.ActiveCheckers, _fleets, new Expectations(this), new FinalTree(this), EventDelay!,
     ];
 

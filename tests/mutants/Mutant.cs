@@ -493,6 +493,12 @@ internal enum Mutants
     CommitIgnoresOldMember,
     [Planted("Format versions", 3, "A member writes its journal while a new format version is on its way to the superblock.")]
     JournalBeforeFormat,
+    [Planted("Leaders that cannot apply", 3, "A leader whose disk for snapshots hangs keeps the leadership, and applies nothing.")]
+    StalledLeaderStays,
+    [Planted("Leaders that cannot apply", 3, "A member that cannot apply takes the leadership back.")]
+    StalledMemberCampaigns,
+    [Planted("Leaders that cannot apply", 3, "A follower tells a stalled leader that its disks work, without waiting for them.")]
+    ProbeIgnoresDisk,
     [Planted("Work", 3, "Each step looks at all entries in memory, which is within the bound of a step.")]
     LogScannedInEachStep,
     [Planted("Confirmation rounds", 3, "A leader ignores the answers of a member that is several confirmed rounds behind.")]

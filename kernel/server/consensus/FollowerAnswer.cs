@@ -23,6 +23,8 @@ internal enum AnswerFlags : byte
     Unreliable = 8,
     /// <summary>The member has no link with some voter.</summary>
     LacksVoters = 16,
+    /// <summary>The member would refuse the leadership: see <see cref="Raft.CannotApply"/>.</summary>
+    CannotApply = 32,
 }
 
 /// <summary>The body of a follower's answer to appends and heartbeats. It has the present state, so one covers a whole batch.</summary>

@@ -67,7 +67,7 @@ internal static class PeerCodec
         PeerKind.RepairRequest => message.Body.Length == RepairRequest.Bytes,
         PeerKind.Outdated => message.Body.Length == OutdatedNotice.Bytes,
         PeerKind.TimeoutNow => message.Body.IsEmpty,
-        >= PeerKind.SnapshotChunk and <= PeerKind.SurveyAnswer => true,
+        >= PeerKind.SnapshotChunk and <= PeerKind.DiskAnswer => true,
         _ => false,
     };
 

@@ -60,6 +60,9 @@ internal enum PeerKind : byte
     /// <summary>Asks the receiver for its links and its wanted members (docs/design.md#autopilot), and the answer.</summary>
     SurveyQuery = 48,
     SurveyAnswer = 49,
+    /// <summary>Asks the receiver to show that its disks work (docs/design.md#leaders-that-cannot-apply), and the answer.</summary>
+    DiskQuery = 50,
+    DiskAnswer = 51,
 }
 
 /// <summary>The identity of a member in its frames.</summary>

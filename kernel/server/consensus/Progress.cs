@@ -94,6 +94,9 @@ internal sealed class Progress(Member member, Limits limits)
     /// <summary>Whether its last answer had the flag <see cref="AnswerFlags.LacksVoters"/>.</summary>
     public bool LacksVoters { get; set; }
 
+    /// <summary>Whether its last answer had the flag <see cref="AnswerFlags.CannotApply"/>.</summary>
+    public bool CannotApply { get; set; }
+
     /// <summary>When it has been healthy for long enough to lead; never while it has no priority or is not healthy.</summary>
     public Instant ProbationEnd { get; set; } = Instant.Never;
 

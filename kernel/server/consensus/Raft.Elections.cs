@@ -70,10 +70,10 @@ internal sealed partial class Raft
     private bool IsMajorityLinked => ReachedByMajority(VoterValue.Linked, own: 1) == 1;
 
     /// <summary>
-    /// Whether this member may start an election: it may be needed as leader, holds what it acknowledged, and has applied all committed
-    /// memberships.
+    /// Whether this member may start an election: it may be needed as leader, holds what it acknowledged, has applied all committed
+    /// memberships, and can apply further entries.
     /// </summary>
-    private bool MayCampaign => MayBeNeeded && IsIntact && !HasMembershipToApply && !IsImporting && !IsImportRejected;
+    private bool MayCampaign => MayBeNeeded && IsIntact && !HasMembershipToApply && !CannotApply && !IsImporting && !IsImportRejected;
 
     /// <summary>
     /// Whether this member may vote for another. The only voter elects itself instead. Another leader could replace entries that recovery

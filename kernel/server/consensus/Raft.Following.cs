@@ -187,7 +187,7 @@ internal sealed partial class Raft
         var answer = new FollowerAnswer
         {
             Flags = _answerFlags | (_pauses.IsUnreliable(now.Instant) ? AnswerFlags.Unreliable : AnswerFlags.None)
-                | (LacksVoters ? AnswerFlags.LacksVoters : AnswerFlags.None),
+                | (LacksVoters ? AnswerFlags.LacksVoters : AnswerFlags.None) | (CannotApply ? AnswerFlags.CannotApply : AnswerFlags.None),
             Priority = OfferedPriority,
             Held = Prove(matched),
             Received = _received,

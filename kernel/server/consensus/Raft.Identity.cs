@@ -51,5 +51,5 @@ internal sealed partial class Raft
     /// <summary>Returns whether a kind of frame neither asks for a vote nor brings data.</summary>
     private static bool IsTakenFromProvisional(PeerKind kind) =>
         kind is PeerKind.Hello or PeerKind.PreVoteAnswer or PeerKind.VoteAnswer or PeerKind.AppendAnswer or PeerKind.HeartbeatAnswer
-            or PeerKind.SnapshotAnswer or PeerKind.RepairRequest or PeerKind.StateQuery or PeerKind.State;
+            or PeerKind.SnapshotAnswer or PeerKind.RepairRequest or PeerKind.StateQuery or PeerKind.State or PeerKind.DiskAnswer;
 }

@@ -251,6 +251,7 @@ internal sealed partial class Raft
         if (answer.Matched > Log.Last || answer.Received > Log.Last || answer.Round > _round)
             return;   // impossible as an answer to this leader
         peer.IsUnreliable = (answer.Flags & AnswerFlags.Unreliable) != 0;
+        peer.CannotApply = (answer.Flags & AnswerFlags.CannotApply) != 0;
         (peer.Priority, peer.LacksVoters) = (answer.Priority, (answer.Flags & AnswerFlags.LacksVoters) != 0);
         NoteHeard(peer, now);
         var counted = peer.Counts;

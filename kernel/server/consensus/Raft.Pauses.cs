@@ -40,12 +40,14 @@ internal sealed partial class Raft
 
     private void TransferToReliable(ClockReading now)
     {
-        if (IsSaturated || IsTransferring || now.Instant < _transferAllowedAt || Successor(isPunctual: true) is null)
+        if (IsSaturated || IsTransferring || now.Instant < _transferAllowedAt || Successor(IsReliable) is null)
             return;
         _transferAllowedAt = now.Instant + TransferIntervalTimeouts * settings.ElectionTimeout;
         trace.Note(NoteLevel.Warning, 0, "This member pauses repeatedly. Transferring leadership. Check the load of this machine.");
-        Transfer(now, isPunctual: true);
+        Transfer(now, IsReliable);
     }
+
+    private bool IsReliable(ServerId peer) => !_progress[peer.Value]!.IsUnreliable;
 
     /// <summary>Records since when entries wait for this member's disk without progress.</summary>
     private void WatchOwnDisk(ClockReading now)

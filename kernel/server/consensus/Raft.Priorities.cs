@@ -35,7 +35,7 @@ internal sealed partial class Raft
     {
         if (to == Self)
             (_moveHoldsUntil, _moveTerm) = (now.Instant + MoveHold, Role == Role.Leader ? Term : Term.Next);
-        else if (IsEstablishedLeader && Transfer(now, to: to))
+        else if (IsEstablishedLeader && TransferTo(to, now))
             Send(_transferTo, PeerKind.MoveLeadership, [_transferTo.Value], effects);
     }
 
@@ -53,7 +53,7 @@ internal sealed partial class Raft
                 best = peer;
         }
         if (best is null || now.Instant < best.ProbationEnd || (now.Instant < _moveHoldsUntil && Term <= _moveTerm)
-            || !IsEstablishedLeader || IsTransferring || IsChanging || IsStopping || !Transfer(now, to: best.Id))
+            || !IsEstablishedLeader || IsTransferring || IsChanging || IsStopping || !TransferTo(best.Id, now))
             return;
         (best.HandedOver, best.ProbationEnd) = ((Math.Min(best.HandedOver.Count + 1, DoublingsMax), now.Instant), Instant.Never);
         trace.Note(NoteLevel.Information, 0, $"Member {best.Id} has a higher priority: {best.Priority}, this member {settings.Priority}.");
@@ -62,5 +62,5 @@ internal sealed partial class Raft
 
     private bool IsHealthy(Progress peer, Instant now) =>
         IsSynced(peer.Id, peer.Member.Birth) && peer.SyncedAt != Instant.Never && now - peer.SyncedAt < 2 * settings.ElectionTimeout
-        && Membership.KeepsVote(peer.Id) && !peer.IsUnreliable && (!peer.LacksVoters || LacksVoters);
+        && Membership.KeepsVote(peer.Id) && !peer.IsUnreliable && !peer.CannotApply && (!peer.LacksVoters || LacksVoters);
 }

@@ -8,6 +8,12 @@ internal sealed partial class Raft
 
     private Instant _disksStalledAt;   // the last time at which every majority had a member that waited for its disk
 
+    /// <summary>
+    /// Whether the server has been unable to apply for two election timeouts, and has applied nothing since. Such a member starts no
+    /// election, and no leader chooses it as its successor (docs/design.md#leaders-that-cannot-apply).
+    /// </summary>
+    public bool CannotApply { get; set; }
+
     /// <summary>The time at which a leader that has committed nothing steps down.</summary>
     private Instant StallDeadline => DeadlineOfWait(_stalledSince);
 

@@ -2,7 +2,7 @@ namespace Quorate.Kernel.Consensus;
 
 /// <summary>
 /// Transfer of leadership (thesis §3.10): on an operator's request, when a term runs out of zxids (docs/design.md#counter-rollover), when
-/// the leader's disk is stuck (S-34) or the leader pauses repeatedly, and when the leader was removed.
+/// the leader's disk is stuck (S-34), the leader cannot apply or pauses repeatedly, and when the leader was removed.
 /// </summary>
 /// <remarks>
 /// The leader accepts no more proposals, sends the rest of its log to the most up-to-date voter, and tells it to start an election at once.
@@ -23,14 +23,13 @@ internal sealed partial class Raft
 
     /// <summary>Begins to transfer leadership to the best successor. Returns false if there is none.</summary>
     /// <param name="now">The time.</param>
-    /// <param name="isPunctual">Whether to exclude unreliable voters.</param>
-    /// <param name="to">The only voter that may take over; default for any.</param>
-    public bool Transfer(ClockReading now, bool isPunctual = false, ServerId to = default)
+    /// <param name="isEligible">Which voters may take over; null for all.</param>
+    public bool Transfer(ClockReading now, Predicate<ServerId>? isEligible = null)
     {
         Invariant.Holds(Role == Role.Leader);
         if (IsTransferring)
             return true;
-        if (Successor(isPunctual, to) is not { } successor)
+        if (Successor(isEligible) is not { } successor)
             return false;
         _transferTo = successor.Id;
         _transferUntil = now.Instant + settings.ElectionTimeout;
@@ -39,6 +38,9 @@ internal sealed partial class Raft
         Failpoints?.Pass(Failpoint.TransferBegun);
         return true;
     }
+
+    /// <summary>Begins to transfer leadership to a voter; default is any. Returns false if it cannot take over.</summary>
+    private bool TransferTo(ServerId to, ClockReading now) => Transfer(now, voter => to == default || voter == to);
 
     /// <summary>Ends this term: another member takes over, or this one starts another election.</summary>
     /// <param name="now">The time.</param>
@@ -122,15 +124,18 @@ internal sealed partial class Raft
     /// that loses its vote with the present change could not take over afterwards, and the transfer would never end. No change begins
     /// during a transfer (<see cref="HasRoom"/>).
     /// </summary>
-    /// <param name="isPunctual">Whether to exclude unreliable voters.</param>
-    /// <param name="only">The only voter to consider; default for all.</param>
-    private Progress? Successor(bool isPunctual = false, ServerId only = default)
+    /// <param name="isEligible">Which voters to consider; null for all.</param>
+    private Progress? Successor(Predicate<ServerId>? isEligible = null)
     {
         Progress? best = null;
         foreach (var peer in _peers)
-            if ((only == default || only == peer.Id) && Membership.KeepsVote(peer.Id) && peer.Counts && peer.Match > LogIndex.Zero
-                && !(isPunctual && peer.IsUnreliable) && (best is null || Rank(peer).CompareTo(Rank(best)) > 0))
+        {
+            var canTakeOver = Membership.KeepsVote(peer.Id) && peer.Counts && peer.Match > LogIndex.Zero && !peer.CannotApply;
+            if (!canTakeOver || isEligible?.Invoke(peer.Id) == false)
+                continue;
+            if (best is null || Rank(peer).CompareTo(Rank(best)) > 0)
                 best = peer;
+        }
         return best;
 
         static (int, ulong, long) Rank(Progress peer) =>

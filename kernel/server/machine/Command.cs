@@ -65,7 +65,7 @@ internal enum ReplicatedSettings : ushort
     Reconfig = 8,
     /// <summary>Whether ACLs may have x509 entries, because the server has a secure port.</summary>
     X509 = 16,
-    /// <summary>Whether only the super user may write to the root with its initial ACL, and to /zookeeper and the znodes below it.</summary>
+    /// <summary>Whether only the super user may write to the root with its initial ACL, and within /zookeeper.</summary>
     ClosedRoot = 32,
     /// <summary>Whether ACLs may have sasl entries, because clients can authenticate with SASL.</summary>
     Sasl = 64,

@@ -1,4 +1,5 @@
 using Quorate.Kernel.Storage;
+using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel.Machines;
 
@@ -11,7 +12,7 @@ internal sealed partial class Machine
     private const int SessionLength = 1 + 8 + 4 + 4 + 8 + 16 + 4 + 4;
 
     /// <summary>Begins a snapshot of the current state; <c>Tree.Advance</c> continues it until it is complete.</summary>
-    public void BeginSnapshot(ISnapshotSink sink)
+    public void BeginSnapshot(ISnapshotSink sink, int overflowBytes = TreeCursor.OverflowBytes)
     {
         WriteCounters(sink.Record(CountersLength));
         if (WritesAreStopped)
@@ -28,7 +29,7 @@ internal sealed partial class Machine
         for (var row = 0; row < Sessions.Rows; row++)
             if (Sessions[row].Id != SessionId.None)
                 WriteSession(sink, Sessions[row]);
-        Tree.BeginSnapshot(sink);
+        Tree.BeginSnapshot(sink, overflowBytes);
     }
 
     /// <summary>Loads a record of a snapshot into an empty machine.</summary>

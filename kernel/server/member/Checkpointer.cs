@@ -127,7 +127,7 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
         Span<byte> header = stackalloc byte[SnapshotFraming.HeaderLength];
         SnapshotFraming.WriteHeader(header, position.Chain);
         _writer.Begin(new(context.SnapshotFiles.Begin(), position), header);
-        machine.BeginSnapshot(_writer);
+        machine.BeginSnapshot(_writer, context.Limits.SnapshotOverflowBytes);
         backup.SnapshotBegun(_writer.Pointer);
         _raft.Failpoints?.Pass(Failpoint.SnapshotBegun);
     }

@@ -5,7 +5,7 @@ namespace Quorate.Kernel.Members;
 /// <summary>Passes each completion of the disk to the part that made the request.</summary>
 internal sealed class DiskCompletions(
     ServerContext context, Bootstrap bootstrap, LogWriter logWriter, Checkpointer checkpointer, FollowerCatchUp catchUp,
-    SnapshotInstaller installer, ImportReset importReset)
+    SnapshotInstaller installer, ImportReset importReset, ApplyStall applyStall)
 {
     /// <summary>Processes a completion. A failed write or flush of the journal or the superblock ends the server.</summary>
     public void Process(DiskTicket ticket, DiskOutcome outcome, ReadOnlySpan<byte> bytes, Effects effects)
@@ -20,6 +20,7 @@ internal sealed class DiskCompletions(
                 SuperblockDurable(effects);
                 break;
             case DiskFileKind.Snapshot:
+                applyStall.SnapshotAdvanced();
                 if (!checkpointer.Completed(ticket, outcome, effects))
                     catchUp.SnapshotFailed();
                 break;

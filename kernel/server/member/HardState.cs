@@ -23,6 +23,8 @@ internal enum HardStateChange : byte
     ReceivedSnapshot,
     /// <summary>A newer format version.</summary>
     Format,
+    /// <summary>Nothing new. The write shows that the disk works.</summary>
+    Probe,
     /// <summary>The mark of a disk that went back to an older copy.</summary>
     Outdated,
 }

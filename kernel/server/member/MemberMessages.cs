@@ -6,7 +6,7 @@ namespace Quorate.Kernel.Members;
 internal sealed class MemberMessages(
     ServerContext context, Proposer proposer, ProposalForwarder forwarder, ReadIndex readIndex, SnapshotInstaller installer,
     FollowerCatchUp catchUp, EnsembleReporter reporter, TakeoverAgreement agreement, WaitingClients waitingClients, Readiness readiness,
-    MemberSurvey survey)
+    MemberSurvey survey, DiskProbe diskProbe, StalledLeader stalledLeader)
 {
     /// <summary>Processes a message. Messages of a former leader are ignored.</summary>
     public void Process(ServerId from, in PeerMessage message, Effects effects)
@@ -52,6 +52,12 @@ internal sealed class MemberMessages(
                 break;
             case PeerKind.SurveyAnswer:
                 survey.AnswerReceived(from, message);
+                break;
+            case PeerKind.DiskQuery when from == raft.Leader && message.Term == raft.Term:
+                diskProbe.QueryReceived(from, message.Body, effects);
+                break;
+            case PeerKind.DiskAnswer when message.Term == raft.Term:
+                stalledLeader.AnswerReceived(from, message);
                 break;
             case PeerKind.StateQuery:
                 reporter.Answer(from, effects);

@@ -34,7 +34,8 @@ internal sealed class SimDisk(
     private RandomStream _chance = chance;
     private readonly List<(FaultCue Cue, DiskFileKind Kind, Func<bool> Then)> _awaited = [];
     private bool _hasFailed;
-    private TrueTime _stalledUntil;
+    private readonly Dictionary<DiskFileKind, TrueTime> _hangsUntil = [];
+    private TrueTime _stalledUntil, _lastStallEnd;
 
     /// <summary>The factor by which all requests are slower.</summary>
     public int Slowness { get; set; } = 1;
@@ -65,7 +66,7 @@ internal sealed class SimDisk(
 
     /// <summary>Whether the disk works at full speed and without errors.</summary>
     public bool IsHealthy =>
-        Slowness == 1 && _stalledUntil <= events.Now && !IsFull && FailingWrites == 0 && FailingFlushes == 0 && FailingReads == 0;
+        Slowness == 1 && _lastStallEnd <= events.Now && !IsFull && FailingWrites == 0 && FailingFlushes == 0 && FailingReads == 0;
 
     /// <summary>The longest time that a request has taken, apart from faults.</summary>
     public TimeSpan LongestRequest { get; private set; }
@@ -94,12 +95,23 @@ internal sealed class SimDisk(
     {
         counts.Fired(FaultClass.DiskStall);
         _stalledUntil = TrueTime.Later(_stalledUntil, end);
+        _lastStallEnd = TrueTime.Later(_lastStallEnd, end);
+    }
+
+    /// <summary>Lets all requests for a kind of file that are made from now on begin no earlier than at a time.</summary>
+    public void HangUntil(DiskFileKind kind, TrueTime end)
+    {
+        counts.Fired(FaultClass.DiskStall);
+        _hangsUntil[kind] = TrueTime.Later(_hangsUntil.GetValueOrDefault(kind), end);
+        _lastStallEnd = TrueTime.Later(_lastStallEnd, end);
     }
 
     /// <summary>Starts a request, at once or after a delay.</summary>
     public void Take(in Effect request, ReadOnlySpan<byte> bytes, TimeSpan after = default)
     {
         var begin = request.Kind == EffectKind.DiskFlush ? TrueTime.Later(events.Now + after, _stalledUntil) : events.Now + after;
+        if (request.Kind != EffectKind.DiskList && _hangsUntil.TryGetValue(request.Place.File.Kind, out var hangEnd))
+            begin = TrueTime.Later(begin, hangEnd);
         var at = begin + Duration(request);
         if (request.Kind != EffectKind.DiskList)
         {

@@ -249,7 +249,7 @@ public class ZooConfigTests
             nameof(Limits.UnflushedBytes), nameof(Limits.LogRingBytes), nameof(Limits.LogRingEntries), nameof(Limits.PeerFrameBytes),
             nameof(Limits.InflightFrames), nameof(Limits.InflightBytes), nameof(Limits.SnapshotBytesInFlight), nameof(Limits.ZxidCounter),
             nameof(Limits.CachedListBytes), nameof(Limits.PacedWatchers), nameof(Limits.PacedBytesPerSecond),
-            nameof(Limits.FramesPerBatch),
+            nameof(Limits.FramesPerBatch), nameof(Limits.SnapshotOverflowBytes),
             nameof(Limits.FirstSequenceNumber), nameof(Limits.WriteWindowFloor), nameof(Limits.ConnectionBytes),
             nameof(Limits.QueuedRequestBytes), nameof(Limits.HoldsOneState),
             nameof(Limits.EntriesPerBatch), nameof(Limits.WorkPerBatch), nameof(Limits.AnswerBytesPerBatch), nameof(Limits.ReadWindowMax),

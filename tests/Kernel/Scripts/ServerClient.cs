@@ -36,6 +36,9 @@ internal sealed class ServerClient
 
     public void Create(string path, string data) => Send("create", path, xid => RequestFrames.Create(xid, path, data));
 
+    public void CreateEphemeral(string path, string data) =>
+        Send("create", path, xid => RequestFrames.Create(xid, path, data, flags: 1));
+
     public void Set(string path, string data) => Send("set", path, xid => RequestFrames.SetData(xid, path, data));
 
     public void Get(string path) => Send("get", path, xid => RequestFrames.Read(xid, OpCode.GetData, path));

@@ -13,6 +13,7 @@ internal sealed class ServerMember : ITrace
     private readonly Settings _settings;
     private readonly SortedDictionary<ulong, ServerClient> _clients = [];
     private readonly Queue<ServerClient> _gone = new();
+    private readonly Queue<(Effect Request, byte[] Bytes)> _hung = new();
     private Driver<Ports>? _driver;
     private ulong _starts;
     private ulong _lastConnection;
@@ -23,7 +24,7 @@ internal sealed class ServerMember : ITrace
         public void Reply(ConnectionId to, ReadOnlySpan<byte> frames) => member._clients.GetValueOrDefault(to.Value)?.Receive(frames);
         public void HangUp(ConnectionId connection) => member.HungUp(connection);
         public void Throttle(ConnectionId connection, bool hold) { }   // frames that a host received before are still processed
-        public void Disk(in Effect request, ReadOnlySpan<byte> bytes) => member.Disk.Take(request, bytes);
+        public void Disk(in Effect request, ReadOnlySpan<byte> bytes) => member.Take(request, bytes);
     }
 
     public ServerMember(ServerWorld world, Settings settings) => (_world, _settings) = (world, settings);
@@ -38,6 +39,9 @@ internal sealed class ServerMember : ITrace
 
     /// <summary>Whether the disk completes nothing by itself.</summary>
     public bool IsDiskSlow { get; set; }
+
+    /// <summary>The kinds of files whose requests wait for <see cref="ResumeHung"/>.</summary>
+    public DiskFileKind[] HungFiles { get; set; } = [];
 
     /// <summary>The limits from the next start on; null for those of the world.</summary>
     public Limits? Limits { get; set; }
@@ -77,6 +81,7 @@ internal sealed class ServerMember : ITrace
     {
         _driver = null;
         _clients.Clear();
+        _hung.Clear();
         if (keeps is null)
             Disk.Kill();
         else
@@ -110,7 +115,13 @@ internal sealed class ServerMember : ITrace
         return request;
     }
 
-    /// <summary>Accepts the connection of a client.</summary>
+    /// <summary>Passes the oldest requests that hang on to the disk.</summary>
+    public void ResumeHung(int requests = int.MaxValue)
+    {
+        for (; requests > 0 && _hung.TryDequeue(out var hung); requests--)
+            Disk.Take(hung.Request, hung.Bytes);
+    }
+
     /// <summary>Flips a bit in the journal record of the entry that contains a text.</summary>
     public void Rot(string text)
     {
@@ -127,6 +138,7 @@ internal sealed class ServerMember : ITrace
         Assert.Fail($"the journal of member {Id} holds no {text}");
     }
 
+    /// <summary>Accepts the connection of a client.</summary>
     public ConnectionId Open(ServerClient client)
     {
         var id = new ConnectionId(++_lastConnection);
@@ -149,6 +161,14 @@ internal sealed class ServerMember : ITrace
     void ITrace.Installed(LogIndex index, Zxid zxid, Digest digest) { }
 
     void ITrace.Applied(in AppliedEntry entry) { }
+
+    private void Take(in Effect request, ReadOnlySpan<byte> bytes)
+    {
+        if (HungFiles.Contains(request.Place.File.Kind))
+            _hung.Enqueue((request, bytes.ToArray()));
+        else
+            Disk.Take(request, bytes);
+    }
 
     private void HungUp(ConnectionId connection)
     {
