@@ -63,7 +63,7 @@ public class BackupTests
             folders.Length);
     }
 
-    /// <summary>A build with format version 6 has made this backup of three members, while a session had an ephemeral.</summary>
+    /// <summary>A build with format version 6 has made this backup, while a session had an ephemeral.</summary>
     [Fact]
     public void A_backup_of_format_version_6_is_restored_in_the_present_format()
     {
