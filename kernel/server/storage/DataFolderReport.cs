@@ -57,12 +57,12 @@ internal readonly record struct SnapshotChunkReport(
 /// <summary>Reads the files of a stopped member for inspection. These pure functions neither decide nor change anything.</summary>
 internal static class DataFolderReport
 {
-    public static IReadOnlyList<SuperblockSlotReport> Superblock(ReadOnlySpan<byte> file)
+    public static IReadOnlyList<SuperblockSlotReport> Superblock(ReadOnlySpan<byte> file, uint newestFormat = FormatVersion.Newest)
     {
         var slots = new SuperblockSlotReport[2];
         for (var slot = 0; slot < slots.Length; slot++)
         {
-            var condition = SuperblockImage.Read(file, slot, out var image);
+            var condition = SuperblockImage.Read(file, slot, out var image, newestFormat);
             slots[slot] = new(slot, condition, image?.Generation ?? 0, image?.State ?? new());
         }
         return slots;

@@ -87,7 +87,7 @@ internal sealed class DurableLog
     private static SuperblockSlotReport? SuperblockOf(SimDisk disk)
     {
         var file = disk.Files.FirstOrDefault(static file => file.Name.Kind == DiskFileKind.Superblock);
-        var slots = file is null ? [] : DataFolderReport.Superblock(file.Flushed());
+        var slots = file is null ? [] : DataFolderReport.Superblock(file.Flushed(), FormatVersion.ForTests);
         return slots.Where(static slot => slot.Condition == BlockCondition.Valid).MaxBy(static slot => slot.Generation);
     }
 
