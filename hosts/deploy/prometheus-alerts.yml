@@ -89,6 +89,15 @@ groups:
           summary: The disk of {{ $labels.instance }} is {{ $value | humanizePercentage }} free.
           description: A server whose journal finds no space stops.
 
+      - alert: QuorateDataAtRisk
+        expr: quorate_storage_problems > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: A problem of its disk or its files threatens the data of {{ $labels.instance }}.
+          description: Do not restart it yet. Its log and quorate status say what to do.
+
       - alert: QuorateDescriptors
         expr: open_file_descriptor_count / max_file_descriptor_count > 0.7
         for: 5m

@@ -55,6 +55,9 @@ internal sealed class MetricsPage(ServerOptions options, QuorateServer server)
             text.Gauge("quorate_disk_size_bytes", "Size of that disk.", size);
         }
         text.Gauge(
+            "quorate_storage_problems", "Problems of the disks and files that threaten the data. The log names them.",
+            server.StorageAlarm.Count);
+        text.Gauge(
             "quorate_refused_reloads", "Certificates, secrets and lists of users whose changed files are not in use.",
             server.Files?.Values.Count(static value => value.Refusal is not null) ?? 0);
         if (server.Files?.FirstExpiry is { } expiry)

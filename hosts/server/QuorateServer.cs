@@ -61,6 +61,9 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     /// <summary>Its certificates, secrets and lists of users; null before the start.</summary>
     internal FileReloader? Files { get; private set; }
 
+    /// <summary>The problems that threaten its data.</summary>
+    internal StorageAlarm StorageAlarm { get; } = new(options.Settings.Id, log);
+
     /// <summary>The position of the audit log.</summary>
     internal AuditCursor Audit { get; } = new();
 
@@ -95,6 +98,8 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         var tls = options.Tls is null ? null : new TlsAcceptor(
             options.Tls with { OwnHosts = () => MemberListPorts.OwnHosts(options, _links?.OwnHost), MemberHosts = hosts },
             settings.HandshakeTimeout, _clientLog);
+        if (settings.MayFoundEnsemble)
+            DataFolder.RefuseZooKeeperNearby(options.DataDir, options.DataLogDir ?? options.DataDir, isMember: options.Peers is not null);
         _folder = new(options.DataDir, options.DataLogDir ?? options.DataDir, options.ConfigFile, options.Peers is not null);
         foreach (var note in _folder.Notes)
             HostLog.Note(log, note.Level, note.Text);
@@ -151,7 +156,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         }
         await TakePorts(runner, cancellationToken);
         var host = new HostReporter(_folder, files, Files, [.. _listeners.All, .. HttpListeners], _links, _mailbox, options, _listeners,
-            _connectionLimiter, services.Gate, Audit, Queries);
+            _connectionLimiter, services.Gate, Audit, Queries, StorageAlarm);
         if (settings.Autopilot && _links is not null)
         {
             host.Autopilot = new(settings.MembersFile, _links, _mailbox, log);

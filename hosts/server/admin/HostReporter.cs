@@ -8,7 +8,7 @@ namespace Quorate.Hosts.Tcp;
 internal sealed class HostReporter(
     DataFolder folder, DiskFiles disk, FileReloader files, RebindableListener[] ports, PeerLinks? links, Mailbox<QueuedInput> mailbox,
     ServerOptions options, ServerListeners listeners, ConnectionLimiter clients, SocketGate admission, AuditCursor audit,
-    KernelQueries queries)
+    KernelQueries queries, StorageAlarm alarm)
 {
     private const long MiB = 1 << 20;
     private const int RoundsPerWrite = 3, RoundsPerLookup = 10;
@@ -83,9 +83,11 @@ internal sealed class HostReporter(
     }
 
     /// <summary>Tests the disks until the kernel has ended. Gives a member's kernel a report at once, and each time it changes.</summary>
+    /// <remarks>A single server sends no reports. It examines its disks only for the alarm.</remarks>
     public async Task Run(Task kernelEnded)
     {
-        var status = ExamineMember();
+        var status = links is null ? null : Examine();
+        var examined = status ?? new(null, null, []);
         links?.OnReached = () => Describe(status);
         for (var round = 1; !kernelEnded.IsCompleted; round++)
         {
@@ -103,13 +105,17 @@ internal sealed class HostReporter(
                 if (status is not null)
                     status = status with { CannotWrite = true };
                 Describe(status);
+                alarm.Update(examined with { CannotWrite = true });
             }
-            var examined = await work;
-            status = examined is null ? null : await WithFactsOfKernel(examined);
+            examined = await work;
+            if (kernelEnded.IsCompleted)
+                return;   // the folder may have been released or deleted since
+            alarm.Update(examined);
+            status = links is null ? null : await WithFactsOfKernel(examined);
         }
     }
 
-    private HostStatus? TestAndExamine(bool writes)
+    private HostStatus TestAndExamine(bool writes)
     {
         _cannotWrite = writes && !folder.TryWrite();
 
@@ -117,11 +123,8 @@ internal sealed class HostReporter(
         var ownsFolder = File.Exists(Path.Combine(folder.Path, DataFolder.LockName)) && folder.FindLost() is null;
         if (ownsFolder)
             Control?.Restore();
-        return ExamineMember();
+        return Examine();
     }
-
-    /// <summary>Returns the report for other members; null for a single server.</summary>
-    private HostStatus? ExamineMember() => links is null ? null : Examine();
 
     private HostStatus ExamineAll()
     {

@@ -5,6 +5,25 @@ internal static class DiskRules
 {
     public const long FreeBytesMin = 256 << 20;
 
+    private static readonly ProblemKind[] Threats =
+    [
+        ProblemKinds.DiskSpaceLow, ProblemKinds.FolderUnusable, ProblemKinds.FolderLost, ProblemKinds.WriteFailed,
+        ProblemKinds.FileSizeLimit, ProblemKinds.FileDamaged, ProblemKinds.FileMissing, ProblemKinds.JournalMismatch,
+        ProblemKinds.MyidChanged, ProblemKinds.FilesSetAside,
+    ];
+
+    /// <summary>Returns the problems that a member can see alone, and that threaten its data.</summary>
+    public static List<Problem> FindThreats(int member, HostStatus own)
+    {
+        Problem?[] problems =
+        [
+            .. own.Problems?.Where(static problem => Array.Exists(Threats, problem.Is)) ?? [],
+            own.CannotWrite ? CannotWrite(member, "This server") : null,
+            JudgeSpace(member, own.FreeBytes, used: null, "the data of this server"),
+        ];
+        return [.. problems.OfType<Problem>()];
+    }
+
     /// <summary>Judges the free space of a member, which needs room for another copy of its data.</summary>
     public static Problem? JudgeSpace(int member, long? free, long? used, string place)
     {

@@ -180,8 +180,8 @@ internal sealed class DataFolder : IDisposable
     private static void Make(string path, string key)
     {
         SafePaths.RefusePlanted(path);
-        if (FolderAccess.FindUnreachable(path) is { } unreachable)
-            throw new StartRefusedException($"{key}={unreachable}");
+        if ((ServiceSandbox.FindRefusal(path) ?? FolderAccess.FindUnreachable(path)) is { } refusal)
+            throw new StartRefusedException($"{key}={refusal}");
         if (new DirectoryInfo(path) is { Exists: false, LinkTarget: { } target })
             throw new StartRefusedException($"{key}={path} is a link to {target}, which is no folder. Mount its device, or create it.");
         try
@@ -230,13 +230,35 @@ internal sealed class DataFolder : IDisposable
             return;
         if (!Directory.EnumerateFileSystemEntries(other).Any())
             return;
+        throw NeedsImport(folder, isMember, ImportArguments(config));
+    }
+
+    /// <summary>Refuses to begin with an empty tree if ZooKeeper's data are one level above or below dataDir. Changes nothing.</summary>
+    /// <remarks>That happens when a container keeps its volume and gets another image.</remarks>
+    /// <exception cref="StartRefusedException">There are such data, and the folders have none of Quorate.</exception>
+    public static void RefuseZooKeeperNearby(string dataDir, string dataLogDir, bool isMember)
+    {
+        var data = System.IO.Path.TrimEndingDirectorySeparator(System.IO.Path.GetFullPath(dataDir));
+        string[] own = [data, dataLogDir];
+        var hasOwnData = own.SelectMany(Entries).Any(static path => DiskFiles.FileOf(System.IO.Path.GetFileName(path)) is not null);
+        // The constructor refuses ZooKeeper's data in the folders themselves, and knows the command for them.
+        if (hasOwnData || own.Any(ZooKeeperFiles.HoldData))
+            return;
+        var near = Entries(data).Prepend(System.IO.Path.GetDirectoryName(data)).OfType<string>();
+        if (near.FirstOrDefault(ZooKeeperFiles.HoldData) is { } other)
+            throw NeedsImport(other, isMember, $"{Quoted(other)} --to {Quoted(data)} (add --dataLogDir DIR if its logs are elsewhere)");
+
+        static string[] Entries(string folder) => DiskErrors.ReadOr([], () => Directory.GetFileSystemEntries(folder));
+    }
+
+    private static StartRefusedException NeedsImport(string folder, bool isMember, string arguments)
+    {
         var elsewhere = isMember
-            ? $"Import on only one member of the ensemble. On the others, move {ZooKeeperName} out of the data folder; "
-                + "they receive the data from that member. "
+            ? $"Import on only one member of the ensemble. On the others, rename {ZooKeeperName}; they receive the data from that member. "
             : "";
-        throw new StartRefusedException(
-            $"{folder} holds data of Apache ZooKeeper ({ZooKeeperName}), which Quorate cannot use directly. "
-            + $"{elsewhere}Stop ZooKeeper, then import the data: quorate import {ImportArguments(config)}");
+        return new($"{folder} holds data of Apache ZooKeeper ({ZooKeeperName}), which Quorate cannot use directly. "
+            + $"To start with an empty tree on purpose, rename {ZooKeeperName}, or choose a dataDir elsewhere. {elsewhere}"
+            + $"To keep the data, stop ZooKeeper, then import them: quorate import {arguments}");
     }
 
     /// <summary>

@@ -114,6 +114,8 @@ internal static partial class FolderAccess
     {
         if (OperatingSystem.IsWindows() || !IsDenied(folder, Exists))
             return null;
+        if (ServiceSandbox.FindRefusal(Path.GetFullPath(folder)) is { } ofSandbox)
+            return ofSandbox;
         return $"{folder} cannot be reached: {UserName} may not enter a folder above it. Give this user the permission x on that one. "
             + $"To find it, run as root: namei -l {DataFolder.Quoted(Path.GetFullPath(folder))}";
     }

@@ -65,6 +65,19 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
     /// <summary>Whether a dataDir or dataLogDir has a folder of ZooKeeper.</summary>
     public static bool AreIn(string folder) => Directory.Exists(Path.Combine(folder, Version2));
 
+    /// <summary>Whether a folder has snapshots or logs of ZooKeeper. If this user may not list them, it is assumed to have some.</summary>
+    public static bool HoldData(string folder)
+    {
+        var inside = Path.Combine(folder, Version2);
+        // In a shared folder such as /tmp, a stranger could otherwise prevent a start.
+        var isShared = FileStatus.Of(folder)?.Mode.HasFlag(UnixFileMode.StickyBit) == true;
+        if (!AreIn(folder) || (isShared && FileStatus.Of(inside, followsLink: false)?.IsForeign() == true))
+            return false;
+        return DiskErrors.ReadOr(true, () => Directory.EnumerateFiles(inside).Any(IsData));
+
+        static bool IsData(string path) => Path.GetFileName(path).Split('.') is ["snapshot" or "log", _, ..];
+    }
+
     /// <summary>Returns the ids of the ZooKeeper processes on this machine that use the folders.</summary>
     public List<string> Processes() => RunningZooKeeper.On(_snapshots, _logs);
 

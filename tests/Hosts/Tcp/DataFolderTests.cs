@@ -96,6 +96,35 @@ public class DataFolderTests
         Assert.EndsWith($"quorate import {folder["data"]} --dataLogDir {folder["log"]}", refusal.Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("volume", "volume/quorate"), InlineData("volume/data", "volume"), InlineData("volume", "volume/version-2")]
+    public async Task A_server_does_not_begin_empty_one_level_from_ZooKeepers_data(string ofZooKeeper, string dataDir)
+    {
+        using var folder = new TempFolder();
+        Directory.CreateDirectory(folder[$"{ofZooKeeper}/version-2"]);
+        folder.Write($"{ofZooKeeper}/version-2/snapshot.0", "");
+        var cancel = TestContext.Current.CancellationToken;
+
+        var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => RunningServer.Start(folder[dataDir], cancel));
+
+        Assert.Contains($"quorate import {folder[ofZooKeeper]} --to {folder[dataDir]}", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("on purpose, rename version-2", refusal.Message, StringComparison.Ordinal);
+        Directory.Move(folder[$"{ofZooKeeper}/version-2"], folder[$"{ofZooKeeper}/former"]);
+        await using var server = await RunningServer.Start(folder[dataDir], cancel);
+    }
+
+    [Fact]
+    public void ZooKeepers_data_nearby_stop_neither_an_import_nor_a_folder_with_data_nor_a_sibling()
+    {
+        using var folder = new TempFolder();
+        Directory.CreateDirectory(folder["volume/version-2"]);
+        folder.Write("volume/version-2/log.1", "");
+        DataFolder.Fresh(folder["volume/quorate"], "import", source: folder["volume"]).Dispose();
+        folder.Write("volume/quorate/superblock", "");
+        DataFolder.RefuseZooKeeperNearby(folder["volume/quorate"], folder["volume/quorate"], isMember: false);
+        DataFolder.RefuseZooKeeperNearby(folder["sibling"], folder["sibling"], isMember: false);
+    }
+
     [Fact]
     public void An_imported_folder_is_accepted_although_ZooKeepers_files_are_still_there()
     {

@@ -1,0 +1,22 @@
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>The problems that threaten the data of this server, for its log and a metric. Nobody may run quorate status in time.</summary>
+internal sealed class StorageAlarm(ServerId id, ILogger log)
+{
+    private volatile string[] _codes = [];
+
+    /// <summary>The number of such problems at the last examination.</summary>
+    public int Count => _codes.Length;
+
+    /// <summary>Logs the problems that have begun or ended. It compares codes, since a text changes with the free space.</summary>
+    public void Update(HostStatus status)
+    {
+        var threats = DiskRules.FindThreats(id.Value, status);
+        string[] former = _codes;
+        _codes = [.. threats.Select(static threat => threat.Code)];
+        foreach (var begun in threats.Where(threat => !former.Contains(threat.Code)))
+            HostLog.Note(log, LogLevel.Warning, $"{begun.Detail} {begun.Advice}");
+        foreach (var ended in former.Except(_codes))
+            HostLog.Note(log, LogLevel.Information, $"The problem {ended} is over.");
+    }
+}

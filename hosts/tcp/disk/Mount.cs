@@ -1,0 +1,56 @@
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>A mount of Linux, as this process sees it.</summary>
+/// <param name="Point">The path at which it is mounted.</param>
+/// <param name="Type">The type of its file system, such as ext4.</param>
+/// <param name="IsReadOnlyView">Whether it is read-only although its file system is not. A sandbox makes such mounts.</param>
+/// <param name="IsMask">Whether systemd has mounted it to hide what is at the path.</param>
+internal sealed partial record Mount(string Point, string Type, bool IsReadOnlyView = false, bool IsMask = false)
+{
+    private const int PathBytesMax = 4096;
+
+    public bool IsInMemory => Type is "tmpfs" or "ramfs";
+
+    /// <summary>Returns the mount that has a path, or would have it once it is created; null if the system does not tell it.</summary>
+    public static Mount? Of(string path) =>
+        Find(Resolve(path), DiskErrors.ReadOr([], static () => File.ReadAllLines("/proc/self/mountinfo")));
+
+    /// <summary>Returns the mount that has a path without links, among lines in the format of proc_pid_mountinfo(5).</summary>
+    public static Mount? Find(string path, IEnumerable<string> lines) =>
+        lines.Select(Parse).Where(mount => IsWithin(path, mount.Point)).OrderBy(static mount => mount.Point.Length).LastOrDefault();
+
+    /// <summary>Whether a path is a folder or lies below it. Both must be full paths without links.</summary>
+    public static bool IsWithin(string path, string folder) => $"{path}/".StartsWith($"{folder.TrimEnd('/')}/", StringComparison.Ordinal);
+
+    /// <summary>Returns the full path without links. Its end need not exist.</summary>
+    public static string Resolve(string path)
+    {
+        var full = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
+        if (!OperatingSystem.IsLinux() || Path.GetDirectoryName(full) is not { } parent)
+            return full;
+        var resolved = new byte[PathBytesMax];
+        if (RealPath(full, resolved) == 0)
+            return Path.Combine(Resolve(parent), Path.GetFileName(full));
+        return Encoding.UTF8.GetString(resolved.AsSpan().TrimEnd((byte)0));
+    }
+
+    private static Mount Parse(string line)
+    {
+        var fields = line.Split(' ');
+        var (root, point, options) = (fields[3], fields[4], fields[5]);
+        var ofFileSystem = fields[(Array.IndexOf(fields, "-") + 1)..];   // its type, its source and its options
+        return new(
+            OctalEscape().Replace(point, static escape => $"{(char)Convert.ToInt32(escape.Groups[1].Value, 8)}"),
+            Type: ofFileSystem[0],
+            IsReadOnlyView: IsReadOnly(options) && !IsReadOnly(ofFileSystem[2]),
+            IsMask: root.Contains("/inaccessible/", StringComparison.Ordinal));
+
+        static bool IsReadOnly(string options) => options.Split(',').Contains("ro");
+    }
+
+    [GeneratedRegex(@"\\([0-7]{3})")]
+    private static partial Regex OctalEscape();
+
+    [LibraryImport("libc", EntryPoint = "realpath", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial nint RealPath(string path, [Out] byte[] resolved);
+}

@@ -1,0 +1,30 @@
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>The sandbox of a systemd unit. The system's errors for a folder that it forbids blame the device or the permissions.</summary>
+internal static class ServiceSandbox
+{
+    private static readonly string[] HomeFolders = ["/home", "/root", "/run/user"];
+
+    /// <summary>Says which setting of the unit forbids a folder, and what to do; null if none does.</summary>
+    /// <param name="folder">The full path. The text begins with it.</param>
+    public static string? FindRefusal(string folder)
+    {
+        var isService = Environment.GetEnvironmentVariable("SYSTEMD_EXEC_PID") == $"{Environment.ProcessId}";
+        return isService ? Judge(folder, Mount.Of(folder)) : null;
+    }
+
+    /// <summary>As <see cref="FindRefusal"/>, for the mount that has the folder.</summary>
+    public static string? Judge(string folder, Mount? mount)
+    {
+        var settings = mount switch
+        {
+            { IsMask: true } when HomeFolders.Contains(mount.Point) => $"ProtectHome=read-only and ReadWritePaths={folder}",
+            { IsReadOnlyView: true } => $"ReadWritePaths={folder}",
+            _ => null,
+        };
+        if (settings is null)
+            return null;
+        return $"{folder} is not writable in the sandbox of this service. Make sure that the folder exists and belongs to "
+            + $"{FolderAccess.UserName}. Then add {settings} below [Service]: systemctl edit quorate";
+    }
+}
