@@ -1,5 +1,6 @@
 # Three members on one Docker host, for tests and development: docker compose -f compose.yaml up
 # Clients connect to 127.0.0.1:2181, 2182 or 2183. A member knows by its host name which server line is its own.
+# An application waits until the ensemble serves with: depends_on: { quorate1: { condition: service_healthy } }
 x-member: &member
   image: &image quorate:0.1.0
   restart: unless-stopped
@@ -12,6 +13,11 @@ x-member: &member
     # A member that has lost its volume returns by itself.
     QUORATE_AUTOPILOT: "true"
     QUORATE_PEER_SECRET_FILE: /secret/peer-secret
+  # The check of the image also passes without a leader.
+  healthcheck:
+    test: [CMD, /usr/bin/quorate, hook, check-serving]
+    interval: 5s
+    start_period: 5m
   depends_on:
     secret: { condition: service_completed_successfully }
 

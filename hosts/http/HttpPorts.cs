@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Net.Sockets;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -15,7 +16,7 @@ internal sealed class HttpPorts(ServerOptions options, QuorateServer server, ILo
 
     private readonly OperatorPages _pages = new(options, server);
     private readonly ConcurrentQueue<HttpPort> _open = [];
-    private HttpPort? _defaultConsole;
+    private readonly List<HttpPort> _defaultConsole = [];
 
     /// <summary>The open ports: for commands, then for metrics.</summary>
     public IReadOnlyList<HttpPort> Open => [.. _open];
@@ -48,8 +49,8 @@ internal sealed class HttpPorts(ServerOptions options, QuorateServer server, ILo
             listener.Move(address, mayBeSwapped: false);
         // Last, so that the console cannot take a port that the server needs.
         if (options.Http!.HasDefaultConsole)
-            _defaultConsole = TryBindConsole(ConsolePort) ?? TryBindConsole(port: 0);
-        return _defaultConsole?.Run() ?? Task.CompletedTask;
+            BindDefaultConsole();
+        return Task.WhenAll(_defaultConsole.Select(static port => port.Run()));
     }
 
     public async Task StoppedAsync(CancellationToken cancellationToken)
@@ -61,7 +62,7 @@ internal sealed class HttpPorts(ServerOptions options, QuorateServer server, ILo
     public void Dispose()
     {
         server.HttpListeners.ForEach(static listener => listener.Dispose());
-        _defaultConsole?.Dispose();
+        _defaultConsole.ForEach(static port => port.Dispose());
     }
 
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -70,11 +71,22 @@ internal sealed class HttpPorts(ServerOptions options, QuorateServer server, ILo
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    private HttpPort? TryBindConsole(int port)
+    /// <summary>Binds both loopback addresses, because localhost can mean either.</summary>
+    private void BindDefaultConsole()
+    {
+        if ((TryBindConsole(IPAddress.Loopback, ConsolePort) ?? TryBindConsole(IPAddress.Loopback, port: 0)) is not { } first)
+            return;
+        _defaultConsole.Add(first);
+        if (Socket.OSSupportsIPv6 && TryBindConsole(IPAddress.IPv6Loopback, first.Endpoint.Port) is { } second)
+            _defaultConsole.Add(second);
+        ConsoleEndpoint = first.Endpoint;
+    }
+
+    private HttpPort? TryBindConsole(IPAddress address, int port)
     {
         try
         {
-            return Bind(new($"{IPAddress.Loopback}", port, "admin.serverPort"), hasCommands: true);
+            return Bind(new($"{address}", port, "admin.serverPort"), hasCommands: true);
         }
         catch (StartRefusedException)
         {

@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 
 namespace Quorate.Cli;
 
-/// <summary>quorate hook: the steps that the Helm chart and the compose file would leave to a shell, which the image lacks.</summary>
+/// <summary>quorate hook: steps for the image, the Helm chart and the compose file. The image has no shell that could do them.</summary>
 /// <remarks>They change with those files, so the help does not list them.</remarks>
 internal static class Hook
 {
@@ -35,11 +35,25 @@ internal static class Hook
         var secret = new Command("make-secret", "Writes a random secret for the members, unless FILE has one.") { file };
         secret.SetAction(parsed => MakeSecret(Path.GetFullPath(parsed.GetRequiredValue(file))));
 
-        return new(Name) { members, backUp, find, retire, secret };
+        var lives = new Command("check-alive", "Fails unless the server in this container answers, with or without a leader.");
+        lives.SetAction((_, cancel) => CheckHealth(mustServe: false, cancel));
+
+        var serves = new Command("check-serving", "Fails unless the server in this container serves clients.");
+        serves.SetAction((_, cancel) => CheckHealth(mustServe: true, cancel));
+
+        return new(Name) { members, backUp, find, retire, secret, lives, serves };
     }
 
     /// <summary>Returns the time in UTC for the name of a file. Such names sort by time.</summary>
     public static string Timestamp() => DateTime.UtcNow.ToString("yyyy-MM-dd-HHmmss", CultureInfo.InvariantCulture);
+
+    private static async Task CheckHealth(bool mustServe, CancellationToken cancel)
+    {
+        using var member = new RunningMember(MemberFolder.OfRunning(place: null), TimeSpan.Zero);
+        var serves = await member.Serves(cancel);
+        if (mustServe && !serves)
+            throw new StartRefusedException("The server runs, but serves no clients. quorate status says why.");
+    }
 
     private static async Task AwaitMembers(string dataDir, int count, CancellationToken cancel)
     {

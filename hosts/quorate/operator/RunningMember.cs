@@ -32,6 +32,10 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
     public async Task<ServerStatus> Status(CancellationToken cancel) =>
         JsonSerializer.Deserialize(await Call("status", cancel), ControlJson.Default.ServerStatus)!;
 
+    /// <summary>Returns whether the server serves clients.</summary>
+    /// <exception cref="StartRefusedException">The server does not answer. The message says why.</exception>
+    public async Task<bool> Serves(CancellationToken cancel) => await Call("serves", cancel) == Ready;
+
     /// <summary>Returns why the server cannot reach another one with an id at a peer address; null if it can.</summary>
     /// <exception cref="StartRefusedException">The server does not answer. The message says why.</exception>
     public async Task<ProbeFailure?> Probe(int id, string address, CancellationToken cancel)

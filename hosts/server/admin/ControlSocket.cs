@@ -12,6 +12,7 @@ namespace Quorate.Hosts.Tcp;
 /// <para><c>backup</c>: the replies are <c>lag N</c> or <c>no leader</c> while it is in progress, then <c>ready SNAPSHOT HEADER</c> (the
 /// number of the snapshot, and the header in Base64) or <c>failed WHY</c>. The snapshot is kept until the connection is closed.</para>
 /// <para><c>status</c>: the reply is a <see cref="ServerStatus"/> as JSON. <c>top</c>: each second a <see cref="TrafficSample"/>.</para>
+/// <para><c>serves</c>: the kernel's thread replies <c>ready</c> if clients are served, otherwise <c>no</c>.</para>
 /// <para><c>sessions ORDER COUNT SEARCH</c>, <c>subtrees ORDER COUNT PATH</c>: the reply is a <see cref="SessionRanking"/> or a
 /// <see cref="SubtreeRanking"/> as JSON. The last word is escaped as in a URL.</para>
 /// <para><c>move ID</c>: leadership is transferred to this member, or with 0 to the most advanced one. The reply is <c>ready</c>.</para>
@@ -182,6 +183,7 @@ internal sealed class ControlSocket : IDisposable
         ["subtrees", var by, var rows, var path] when Enum.TryParse(by, out SubtreeOrder order) && int.TryParse(rows, out var count) =>
             JsonSerializer.Serialize(
                 await _queries.RankSubtrees(order, count, Uri.UnescapeDataString(path)), ControlJson.Default.SubtreeRanking),
+        ["serves"] => await _queries.Serves() ? "ready" : "no",
         ["stop-writes"] => await _queries.StopWrites() ? "ready" : "pending",
         ["commit-upgrade"] => Request(OperatorRequest.CommitUpgrade),
         ["log-level", var name] when LogThreshold.TrySet(name) => "ready",

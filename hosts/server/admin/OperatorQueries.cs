@@ -39,6 +39,10 @@ internal sealed class OperatorQueries(KernelQueries queries, Mailbox<QueuedInput
         return scan.Take();
     }
 
+    /// <summary>Returns whether the server serves clients as a part of a majority.</summary>
+    public Task<bool> Serves() =>
+        queries.Ask(static server => server is { State: ServerState.Serving, ServesReads: true, Admin.Mode: not "read-only" });
+
     /// <summary>Requests the end of all writes. Returns whether this member has applied it.</summary>
     public Task<bool> StopWrites()
     {

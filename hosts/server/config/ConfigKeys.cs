@@ -217,6 +217,7 @@ internal static class ConfigKeys
             static (d, v) => d.Ensemble.Autopilot = v.Boolean() ? v : null),
         new("quorate.founders", "ids of the servers that may start a new ensemble, if they are those of the server lines",
             static (d, v) => d.Ensemble.Founders = v),
+        new("quorate.myId", "id of this server, in place of the file myid", static (d, v) => d.Ensemble.OwnId = v),
         new("peerType", "participant or observer; the role in the server.N line takes precedence",
             static (d, v) => d.Ensemble.IsObserver = v.OneOf("participant", "observer") == 1),
         new("standaloneEnabled", "false: a single server.N line is an ensemble that others can join (true)",

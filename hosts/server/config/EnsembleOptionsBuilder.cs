@@ -26,6 +26,7 @@ internal sealed class EnsembleOptionsBuilder
     public TlsOptionsBuilder Tls { get; } = new("ssl.quorum.");
     public ConfigValue? LinesFile { get; set; }
     public ConfigValue? Founders { get; set; }
+    public ConfigValue? OwnId { get; set; }
 
     /// <summary>The line that turns the autopilot on; null if it is off.</summary>
     public ConfigValue? Autopilot { get; set; }
@@ -95,7 +96,7 @@ internal sealed class EnsembleOptionsBuilder
         if (MembersFile is not null)
             WantedMembers();
         HasPeers = _lines.Count > 1 || !StandaloneEnabled || Autopilot is not null || !MayFoundEnsemble();
-        Own = HasPeers || File.Exists(Path.Combine(dataDir, MyId)) ? OwnLine(dataDir, note) : _lines.First().Value;
+        Own = HasPeers || OwnId is not null || File.Exists(Path.Combine(dataDir, MyId)) ? OwnLine(dataDir, note) : _lines.First().Value;
         if (IsObserver is { } isObserver && isObserver != Own.IsObserver)
             note(
                 LogLevel.Warning,
@@ -198,6 +199,19 @@ internal sealed class EnsembleOptionsBuilder
     }
 
     private ServerLine OwnLine(string dataDir, Action<LogLevel, string> note)
+    {
+        if (OwnId is not { } key)
+            return LineOfMyId(dataDir, note);
+        var id = (byte)key.Number(1, byte.MaxValue, "the N of this server's own server.N line");
+        var line = _lines.GetValueOrDefault(id) ?? throw key.Refused($"there is no line server.{id}. Add that line, or correct the id");
+        var path = Path.Combine(dataDir, MyId);
+        if (File.Exists(path) && LineOfMyId(dataDir, note) is { } ofFile && ofFile != line)
+            throw key.Refused($"{path} contains {ofFile.Id}. If that is the folder of member {ofFile.Id}, give this server its own folder. "
+                + "Otherwise correct the id or the file");
+        return line;
+    }
+
+    private ServerLine LineOfMyId(string dataDir, Action<LogLevel, string> note)
     {
         var path = Path.Combine(dataDir, MyId);
         var which = $"the id of this server, the N of its own server.N line, as in: echo N > {DataFolder.Quoted(path)}";

@@ -232,9 +232,9 @@ internal static class ProtectiveKeys
             return null;
         if (options.Peers is { Insecure: true, Listen.Host: null })
             return "the peer port would be open on IPv6. Use a secret, not peerInsecure";
-        foreach (var port in new[] { options.Clients, options.SecureClients })
-            if (port is { Host: null or "::" })
-                return $"the port would also be open on IPv6. Set {port.Key}Address=0.0.0.0";
+        foreach (var port in new[] { options.Clients, options.SecureClients, options.Http?.Admin, options.Http?.Metrics })
+            if (port is { IsOnAllAddresses: true })
+                return $"the port would also be open on IPv6. Remove the key if that is safe, or set {port.HostKey} to one IPv4 address";
         return null;
     }
 

@@ -17,6 +17,8 @@ internal sealed class ServerOptionsBuilder
     /// <summary>The settings that a key sets directly, and the defaults of the others.</summary>
     public Settings Settings { get; set; } = new();
 
+    public Package Package { get; set; } = Package.None;
+    public string DefaultDataDir => Package.ImageDataDir ?? "data";
     public SaslOptions Sasl { get; set; } = new() { JaasFile = "" };
     public string? DataDir { get; set; }
     public string? DataLogDir { get; set; }
@@ -58,7 +60,9 @@ internal sealed class ServerOptionsBuilder
     /// <exception cref="StartRefusedException">A value is missing, or two keys contradict each other.</exception>
     public ServerOptions Build()
     {
-        var dataDir = DataDir ?? "data";
+        var dataDir = DataDir ?? DefaultDataDir;
+        CheckLasts("dataDir", dataDir);   // first, because a temporary folder of the service hides the myid of the operator
+        CheckLasts("dataLogDir", DataLogDir);
         Ensemble.Resolve(dataDir, Note);
         var settings = BuildSettings();
         var limits = BuildLimits();
@@ -66,7 +70,7 @@ internal sealed class ServerOptionsBuilder
         var secure = Address(SecureClientPort ?? 0, SecureClientPortAddress, "secureClientPort");
         if (clients is null && secure is null)
             throw Refused("neither clientPort nor secureClientPort is set. Set the port for clients, as in clientPort=2181");
-        if (DataDir is null && File is not null)
+        if (DataDir is null && File is not null && !Package.IsImage)
             throw Refused("dataDir is not set. Set the folder for the data, as in dataDir=/var/lib/quorate");
         if (!CreatesFolders && new[] { dataDir, DataLogDir ?? dataDir }.FirstOrDefault(static it => !Directory.Exists(it)) is { } missing)
             throw Refused($"{missing} does not exist, and datadir.autocreate is false. Mount its device, or create the folder. "
@@ -110,6 +114,12 @@ internal sealed class ServerOptionsBuilder
     }
 
     private int TickMilliseconds => TickTime ?? (File is null ? 2000 : 3000);
+
+    private void CheckLasts(string key, string? folder)
+    {
+        if (folder is not null && Package.Check(key, folder) is { } warning)
+            Note(LogLevel.Warning, warning);
+    }
 
     private Settings BuildSettings()
     {
@@ -209,10 +219,8 @@ internal sealed class ServerOptionsBuilder
     /// <summary>Returns the address for clients, from the server line of this member or from the keys.</summary>
     private ListenAddress? ClientAddress()
     {
-        // The container image sets an address, and its user must be able to close the port.
         if (Ensemble.Own is not { ClientPort: { } port } own)
-            return Address(
-                ClientPort ?? (File is null && Ensemble.Own is null ? 2181 : 0), ClientPort == 0 ? null : ClientPortAddress, "clientPort");
+            return ClientAddressOfKeys();
         if ((ClientPort ?? port) == port && own.ClientHost is null && ClientPortAddress is { } only && !ListenAddress.IsAny(only))
         {
             Note(LogLevel.Warning, $"clientPortAddress={only} restricts the client port of {own.Source.Key}. ZooKeeper would ignore it.");
@@ -226,13 +234,26 @@ internal sealed class ServerOptionsBuilder
         return new(own.ClientHost, port, "client port") { Line = own.Source.Key };
     }
 
+    private ListenAddress? ClientAddressOfKeys()
+    {
+        // Otherwise a later source could not close a port to which an earlier one has given an address.
+        if (ClientPort == 0)
+            return null;
+        var port = ClientPort ?? (File is null && Ensemble.Own is null ? 2181 : 0);
+        // Nobody can reach the loopback address of a container.
+        var defaultHost = Package.IsImage && port != 0 ? "0.0.0.0" : null;
+        return Address(port, ClientPortAddress ?? defaultHost, "clientPort");
+    }
+
     private ListenAddress? Address(int port, string? host, string key)
     {
         if (port == 0)
             return host is null ? null : throw Refused($"{key}Address is set, but {key} is not: set the port, as in {key}=2181");
         if (host is null && File is not null)
             NoteEveryAddress(key, port);
-        return new(host ?? (File is null ? "127.0.0.1" : null), port, key);
+        if (host is null && File is null)
+            return new("127.0.0.1", port, key) { HasBothLoopbacks = true };
+        return new(host, port, key);
     }
 
     private void NoteEveryAddress(string key, int port) => Note(LogLevel.Information, string.Create(CultureInfo.InvariantCulture,

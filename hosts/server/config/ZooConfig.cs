@@ -32,7 +32,10 @@ public sealed class ZooConfig
 
     /// <summary>Variables with the prefix that the command quorate reads. They are no keys.</summary>
     private static readonly string[] CommandVariables =
-        ["QUORATE_SERVER", "QUORATE_AUTH", "QUORATE_LOG_FORMAT", "QUORATE_LOG_LEVEL", "QUORATE_FENCING_TOKEN", "QUORATE_LEASE"];
+    [
+        "QUORATE_SERVER", "QUORATE_AUTH", "QUORATE_LOG_FORMAT", "QUORATE_LOG_LEVEL", "QUORATE_FENCING_TOKEN", "QUORATE_LEASE",
+        Package.ImageDataDirVariable, Package.TemporaryFoldersVariable,
+    ];
 
     private const string DynamicFileKey = "dynamicConfigFile", SuperUserKey = "superUser";
     internal const string ProviderKey = "authProvider", OwnProviders = "org.apache.zookeeper.server.auth.";
@@ -88,17 +91,21 @@ public sealed class ZooConfig
 
     /// <summary>Adds the environment variables with the prefix, and the usual one of OpenTelemetry.</summary>
     /// <remarks><see cref="Build"/> then refuses protective settings that are only in options for a JVM, as in SERVER_JVMFLAGS.</remarks>
+    /// <exception cref="StartRefusedException">Two variables give one key different values.</exception>
     internal ZooConfig AddEnvironment(IDictionary variables)
     {
         _variables = variables;
+        _builder.Package = Package.Of(variables);
         if (variables[OtlpVariable] is string { Length: > 0 } collector)
             Add(OtlpKey, collector, $"environment variable {OtlpVariable}");
+        var first = _values.Count;
         foreach (var name in variables.Keys.OfType<string>().Order(StringComparer.Ordinal))
         {
             var isKey = name.StartsWith(EnvironmentPrefix, StringComparison.OrdinalIgnoreCase) && !CommandVariables.Contains(name);
-            if (isKey && variables[name] is string value)
+            if (isKey && variables[name] is string value && !ServiceLinks.IsOne(name, value))
                 AddLoosely(name[EnvironmentPrefix.Length..], value, $"environment variable {name}");
         }
+        RefuseContradictions(_values[first..]);
         return this;
     }
 
@@ -118,7 +125,7 @@ public sealed class ZooConfig
         var last = _values.GroupBy(static value => value.Key).ToDictionary(static same => same.Key, static same => same.Last());
 
         // In the order of the sources, so that the first error is reported. Only an invalid dataDir comes earlier.
-        var dataDir = last.GetValueOrDefault("dataDir")?.Folder() ?? "data";
+        var dataDir = last.GetValueOrDefault("dataDir")?.Folder() ?? _builder.DefaultDataDir;
         foreach (var value in _values.Where(value => ReferenceEquals(last[value.Key], value)))
             Apply(value, dataDir);
         WarnOfOverriddenLines(last);
@@ -151,6 +158,15 @@ public sealed class ZooConfig
         foreach (var line in config._values.Where(IsServerLine))
             config._builder.Ensemble.Add(line);
         return config._builder.Ensemble.WantedMembers();
+    }
+
+    /// <summary>Refuses two spellings of a key with different values. Variables have no order that could decide between them.</summary>
+    private static void RefuseContradictions(List<ConfigValue> variables)
+    {
+        foreach (var variable in variables)
+            if (variables.Find(it => it.Key == variable.Key && it.Value != variable.Value) is { } other)
+                throw new StartRefusedException(   // without the values, because they can be secret
+                    $"{variable.Origin} and {other.Origin} give {variable.Key} different values. Remove one of them.");
     }
 
     /// <summary>Warns of lines that a later one of the same source overrides, because an operator may rely on them.</summary>
@@ -286,10 +302,12 @@ public sealed class ZooConfig
         if (name is "ZOO_SERVERS" or "ZOOKEEPER_SERVERS")
             RefuseLargerEnsemble(name, text);
         var advice = $"{ImagesUnread}. Set the key in a zoo.cfg or a QUORATE_ variable";
-        foreach (var setting in SettingsOfImageVariable(name, text).Split())
+        var settings = ServiceLinks.IsOne(name, text) ? "" : SettingsOfImageVariable(name, text);
+        foreach (var setting in settings.Split())
             if (JvmOptions.Bare(setting).Split('=', 2) is [var key, var value] && !IsSet(key))
                 CheckUnread(new(key, value, $"environment variable {name}"), advice);
-        _builder.Note(LogLevel.Information, $"environment variable {name} is ignored: {ImagesUnread}.");
+        var substitute = name is "ZOO_MY_ID" or "ZOO_SERVER_ID" or "ZOOKEEPER_SERVER_ID" ? " QUORATE_MY_ID sets the id." : "";
+        _builder.Note(LogLevel.Information, $"environment variable {name} is ignored: {ImagesUnread}.{substitute}");
     }
 
     /// <summary>Refuses a variable of an image that lists more servers than the configuration has.</summary>

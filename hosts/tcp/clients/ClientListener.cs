@@ -3,7 +3,7 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>A port for clients, plain or TLS. The constructor binds it, so a port in use is reported before the server starts.</summary>
 internal sealed class ClientListener(
     ListenAddress address, int backlog, ConnectionLimiter limiter, ClientServices services, TlsAcceptor? tls)
-    : SocketListener([Bind(address, backlog)], services.Log)
+    : SocketListener(Bind(address, backlog), services.Log)
 {
     /// <summary>
     /// The size of the system's send and receive buffers for a connection. By default they grow to megabytes, so that a client which does
@@ -51,12 +51,15 @@ internal sealed class ClientListener(
     private void LimitBacklog(int? length) => SetBacklog(Math.Clamp(length ?? int.MaxValue, 1, _backlogMax));
 
     /// <exception cref="StartRefusedException">The port is in use, or the address does not belong to this machine.</exception>
-    private static Socket Bind(ListenAddress address, int backlog)
+    private static Socket[] Bind(ListenAddress address, int backlog)
     {
-        var socket = address.Bind(backlog);
-        socket.SendBufferSize = SendBufferBytes;         // inherited by accepted sockets
-        socket.ReceiveBufferSize = ReceiveBufferBytes;
-        return socket;
+        var sockets = address.BindForClients(backlog);
+        foreach (var socket in sockets)
+        {
+            socket.SendBufferSize = SendBufferBytes;         // inherited by accepted sockets
+            socket.ReceiveBufferSize = ReceiveBufferBytes;
+        }
+        return sockets;
     }
 
     private void Admit(Socket socket)

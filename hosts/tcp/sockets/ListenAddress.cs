@@ -3,7 +3,7 @@ using System.Net.NetworkInformation;
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>An address on which the server listens.</summary>
-/// <param name="Host">An IP address or a name of this machine; null for all addresses.</param>
+/// <param name="Host">An IP address or a name of this machine; null, 0.0.0.0 or :: for all addresses of both families.</param>
 /// <param name="Port">The port; 0 lets the system choose one.</param>
 /// <param name="Key">The configuration key of the port, for messages.</param>
 public sealed record ListenAddress(string? Host, int Port, string Key)
@@ -31,6 +31,9 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
 
     /// <summary>The host that clientPortAddress names; null for none. The member list cannot open the port beyond it.</summary>
     internal string? Restriction { get; init; }
+
+    /// <summary>Whether a port for clients at 127.0.0.1 also listens on ::1, because localhost can mean either.</summary>
+    internal bool HasBothLoopbacks { get; init; }
 
     /// <summary>What <see cref="LookUp"/> has found; null if <see cref="Bind(int)"/> is to look it up.</summary>
     internal IPAddress[]? Found { get; init; }
@@ -68,7 +71,7 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
     private bool SharesPortWith(ListenAddress other) =>
         Port != 0 && Port == other.Port && (IsSameAs(other) || IsOnAllAddresses || other.IsOnAllAddresses);
 
-    private bool IsOnAllAddresses => IsAny(Host ?? "::");
+    internal bool IsOnAllAddresses => IsAny(Host ?? "::");
 
     /// <summary>Returns whether this machine has an address of a host. It can wait for a name server.</summary>
     internal static bool IsLocal(string host)
@@ -132,6 +135,23 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
         catch (StartRefusedException)
         {
             all.ForEach(static socket => socket.Dispose());
+            throw;
+        }
+    }
+
+    /// <summary>As <see cref="Bind(int)"/>, and with <see cref="HasBothLoopbacks"/> also at ::1 if the machine has that.</summary>
+    internal Socket[] BindForClients(int backlog)
+    {
+        var first = Bind(backlog);
+        if (!HasBothLoopbacks || !Socket.OSSupportsIPv6 || !IsLocal("::1"))
+            return [first];
+        try
+        {
+            return [first, (this with { Host = "::1" }).Bind(IPAddress.IPv6Loopback, backlog)];
+        }
+        catch (StartRefusedException)
+        {
+            first.Dispose();   // clients of localhost would otherwise reach two servers
             throw;
         }
     }
@@ -266,7 +286,7 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
 
     private IPAddress[] Resolve()
     {
-        if (Host is null)
+        if (Host is null || IsAny(Host))
             return [Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any];
         if (IPAddress.TryParse(Host, out var literal))
             return [literal];

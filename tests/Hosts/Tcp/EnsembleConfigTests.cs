@@ -13,7 +13,7 @@ public sealed class EnsembleConfigTests : IDisposable
     internal static readonly string[] Keys =
     [
         "dynamicConfigFile", "peerType", "standaloneEnabled", "quorumListenOnAllIPs", "quorate.peerSecret", "quorate.peerSecretFile",
-        "quorate.peerInsecure", "quorate.autopilot", "quorate.founders",
+        "quorate.peerInsecure", "quorate.autopilot", "quorate.founders", "quorate.myId",
         "sslQuorum", "ssl.quorum.keyStore.location", "ssl.quorum.keyStore.password", "ssl.quorum.keyStore.passwordPath",
         "ssl.quorum.trustStore.location",
         "ssl.quorum.trustStore.password", "ssl.quorum.trustStore.passwordPath", "ssl.quorum.hostnameVerification", "ssl.quorum.protocol",
@@ -325,6 +325,20 @@ public sealed class EnsembleConfigTests : IDisposable
         Assert.Equal(TimeSpan.FromMilliseconds(900), options.Settings.ElectionTimeout);
         Assert.Contains(options.Notes, note => note.Text.StartsWith("An ensemble of two participants", StringComparison.Ordinal));
     }
+
+    [Theory]
+    [InlineData(null), InlineData("2")]
+    public void A_key_can_give_the_id(string? myid)
+    {
+        var options = Read(Three + "clientPort=2181\nquorate.myId=2\n", myid);
+        Assert.Equal(new ServerId(2), options.Settings.Id);
+        Assert.True(options.Peers!.KeepsId!());
+    }
+
+    [Theory]
+    [InlineData("2", "3", "myid contains 3"), InlineData("4", null, "there is no line server.4"), InlineData("0", null, "from 1 to 255")]
+    public void The_id_of_the_key_must_fit_the_lines_and_the_file(string id, string? myid, string words) =>
+        Refuses($"{Three}clientPort=2181\nquorate.myId={id}\n", myid, words);
 
     private string Refuses(string text, string? myid, string words)
     {

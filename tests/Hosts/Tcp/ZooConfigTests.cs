@@ -409,7 +409,7 @@ public class ZooConfigTests
     public void Without_any_configuration_only_this_machine_can_connect()
     {
         var options = new ZooConfig().Build();
-        Assert.Equal(new ListenAddress("127.0.0.1", 2181, "clientPort"), options.Clients);
+        Assert.Equal(new ListenAddress("127.0.0.1", 2181, "clientPort") { HasBothLoopbacks = true }, options.Clients);
         Assert.Equal("data", options.DataDir);
         Assert.Null(options.SecureClients);
         Assert.Empty(options.Notes);

@@ -1,0 +1,49 @@
+using System.Collections;
+
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>What the container image or the systemd unit tells the server. Its variables are no keys, so they override nothing.</summary>
+/// <param name="ImageDataDir">The default of dataDir in the image; null outside of the image.</param>
+/// <param name="TemporaryFolders">The folders whose files end with the container or the service.</param>
+internal sealed record Package(string? ImageDataDir, string[] TemporaryFolders)
+{
+    public const string ImageDataDirVariable = "QUORATE_IMAGE_DATA_DIR", TemporaryFoldersVariable = "QUORATE_TEMPORARY_FOLDERS";
+
+    public static readonly Package None = new(null, []);
+
+    public bool IsImage => ImageDataDir is not null;
+
+    public static Package Of(IDictionary variables) => new(
+        variables[ImageDataDirVariable] is string { Length: > 0 } dataDir ? dataDir : null,
+        (variables[TemporaryFoldersVariable] as string ?? "").Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries));
+
+    /// <summary>Checks that the data in a folder outlive the container or the service. Returns a warning if that is in doubt.</summary>
+    /// <exception cref="StartRefusedException">The folder is a temporary one.</exception>
+    public string? Check(string key, string folder)
+    {
+        if (!IsImage && TemporaryFolders is [])
+            return null;
+        var resolved = this with { TemporaryFolders = Array.ConvertAll(TemporaryFolders, Mount.Resolve) };
+        return resolved.Judge(key, Mount.Resolve(folder), Mount.Of(folder));
+    }
+
+    /// <summary>As <see cref="Check"/>, for paths without links, and the mount that has the folder.</summary>
+    public string? Judge(string key, string folder, Mount? mount)
+    {
+        var volume = mount is { IsInMemory: false, Point: not "/" } ? mount.Point : null;
+        var remedy = IsImage
+            ? $"Mount a volume at that folder, or set {key}={ImageDataDir}."
+            : $"Choose a folder that lasts, as in {key}=/var/lib/quorate.";
+        foreach (var temporary in TemporaryFolders.Where(it => Mount.IsWithin(folder, it)))
+        {
+            var hasOwnVolume = volume?.Length > temporary.Length;
+            if (!hasOwnVolume)
+                throw new StartRefusedException($"{key}={folder} is not allowed: the files in {temporary} are deleted when "
+                    + $"{(IsImage ? "the container is replaced" : "the service stops")}, so all data would be lost. {remedy}");
+        }
+        if (!IsImage || volume is not null)
+            return null;
+        return $"{key}={folder} lies outside of a volume, so all data are lost when the container is replaced. "
+            + "Mount a volume at that folder.";
+    }
+}

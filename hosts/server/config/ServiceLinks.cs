@@ -1,0 +1,10 @@
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>The variables that Kubernetes makes for each Service. A Service named quorate-client gives QUORATE_CLIENT_PORT.</summary>
+internal static partial class ServiceLinks
+{
+    public static bool IsOne(string name, string value) => Variable().IsMatch($"{name}={value}");
+
+    [GeneratedRegex(@"^\w+_(PORT=(tcp|udp|sctp)://|SERVICE_(HOST|PORT(_\w+)?)=|PORT_\d+_(TCP|UDP|SCTP)(_PROTO|_PORT|_ADDR)?=)")]
+    private static partial Regex Variable();
+}
