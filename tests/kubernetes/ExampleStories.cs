@@ -47,11 +47,15 @@ public sealed class ExampleStories
         var onHost = $"nsenter --net --target {engine}";
         await Succeeds(Shell($"{onHost} ip link set lo up; docker load -qi quorate.tar"));
         await RunSingleContainer();
+        await ReplaceContainer("--env QUORATE_DATA_DIR=/volume/quorate --env QUORATE_CLIENT_PORT=2199 --env QUORATE_CLOSED=true "
+            + "--env QUORATE_DIGEST_FILE=/conf/users", arguments: "");
+        await ReplaceContainer(options: "", "serve /conf/zoo.cfg");
         var curator = await Succeeds(Shell(
             $"{onHost} java @/var/tmp/curator/options 127.0.0.1:2181,127.0.0.1:2182,127.0.0.1:2183 &>>log/curator & echo $!"));
         try
         {
             await Compose("up --wait");
+            await Compose("exec -T quorate1 quorate hook check-serving");
             await Compose("exec -T quorate1 quorate status");
             await Compose("exec -T quorate1 quorate create /curator x");
             await CuratorWrites();
@@ -91,5 +95,32 @@ public sealed class ExampleStories
         await Succeeds(Shell("docker rm --force quorate"));
 
         string Line(string start) => guide.Single(line => line.StartsWith(start, StringComparison.Ordinal));
+    }
+
+    /// <summary>Runs the image with a user's own folder, port and login, and expects its data in the next container.</summary>
+    private static async Task ReplaceContainer(string options, string arguments)
+    {
+        await Succeeds(Shell("""
+            rm -rf own; install -d -o 65532 own/{conf,volume}
+            echo super:D/InIHSb7yEEbrWz8b9l71RjZJU= >own/conf/users
+            printf '%s\n' dataDir=/volume/quorate clientPort=2199 quorate.closed=true quorate.digestFile=/conf/users >own/conf/zoo.cfg
+            """));
+        const string Client = "docker exec --env QUORATE_SERVER=localhost:2199 own quorate", Login = "--auth digest:super:test";
+        await Start();
+        await Succeeds(Shell($"{Client} create /kept yes {Login}; docker stop own; docker rm --volumes own"));
+        await Start();
+        Assert.Equal("yes", await Succeeds(Shell($"{Client} get /kept {Login}")));
+        Assert.NotEqual(0, (await Shell($"{Client} get /kept --wait 2")).Exit);
+        Assert.Contains("/volume/quorate", await Succeeds(Shell("docker exec own quorate status")), StringComparison.Ordinal);
+        Assert.DoesNotContain("outside of a volume", await Succeeds(Shell("docker logs own")), StringComparison.Ordinal);
+        await Succeeds(Shell("docker rm --force --volumes own"));
+
+        async Task Start()
+        {
+            await Succeeds(Shell("docker run --detach --name own --volume $PWD/own/conf:/conf:ro --volume $PWD/own/volume:/volume "
+                + $"{options} $(docker images --quiet quorate) {arguments}"));
+            await Until("Docker finds the container healthy",
+                async () => await Succeeds(Shell("docker inspect --format {{.State.Health.Status}} own")) == "healthy");
+        }
     }
 }
