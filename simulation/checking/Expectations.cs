@@ -17,6 +17,8 @@ internal sealed class Expectations(World world) : Checker
         if (role != Role.Leader || term <= _term)
             return;
         Count(RunEvent.Elections);
+        if (world.Phase != Phase.WarmUp)
+            Count(RunEvent.LaterElections);
         if (_leader != default && _leader != member)
             Count(RunEvent.LeaderChanges);
         (_term, _leader) = (term, member);

@@ -63,7 +63,7 @@ internal static class HungDisks
     private static Scenario WithSameLeader(Scenario scenario, string target, params string[] kinds) =>
         Deployments.WithFaults(scenario, Hang(target, kinds)) with
         {
-            Expectations = [new(ScenarioValueText.Name(RunEvent.Elections), 1, 1)],
+            Expectations = [new(ScenarioValueText.Name(RunEvent.LaterElections), 0, 0)],
         };
 
     private static List<string> Hang(string target, params string[] kinds) =>
@@ -71,5 +71,5 @@ internal static class HungDisks
 
     /// <summary>Makes even the smallest write wait while a snapshot waits for its disk.</summary>
     private static Scenario WithoutRoomForSnapshots(Scenario scenario) =>
-        scenario with { Limits = scenario.Limits with { SnapshotBytesInFlight = 1, SnapshotOverflowBytes = 1 } };
+        scenario with { Limits = scenario.Limits with { SnapshotBytesInFlight = 1, SnapshotOverflowBytes = 0 } };
 }
