@@ -42,7 +42,7 @@ public sealed class InstallStories
             kubectl create priorityclass {home.Name} --value 0
             """);
         await release.Install(
-            "--set members=1,clientTls.existingSecret=clients,clientTls.only=true,config.snapCount=2000000,networkPolicy.enabled=true "
+            "--set members=1,clientTls.existingSecret=clients,config.snapCount=2000000,networkPolicy.enabled=true "
             + $"--set podSecurityContext.runAsUser=1234,podLabels.team=a,podAntiAffinity=required,priorityClassName={home.Name}");
 
         var list = $"ls --server {release.Servers} --tls-ca /tls/clients/ca.crt";
@@ -51,6 +51,43 @@ public sealed class InstallStories
         Assert.NotEqual(0, (await Shell($": </dev/tcp/{await home.Field("pod/quorate-0", ".status.podIP")}/2181")).Exit);
         Assert.Equal("1234", await home.Read($"ps -o uid= {await home.ProcessOf("quorate-0")}"));
         Assert.Equal(home.Name, await home.Field("pods -l team=a,app.kubernetes.io/name=quorate", ".items[0].spec.priorityClassName"));
+        await home.Type("helm test quorate");
+    }
+
+    /// <summary>The cluster has one node, and enforces no NetworkPolicy. ManifestTests checks these two values.</summary>
+    [Fact]
+    public async Task The_values_for_production_admit_only_clients_with_a_certificate_and_keep_backups()
+    {
+        await using var release = await Release.Prepare("production");
+        var (home, applications) = (release.Home, release.Applications);
+        var keys = $"/var/tmp/{home.Name}";
+        var hosts = string.Join(',', Enumerable.Range(0, 3).Select(pod => $"DNS:quorate-{pod}.{home.Name}.svc"));
+        await home.Type($"""
+            mkdir {keys}; cd {keys}
+            eval "$(sed -n '/^openssl.*CN=clients-ca/,/> billing.pem/p' {Deploy}/../docs/operating/security.md |
+                sed 's/DNS:host1,DNS:host2,DNS:host3/{hosts}/')"
+            eval "$(grep '^kubectl create secret' {Deploy}/chart/README.md)"
+            chmod -R a+rX .
+            """);
+        var notes = await release.Install($"-f {Deploy}/chart/values-production.yaml --set podAntiAffinity=preferred");
+        Assert.DoesNotContain("WARNING", notes, StringComparison.Ordinal);
+        await home.Type($"kubectl label namespace {applications.Name} quorate-client=true");
+
+        var tls = $"--server {release.Servers} --tls-ca {keys}/clients-ca.pem";
+        await applications.StartClient("billing", release.Servers, "sleep 3600", keys);
+        await applications.Read("kubectl wait --for condition=Ready pod/billing --timeout 5m");
+        await applications.Type($"kubectl exec billing -- quorate create /kept yes {tls} --tls-cert {keys}/billing.pem --wait 120");
+        Assert.NotEqual(0, (await applications.Try($"kubectl exec billing -- quorate get /kept {tls}")).Exit);
+        foreach (var address in (await home.Field("pods -l app.kubernetes.io/name=quorate", ".items[*].status.podIP")).Split(' '))
+            Assert.NotEqual(0, (await Shell($": </dev/tcp/{address}/2181")).Exit);
+
+        await home.Type("kubectl create job now --from cronjob/quorate-backup");
+        await Until("the job has made a backup", () => home.Log("now-*").Contains("Wrote /backups/", StringComparison.Ordinal));
+        await home.Type("kubectl delete pods -l app.kubernetes.io/name=quorate");
+        await release.AwaitHealthy(3);
+        var read = $"kubectl exec billing -- quorate get /kept {tls} --tls-cert {keys}/billing.pem --wait 120";
+        Assert.Equal("yes", await applications.Type(read));
+        Assert.Equal("yes", await release.Quorate("get /kept --dir /data/quorate"));
         await home.Type("helm test quorate");
     }
 

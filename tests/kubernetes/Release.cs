@@ -35,7 +35,16 @@ internal sealed partial class Release(Space home, Space applications) : IAsyncDi
 
     public Task<string> Upgrade(string options) => Helm(UpgradeCommand(options));
 
-    public Task Uninstall() => home.Type("helm uninstall quorate --wait --cascade foreground");
+    /// <summary>Uninstalls the chart, and waits until its pods are gone.</summary>
+    /// <remarks>
+    /// The --wait of Helm 4 takes an object for deleted until its watch has seen it. So at times it stops waiting at once, and then fails
+    /// because the object "still exists". Without --cascade foreground, the release's objects are gone when Helm returns, except for pods.
+    /// </remarks>
+    public async Task Uninstall()
+    {
+        await home.Type("helm uninstall quorate");
+        await Until("the pods are gone", async () => await home.Read("kubectl get pods -l app.kubernetes.io/instance -o name") == "");
+    }
 
     /// <summary>Asserts that an upgrade fails with a text. Returns the whole output.</summary>
     public Task<string> AssertRefused(string options, string reason) => AssertFails(UpgradeCommand(options), reason);
@@ -61,7 +70,8 @@ internal sealed partial class Release(Space home, Space applications) : IAsyncDi
         await AssertMembers(members);
     }
 
-    public async Task AssertMembers(int count) => Assert.Equal(count, (await Quorate("get /zookeeper/config")).AsSpan().Count("server."));
+    public async Task AssertMembers(int count) =>
+        Assert.Equal(count, (await Quorate("get /zookeeper/config --dir /data/quorate")).AsSpan().Count("server."));
 
     /// <summary>Waits until a counter in the status of the StatefulSet has a value.</summary>
     public Task AwaitPods(string counter, int count) =>

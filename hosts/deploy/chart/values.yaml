@@ -1,3 +1,5 @@
+# With these values, every pod of the cluster can read and change the data. For production, start from values-production.yaml.
+
 # The number of voters. Three survive the loss of one, five the loss of two. helm upgrade can change it.
 members: 3
 
@@ -10,10 +12,11 @@ image:
 peerTls:
   existingSecret: ""
 
-# With a secret, members also serve TLS on port 2281, to clients that have a certificate from its authority.
+# Without a secret, members serve every client on the plain port 2181. With a secret, they close that port, and serve TLS on port 2281 to
+# clients that have a certificate from its authority.
 clientTls:
   existingSecret: ""
-  only: false   # closes the plain port 2181
+  # only: false   # keeps the plain port open beside TLS, while you move your clients
 
 # More keys of zoo.cfg, such as maxClientCnxns: 0.
 config: {}
@@ -49,7 +52,7 @@ force: 0
 # The pause between two restarts of an upgrade. It outlasts the 30 s for which many clusters cache the former address of a pod.
 minReadySeconds: 35
 
-# Only members may reach the peer port. The lists are the "from" of a NetworkPolicy; an empty one admits everybody.
+# Only members may reach the peer port. The lists are the "from" of a NetworkPolicy. An empty list admits the release's namespace only.
 networkPolicy:
   enabled: false
   clients: []

@@ -13,16 +13,16 @@ internal static class Manifest
     /// <summary>Checks the Helm chart with these values, and returns the documents that it renders.</summary>
     public static async Task<IReadOnlyList<YamlNode>> Render(string release, string values, CancellationToken cancel)
     {
-        await Helm("lint", "--strict");
-        return Parse(await Helm("template", release));
+        await Helm(cancel, "lint", "--strict", "chart", "--set", values);
+        return Parse(await Helm(cancel, "template", release, "chart", "--set", values));
+    }
 
-        async Task<string> Helm(params string[] arguments)
-        {
-            var start = DotnetCommand.Of(Folder, Tools.NeedFromCondaForge("helm"), [.. arguments, "chart", "--set", values]);
-            var (code, output) = await Script.Run(start, cancel);
-            Assert.True(code == 0, output);
-            return output;
-        }
+    /// <summary>Runs a command of Helm in hosts/deploy, which must succeed. Returns its output.</summary>
+    public static async Task<string> Helm(CancellationToken cancel, params string[] arguments)
+    {
+        var (code, output) = await Script.Run(DotnetCommand.Of(Folder, Tools.NeedFromCondaForge("helm"), arguments), cancel);
+        Assert.True(code == 0, output);
+        return output;
     }
 
     /// <summary>Returns the text at a path of keys.</summary>
@@ -31,7 +31,8 @@ internal static class Manifest
     /// <summary>Returns the items at a path of keys.</summary>
     public static IEnumerable<YamlNode> Nodes(this YamlNode node, params string[] path) => ((YamlSequenceNode)node.At(path)).Children;
 
-    private static IReadOnlyList<YamlNode> Parse(string text)
+    /// <summary>Returns the documents of a text in YAML.</summary>
+    public static IReadOnlyList<YamlNode> Parse(string text)
     {
         var stream = new YamlStream();
         stream.Load(new StringReader(text));

@@ -10,6 +10,7 @@ public sealed class ManifestTests
 
     [Theory]
     [InlineData("config.clientPort=0", "clientTls.only")]
+    [InlineData("clientTls.existingSecret=tls,config.CLIENT_PORT=2181", "clientTls.only")]
     [InlineData("config.secureClientPort=2282", "clientTls.only")]
     [InlineData("clientTls.only=true", "clientTls.existingSecret")]
     [InlineData("restore=monday.backup", "Only helm install and helm upgrade can restore")]
@@ -39,7 +40,7 @@ public sealed class ManifestTests
     {
         var chart = await Manifest.Render(
             "quorate",
-            "podAntiAffinity=required,clientTls.existingSecret=tls,networkPolicy.enabled=true,"
+            "podAntiAffinity=required,clientTls.existingSecret=tls,clientTls.only=false,networkPolicy.enabled=true,"
                 + "networkPolicy.clients[0].podSelector.matchLabels.app=billing",
             Cancel);
         var set = Kind(chart, "StatefulSet")["spec"];
@@ -59,6 +60,56 @@ public sealed class ManifestTests
     }
 
     [Theory]
+    [InlineData("members=3", "2181", true)]
+    [InlineData("networkPolicy.enabled=true", "2181", true)]
+    [InlineData(@"config.quorate\.closed=true", "2181", false)]
+    [InlineData("clientTls.existingSecret=tls", "2281", false)]
+    [InlineData("clientTls.existingSecret=tls,clientTls.only=true", "2281", false)]
+    [InlineData("clientTls.existingSecret=tls,clientTls.only=false", "2181 2281", true)]
+    [InlineData(@"clientTls.existingSecret=tls,config.ssl\.clientAuth=none", "2281", true)]
+    public async Task A_secret_closes_the_plain_port_and_the_notes_say_what_is_open(string values, string ports, bool admitsStrangers)
+    {
+        var chart = await Manifest.Render("quorate", values, Cancel);
+        var notes = (await Manifest.Helm(Cancel, "install", "quorate", "chart", "--dry-run=client", "--set", values)).Split("NOTES:")[^1];
+        var hasPlainPort = ports.Contains("2181", StringComparison.Ordinal);
+
+        var service = Kind(chart.Where(static document => document.Text("metadata", "name") == "quorate"), "Service");
+        Assert.Equal(ports.Split(' '), service.Nodes("spec", "ports").Select(static port => port.Text("port")));
+        Assert.Equal(hasPlainPort ? "2181" : "0", PlainPortOf(chart));
+        Assert.Equal(hasPlainPort, notes.Contains("without TLS", StringComparison.Ordinal));
+        Assert.Equal(admitsStrangers, notes.Contains("every pod", StringComparison.Ordinal));
+        Assert.Equal(hasPlainPort || admitsStrangers, notes.Contains("values-production.yaml", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("networkPolicy.enabled=true")]
+    [InlineData("networkPolicy.enabled=true,networkPolicy.clients=null,networkPolicy.metrics=null")]
+    public async Task A_policy_without_lists_admits_only_the_namespace_of_the_release(string values)
+    {
+        var rules = Kind(await Manifest.Render("quorate", values, Cancel), "NetworkPolicy").Nodes("spec", "ingress");
+
+        // A pod selector without a namespace selector selects pods of the policy's own namespace.
+        Assert.All(rules, static rule => Assert.Equal(["podSelector"], KeysOf(Assert.Single(rule.Nodes("from")))));
+    }
+
+    [Fact]
+    public async Task The_values_for_production_keep_members_apart_and_admit_the_namespaces_with_the_labels_of_the_guide()
+    {
+        var chart = Manifest.Parse(await Manifest.Helm(Cancel, "template", "quorate", "chart", "-f", "chart/values-production.yaml"));
+        var guide = await File.ReadAllTextAsync(Path.Combine(Manifest.Folder, "chart", "README.md"), Cancel);
+
+        Assert.Equal("0", PlainPortOf(chart));
+        var apart = Kind(chart, "StatefulSet")["spec"]["template"]["spec"]["affinity"]["podAntiAffinity"];
+        Assert.Contains("requiredDuringSchedulingIgnoredDuringExecution", KeysOf(apart));
+        Assert.All(Kind(chart, "NetworkPolicy").Nodes("spec", "ingress").Skip(1), rule =>
+        {
+            var labels = rule.Nodes("from").Last()["namespaceSelector"]["matchLabels"];
+            var label = Assert.Single(KeysOf(labels));
+            Assert.Contains($" {label}={labels.Text(label)} ", guide, StringComparison.Ordinal);
+        });
+    }
+
+    [Theory]
     [InlineData("members=3", "60")]
     [InlineData("config.tickTime=6000", "120")]
     [InlineData("config.MAX_SESSION_TIMEOUT=3000001", "3001")]
@@ -68,6 +119,12 @@ public sealed class ManifestTests
         var file = Kind(chart.Where(static document => document.Text("metadata", "name") == "quorate-members"), "ConfigMap");
         Assert.Equal(seconds, file.Text("metadata", "annotations", "quorate/max-session-seconds"));
     }
+
+    private static string PlainPortOf(IEnumerable<YamlNode> chart) =>
+        Kind(chart, "StatefulSet").Nodes("spec", "template", "spec", "containers").Single().Nodes("env")
+            .Single(static variable => variable.Text("name") == "QUORATE_CLIENT_PORT").Text("value");
+
+    private static IEnumerable<string> KeysOf(YamlNode node) => ((YamlMappingNode)node).Children.Keys.Select(static key => key.Text());
 
     private static YamlNode Kind(IEnumerable<YamlNode> chart, string kind) => chart.Single(document => document.Text("kind") == kind);
 }

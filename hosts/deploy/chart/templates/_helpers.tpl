@@ -31,14 +31,28 @@ namespace such as "dev" would make them names on the Internet.
 {{- end }}
 {{- end }}
 
+{{/* The value that config gives a key, or nothing. The arguments are the chart's context, and the key in lower-case letters alone. */}}
+{{- define "quorate.setting" -}}
+{{- range $key, $value := (first .).Values.config }}
+  {{- /* The server accepts several spellings of a key. */}}
+  {{- $word := regexReplaceAll "[^a-z]" (lower $key) "" | trimPrefix "quorate" | trimPrefix "zookeeper" }}
+  {{- if eq $word (last $) }}{{ $value }}{{ end }}
+{{- end }}
+{{- end }}
+
+{{/* Not empty if the members serve clients without TLS. Beside a secret, that takes an explicit "only: false". */}}
+{{- define "quorate.hasPlainPort" -}}
+{{- if or (not .Values.clientTls.existingSecret) (eq (toString .Values.clientTls.only) "false") }}true{{ end }}
+{{- end }}
+
 {{- define "quorate.clientPorts" -}}
 {{- if and .Values.clientTls.only (not .Values.clientTls.existingSecret) }}
 {{- fail "clientTls.only needs clientTls.existingSecret, or no client could connect." }}
 {{- end }}
-{{- if or (hasKey .Values.config "clientPort") (hasKey .Values.config "secureClientPort") }}
-{{- fail "The chart sets clientPort and secureClientPort. Remove them from config. clientTls.only closes the plain port." }}
+{{- if or (include "quorate.setting" (list . "clientport")) (include "quorate.setting" (list . "secureclientport")) }}
+{{- fail "The chart sets clientPort and secureClientPort. Remove them from config, and use clientTls.existingSecret and clientTls.only." }}
 {{- end }}
-{{- if not .Values.clientTls.only }}
+{{- if include "quorate.hasPlainPort" . }}
 - { name: client, port: 2181 }
 {{- end }}
 {{- if .Values.clientTls.existingSecret }}

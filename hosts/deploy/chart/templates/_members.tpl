@@ -100,7 +100,7 @@ spec:
         - { name: QUORATE_SSL_KEY_STORE_LOCATION, value: /tls/clients/tls-combined.pem }
         - { name: QUORATE_SSL_TRUST_STORE_LOCATION, value: /tls/clients/ca.crt }
         {{- end }}
-        - { name: QUORATE_CLIENT_PORT, value: {{ .Values.clientTls.only | ternary "0" "2181" | quote }} }
+        - { name: QUORATE_CLIENT_PORT, value: {{ include "quorate.hasPlainPort" . | empty | ternary "0" "2181" | quote }} }
         # This port has only probes and metrics: no znodes, clients or settings.
         - { name: QUORATE_METRICS_PROVIDER_CLASS_NAME, value: org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider }
         - { name: QUORATE_METRICS_PROVIDER_HTTP_PORT, value: "8080" }

@@ -1,4 +1,6 @@
 {{- if .Values.networkPolicy.enabled }}
+{{- /* For Kubernetes, an empty "from" admits everybody. */}}
+{{- $ownNamespace := list (dict "podSelector" dict) }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -12,12 +14,12 @@ spec:
     - from:
         - podSelector:
             matchLabels: {{ include "quorate.labels" . }}
-    - from: {{ toJson .Values.networkPolicy.clients }}
+    - from: {{ .Values.networkPolicy.clients | default $ownNamespace | toJson }}
       ports:
         {{- range include "quorate.clientPorts" . | fromYamlArray }}
         - port: {{ .port }}
         {{- end }}
-    - from: {{ toJson .Values.networkPolicy.metrics }}
+    - from: {{ .Values.networkPolicy.metrics | default $ownNamespace | toJson }}
       ports:
         - port: 8080
 {{- end }}
