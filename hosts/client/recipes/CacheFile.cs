@@ -14,11 +14,16 @@ internal sealed class CacheFile : IDisposable
     private bool _isUnsaved, _isSaving, _hasFailed, _isDisposed;
 
     /// <param name="directory">The folder. It is created if necessary.</param>
-    /// <param name="key">What tells this list from the others in the folder.</param>
+    /// <param name="connectionString">The ensemble and the chroot. The order of the servers does not matter.</param>
+    /// <param name="list">What tells this list from the others of that ensemble.</param>
     /// <param name="time">The clock.</param>
-    public CacheFile(string directory, string key, TimeProvider time)
+    public CacheFile(string directory, string connectionString, string list, TimeProvider time)
     {
         (_directory, _time) = (directory, time);
+        // The file is read when no server answers, so only their addresses can tell staging from production.
+        var (servers, chroot) = ConnectionString.Parse(connectionString);
+        var addresses = servers.Select(static server => server.ToString().ToUpperInvariant()).Distinct().Order(StringComparer.Ordinal);
+        var key = $"{string.Join(',', addresses)}{chroot}\n{list}";
         // A hash, because paths can be too long for a file name, or differ only in case.
         _file = Path.Combine(directory, $"{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(key)), 0, 16)}.json");
         _timer = time.CreateTimer(_ => Save(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);

@@ -26,8 +26,8 @@ internal sealed class ListFallback : IDisposable
         (_registry, _use) = (registry, use);
         if (registry.CacheDirectory is { } directory)
         {
-            var key = ConnectionString.Parse(registry.Connection.Options.ConnectionString).Chroot + path;
-            _file = new(directory, key, Time) { MaxAge = registry.CacheMaxAge, IsCurrent = isCurrent, Report = Report };
+            var servers = registry.Connection.Options.ConnectionString;
+            _file = new(directory, servers, path, Time) { MaxAge = registry.CacheMaxAge, IsCurrent = isCurrent, Report = Report };
         }
         _ = Search(path, hasData);
     }

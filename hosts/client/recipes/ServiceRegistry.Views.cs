@@ -23,8 +23,8 @@ public sealed partial class ServiceRegistry
     } = new DiscoverySettings().SuspectTimeout;
 
     /// <summary>
-    /// The directory for the last lists of instances and services, which the next start uses if no majority answers; null for none. Use a
-    /// directory for each ensemble. A user who can write to it can redirect calls.
+    /// The directory for the last lists of instances and services, which the next start uses if no majority answers; null for none. A list
+    /// counts only for a connection string with the same servers and chroot. A user who can write to the directory can redirect calls.
     /// </summary>
     public string? CacheDirectory { get; init; }
 

@@ -59,8 +59,7 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
     {
         if (options.ServicesCacheDirectory is not { } directory)
             return null;
-        var key = $"settings {options.ConnectionName} {ConnectionString.Parse(options.ConnectionString).Chroot}{path}";
-        return new(directory, key, transport?.Time ?? TimeProvider.System)
+        return new(directory, options.ConnectionString, $"settings {options.ConnectionName} {path}", transport?.Time ?? TimeProvider.System)
         {
             MaxAge = options.ServicesCacheMaxAge,
             IsCurrent = () => _followed is { IsCurrent: true },

@@ -7,7 +7,7 @@ namespace Quorate.Tests.Extensions;
 public sealed class SettingsCacheTests : IAsyncLifetime
 {
     private readonly TempFolder _folder = new();
-    private readonly MemoryEnsemble _ensemble = MemoryEnsemble.Start();
+    private readonly MemoryEnsemble _ensemble = MemoryEnsemble.Start(members: 3);
     private QuorateConnection _connection = null!;
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
@@ -66,6 +66,18 @@ public sealed class SettingsCacheTests : IAsyncLifetime
     }
 
     [Fact]
+    public void Saved_settings_belong_to_the_servers_of_their_connection_string_in_any_order()
+    {
+        using var staging = MemoryEnsemble.Start();
+        Assert.Throws<InvalidOperationException>(() => StartCutOff("/app", optional: false, staging.ConnectionString));
+        Assert.Throws<InvalidOperationException>(() => StartCutOff("/app", optional: false, $"{_ensemble.ConnectionString}/staging"));
+
+        var respelled = string.Join(", ", _ensemble.ConnectionString.Split(',').Reverse().Select(static host => $"{host}:2181"));
+        using var settings = StartCutOff("/app", optional: false, respelled);
+        Assert.Equal("10", settings["Orders:Limit"]);
+    }
+
+    [Fact]
     public void Only_the_owner_can_read_the_saved_settings()
     {
         if (OperatingSystem.IsWindows())
@@ -85,13 +97,19 @@ public sealed class SettingsCacheTests : IAsyncLifetime
     private void Configure(QuorateClientOptions options) =>
         (options.ConnectionString, options.ServicesCacheDirectory) = (_ensemble.ConnectionString, Cache);
 
-    private ConfigurationManager StartCutOff(string path, bool optional)
+    private ConfigurationManager StartCutOff(string path, bool optional, string? servers = null)
     {
         var transport = new MemoryTransport(_ensemble);
         transport.CutOff();
         var settings = new ConfigurationManager();
         settings.AddInMemoryCollection([new("QuorateClient:ConnectTimeout", "00:00:00.05")]);
-        settings.AddQuorate(path, optional, Configure, transport);
+        settings.AddQuorate(path, optional, ConfigureServers, transport);
         return settings;
+
+        void ConfigureServers(QuorateClientOptions options)
+        {
+            Configure(options);
+            options.ConnectionString = servers ?? options.ConnectionString;
+        }
     }
 }

@@ -144,6 +144,22 @@ public sealed class ServiceViewTests
         }
     }
 
+    [Fact(Timeout = 60_000)]
+    public async Task Each_ensemble_gets_its_own_file_in_a_common_directory()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var folder = new TempFolder();
+        using var production = MemoryEnsemble.Start();
+        using var staging = MemoryEnsemble.Start();
+        foreach (var (index, ensemble) in new[] { production, staging }.Index())
+        {
+            await using var connection = new QuorateConnection(ensemble.ConnectionString);
+            await using var view = await new ServiceRegistry(connection) { CacheDirectory = folder.Path }.DiscoverAsync("orders", cancel);
+            while (Directory.GetFiles(folder.Path, "*.json").Length <= index)
+                await Task.Delay(5, cancel);
+        }
+    }
+
     [Fact]
     public async Task A_new_cache_directory_is_closed_to_other_users()
     {
