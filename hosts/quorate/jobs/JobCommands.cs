@@ -47,7 +47,8 @@ internal static class JobCommands
         var path = new Argument<string>("PATH") { Description = "The znode below which the programs queue." };
         var timeout = JobOptions.Seconds("--timeout", "Give up if it is not this program's turn within this time; 0 does not wait.");
         var hold = JobOptions.Seconds(
-            "--hold", "Keep the turn for at least this time, so that a computer whose cron is late does not run a short program again.");
+            "--hold", "Keep the turn for at least this time, so that a computer whose cron is late does not run a short program again. "
+            + "Use at most half the time between two runs, or the next run may be skipped.");
         var once = new Option<bool>("--once") { Description = "If the program is stopped because its turn is lost, end with 125." };
         var command = new Command(name, description + About) { path, timeout, hold, once };
         _ = new JobOptions(command, (options, parsed, signals) =>
