@@ -14,6 +14,17 @@ internal static class CommandLines
     /// <summary>By default the parser replaces each word that begins with @ by the content of a file, also the data for a znode.</summary>
     public static ParserConfiguration Literal { get; } = new() { ResponseFileTokenReplacer = null };
 
+    /// <summary>Runs the command line of this process, unless .NET has damaged one of its arguments. Returns the exit code.</summary>
+    public static async Task<int> Run(ParseResult parsed, string[] arguments)
+    {
+        // The program of a job gets its words byte for byte.
+        var ofProgram = parsed.CommandResult.Children.OfType<ArgumentResult>()
+            .Where(static result => result.Argument.Name == JobOptions.ProgramName).Sum(static result => result.Tokens.Count);
+        return InputText.FindDamaged(arguments, arguments.Length - ofProgram) is { } index
+            ? Fail($"argument {index + 1} is not UTF-8, so the command did not run. {InputText.Advice}", FailureOf(parsed, Refused))
+            : await Run(parsed);
+    }
+
     /// <summary>Runs a command, and returns its exit code.</summary>
     public static async Task<int> Run(ParseResult parsed)
     {
@@ -73,8 +84,7 @@ internal static class CommandLines
         .Replace(" (AddAuthAsync)", "", StringComparison.Ordinal)
         .Replace("(AddAuthAsync adds", "(QUORATE_AUTH, or addauth in the shell, adds", StringComparison.Ordinal)
         .Replace(", or let the client do it: CreateChroot = true", " without the chroot: quorate create PATH", StringComparison.Ordinal)
-        .Replace("(ZooClientOptions.MaxRequestBytes, which must equal jute.maxbuffer of the servers).",
-            "in quorate. For more, raise jute.maxbuffer of the servers, and use a client library.", StringComparison.Ordinal)
+        .Replace(" and ZooClientOptions.MaxRequestBytes", "", StringComparison.Ordinal)
         .Replace("TLS, or neither.", "TLS, or neither. With TLS, the server may need a certificate that it trusts (--tls-cert); its log "
             + "says so.", StringComparison.Ordinal)
         .Replace(" (ZooClientOptions.RequestTimeout)", "", StringComparison.Ordinal)

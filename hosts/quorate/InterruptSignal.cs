@@ -1,3 +1,5 @@
+using Quorate.Cli.Jobs;
+
 namespace Quorate.Cli;
 
 /// <summary>Handles Ctrl-C and other signals. The command ends soon and prints its results so far, instead of being killed.</summary>
@@ -5,6 +7,8 @@ internal sealed class InterruptSignal : IDisposable
 {
     /// <summary>Added to the number of the signal to form the exit code, as shells do.</summary>
     public const int Signalled = 128;
+
+    private static ulong _received;
 
     private readonly List<PosixSignalRegistration> _signals = [];
     private readonly CancellationTokenSource _source = new();
@@ -25,6 +29,19 @@ internal sealed class InterruptSignal : IDisposable
     /// <summary>The exit code of the program; null if it was not interrupted.</summary>
     public int? ExitCode => Volatile.Read(ref _number) is var number and not 0 ? Signalled + number : null;
 
+    /// <summary>Notes that this process has received a signal.</summary>
+    public static void Received(int signal) => Interlocked.Or(ref _received, UnixProcess.SetOf(signal));
+
+    /// <summary>Ends this process by SIGHUP, SIGINT or SIGTERM, if it has received that signal and the exit code stands for it.</summary>
+    /// <remarks>Callers tell the two apart: systemd takes exit code 143 for a failure, and a shell goes on after exit code 130.</remarks>
+    public static void DieIfStopped(int exitCode)
+    {
+        var signal = exitCode - Signalled;
+        var isStop = signal is UnixProcess.Hangup or Supervisor.Interrupt or Supervisor.Terminate;
+        if (OperatingSystem.IsLinux() && isStop && (Volatile.Read(ref _received) & UnixProcess.SetOf(signal)) != 0)
+            UnixProcess.DieOf(signal);
+    }
+
     public void Dispose()
     {
         foreach (var signal in _signals)
@@ -39,6 +56,7 @@ internal sealed class InterruptSignal : IDisposable
     private void Take(PosixSignalContext context, int number)
     {
         context.Cancel = true;
+        Received(number);
         Latest = number;
         if (Interlocked.CompareExchange(ref _number, number, 0) == 0)
             _source.Cancel();

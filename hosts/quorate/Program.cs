@@ -34,7 +34,11 @@ var root = Verbs.Root();
 var parsed = root.Parse(args, CommandLines.Literal);
 // The library prints all completions as one text with line breaks. They are printable: see ZnodeCompletion.
 using var lines = parsed.GetResult(root.Directives.Single()) is null ? null : Terminal.Unescaped();
-return await CommandLines.Run(parsed);
+var code = await CommandLines.Run(parsed, args);
+// The shell changes the mode of its terminal, and .NET restores that only at an ordinary exit.
+if (args is not ["shell", ..] || Console.IsInputRedirected)
+    InterruptSignal.DieIfStopped(code);
+return code;
 
 static void SetIfUnset(string name, string value)
 {

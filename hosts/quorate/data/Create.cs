@@ -22,6 +22,7 @@ internal static class Create
                 var rules = parsed.GetValue(acl) is { Length: > 0 } texts ? Array.ConvertAll(texts, AclText.Parse) : null;
                 var bytes = await data.ReadAsync(parsed, cancel) ?? [];
                 var name = parsed.GetValue(path)!;
+                await DataInput.CheckLength(client, name, bytes, cancel);
                 var request = new Request(name, bytes, kind, rules, parsed.GetValue(ttl));
                 CreatedZnode created;
                 try

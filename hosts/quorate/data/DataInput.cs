@@ -3,6 +3,12 @@ namespace Quorate.Cli.Data;
 /// <summary>The data for a znode: from the command line, from a file or from the standard input.</summary>
 internal sealed class DataInput
 {
+    /// <summary>A little less than the default of jute.maxbuffer.</summary>
+    private const int UsualRequestBytes = 1_000_000;
+
+    /// <summary>What setData has beside its path and its data, and exists has not: a length and a version, less a flag.</summary>
+    private const int SetDataExtraBytes = 7;
+
     private readonly Argument<string?> _text = new("DATA")
     {
         Description = "The data as text. Outside of the shell, - is the standard input.",
@@ -13,6 +19,32 @@ internal sealed class DataInput
 
     /// <summary>The argument and the option.</summary>
     public Symbol[] Symbols => [_text, _file];
+
+    /// <summary>Refuses data that are too long for the server.</summary>
+    /// <remarks>
+    /// A server does not tell its jute.maxbuffer. It closes the connection of a longer request, and the outcome of a write would then be
+    /// unknown. So a read of the same length goes first.
+    /// </remarks>
+    public static async Task CheckLength(ZooClient client, string path, byte[] data, CancellationToken cancel)
+    {
+        var length = Encoding.UTF8.GetByteCount(path) + data.Length + SetDataExtraBytes;
+        if (length <= UsualRequestBytes)
+            return;
+        try
+        {
+            await client.ExistsAsync("/".PadRight(length, 'x'), cancel);
+        }
+        catch (ConnectionLossException)
+        {
+            throw new StartRefusedException(
+                $"Nothing was written to {path}: the server has closed the connection, as it does if a request is longer than its "
+                + $"jute.maxbuffer. The data have {data.Length} bytes. Shorten them, or raise jute.maxbuffer on all servers.");
+        }
+        catch (ZooException)
+        {
+            // The write meets the same refusal, and its message has the right path.
+        }
+    }
 
     /// <summary>Reads the data; null if none are given.</summary>
     public async ValueTask<byte[]?> ReadAsync(ParseResult parsed, CancellationToken cancel)

@@ -72,6 +72,7 @@ internal sealed class SessionOptions
     {
         ConnectionString = parsed.GetValue(_folder) is null ? parsed.GetValue(_server)! : LocalServer,   // not the variable's chroot
         ConnectTimeout = TimeSpan.FromSeconds(parsed.GetValue(_wait)),
+        MaxRequestBytes = Limits.FrameBytesMax,   // the servers decide: see DataInput
         MaxReplyBytes = ReplyBytesMax,
         Tls = TlsOf(parsed),
         Transport = parsed.GetValue(_folder) is not { } place ? null
@@ -106,13 +107,21 @@ internal sealed class SessionOptions
     }
 
     /// <summary>Returns the identities.</summary>
-    /// <exception cref="ArgumentException">An identity has no scheme.</exception>
+    /// <exception cref="ArgumentException">An identity has no scheme, or is not UTF-8.</exception>
     public (string Scheme, byte[] Credential)[] IdentitiesOf(ParseResult parsed) => Array.ConvertAll(
-        parsed.GetValue(_identities) is { Length: > 0 } given ? given
-        : Environment.GetEnvironmentVariable(IdentityVariable) is { Length: > 0 } secret ? [secret] : [],
+        parsed.GetValue(_identities) is { Length: > 0 } given ? given : IdentitiesOfVariable(),
         static identity => identity.Split(':', 2) is [{ Length: > 0 } scheme, var credential]
             ? (scheme, Encoding.UTF8.GetBytes(credential))
             : throw new ArgumentException($"An identity (--auth, {IdentityVariable}) has no scheme. Expected: digest:user:password."));
+
+    private static string[] IdentitiesOfVariable()
+    {
+        if (Environment.GetEnvironmentVariable(IdentityVariable) is not { Length: > 0 } identity)
+            return [];
+        if (identity.Contains(InputText.Replacement, StringComparison.Ordinal))
+            throw new ArgumentException($"{IdentityVariable} is not UTF-8. Convert it, as with iconv.");
+        return [identity];
+    }
 
     private static Option<string?> PemFile(string name, string variable, string description) => ValueOption.Of<string?>(
         name, "PEM_FILE", $"{description} Without it, {variable} counts.",

@@ -15,6 +15,7 @@ internal static class Set
                 var name = parsed.GetValue(path)!;
                 var bytes = await data.ReadAsync(parsed, cancel)
                     ?? throw new StartRefusedException("There are no data. Give DATA, --file FILE, or - for the standard input.");
+                await DataInput.CheckLength(client, name, bytes, cancel);
                 var stat = await client.SetDataAsync(name, bytes, parsed.GetValue(version) ?? ZooClient.AnyVersion, cancel);
                 output.Changes = $"set the data of {name}";
                 output.Result($"{name} has version {stat.Version}.", name, stat);

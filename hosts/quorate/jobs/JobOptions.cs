@@ -8,6 +8,8 @@ internal sealed class JobOptions
     /// <summary>The exit codes of quorate itself, as those of timeout(1), so that they differ from the program's own.</summary>
     public const int TimedOut = 124, Failed = 125;
 
+    public const string ProgramName = "COMMAND";
+
     public const string ExitCodes =
         "The exit code is that of the program. 126: it cannot run. 127: it was not found. 125: quorate failed; the message says why.";
 
@@ -26,28 +28,22 @@ internal sealed class JobOptions
             if (IsMixedWithOptions(words, parsed.Tokens))
                 return Fail($"'{words[0]}' is no option of {command.Name}. Put its options before --, and the whole program after it.");
             using var signals = new SignalRelay();
-            int code;
             try
             {
-                code = await run(this, parsed, signals);
+                return await run(this, parsed, signals);
             }
             catch (OperationCanceledException) when (signals.Signal != 0)
             {
-                code = InterruptSignal.Signalled + signals.Signal;
+                return InterruptSignal.Signalled + signals.Signal;
             }
             catch (Exception e) when (e is ZooException or ArgumentException or StartRefusedException or Win32Exception)
             {
                 return Fail(e.Reason());
             }
-            // A shell ends its script after Ctrl-C only if the command has died of the signal.
-            if (signals.Signal == Supervisor.Interrupt && code == InterruptSignal.Signalled + Supervisor.Interrupt
-                && SessionOptions.Shared is null)
-                UnixProcess.DieOf(Supervisor.Interrupt);
-            return code;
         });
     }
 
-    public Argument<string[]> Program { get; } = new("COMMAND")
+    public Argument<string[]> Program { get; } = new(ProgramName)
     {
         Description = "The program and its arguments, after --.",
         Arity = ArgumentArity.OneOrMore,

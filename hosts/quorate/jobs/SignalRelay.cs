@@ -45,6 +45,7 @@ internal sealed class SignalRelay : IDisposable
     private void Take(PosixSignalContext context, int signal)
     {
         context.Cancel = true;
+        InterruptSignal.Received(signal);
         lock (_gate)
         {
             if (Signal == 0 && (_receiver is null ? signal != WindowChanged : Supervisor.IsStop(signal)))

@@ -45,6 +45,7 @@ internal static partial class ShellCommand
     private static async Task<int> Run(RootCommand root, SessionOptions session, ParseResult parsed)
     {
         Terminal.Block(descriptor: 0);
+        InputText.MarkDamage();
         MemberFolder.Shell = parsed;
         // The prompt cannot draw on a terminal without a size, such as a serial console.
         var prompt = Console.IsInputRedirected || Console.WindowWidth == 0 ? null : new ShellPrompt(root);
@@ -65,6 +66,8 @@ internal static partial class ShellCommand
                 return 0;
             if (matches.Any(static it => it.Groups["open"].Success))
                 await Console.Error.WriteLineAsync("quorate: a quote is not closed, so the line did not run. Keep a command on one line.");
+            else if (words.Any(InputText.IsDamaged))
+                await Console.Error.WriteLineAsync($"quorate: the line is not UTF-8, so it did not run. {InputText.Advice}");
             else if (!Console.IsInputRedirected && Encoding.UTF8.GetByteCount(line) == CutLineBytes)
                 await Console.Error.WriteLineAsync("quorate: the terminal may have cut the line, so it did not run. Paste it again with "
                     + "a space at its end.");
