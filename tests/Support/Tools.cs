@@ -230,6 +230,14 @@ internal static class Tools
         return path!;
     }
 
+    /// <summary>Returns the path of a command dotnet that has only the runtime of .NET 11.</summary>
+    public static string NeedDotnet11()
+    {
+        var path = Path.Combine(InCache("dotnet-11.0.0"), "dotnet");
+        Need(File.Exists(path), "the runtime of .NET 11 (run .ci/dotnet-11)");
+        return path;
+    }
+
     private static void Need(bool present, string package)
     {
         if (Environment.GetEnvironmentVariable("CI") == "true")

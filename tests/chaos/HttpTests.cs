@@ -7,6 +7,7 @@ using Microsoft.AspNetCore.Http;
 namespace Quorate.Tests.Hosting;
 
 /// <summary>Kestrel and HttpClient on the simulated network.</summary>
+[NeedsDotnet10]
 public class HttpTests
 {
     private static readonly HttpClient Shared = new() { Timeout = Seconds(30) };

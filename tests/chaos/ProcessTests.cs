@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 namespace Quorate.Tests.Hosting;
 
 /// <summary>The start, the crash and the exit of an application.</summary>
+[NeedsDotnet10]
 public class ProcessTests
 {
     [Fact]

@@ -9,6 +9,7 @@ using Quorate.Simulation.Hooks;
 namespace Quorate.Tests.Hosting;
 
 /// <summary>What .NET does inside a simulated application, and outside of it.</summary>
+[NeedsDotnet10]
 public class RuntimeTests
 {
     private static readonly Random StaticRandom = new();

@@ -1,9 +1,9 @@
 using Shop;
-using Shop.Tests;
 
 namespace Quorate.Tests.Hosting;
 
 /// <summary>The sample Shop, without and with planted bugs.</summary>
+[NeedsDotnet10]
 public class ShopTests
 {
     private const string Crashes = """

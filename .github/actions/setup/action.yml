@@ -1,11 +1,11 @@
 name: Set up
-description: Installs the .NET SDK of global.json and micromamba, and restores the downloads of earlier runs.
+description: Installs the .NET 10 SDK and micromamba, and restores the downloads of earlier runs.
 runs:
   using: composite
   steps:
     - uses: actions/setup-dotnet@v5
       with:
-        global-json-file: global.json
+        dotnet-version: 10.0.x
     - uses: mamba-org/setup-micromamba@v2
       with:
         init-shell: none

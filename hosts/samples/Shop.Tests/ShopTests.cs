@@ -2,6 +2,7 @@ using Quorate.Simulation;
 
 namespace Shop.Tests;
 
+[NeedsDotnet10]
 public sealed class ShopTests
 {
     [Fact]

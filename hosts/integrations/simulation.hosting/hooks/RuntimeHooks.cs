@@ -40,8 +40,8 @@ internal static class RuntimeHooks
         {
             return new(
                 $"Applications cannot be simulated on {RuntimeInformation.FrameworkDescription} ({RuntimeInformation.RuntimeIdentifier}): "
-                + $"{problem.GetBaseException().Message} Run this test on .NET 10 for linux-x64, or use ChaosComputer.Run, "
-                + "which needs no hooks in the runtime.",
+                + $"{problem.GetBaseException().Message.TrimEnd('.')}. Chaos tests of applications need the runtime of .NET 10 for "
+                + "linux-x64. Install it, and let the test project target net10.0. Or use ChaosComputer.Run, which needs no hooks.",
                 problem);
         }
     }

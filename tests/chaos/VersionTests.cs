@@ -1,0 +1,15 @@
+namespace Quorate.Tests.Hosting;
+
+/// <summary>The only test of this program that runs on every runtime. Dotnet11Tests starts it on .NET 11.</summary>
+public class VersionTests
+{
+    [Fact]
+    public void An_application_runs_on_NET_10_and_a_newer_runtime_is_told_so()
+    {
+        var failure = Record.Exception(static () => RunAlone(static () => Task.CompletedTask));
+        if (Environment.Version.Major == 10)
+            Assert.Null(failure);
+        else
+            Assert.Contains("need the runtime of .NET 10", failure?.Message, StringComparison.Ordinal);
+    }
+}
