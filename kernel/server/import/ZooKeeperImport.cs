@@ -13,9 +13,9 @@ internal sealed class ZooKeeperImport
     private readonly ZooKeeperFolder _folder;
     private readonly ImportOptions _options;
     private readonly List<string> _notes = [];
+    private readonly List<Zxid> _damagedSnapshots = [];
     private Queue<ZooKeeperFile> _queue;
     private ZooKeeperState? _state;
-    private Zxid _seen;
     private Zxid _snapshotZxid;
     private LogPlace? _lastRecord;
     private ImportError? _firstError;
@@ -101,7 +101,7 @@ internal sealed class ZooKeeperImport
     {
         _state = null;
         _firstError ??= flaw;
-        _seen = file.Zxid > _seen ? file.Zxid : _seen;
+        _damagedSnapshots.Add(file.Zxid);
         _notes.Add($"{flaw} Using an older snapshot and the later logs instead.");
     }
 
@@ -109,12 +109,15 @@ internal sealed class ZooKeeperImport
     {
         Snapshot = file.Name;
         _snapshotZxid = file.Zxid;
-        _state!.Require(_seen);
         _queue = new(_folder.LogsAfter(file.Zxid));
         if (_firstError is null)
             return;
-        _state.RequireEveryTransaction();
-        if (_queue.TryPeek(out var first) && first.Zxid.Value > file.Zxid.Value + 1)
+        _state!.RequireEveryTransaction(_damagedSnapshots);
+        if (!_queue.TryPeek(out var first))
+            return;
+        // The first log of a new ensemble begins an epoch, and follows a snapshot that no transaction has led to.
+        var isFirstLog = file.Zxid.Counter == 0 && first.Zxid.Counter == 1;
+        if (first.Zxid.Value > file.Zxid.Value + 1 && !isFirstLog)
             Error = new(
                 file.Name, null, $"No log covers the transactions between {file.Name} and {first.Name}, and the newer snapshot is damaged",
                 ImportError.AnotherCopy);

@@ -168,7 +168,8 @@ internal ref struct ZooKeeperLog(string file, ReadOnlySpan<byte> bytes, long sta
     private static string Invariantly(FormattableString text) => FormattableString.Invariant(text);
 
     /// <summary>Whether <paramref name="rest"/> contains a complete record with a valid checksum at any position.</summary>
-    private static bool HoldsRecord(ReadOnlySpan<byte> rest)
+    /// <remarks>Only a transaction after the current one counts, because the data of a torn record can be a copy of a log.</remarks>
+    private readonly bool HoldsRecord(ReadOnlySpan<byte> rest)
     {
         for (; rest.Length > FrameLength; rest = rest[1..])
         {
@@ -177,7 +178,7 @@ internal ref struct ZooKeeperLog(string file, ReadOnlySpan<byte> bytes, long sta
                 return false;
             // A record begins with at least four zeros of its checksum, and its length is not 0.
             rest = rest[Math.Max(0, zeros - FrameLength)..];
-            if (IsRecord(rest))
+            if (IsRecord(rest) && TxnHeader.Of(rest[FrameLength..]).Zxid > Current.Header.Zxid)
                 return true;
         }
         return false;

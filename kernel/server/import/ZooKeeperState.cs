@@ -15,7 +15,7 @@ internal sealed class ZooKeeperState
     private Zxid _through;
     private Zxid _previous;
     private long _changed;   // the newest zxid in a Stat of the snapshot
-    private bool _allowsNoGap;
+    private List<Zxid> _damagedSnapshots = [];
 
     /// <summary>Creates the state in a snapshot, or that of a server without any transactions.</summary>
     /// <param name="snapshot">The snapshot, or null.</param>
@@ -60,14 +60,16 @@ internal sealed class ZooKeeperState
     /// <summary>Whether no transaction can be missing between two: the counter increases by one, and begins again in each epoch.</summary>
     public static bool Follows(Zxid next, Zxid last) => next.Epoch == last.Epoch ? next.Counter == last.Counter + 1 : next.Counter == 1;
 
-    /// <summary>Requires the replay to reach a transaction that other files of the folder refer to.</summary>
-    public void Require(Zxid zxid) => _through = zxid > _through ? zxid : _through;
-
     /// <summary>
     /// Requires consecutive zxids within each log too. ZooKeeper skips a zxid there when it refuses a malformed multi. But it also
     /// continues the same log after it has received a snapshot, and that snapshot may not be the one that was loaded.
     /// </summary>
-    public void RequireEveryTransaction() => _allowsNoGap = true;
+    /// <param name="damagedSnapshots">The zxids of the newer snapshots that could not be loaded. The logs must lead through each.</param>
+    public void RequireEveryTransaction(List<Zxid> damagedSnapshots)
+    {
+        _damagedSnapshots = damagedSnapshots;
+        damagedSnapshots.ForEach(Require);
+    }
 
     /// <summary>Applies the next record of the log. Skips records that the snapshot certainly contains.</summary>
     public ImportError? Apply(in LogRecord record)
@@ -79,8 +81,10 @@ internal sealed class ZooKeeperState
         _previous = zxid;
         if (zxid <= LastZxid)
             return null;
-        if ((record.Number == 1 || _allowsNoGap) && !Follows(zxid, LastZxid))
+        if ((record.Number == 1 || _damagedSnapshots.Count > 0) && !Follows(zxid, LastZxid))
             return Gap(record);
+        if (SkipsDamagedSnapshot(zxid))
+            return record.Error($"it continues a damaged snapshot, and the logs before it end at {LastZxid}", ImportError.AnotherCopy);
         Tree.Sweep();
         if (!_replay.TryApply(record.Transaction, out var digest))
             return Unknown(record);
@@ -117,6 +121,18 @@ internal sealed class ZooKeeperState
         foreach (var orphan in orphans)
             _replay.Delete(Tree.PathOf(orphan), pzxid);
         return null;
+    }
+
+    /// <summary>Requires the replay to reach a transaction that other files of the folder refer to.</summary>
+    private void Require(Zxid zxid) => _through = zxid > _through ? zxid : _through;
+
+    /// <summary>Whether a damaged snapshot lies before the next transaction. It came from a leader, and no log has its content.</summary>
+    private bool SkipsDamagedSnapshot(Zxid next)
+    {
+        foreach (var snapshot in _damagedSnapshots)
+            if (LastZxid < snapshot && snapshot < next)
+                return true;
+        return false;
     }
 
     /// <summary>Loads a snapshot. Returns what is wrong with it, or null.</summary>

@@ -16,7 +16,7 @@ internal sealed record LogPlace(string File, long Offset, TxnHeader Header);
 /// <param name="largest">The size of the largest transaction that fits into an entry, in bytes.</param>
 internal sealed class ZooKeeperTail(Zxid last, LogPlace? known, int largest)
 {
-    private const int PortionBytes = 64 << 10;
+    private const int PortionBytes = 64 << 10, PaddingPortionBytes = 1 << 20;
 
     private readonly Queue<ZooKeeperFile> _logs = new();
     private readonly Arena _found = new();
@@ -43,6 +43,9 @@ internal sealed class ZooKeeperTail(Zxid last, LogPlace? known, int largest)
     /// <summary>The damage in a log that ZooKeeper no longer writes; null if none was found.</summary>
     public ImportError? Error { get; private set; }
 
+    /// <summary>Whether ZooKeeper no longer writes the log that is being read.</summary>
+    private bool IsLogClosed => _hasEnded || _logs.Count > 0;
+
     /// <summary>Whether a transaction can become an entry of a log.</summary>
     public static bool IsEntry(in LogRecord record, int largest) =>
         record.Transaction.Length <= largest && ZooKeeperReplay.CanApply(record.Transaction);
@@ -68,9 +71,19 @@ internal sealed class ZooKeeperTail(Zxid last, LogPlace? known, int largest)
     public void Give(ReadOnlySpan<byte> bytes)
     {
         var (file, offset, length) = Wanted!.Value;
+        Wanted = null;
+        if (offset == StartIn(file))
+            ReadRecords(file, offset, length, bytes);
+        else
+            ReadPadding(file, offset, length, bytes);
+    }
+
+    private long StartIn(string file) => file == _known?.File ? _known.Offset : 0;
+
+    private void ReadRecords(string file, long offset, int length, ReadOnlySpan<byte> bytes)
+    {
         var log = new ZooKeeperLog(file, bytes, offset);
         var before = _known;
-        Wanted = null;
         var isIntact = offset == 0 || (log.MoveNext() && log.Current.Header == _known!.Header);
         while (isIntact && log.MoveNext())
             if (!Take(log.Current))
@@ -81,8 +94,22 @@ internal sealed class ZooKeeperTail(Zxid last, LogPlace? known, int largest)
             Wanted = (file, offset, 2 * length);
         else if (!isIntact)
             Interruption = $"ZooKeeper has truncated or deleted {file}";
-        else if (log.Error is not null && (_hasEnded || _logs.Count > 0))
+        else if (log.Error is not null && IsLogClosed)
             Error = log.Error;   // otherwise ZooKeeper may be writing the record
+        else if (bytes.Length == length && IsLogClosed)
+            Wanted = (file, offset + length, PaddingPortionBytes);
+        else
+            NextLog();
+    }
+
+    /// <summary>Reads on behind the last record, because the zeros there may be a hole with whole records behind it.</summary>
+    private void ReadPadding(string file, long offset, int length, ReadOnlySpan<byte> bytes)
+    {
+        var start = StartIn(file);
+        if (bytes.ContainsAnyExcept((byte)0))
+            Wanted = (file, start, checked((int)(offset + length - start)));
+        else if (bytes.Length == length)
+            Wanted = (file, offset + length, length);
         else
             NextLog();
     }

@@ -51,6 +51,23 @@ public sealed class GapTests
     }
 
     [Fact]
+    public void An_ensemble_that_crashed_during_its_first_snapshot_is_imported_from_its_logs()
+    {
+        var import = Import(
+            ("snapshot.0", Snapshot()), ("snapshot.100000002", Snapshot()[..40]), ("log.100000001", Log(NextEpoch + 1, NextEpoch + 3)));
+        Assert.Null(import.Error);
+        Assert.Equal(3, import.Transactions);
+    }
+
+    [Theory, InlineData("snapshot.9", true), InlineData("snapshot.100000000", true), InlineData("snapshot.9", false)]
+    public void A_damaged_snapshot_from_a_leader_is_not_skipped_although_the_next_log_begins_an_epoch(string name, bool hasOlderLog)
+    {
+        (string, byte[])[] older = hasOlderLog ? [("log.1", Log(1, 5))] : [];
+        var import = Import([("snapshot.0", Snapshot()), .. older, (name, [1]), ("log.100000001", Log(NextEpoch + 1, NextEpoch + 3))]);
+        Vectors.Says("it continues a damaged snapshot", import.Error);
+    }
+
+    [Fact]
     public void A_snapshot_without_any_log_is_refused_unless_the_operator_confirms_that_there_was_none()
     {
         var refused = Folder(new());

@@ -62,6 +62,26 @@ public class TailTests
         }
     }
 
+    /// <summary>The lengths are below and above those that the follower reads at once.</summary>
+    public static MatrixTheoryData<int, bool, bool> Holes =>
+        new([0, 65_400, 70_000, (1 << 20) + 65_400, 3 << 20], [false, true], [false, true]);
+
+    [Theory, MemberData(nameof(Holes))]
+    public void A_cut_record_in_a_closed_log_is_an_error_if_a_whole_record_follows(int zeros, bool isFollowed, bool hasNextLog)
+    {
+        var tail = TailOf(new ZooKeeperMember().Import(0));
+        var nextEpoch = new Zxid(new Term(1), 1).Value;
+        var cut = new LogFile().Create(1, "/a", 1).Create(2, "/b", 2).Bytes(padding: 0)[..^20];
+        var record = new LogFile().Create(3, "/c", 3).Bytes()[16..];
+        var logs = new Dictionary<string, byte[]> { ["log.1"] = [.. cut, .. new byte[zeros], .. isFollowed ? record : []] };
+        if (hasNextLog)
+            logs[$"log.{nextEpoch:x}"] = new LogFile().Create(nextEpoch, "/d", 2).Bytes();
+        while (tail is { IsAtEnd: false, Error: null, Interruption: null })
+            ZooKeeperMember.ReadRound(tail, logs, hasEnded: !hasNextLog);
+        Assert.Equal((isFollowed, null), (tail.Error is not null, tail.Interruption));
+        Assert.Equal(hasNextLog && !isFollowed ? nextEpoch : 1, tail.Last.Value);
+    }
+
     [Fact]
     public void The_transaction_of_the_largest_request_needs_no_second_import()
     {

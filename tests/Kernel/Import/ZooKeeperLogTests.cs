@@ -138,6 +138,29 @@ public class ZooKeeperLogTests
         Vectors.Says($"log.1, byte {ends[4]}: Record 6 is damaged", flaw);
     }
 
+    [Theory, InlineData(0), InlineData(4096)]
+    public void A_record_that_is_cut_anywhere_before_a_complete_one_is_damage(int zeros)
+    {
+        var whole = new LogFile().Create(1, "/a", 1).SetData(2, "/a", new('d', 300), 1).Delete(3, "/a").Bytes();
+        var ends = Ends(whole);
+        for (var cut = ends[0] + 1; cut < ends[1]; cut++)
+            Vectors.Says($"byte {ends[0]}: Record 2 is damaged", Read([.. whole[..cut], .. new byte[zeros], .. whole[ends[1]..]]).Flaw);
+    }
+
+    [Fact]
+    public void A_torn_record_whose_data_are_a_copy_of_the_log_is_omitted()
+    {
+        var copy = new LogFile().Create(1, "/a", 1).Bytes();
+        var whole = new LogFile().Create(1, "/a", 1).Txn(2, OpCode.SetData, writer =>
+        {
+            writer.Buffer("/a"u8);
+            writer.Buffer(copy);
+            writer.Int(1);
+        }).Bytes(padding: 0);
+        var (read, flaw, _) = Read(whole[..^3]);
+        Assert.Equal((1, null), (read.Length, flaw));
+    }
+
     [Fact]
     public void A_wrong_checksum_at_the_end_says_how_to_truncate_the_log()
     {

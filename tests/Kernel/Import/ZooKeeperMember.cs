@@ -149,13 +149,18 @@ internal sealed class ZooKeeperMember
         var files = Files;
         do
         {
-            tail.Begin(new(files.Keys, files.Keys), hasEnded);
-            while (tail.Wanted is var (name, offset, length))
-                tail.Give([.. files.GetValueOrDefault(name, []).Skip((int)offset).Take(length)]);
+            ReadRound(tail, files, hasEnded);
             if (tail.Interruption is null && tail.Error is null)
                 yield return tail.Found.ToArray();
         }
         while (tail is { IsAtEnd: false, Interruption: null, Error: null });
+    }
+
+    public static void ReadRound(ZooKeeperTail tail, Dictionary<string, byte[]> files, bool hasEnded)
+    {
+        tail.Begin(new(files.Keys, files.Keys), hasEnded);
+        while (tail.Wanted is var (name, offset, length))
+            tail.Give([.. files.GetValueOrDefault(name, []).Skip((int)offset).Take(length)]);
     }
 
     private Zxid NewestSnapshot => new ZooKeeperFolder(_snapshots.Keys, []).Snapshots[0].Zxid;
