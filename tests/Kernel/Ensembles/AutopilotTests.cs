@@ -111,6 +111,17 @@ public sealed class AutopilotTests
     }
 
     [Fact]
+    public void A_server_that_waits_to_join_seeks_another_one_at_its_corrected_address()
+    {
+        Start(5);
+        Want([1, 2, 3], at: [1, 2, 3, 4, 5]);
+        AssertMembers("1 2 3");
+        var corrected = new Membership([.. Leader.Membership.Members, new(new(4), "member-4:2888"), new(new(5), "corrected:2888")], []);
+        _world[4].Step(InputKind.Operator, (ulong)OperatorRequest.WantMembers, corrected.Encode());
+        Assert.Equal("corrected:2888", _world[4].Server.Contacts.First(static server => server.Id.Value == 5).PeerAddress);
+    }
+
+    [Fact]
     public void A_voter_whose_disk_hangs_is_no_part_of_a_working_majority()
     {
         Start(3);

@@ -92,6 +92,17 @@ public class TakeoverIdentityTests
         Assert.Empty(late.Warnings);
     }
 
+    [Fact]
+    public void A_late_member_that_misses_the_first_hello_messages_follows_the_leader()
+    {
+        var world = new TakeoverWorld(3, 1, Small);
+        var members = Ensemble(world, 'A', epoch: 3, 1, 2);
+        var late = TakeOver(world, 3, 'A', epoch: 3);
+        while (Array.Exists(members, static member => member.Settle())) ;
+        late.LoseFrames();
+        Assert.True(world.Until(world.Agree));
+    }
+
     [Theory, InlineData(1, 0), InlineData(1, 1), InlineData(3, 1), InlineData(5, 0)]
     public void Each_ensemble_has_an_id_of_its_own_that_lasts(int voters, int observers)
     {

@@ -78,6 +78,19 @@ public class TakeoverTests
             Assert.Equal(ZooKeeperMember.Lines(ZooKeeperMember.StateOf(history)), ZooKeeperMember.Lines(world.Servers[0].Machine));
     }
 
+    [Fact]
+    public void The_term_stays_above_the_accepted_epoch_while_an_earlier_epoch_is_still_being_appended()
+    {
+        var world = new TakeoverWorld(1, 1, Small);
+        var source = new ZooKeeperMember();
+        var member = world.Follow(1, source, HeldBack);
+        Txn[] history = [.. Epoch(1, [0, 8]), .. Epoch(2, [16]), .. Epoch(3, [24])];
+        Array.ForEach(history, source.Append);
+        member.TakeOverAtOnce(acceptedEpoch: 9);
+        Assert.True(world.Until(world.Agree));
+        Assert.True(member.Server.Machine.Zxid.Epoch.Value > 9);
+    }
+
     private static Txn[] Epoch(uint epoch, int[] choices) =>
         [.. choices.Select((choice, i) => new Txn(new(new Term(epoch), (uint)i + 1), choice))];
 

@@ -119,14 +119,29 @@ internal sealed class TakeoverWorld(int size, ulong seed, Limits limits, int obs
         {
             CatchUp(hasEnded: true);
             Assert.NotEqual(ServerState.Serving, Server.State);
-            Post(InputKind.Operator, (ulong)OperatorRequest.TakeOver, BitConverter.GetBytes(acceptedEpoch));
-            Until(() => !Server.Raft.IsImporting);
+            EndImport(acceptedEpoch);
             if (losesPower)
             {
                 Disk.LoseUnflushed();
                 Boot(_settings);
             }
             Join();
+        }
+
+        /// <summary>Passes on the end of ZooKeeper directly behind its last transactions, before they are appended.</summary>
+        public void TakeOverAtOnce(uint acceptedEpoch)
+        {
+            Post(InputKind.Operator, (ulong)OperatorRequest.Import, [.. _source.Read(_tail, hasEnded: true).SelectMany(static it => it)]);
+            EndImport(acceptedEpoch);
+            Join();
+        }
+
+        /// <summary>Loses the frames that are on their way to this member.</summary>
+        public void LoseFrames()
+        {
+            var others = _inputs.Where(static input => input.Kind != InputKind.PeerFrame).ToList();
+            _inputs.Clear();
+            others.ForEach(_inputs.Enqueue);
         }
 
         /// <summary>Ends the member by a power failure.</summary>
@@ -179,6 +194,12 @@ internal sealed class TakeoverWorld(int size, ulong seed, Limits limits, int obs
                 new() { Now = _world._now, Kind = input.Kind, Subject = input.Subject, Bytes = input.Bytes, Outcome = input.Outcome });
             _driver.EndBatch();
             return true;
+        }
+
+        private void EndImport(uint acceptedEpoch)
+        {
+            Post(InputKind.Operator, (ulong)OperatorRequest.TakeOver, BitConverter.GetBytes(acceptedEpoch));
+            Until(() => !Server.Raft.IsImporting);
         }
 
         private void Join()
