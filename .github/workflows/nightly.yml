@@ -25,6 +25,11 @@ jobs:
         with:
           name: failure-${{ matrix.shard }}
           path: failure-*
+      - uses: actions/upload-artifact@v4
+        if: matrix.shard == 1
+        with:
+          name: coverage
+          path: artifacts/coverage/unreached.txt
 
   faults:
     strategy:
