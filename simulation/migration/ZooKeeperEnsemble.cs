@@ -26,7 +26,11 @@ internal sealed class ZooKeeperEnsemble
             var snapshotAt = isAhead ? all : chance.Below(Math.Min(length, latestSnapshot) + 1);
             var epoch = isOfMajority ? LastEpoch : History.Transactions[length - 1].Zxid.Epoch;
             byte[] rootData = node < plan.Diverged ? [(byte)node] : [];
-            _servers.Add(new(History, length, snapshotAt, epoch.Value, rootData, scenario.Choice($"zookeeper server {node}")));
+            _servers.Add(new(History, length, snapshotAt, epoch.Value, rootData, scenario.Choice($"zookeeper server {node}"))
+            {
+                // A server logs again only when a leader has confirmed what it has.
+                CrashedAt = plan.HasCrashes ? chance.Below(Math.Min(length, all - ZooKeeperHistory.Unacknowledged)) : 0,
+            });
         }
         _loggedAtStart = chance.Below(all);
         var lengths = _servers.Take(scenario.Members).Select(static server => server.Length).OrderDescending();
@@ -34,6 +38,8 @@ internal sealed class ZooKeeperEnsemble
     }
 
     public ZooKeeperHistory History { get; }
+
+    public IReadOnlyList<ZooKeeperServer> Servers => _servers;
 
     /// <summary>The last transaction that a majority has logged.</summary>
     public Zxid Acknowledged { get; }

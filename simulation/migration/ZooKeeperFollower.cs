@@ -21,11 +21,7 @@ internal sealed class ZooKeeperFollower(MemberComputer member, ZooKeeperEnsemble
     /// <summary>Replaces the content of the disk by an import, for the process that is about to start.</summary>
     public void Import()
     {
-        var files = source.FilesAt(ensemble.LoggedBy(World.Now));
-        var options = new ImportOptions { TrustSnapshot = true, Limits = member.Limits, HeldBack = Raft.UncommittedImports };
-        var import = new FolderImport(files.Keys, files.Keys, options);
-        while (import.Wanted is { } file)
-            import.Give(files[file.Name]);
+        var import = source.FilesAt(ensemble.LoggedBy(World.Now)).Import(member.Limits, Raft.UncommittedImports);
         if (import.Refusal is { } refusal)
             throw new InvalidOperationException($"Member {member.Id} refuses the intact files of its ZooKeeper: {refusal}");
         member.Disk.Wipe();
@@ -47,10 +43,8 @@ internal sealed class ZooKeeperFollower(MemberComputer member, ZooKeeperEnsemble
     /// <summary>Reads the logs once. Returns true if the server was told to take over.</summary>
     private bool Look()
     {
-        var (files, takesOver) = (source.FilesAt(ensemble.LoggedBy(World.Now)), Delays == 0 && ensemble.HasEnded(World.Now));
-        _tail.Begin(new(files.Keys, files.Keys), hasEnded: takesOver);
-        while (_tail.Wanted is var (name, offset, length))
-            _tail.Give(files[name].AsSpan((int)offset, Math.Min(length, files[name].Length - (int)offset)));
+        var takesOver = Delays == 0 && ensemble.HasEnded(World.Now);
+        source.FilesAt(ensemble.LoggedBy(World.Now)).ReadRound(_tail, hasEnded: takesOver);
         if ((_tail.Error?.ToString() ?? _tail.Interruption) is { } problem)
             World.Checkers.Report(nameof(TakeoverRule), $"Member {member.Id} cannot follow the intact logs of its ZooKeeper: {problem}");
         if (!_tail.Found.IsEmpty)

@@ -26,6 +26,9 @@ internal sealed record ZooKeeperPlan
     /// <summary>Whether the last voter has a snapshot with all transactions, also with those that a majority lacks.</summary>
     public bool IsOneAhead { get; init; }
 
+    /// <summary>Whether the servers have crashed once while they wrote a record, and have continued with a new log.</summary>
+    public bool HasCrashes { get; init; }
+
     /// <summary>Whether the members may begin with states that differ.</summary>
     public bool HasDifferences => Diverged > 0 || IsOneAhead;
 

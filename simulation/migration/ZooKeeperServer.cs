@@ -3,6 +3,7 @@ using Quorate.Kernel.Importing;
 namespace Quorate.Simulation;
 
 /// <summary>The files of a ZooKeeper server: an empty snapshot, mostly a later one, and logs with a prefix of the history.</summary>
+/// <remarks>The newest log ends with a part of the next record, and so does a log that a crash has ended.</remarks>
 internal sealed class ZooKeeperServer
 {
     /// <summary>The most transactions that are applied while a snapshot is written.</summary>
@@ -13,6 +14,7 @@ internal sealed class ZooKeeperServer
     private readonly ZooKeeperHistory _history;
     private readonly int _snapshotBegin, _snapshotEnd;   // as numbers of transactions
     private readonly byte[] _emptySnapshot, _snapshot;
+    private readonly int _tornBytes;
     private RandomStream _chance;
 
     public ZooKeeperServer(ZooKeeperHistory history, int length, int snapshotAt, uint acceptedEpoch, byte[] rootData, RandomStream chance)
@@ -20,7 +22,11 @@ internal sealed class ZooKeeperServer
         (_history, Length, AcceptedEpoch, RootData, _chance) = (history, length, acceptedEpoch, rootData, chance);
         (_snapshotBegin, _snapshotEnd) = (snapshotAt, Math.Min(length, snapshotAt + _chance.Below(FuzzyMax + 1)));
         (_emptySnapshot, _snapshot) = (WriteSnapshot(0, 0), WriteSnapshot(_snapshotBegin, _snapshotEnd));
+        _tornBytes = _chance.Below(1000);
     }
+
+    /// <summary>The number of transactions after which the server has crashed and begun a new log; 0 if it has not.</summary>
+    public int CrashedAt { get; init; }
 
     /// <summary>The number of transactions that the server has logged when it ends.</summary>
     public int Length { get; }
@@ -30,35 +36,56 @@ internal sealed class ZooKeeperServer
     /// <summary>The data of the root in its snapshots. They are empty unless the server has diverged.</summary>
     public byte[] RootData { get; }
 
-    /// <summary>Returns the files by name, at the time when the ensemble has logged a number of transactions.</summary>
-    public Dictionary<string, byte[]> FilesAt(int logged)
+    /// <summary>Returns the files at the time when the ensemble has logged a number of transactions.</summary>
+    /// <param name="logged">The number of transactions.</param>
+    /// <param name="damaged">The position of a transaction in the history, and the bytes that take the place of its record.</param>
+    public SimZooKeeperFiles FilesAt(int logged, (int Position, byte[] Bytes)? damaged = null)
     {
         logged = Math.Min(logged, Length);
-        var files = new Dictionary<string, byte[]> { ["snapshot.0"] = _emptySnapshot };
+        var files = new SimZooKeeperFiles { [SnapshotName(0)] = _emptySnapshot };
         if (_snapshotBegin > 0 && logged >= _snapshotEnd)
-            files[$"snapshot.{ZxidAfter(_snapshotBegin).Value:x}"] = _snapshot;
-        AddLog(files, 0, Math.Min(logged, _snapshotBegin));
-        AddLog(files, _snapshotBegin, logged);
+            files[SnapshotName(_snapshotBegin)] = _snapshot;
+        int[] bounds = [.. Enumerable.Range(0, logged).Where(BeginsLog), logged];
+        foreach (var (from, to) in bounds.Zip(bounds.Skip(1)))
+        {
+            var writer = NewFile("ZKLG"u8, databaseId: 0);
+            for (var position = from; position < to; position++)
+                writer.Raw(position == damaged?.Position ? damaged.Value.Bytes : RecordAt(position));
+            var isBeingWritten = to == logged && to < _history.Transactions.Count;
+            if (isBeingWritten || to == CrashedAt)
+                writer.Raw(TornRecordAt(to));
+            files[$"log.{_history.Transactions[from].Zxid.Value:x}"] = [.. writer.Arena.Written, .. new byte[LogPadding]];
+        }
         return files;
     }
+
+    /// <summary>Returns whether the transaction at a position of the history is the first one of a log.</summary>
+    public bool BeginsLog(int position) => position == 0 || position == _snapshotBegin || position == CrashedAt;
+
+    /// <summary>Returns the record of the transaction at a position of the history.</summary>
+    public byte[] RecordAt(int position)
+    {
+        var transaction = _history.Transactions[position].Bytes;
+        var writer = new JuteWriter(new Arena(ZooKeeperLog.FrameLength + transaction.Length + 1));
+        writer.Long(Adler32.Of(transaction));
+        writer.Buffer(transaction);
+        writer.Byte((byte)'B');
+        return writer.Arena.Written.ToArray();
+    }
+
+    /// <summary>Returns the name of a snapshot that begins after a number of transactions.</summary>
+    public string SnapshotName(int count) => $"snapshot.{ZxidAfter(count).Value:x}";
 
     /// <summary>Returns whether its snapshot, replayed up to a zxid, may still contain a part of a later transaction.</summary>
     public bool IsFuzzyAt(Zxid zxid) => ZxidAfter(_snapshotBegin) <= zxid && zxid < ZxidAfter(_snapshotEnd);
 
-    private Zxid ZxidAfter(int count) => count == 0 ? Zxid.Zero : _history.Transactions[count - 1].Zxid;
+    /// <summary>Returns the zxid of the state after a number of transactions.</summary>
+    public Zxid ZxidAfter(int count) => count == 0 ? Zxid.Zero : _history.Transactions[count - 1].Zxid;
 
-    private void AddLog(Dictionary<string, byte[]> files, int from, int to)
+    private byte[] TornRecordAt(int position)
     {
-        if (from >= to)
-            return;
-        var writer = NewFile("ZKLG"u8, databaseId: 0);
-        for (var i = from; i < to; i++)
-        {
-            writer.Long(Adler32.Of(_history.Transactions[i].Bytes));
-            writer.Buffer(_history.Transactions[i].Bytes);
-            writer.Byte((byte)'B');
-        }
-        files[$"log.{_history.Transactions[from].Zxid.Value:x}"] = [.. writer.Arena.Written, .. new byte[LogPadding]];
+        var record = RecordAt(position);
+        return record[..((_tornBytes + position) % record.Length)];
     }
 
     /// <summary>Writes a snapshot while transactions are applied, as ZooKeeper does. Later znodes in it may be newer.</summary>

@@ -159,6 +159,7 @@ internal static class Knobs
         Knob<ZooKeeperPlan>.Of("orphans", z => z.Orphans, (z, v) => z with { Orphans = v }),
         Knob<ZooKeeperPlan>.Of("diverged", z => z.Diverged, (z, v) => z with { Diverged = v }),
         Knob<ZooKeeperPlan>.Of("ahead", z => z.IsOneAhead, (z, v) => z with { IsOneAhead = v }),
+        Knob<ZooKeeperPlan>.Of("crashes", z => z.HasCrashes, (z, v) => z with { HasCrashes = v }),
     ];
 
     public static readonly Knob<DiskPlan>[] Disk =

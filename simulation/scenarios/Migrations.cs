@@ -64,6 +64,7 @@ internal static class Migrations
         Orphans = Pick(ref chance, 0, 1, 3),
         Diverged = Pick(ref chance, 0, 0, 0, 0, 1, 2),
         IsOneAhead = chance.Below(6) == 0,
+        HasCrashes = chance.Below(3) == 0,
     };
 
     /// <summary>Adds wrong addresses and wrong disks. Mostly both ensembles have taken over. Either may have the higher term.</summary>

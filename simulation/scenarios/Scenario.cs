@@ -264,6 +264,7 @@ internal sealed record Scenario
     {
         Id = id,
         Priority = Priorities.ElementAtOrDefault(id.Value - 1),
+        FourLetterWordsAllowed = ["*"],
         SuperDigest = ChangesMembers ? Operator.SuperDigest : Settings.SuperDigest,
         Ensemble = Servers == 1
             ? []

@@ -17,7 +17,7 @@ internal static class Swarm
             return AutopilotWorld.Draw(scenario);
         if (Migrations.IsDrawn(seed))
             return Migrations.Vary(DrawOrdinary(scenario));
-        return SpecialWorlds.Draw(scenario) ?? DrawOrdinary(scenario);
+        return SpecialWorlds.Draw(scenario) ?? SwarmWorlds.WithMonitoring(DrawOrdinary(scenario));
     }
 
     private static Scenario DrawOrdinary(Scenario scenario)

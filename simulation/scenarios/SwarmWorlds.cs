@@ -71,6 +71,10 @@ internal static class SwarmWorlds
         };
     }
 
+    /// <summary>Gives every eighth world a client that sends four-letter words.</summary>
+    public static Scenario WithMonitoring(Scenario scenario) =>
+        scenario.Choice("swarm monitoring").Below(8) == 0 ? WithClients(scenario, MonitoringClient.Name, 1) : scenario;
+
     /// <summary>Lowers about half of the limits that delay work and refuse none, so far that ordinary clients reach them.</summary>
     public static Scenario WithSmallBuffers(Scenario scenario)
     {

@@ -391,6 +391,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         World.Digest.Add(Node, 0x100 + (int)input.Kind, input.Subject, input.Now.Instant.Ticks, input.Bytes);
         var work = new StepWork(_driver!.Server, input.Bytes.Length);
         Processor.CountInput();
+        World.Inputs[(int)input.Kind]++;
         World.PriorityRule?.Reads(this, input);
         World.HandoverRule?.Reads(this, input);
         World.AutopilotRule?.Reads(this, input);
@@ -435,9 +436,11 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
             Limits = former;   // the log may not fit the smaller limits, so the operator takes them back
         else if (failed)
             World.Checkers.Failed(Id, Failure!);
-        Stop(powered: !failed);
-        if (failed)
-            LosePower(CrashMode.Tear);   // after an error the content of the disk is unknown
+        // After a failed flush the host drops the cache of the files. After other errors the computer may or may not restart.
+        var losesCache = failed && (Disk.HasFailedFlush || _crashChance.Below(2) == 0);
+        Stop(powered: !losesCache);
+        if (losesCache)
+            LosePower(CrashMode.Tear);
         else
             Disk.Kill();
         if (refusesDisk && Disk.Damage.HasHappened)

@@ -121,6 +121,9 @@ internal sealed class World : IEventTarget
     /// <summary>The last time at which a fault was active.</summary>
     public TrueTime LastFault => _nemesis.LastFault;
 
+    /// <summary>The number of inputs that the servers have got, by <see cref="InputKind"/>.</summary>
+    public long[] Inputs { get; } = new long[Enum.GetValues<InputKind>().Length];
+
     public TraceDigest Digest { get; } = new();
 
     public Checkers Checkers { get; }
@@ -481,6 +484,8 @@ internal sealed class World : IEventTarget
     {
         if (TakeoverRule is not null)
             yield return TakeoverRule;
+        if (ZooKeeper is not null)
+            yield return new TrialImport(ZooKeeper, Scenario);
         if (OtherEnsemble is not null || isOtherEnsemble)
             yield return new StrangerRule(OtherEnsemble?.World.Checkers);
         if (AutopilotRule is not null)

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Quorate.Kernel;
 using Quorate.Simulation;
 
 namespace Quorate.Tests.Simulation;
@@ -11,19 +12,24 @@ public class SwarmTests
 
     [Theory]
     [InlineData(1), InlineData(3), InlineData(5)]
-    public void No_seed_breaks_a_property_and_every_tenth_has_the_same_digest_twice(int members)
+    public void No_seed_breaks_a_property_every_tenth_has_the_same_digest_twice_and_no_kind_of_input_is_missing(int members)
     {
         var found = new List<string>();
+        var missing = Enum.GetValues<InputKind>().ToList();
         for (ulong seed = 1; seed <= Seeds; seed++)
         {
             TestContext.Current.CancellationToken.ThrowIfCancellationRequested();
-            var outcome = Outcome.Of(Swarm.Expand(seed, members));
+            var world = new World(Swarm.Expand(seed, members));
+            var outcome = world.Run();
+            missing.RemoveAll(kind => world.Inputs[(int)kind] > 0);
             if (outcome.Violation is { } violation)
                 found.Add($"quorate simulate --seed {seed} --members {members}: {violation}");
             if (seed % AgainEvery == 0 && Outcome.Of(Swarm.Expand(seed, members)).Digest != outcome.Digest)
                 found.Add($"quorate simulate --seed {seed} --members {members}: a second run has another digest.");
         }
         Assert.True(found.Count == 0, string.Join('\n', found));
+        if (members > 1)
+            Assert.Equal(InputsLeftOut(), missing);
     }
 
     [Fact]
@@ -46,5 +52,13 @@ public class SwarmTests
             "simulate", "--seed", seed.ToString(CultureInfo.InvariantCulture), "--members", members.ToString(CultureInfo.InvariantCulture));
         Assert.True(code == 0, output + errors);
         Assert.Contains(Outcome.Of(Swarm.Expand((ulong)seed, members)).Digest, output, StringComparison.Ordinal);
+    }
+
+    /// <summary>Returns the kinds of inputs that the documented list of gaps names.</summary>
+    private static IEnumerable<InputKind> InputsLeftOut()
+    {
+        var sections = File.ReadAllText(Path.Combine(DotnetCommand.Root, "simulation", "docs", "world.md")).Split("\n## ");
+        var gaps = sections.Single(static section => section.StartsWith("What the model leaves out", StringComparison.Ordinal));
+        return Enum.GetValues<InputKind>().Where(kind => gaps.Contains($"`InputKind.{kind}`", StringComparison.Ordinal));
     }
 }

@@ -12,7 +12,7 @@ internal sealed class FourLetterWords(Settings settings, Limits limits)
     /// <summary>ZooKeeper counts the root twice, as "/" and as "".</summary>
     internal const int RootAliases = 1;
 
-    private static readonly string[] Words =
+    internal static readonly string[] Words =
     [
         "ruok", "srvr", "stat", "mntr", "conf", "cons", "dump", "envi", "dirs", "isro",
         "wchs", "wchc", "wchp", "crst", "srst", "gtmk", "stmk", "hash",

@@ -55,6 +55,9 @@ internal sealed class SimDisk(
     /// <summary>Whether a read or a listing of the current server has failed.</summary>
     public bool HasFailedRead { get; private set; }
 
+    /// <summary>Whether a flush has failed since the last loss of power.</summary>
+    public bool HasFailedFlush { get; private set; }
+
     /// <summary>Whether a change of the disk ever failed, or its data were damaged.</summary>
     public bool HasFailed => _hasFailed || Damage.HasHappened;
 
@@ -162,6 +165,7 @@ internal sealed class SimDisk(
     public void Crash(CrashMode mode)
     {
         Kill();
+        HasFailedFlush = false;
         var lost = 0;
         var unflushed = 0;
         foreach (var file in Files)
@@ -278,6 +282,7 @@ internal sealed class SimDisk(
                 return DiskOutcome.Failed;
             case EffectKind.DiskFlush when _chance.Happens(FailingFlushes):
                 counts.Fired(FaultClass.FailedFlush);
+                HasFailedFlush = true;
                 Find(request.Place.File)?.FailFlush(ref _chance);
                 return DiskOutcome.Failed;
             default:

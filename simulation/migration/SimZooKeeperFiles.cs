@@ -1,0 +1,26 @@
+using Quorate.Kernel.Importing;
+
+namespace Quorate.Simulation;
+
+/// <summary>The files of a ZooKeeper server by name, and the work of the host that reads them for an import.</summary>
+internal sealed class SimZooKeeperFiles : Dictionary<string, byte[]>
+{
+    /// <summary>Reads the files that an import wants.</summary>
+    /// <param name="limits">The limits of the member.</param>
+    /// <param name="heldBack">The number of newest transactions to leave to the tail; null if ZooKeeper has stopped.</param>
+    public FolderImport Import(Limits limits, int? heldBack)
+    {
+        var import = new FolderImport(Keys, Keys, new() { TrustSnapshot = true, Limits = limits, HeldBack = heldBack });
+        while (import.Wanted is { } file)
+            import.Give(this[file.Name]);
+        return import;
+    }
+
+    /// <summary>Reads what a follower wants in one round.</summary>
+    public void ReadRound(ZooKeeperTail tail, bool hasEnded)
+    {
+        tail.Begin(new(Keys, Keys), hasEnded);
+        while (tail.Wanted is var (name, offset, length))
+            tail.Give(this[name].AsSpan((int)offset, Math.Min(length, this[name].Length - (int)offset)));
+    }
+}

@@ -1,0 +1,114 @@
+using Quorate.Kernel.Importing;
+
+namespace Quorate.Simulation.Checking;
+
+/// <summary>
+/// The checker that damages copies of ZooKeeper's files, and imports each copy twice: at once, and as a follower that takes over. A damaged
+/// record with a whole record behind it must be refused. What a crash leaves behind must be imported with all transactions.
+/// </summary>
+/// <remarks>The world does not notice. A member that refuses its files would only stay down.</remarks>
+internal sealed class TrialImport(ZooKeeperEnsemble zooKeeper, Scenario scenario) : Checker
+{
+    private const int TrialsPerServer = 3, LogHeaderBytes = 16;
+
+    /// <summary>What an import has made of the files: a refusal, or the snapshot that it has used and the last transaction.</summary>
+    private sealed record Result(string? Refusal, string Snapshot = "", Zxid Last = default);
+
+    private RandomStream _chance = scenario.Choice("trial imports");
+
+    /// <inheritdoc/>
+    public override void Entered(Phase phase, TrueTime now)
+    {
+        if (phase != Phase.WarmUp)
+            return;
+        foreach (var server in zooKeeper.Servers)
+            for (var trial = 0; trial < TrialsPerServer; trial++)
+            {
+                TryDamagedRecord(server);
+                TryRecoverableFiles(server);
+            }
+    }
+
+    private void TryDamagedRecord(ZooKeeperServer server)
+    {
+        var position = _chance.Below(server.Length);
+        var isLastOfItsLog = position + 1 == server.Length || server.BeginsLog(position + 1);
+        if (isLastOfItsLog)
+            return;   // a crash can leave the same bytes
+        var damaged = (position, Damage(server.RecordAt(position)));
+        var early = server.FilesAt(_chance.Below(server.Length + 1), damaged);
+        foreach (var (way, result) in ImportBothWays(early, server.FilesAt(server.Length, damaged)))
+        {
+            if (result.Refusal is not null)
+                continue;
+            var zxid = server.ZxidAfter(position + 1);
+            var isInSnapshot = ZooKeeperFolder.TryParse(result.Snapshot, out var snapshot) && snapshot.Zxid >= zxid;
+            if (!isInSnapshot || result.Last != server.ZxidAfter(server.Length))
+                Report($"{way} ends at {result.Last} without an error, although the record of {zxid} is damaged and a whole one follows.");
+        }
+    }
+
+    /// <summary>Flips a bit, or cuts the record. Then the next record follows at once, or behind a short or long hole.</summary>
+    private byte[] Damage(byte[] record) => _chance.Below(4) == 0
+        ? Flip(record)
+        : [.. record[..(1 + _chance.Below(record.Length - 1))], .. new byte[Swarm.Pick(ref _chance, 0, 512, 100_000)]];
+
+    private void TryRecoverableFiles(ZooKeeperServer server)
+    {
+        var files = server.FilesAt(server.Length);
+        var last = server.ZxidAfter(server.Length);
+        var newest = new ZooKeeperFolder(files.Keys, files.Keys).Snapshots[0];
+        var unusable = "";
+        switch (_chance.Below(3))
+        {
+            case 0:   // the server has crashed after it created a log, before its first record was whole
+                var log = files.First(static file => file.Key.StartsWith("log.", StringComparison.Ordinal)).Value;
+                var written = _chance.Below(server.RecordAt(0).Length);
+                var padding = written < LogHeaderBytes ? 0 : 64;   // ZooKeeper allocates space after it has written the header
+                files[$"log.{last.Value + 1:x}"] = [.. log[..written], .. new byte[padding]];
+                break;
+            case 1:   // the server has crashed while it wrote a snapshot
+                unusable = server.SnapshotName(server.Length);
+                files[unusable] = files[newest.Name][.._chance.Below(files[newest.Name].Length)];
+                break;
+            case 2 when newest.Zxid != Zxid.Zero:   // the older snapshot and the logs have everything
+                unusable = newest.Name;
+                files[unusable] = Flip(files[unusable]);
+                break;
+        }
+        foreach (var (way, result) in ImportBothWays(_chance.Below(2) == 0 ? files : server.FilesAt(0), files))
+            if (result.Refusal is not null || result.Last != last || result.Snapshot == unusable)
+                Report($"{way} must reach {last} without a damaged snapshot, but its result is {result}.");
+    }
+
+    private byte[] Flip(byte[] bytes)
+    {
+        byte[] flipped = [.. bytes];
+        flipped[_chance.Below(flipped.Length)] ^= (byte)(1 << _chance.Below(8));
+        return flipped;
+    }
+
+    /// <param name="early">The files when the follower starts.</param>
+    /// <param name="final">The files when ZooKeeper has ended.</param>
+    private (string Way, Result Result)[] ImportBothWays(SimZooKeeperFiles early, SimZooKeeperFiles final) =>
+        [("An import", Import(final)), ("A takeover", TakeOver(early, final))];
+
+    private Result Import(SimZooKeeperFiles files)
+    {
+        var import = files.Import(scenario.Limits, heldBack: null);
+        return import.Refusal is { } refusal ? new(refusal) : new(null, import.Summary!.Snapshot, import.Summary.LastZxid);
+    }
+
+    private Result TakeOver(SimZooKeeperFiles early, SimZooKeeperFiles final)
+    {
+        var import = early.Import(scenario.Limits, Raft.UncommittedImports);
+        if (import.Refusal is { } refusal)
+            return new(refusal);
+        var tail = import.BeginFollowing(scenario.Seed, new(), new());
+        while (tail is { IsAtEnd: false, Error: null, Interruption: null })
+            final.ReadRound(tail, hasEnded: true);
+        if (tail.Interruption is not null && early != final)
+            return TakeOver(final, final);   // the command imports again
+        return new(tail.Error?.ToString() ?? tail.Interruption, import.Summary!.Snapshot, tail.Last);
+    }
+}
