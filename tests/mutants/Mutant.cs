@@ -619,6 +619,10 @@ internal enum Mutants
     EqualImportRejected,
     [Planted("Takeover", 3, "A member does not read the logs again after ZooKeeper has ended.")]
     EndOfLogsNotRead,
+    [Planted("Takeover", 3, "A member takes a long hole in a log of ZooKeeper for its end, although whole records follow.")]
+    HoleEndsLog,
+    [Planted("Takeover", 3, "An import refuses an ensemble that has crashed during its first snapshot.")]
+    TornFirstSnapshotRefused,
     [Planted("Takeover", 3, "The first term follows the last transaction, not the epoch that ZooKeeper had accepted.")]
     TakeoverIgnoresAcceptedEpoch,
     [Planted("Takeover", 1, "An import leaves out the sessions in ZooKeeper's snapshot.")]
