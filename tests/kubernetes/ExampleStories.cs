@@ -3,6 +3,9 @@ namespace Quorate.Tests.Kubernetes;
 /// <summary>The manifests beside the chart.</summary>
 public sealed class ExampleStories
 {
+    /// <summary>The user super with the password test.</summary>
+    private const string SuperDigest = "super:D/InIHSb7yEEbrWz8b9l71RjZJU=";
+
     [Fact]
     public async Task The_witness_passes_a_lock_on_long_before_the_session_of_30_seconds_would_expire()
     {
@@ -48,7 +51,7 @@ public sealed class ExampleStories
         await Succeeds(Shell($"{onHost} ip link set lo up; docker load -qi quorate.tar"));
         await RunSingleContainer();
         await ReplaceContainer("--env QUORATE_DATA_DIR=/volume/quorate --env QUORATE_CLIENT_PORT=2199 --env QUORATE_CLOSED=true "
-            + "--env QUORATE_DIGEST_FILE=/conf/users", arguments: "");
+            + $"--env QUORATE_DIGEST_AUTHENTICATION_PROVIDER_SUPER_DIGEST={SuperDigest}", arguments: "");
         await ReplaceContainer(options: "", "serve /conf/zoo.cfg");
         var curator = await Succeeds(Shell(
             $"{onHost} java @/var/tmp/curator/options 127.0.0.1:2181,127.0.0.1:2182,127.0.0.1:2183 &>>log/curator & echo $!"));
@@ -100,10 +103,10 @@ public sealed class ExampleStories
     /// <summary>Runs the image with a user's own folder, port and login, and expects its data in the next container.</summary>
     private static async Task ReplaceContainer(string options, string arguments)
     {
-        await Succeeds(Shell("""
-            rm -rf own; install -d -o 65532 own/{conf,volume}
-            echo super:D/InIHSb7yEEbrWz8b9l71RjZJU= >own/conf/users
-            printf '%s\n' dataDir=/volume/quorate clientPort=2199 quorate.closed=true quorate.digestFile=/conf/users >own/conf/zoo.cfg
+        await Succeeds(Shell($"""
+            rm -rf own; install -d -o 65532 own/conf own/volume
+            printf '%s\n' dataDir=/volume/quorate clientPort=2199 quorate.closed=true \
+                DigestAuthenticationProvider.superDigest={SuperDigest} >own/conf/zoo.cfg
             """));
         const string Client = "docker exec --env QUORATE_SERVER=localhost:2199 own quorate", Login = "--auth digest:super:test";
         await Start();

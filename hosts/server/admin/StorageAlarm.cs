@@ -12,7 +12,7 @@ internal sealed class StorageAlarm(ServerId id, ILogger log)
     public void Update(HostStatus status)
     {
         var threats = DiskRules.FindThreats(id.Value, status);
-        string[] former = _codes;
+        var former = _codes;
         _codes = [.. threats.Select(static threat => threat.Code)];
         foreach (var begun in threats.Where(threat => !former.Contains(threat.Code)))
             HostLog.Note(log, LogLevel.Warning, $"{begun.Detail} {begun.Advice}");
