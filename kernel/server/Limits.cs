@@ -67,8 +67,8 @@ public sealed record Limits
 
     /// <summary>
     /// Memory for all clients of this member, in bytes: connections, watches, requests, unread replies and cached replies. Each of them can
-    /// take most of it. Near the limit, large reads wait, and new watches and sessions are refused, unless a connection that holds far more
-    /// than the others can be closed (docs/design.md#the-budget-of-clients).
+    /// take most of it. Near the limit, large reads wait, and connections with many watches get no further ones. New sessions and
+    /// connections with few watches keep their room (docs/design.md#the-budget-of-clients).
     /// </summary>
     public long ClientBytes { get; init; } = 16L << 30;
 

@@ -33,7 +33,7 @@ internal static class ConfigKeys
             1, int.MaxValue, "operations", static (l, n) => l with { MultiOperations = (int)n }),
         Limit("quorate.maxClientBytes",
             "memory for connections, watches, requests and replies (three tenths of the memory, at most 16 GiB); near it, large reads "
-                + "wait, and new watches and sessions are refused",
+                + "wait, and clients with many watches get no further ones",
             1 << 20, BytesMax, "bytes", static (l, n) => l with { ClientBytes = n }),
         Limit("quorate.maxWatchesPerConnection", "watches of one client (no limit); above, it is disconnected",
             1, int.MaxValue, "watches", static (l, n) => l with { WatchesPerConnection = (int)n }),

@@ -16,12 +16,6 @@ internal sealed class ClientBudget(Settings settings, Limits limits, Connections
 {
     public const string Key = "quorate.maxClientBytes";
 
-    /// <summary>A connection is greedy if it holds this many times the average of the other watchers, and a 64th of the budget.</summary>
-    private const int GreedyFactor = 8;
-
-    /// <summary>The bytes of watches that each connection can take from the reserve: enough for some locks and elections.</summary>
-    private const int FewWatchesBytes = 2 << 10;
-
     private const int WatchesAtOnce = 1024;
 
     /// <summary>The purposes of memory, each with the 64ths of the budget up to which connections and watches may grow for it.</summary>
@@ -30,10 +24,11 @@ internal sealed class ClientBudget(Settings settings, Limits limits, Connections
         /// <summary>The watches of a session that was closed for them. It must leave room, or the next client closes it again.</summary>
         ClosedSession = 48,
         MoreWatches = 50,
-        NewSession = 51,
-        RestoredWatches = 53,
-        /// <summary>What keeps a client working: a reconnect, its first few watches, and a watch in place of one that has fired.</summary>
-        Continuation = 54,
+        RestoredWatches = 52,
+        NewSession = 53,
+        FewWatches = 54,
+        /// <summary>What keeps a client working: a reconnect with few watches, and a watch in place of one that has fired.</summary>
+        Continuation = 55,
         /// <summary>Connections that have not asked for a session yet, and the free slots of watches.</summary>
         Overhead = 56,
     }
@@ -41,7 +36,7 @@ internal sealed class ClientBudget(Settings settings, Limits limits, Connections
     // The sessions that were closed for their watches, with the room that each needs to be admitted again.
     private readonly Dictionary<SessionId, long> _closed = [];
     private readonly Queue<(SessionId Session, Instant Until)> _closedInOrder = new();
-    private bool _isNobodyGreedy;   // in this batch, so that not each refusal visits all connections
+    private bool _allHaveFew;       // in this batch, so that not each refusal visits all connections
     private long _answeredBytes;    // in this batch; the host has not reported them yet
 
     /// <summary>What the host has last reported.</summary>
@@ -67,13 +62,16 @@ internal sealed class ClientBudget(Settings settings, Limits limits, Connections
 
     public ExceededLimit Limit => new(Key, limits.ClientBytes);
 
+    /// <summary>The bytes of watches up to which a connection has few. They are enough for locks, elections and a small cache.</summary>
+    private long FewWatchesBytes => Math.Min(32 << 10, limits.ClientBytes / 128);
+
     private long ServerBytes => connections.LastingBytes + watches.FreeBytes + connections.HeldEventBytes + cache.HeldBytes
         + HostBuffers.RequestWeight * connections.BufferBytes;
 
     /// <summary>Begins a batch, and releases a portion of the free slots.</summary>
     public void BeginBatch()
     {
-        _isNobodyGreedy = false;
+        _allHaveFew = false;
         _answeredBytes = 0;
         if (HasSlotsToRelease)
             watches.Shrink();
@@ -98,15 +96,16 @@ internal sealed class ClientBudget(Settings settings, Limits limits, Connections
         return false;
     }
 
-    /// <summary>Returns whether there is room for the watch of a request. A greedy connection is closed, also this one.</summary>
+    /// <summary>Returns whether there is room for the watch of a request.</summary>
     public bool AdmitWatch(Connection connection, ReadOnlySpan<byte> path, Effects effects)
     {
         var bytes = watches.BytesOf(connection.Slot) + WatchTable.BytesFor(path.Length);
-        var isGrowth = bytes > Math.Max(connection.MostWatchBytes, FewWatchesBytes);
-        if (TryMakeRoomForWatch(connection, path, isGrowth ? Claim.MoreWatches : Claim.Continuation, effects))
+        var claim = Claim.Continuation;
+        if (bytes > connection.MostWatchBytes)
+            claim = bytes > FewWatchesBytes ? Claim.MoreWatches : Claim.FewWatches;
+        if (TryMakeRoomForWatch(connection, path, claim, effects))
             return true;
-        if (!connection.IsGone)
-            connections.Report(connection, Limit);
+        connections.Report(connection, Limit);
         return false;
     }
 
@@ -139,45 +138,37 @@ internal sealed class ClientBudget(Settings settings, Limits limits, Connections
 
     private bool TryMakeRoom(Connection asking, Claim claim, long bytes, Effects effects)
     {
+        // A session that was closed displaces no other. Otherwise they would close each other for ever.
+        var mayDisplace = watches.BytesOf(asking.Slot) + bytes <= FewWatchesBytes && !_closed.ContainsKey(asking.Session);
         while (!Fits(claim, bytes))
         {
             if (connections.RemoveUnusedWatches(WatchesAtOnce) > 0)
                 continue;
-            // A session that was closed displaces no other. Otherwise they would close each other for ever.
-            if (_closed.ContainsKey(asking.Session) || FindGreedy() is not { } greedy)
+            if (!mayDisplace || FindLargestHolder() is not { } largest)
                 return false;
-            RememberClosed(greedy.Session, needed: 0);
-            connections.Refuse(greedy, $"the memory for clients is full, and it has the most watches by far ({Key})", effects);
-            if (greedy == asking)
-                return false;
+            RememberClosed(largest.Session, needed: 0);
+            connections.Refuse(largest, $"the memory for clients is full, and it has the most watches ({Key})", effects);
         }
         while (watches.CanShrink && !Fits(Claim.Overhead, bytes + watches.FreeBytes))
             watches.Shrink();
         return true;
     }
 
-    private Connection? FindGreedy()
+    /// <summary>Finds the connection with the most watches; null if all have few.</summary>
+    private Connection? FindLargestHolder()
     {
-        if (_isNobodyGreedy)
+        if (_allHaveFew)
             return null;
         Connection? largest = null;
-        long most = 0, all = 0;
-        var watchers = 0;
+        var most = FewWatchesBytes;
         for (var slot = 0; slot < connections.Slots; slot++)
         {
             watches.Work.Visit();
-            var bytes = watches.BytesOf(slot);
-            // Beside many idle clients, each client with a cache would look greedy.
-            if (bytes <= FewWatchesBytes || connections[slot] is not { } connection)
-                continue;
-            watchers++;
-            all += bytes;
-            if (bytes > most)
-                (largest, most) = (connection, bytes);
+            if (watches.BytesOf(slot) > most && connections[slot] is { } connection)
+                (largest, most) = (connection, watches.BytesOf(slot));
         }
-        var averageOfOthers = (all - most) / Math.Max(1, watchers - 1);
-        _isNobodyGreedy = most < GreedyFactor * averageOfOthers || most < limits.ClientBytes / 64;
-        return _isNobodyGreedy ? null : largest;
+        _allHaveFew = largest is null;
+        return largest;
     }
 
     private void RememberClosed(SessionId session, long needed)

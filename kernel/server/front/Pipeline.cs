@@ -427,8 +427,6 @@ internal sealed class Pipeline(
     /// <summary>Fails a read whose watch has no room. A client registers no watch after an error.</summary>
     private void RefuseWatch(Connection connection, int xid, Effects effects)
     {
-        if (connection.IsGone)
-            return;
         var start = effects.Arena.Length;
         ReplyHeader.WriteFrame(effects.Writer, xid, context.Machine.Zxid, ErrorCode.SystemError);
         connections.Reply(connection, start, effects);

@@ -28,19 +28,62 @@ public class ClientBudgetTests
         Assert.InRange(Math.Max(table.Bytes, table.HeldBytes) + 1000 * ClientMemory.PlainConnectionBytes, 0, limit);
     }
 
-    [Fact]
-    public void A_greedy_client_is_closed_when_another_needs_its_room()
+    /// <summary>The numbers are those of the checklist (hosts/docs/operating/checklist.md#hardware).</summary>
+    [Theory]
+    [InlineData(256, 3500, 1600), InlineData(512, 8000, 3700), InlineData(1024, 17_000, 7900), InlineData(4096, 70_000, 33_000)]
+    public void A_container_has_room_for_the_connections_of_the_checklist(long megabytes, int plain, int withTls)
+    {
+        var limit = World.Serving(limits: MemoryBudgets.Apply(new(), megabytes * Megabyte / 4 * 3)).Server.ClientBudget!.Usage.Limit;
+        Assert.InRange(Math.Max(plain * ClientMemory.PlainConnectionBytes, withTls * ClientMemory.TlsConnectionBytes), 0, limit);
+    }
+
+    /// <summary>The holders grow side by side, and then one more after the other takes all that it gets.</summary>
+    [Theory]
+    [InlineData(1, false), InlineData(2, false), InlineData(2, true), InlineData(40, false), InlineData(40, true)]
+    public void New_sessions_and_few_watches_have_room_beside_any_number_of_large_holders(int count, bool isRestored)
     {
         var world = World.Serving(limits: Small);
-        var (greedy, other) = (world.Client(), world.Client());
-        var budget = world.Server.ClientBudget!;
-        for (var i = 0; budget.Usage.Lasting < budget.Usage.Limit - 5000; i++)
-            greedy.Exists($"/{i}{Padding}", watch: true).SendAll().Expect("exists NoNode");
-        for (var i = 0; i < 100; i++)
-            other.Exists($"/{i}", watch: true).SendAll().Expect("exists NoNode");
-        greedy.ExpectHangUp();
-        other.Create("/9").SendAll().Expect("! NodeCreated /9", "create /9");
-        greedy.Reattach().Exists("/d", watch: true).SendAll().Expect("granted", "exists NoNode");
+        var bystander = world.Client();
+        var holders = Enumerable.Range(0, count).Select(i => new Watcher(world, i)).ToList();
+        foreach (var holder in holders.Where(_ => isRestored))
+            holder.ArriveWith(330 / count);
+        for (var round = 0; round < 500 / count; round++)
+            holders.ForEach(static holder => holder.Grow(1));
+        for (var i = 0; i < 20; i++)
+            new Watcher(world, count + i).Grow(5);
+
+        for (var i = 0; i < 15; i++)
+            bystander.Exists($"/app/{i}", watch: true).SendAll().Expect("exists NoNode");
+        for (var i = 0; i < 40; i++)
+            world.Open().Handshake(0, new byte[16], 8000).SendAll().Expect("granted");
+    }
+
+    [Fact]
+    public void The_largest_holder_is_closed_when_the_reserve_is_used_up_and_its_session_continues()
+    {
+        var world = World.Serving(limits: Small);
+        var (smaller, largest) = (new Watcher(world, 0), new Watcher(world, 1));
+        smaller.Grow(100);
+        largest.Grow(500);
+        for (var i = 0; i < 40; i++)
+            world.Client();
+        largest.Client.ExpectHangUp();
+        smaller.AssertHasItsWatches();
+        largest.Client.Reattach().Exists("/d", watch: true).SendAll().Expect("granted", "exists NoNode");
+    }
+
+    [Fact]
+    public void Among_connections_with_few_watches_a_new_session_is_refused_and_nobody_is_closed()
+    {
+        var world = World.Serving(limits: Small);
+        var watchers = Enumerable.Range(0, 100).Select(i => new Watcher(world, i)).ToList();
+        watchers.ForEach(static watcher => watcher.Grow(3));
+        watchers.ForEach(static watcher => watcher.Grow(1));
+        var newcomers = Enumerable.Range(0, 100).Select(_ => world.Open().Handshake(0, new byte[16], 8000).SendAll()).ToList();
+        newcomers[^1].Expect().ExpectHangUp();
+        watchers.ForEach(static watcher => watcher.AssertHasItsWatches());
+        Assert.True(watchers[0].Reconnect());
+        watchers[0].AssertHasItsWatches();
     }
 
     [Theory]
@@ -59,15 +102,14 @@ public class ClientBudgetTests
         watchers[0].Client.Exists("/more" + Padding, watch: true).SendAll().Expect("exists SystemError");
         Assert.Contains(world.Notes, static note => note.Contains("exceeds quorate.maxClientBytes", StringComparison.Ordinal));
 
-        var newcomers = Enumerable.Range(0, 20).Select(_ => world.Open().Handshake(0, new byte[16], 8000).SendAll()).ToList();
-        newcomers[^1].Expect().ExpectHangUp();
-
         light.Exists("/leader", watch: true).SendAll().Expect("exists NoNode").Ping().SendAll().Expect("pong");
         var fired = watchers[0].Paths[0];
         light.Create(fired).SendAll();
         watchers[0].Client.Exists(fired, watch: true).SendAll().Expect("! NodeCreated " + fired, "exists v0");
         Assert.True(watchers[1].Reconnect());
-        watchers[1].AssertHasItsWatches();
+        for (var i = 0; i < 20; i++)
+            world.Open().Handshake(0, new byte[16], 8000).SendAll().Expect("granted");
+        watchers[1..].ForEach(static watcher => watcher.AssertHasItsWatches());
     }
 
     [Fact]
