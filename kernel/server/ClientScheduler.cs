@@ -15,6 +15,9 @@ public interface IClientPorts
     /// </summary>
     /// <returns>False if the frame is something else, cannot be read, or the host has no SASL. Then the server handles it.</returns>
     internal bool TryBeginSasl(ScheduledConnection connection, ReadOnlySpan<byte> frame) => false;
+
+    /// <summary>Answers <see cref="ClientScheduler{TPorts}.ReportWhenHandled"/>.</summary>
+    internal void Handled(ScheduledConnection connection) { }
 }
 
 /// <summary>
@@ -90,7 +93,15 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
     {
         connection.AwaitsSasl = false;
         Deliver(connection, InputKind.ClientSasl, step);
-        Schedule(connection);
+        Continue(connection);
+    }
+
+    /// <summary>Calls <see cref="IClientPorts.Handled"/> when the server has handled all frames that are queued now.</summary>
+    /// <remarks>Only then can the server tell whether they were a login. The host passes on no further frames until then.</remarks>
+    internal void ReportWhenHandled(ScheduledConnection connection)
+    {
+        connection.AwaitsHandled = true;
+        Continue(connection);
     }
 
     /// <summary>Handles the end of <see cref="ScheduledConnection.IsCongested"/>, also if the replies were dropped.</summary>
@@ -151,7 +162,7 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
             if (!isLost && (seemsAbandoned || MustWait(connection)))
                 continue;
             frames += isLost ? DropFrames(connection) : TakeTurn(connection);
-            Schedule(connection);
+            Continue(connection);
         }
         if (_backlog.Count(taken, queued, turns, _scheduled.Count) is var backlog and not BacklogState.Empty)
             _ports.Deliver(null, new() { Now = _now, Kind = InputKind.Backlog, Subject = (ulong)backlog });
@@ -164,7 +175,7 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
     /// </summary>
     private static bool SeemsAbandoned(ScheduledConnection connection, out bool isFinal)
     {
-        isFinal = connection.HasEnd || connection.IsHeldForAll;
+        isFinal = connection.HasEnd || connection.IsHeldForAll || connection.AwaitsHandled;
         if (connection.HasDeliveredFirst || !(connection.HasEnd || connection.IsEndOnItsWay()))
             return false;
         var queuedBytes = 0;
@@ -200,6 +211,15 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
     private static bool HasGivenUp(ScheduledConnection connection) => connection is { HasReply: false, HasEnd: true, Waiting.Count: 1 };
 
     private static void UpdatePause(ScheduledConnection connection) => connection.Pause(connection.IsHeld || connection.IsHeldForAll);
+
+    private void Continue(ScheduledConnection connection)
+    {
+        Schedule(connection);
+        if (!connection.AwaitsHandled || connection.Waiting.Count > 0 || connection.AwaitsSasl)
+            return;
+        connection.AwaitsHandled = false;
+        _ports.Handled(connection);
+    }
 
     private void Schedule(ScheduledConnection connection)
     {

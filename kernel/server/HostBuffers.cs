@@ -4,13 +4,26 @@ namespace Quorate.Kernel;
 /// <remarks>Replies and requests can each take all the room that is free. Each has a floor, so that neither stops the other.</remarks>
 /// <param name="Replies">Replies and events that clients have not read.</param>
 /// <param name="PartialRequests">Requests that are received in part.</param>
-/// <param name="Other">What the host cannot take back: queued requests, and connections that wait to be admitted.</param>
+/// <param name="Other">What has a limit of its own: queued and unread requests, logins, and connections that wait to be admitted.</param>
 internal readonly record struct HostBuffers(long Replies, long PartialRequests, long Other)
 {
     /// <summary>How often the buffer of a request counts. It has grown by doubling, which leaves holes of the same size.</summary>
     public const int RequestWeight = 2;
 
+    /// <summary>The unit of reports, so that not each batch has one.</summary>
+    private const long UnitBytes = 64 << 10;
+
+    /// <summary>Sockets take bytes without an input for the server. So a host looks this often while memory is scarce.</summary>
+    public static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(10);
+
     public long Total => Replies + RequestWeight * PartialRequests + Other;
+
+    /// <summary>Returns the report for these numbers of bytes.</summary>
+    public static HostBuffers Rounded(long replies, long partialRequests, long other) =>
+        new(replies / UnitBytes * UnitBytes, partialRequests / UnitBytes * UnitBytes, other / UnitBytes * UnitBytes);
+
+    /// <summary>Returns how long a client may make no progress while others need its memory.</summary>
+    public static TimeSpan Patience(Settings settings) => settings.MaxSessionTimeout / 4;
 
     /// <summary>Returns the unread bytes above which one client is closed: the longest list, and the events behind it.</summary>
     public static long RepliesOfOneMax(Limits limits)
@@ -26,6 +39,10 @@ internal readonly record struct HostBuffers(long Replies, long PartialRequests, 
     /// <summary>Returns the limit of <see cref="PartialRequests"/>, if all buffers together have this much room.</summary>
     public long PartialRequestsMax(Limits limits, long room) =>
         Math.Max((room - Replies - Other) / RequestWeight, Floor(limits, divisor: 32));
+
+    /// <summary>Returns the limit of what the system holds in sockets, beside these buffers of the process.</summary>
+    /// <remarks>The floor is high: that memory lies outside of the heap, and each held client may fill its socket.</remarks>
+    public long SocketsMax(Limits limits, long room) => Math.Max(room - Total, Floor(limits, divisor: 2));
 
     /// <summary>Returns whether so little of the room is free that clients which make no progress must give their part back.</summary>
     public bool AreScarce(long room) => Total > room / 4 * 3;

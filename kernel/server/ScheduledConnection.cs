@@ -45,6 +45,9 @@ public abstract class ScheduledConnection(ConnectionId id)
     /// <summary>Whether a sasl packet is being evaluated. The inputs behind it wait.</summary>
     internal bool AwaitsSasl { get; set; }
 
+    /// <summary>Whether the host reads no further until it is told that the queued frames are handled.</summary>
+    internal bool AwaitsHandled { get; set; }
+
     /// <summary>Whether the end of the connection was received.</summary>
     internal bool HasEnd { get; set; }
 

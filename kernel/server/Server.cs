@@ -170,6 +170,9 @@ public sealed class Server : IReplica
     /// <summary>Whether reads wait until the host reports less in <see cref="InputKind.HostBuffers"/>.</summary>
     internal bool ReadsAwaitMemory => _context.Front?.ReadsAwaitMemory ?? false;
 
+    /// <inheritdoc cref="Front.HasLoggedIn"/>
+    internal bool? HasLoggedIn(ConnectionId id) => _context.Front?.HasLoggedIn(id);
+
     /// <summary>The number of znodes, system nodes included.</summary>
     internal int ZnodeCount => _context.Machine.Tree.Count;
 

@@ -58,6 +58,8 @@ internal sealed class ClientListener(
         {
             socket.SendBufferSize = SendBufferBytes;         // inherited by accepted sockets
             socket.ReceiveBufferSize = ReceiveBufferBytes;
+            if (OperatingSystem.IsLinux())
+                SystemBuffers.LimitUnsent(socket);
         }
         return sockets;
     }
@@ -149,7 +151,11 @@ internal sealed class ClientListener(
             return null;
         if (kind == FrameKind.Frame)
             applicant.Asked();   // in this step, or the gate would open all others before the first is read
-        return new(transport, remote, verifiedIdentities, services) { Applicant = applicant };
+        return new(transport, remote, verifiedIdentities, services)
+        {
+            Applicant = applicant,
+            SystemBuffers = OperatingSystem.IsLinux() ? new(socket) : null,
+        };
     }
 
     /// <summary>Waits for the first bytes or the end. A socket that has once waited in .NET wakes its thread for each request.</summary>

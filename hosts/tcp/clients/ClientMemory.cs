@@ -15,46 +15,52 @@ internal sealed class ClientMemory(Settings settings, Limits limits, ClientServi
     /// <summary>A connection that waits at the gate has no buffers yet.</summary>
     private const int WaitingConnectionBytes = 3 << 10;
 
-    /// <summary>The unit of reports, so that not each batch has one.</summary>
-    private const long UnitBytes = 64 << 10;
+    private Instant _looksAt = Instant.Never;
 
-    /// <summary>Sockets take bytes without an input for the server. So the host looks this often while memory is scarce.</summary>
-    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(10);
+    /// <summary>What the system holds. It is measured often enough for the part of the budget that large reads leave free.</summary>
+    public SocketMemory Sockets { get; } = new(limits.ClientBytes / 32);
 
     /// <summary>When the next batch must run at the latest.</summary>
-    public Instant NextDeadline { get; private set; } = Instant.Never;
+    public Instant NextDeadline => Instant.Earlier(_looksAt, Sockets.NextDeadline);
 
-    /// <summary>How long a client may make no progress while others need its memory.</summary>
-    private TimeSpan Patience => settings.MaxSessionTimeout / 4;
-
-    /// <summary>Returns what the buffers hold now, if the scheduler has queued so many bytes.</summary>
+    /// <summary>Returns what the buffers of the process and of the system hold now, if the scheduler has queued so many bytes.</summary>
     public HostBuffers Measure(Server server, long queuedBytes)
     {
-        long waiting = Math.Max(0, connections.Count - server.ConnectionCount);
-        var other = queuedBytes + services.Requests.AllReadAheadBytes + waiting * WaitingConnectionBytes;
-        return new(Rounded(services.Budget.HeldBytes), Rounded(services.Requests.TakenBytes), Rounded(other));
+        var own = MeasureHeap(server, queuedBytes);
+        return HostBuffers.Rounded(own.Replies + Sockets.SendBytes, own.PartialRequests, own.Other + Sockets.ReceiveBytes);
     }
 
     /// <summary>Sets the limits of the buffers, and evicts the clients beyond them. Call it after the flush of a batch.</summary>
     public void Enforce(Server server, long queuedBytes, Instant now)
     {
-        NextDeadline = Instant.Never;
+        _looksAt = Instant.Never;
+        var hasMeasuredSockets = Sockets.Update(now);
         if (server.ClientBudget is not { } budget)
             return;
-        var buffers = Measure(server, queuedBytes);
+        var buffers = MeasureHeap(server, queuedBytes);
         var room = budget.HostRoom;
         connections.Affordable = budget.ConnectionsMax;
         services.Budget.Max = buffers.RepliesMax(limits, room);
         services.Requests.Max = buffers.PartialRequestsMax(limits, room);
-        if (!server.ReadsAwaitMemory && !buffers.AreScarce(room))
+        Sockets.MakeRoom(buffers.SocketsMax(limits, room));
+        if (!server.ReadsAwaitMemory && !Measure(server, queuedBytes).AreScarce(room))
             return;
-        services.Budget.EvictStalled(Patience);
-        services.Requests.EvictStalled(Patience);
+        var patience = HostBuffers.Patience(settings);
+        if (hasMeasuredSockets)
+            Sockets.EvictStalled(since: now + -patience);
+        services.Budget.EvictStalled(patience);
+        services.Requests.EvictStalled(patience);
         services.Requests.MakeRoom(services.Requests.Max);
-        services.Budget.Max = Measure(server, queuedBytes).RepliesMax(limits, room);
+        services.Budget.Max = MeasureHeap(server, queuedBytes).RepliesMax(limits, room);
         services.Budget.MakeRoom();
-        NextDeadline = now + LookInterval;
+        _looksAt = now + HostBuffers.LookInterval;
     }
 
-    private static long Rounded(long bytes) => bytes / UnitBytes * UnitBytes;
+    private HostBuffers MeasureHeap(Server server, long queuedBytes)
+    {
+        long waiting = Math.Max(0, connections.Count - server.ConnectionCount);
+        var logins = HostBuffers.RequestWeight * (services.Logins?.TakenBytes ?? 0);
+        var other = queuedBytes + services.Requests.AllReadAheadBytes + waiting * WaitingConnectionBytes + logins;
+        return new(services.Budget.HeldBytes, services.Requests.TakenBytes, other);
+    }
 }

@@ -10,6 +10,9 @@ internal sealed record ClientServices(Mailbox<QueuedInput> Mailbox, OutputBudget
     /// <summary>The limit for the memory of incomplete requests.</summary>
     public RequestBudget Requests { get; init; } = new(long.MaxValue);
 
+    /// <summary>The same for the connections that still have to log in; null if the server requires no login.</summary>
+    public RequestBudget? Logins { get; init; }
+
     /// <summary>The admission gate of all ports for clients.</summary>
     public SocketGate Gate { get; init; } = CreateGate(new(), new(), Mailbox);
 
@@ -21,6 +24,10 @@ internal sealed record ClientServices(Mailbox<QueuedInput> Mailbox, OutputBudget
 
     /// <summary>Returns whether the operator has listed a digest id; null if there is no list.</summary>
     public Func<string, bool>? IsListedDigest { get; init; }
+
+    /// <summary>Creates <see cref="Logins"/>. It holds a few of the largest Kerberos tickets, however small the budget is.</summary>
+    public static RequestBudget? CreateLogins(Settings settings, Limits limits) =>
+        settings.RequiresVerifiedIdentity || settings.RequiredSchemes.Count > 0 ? new(Math.Max(limits.ClientBytes / 32, 512 << 10)) : null;
 
     /// <summary>Creates a gate that leaves one processor to the clients that are served, and wakes the kernel with its reports.</summary>
     public static SocketGate CreateGate(Settings settings, Limits limits, Mailbox<QueuedInput> mailbox) =>

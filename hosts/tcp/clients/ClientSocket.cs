@@ -1,3 +1,5 @@
+using Quorate.Kernel.Wire;
+
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>Reasons for which reading from a connection is paused.</summary>
@@ -9,8 +11,10 @@ internal enum PauseReasons : byte
     Kernel = 1,
     /// <summary>Too many of its requests are queued.</summary>
     QueuedRequests = 2,
+    /// <summary>It has begun a large frame, and the kernel has yet to say whether the frames before it were a login.</summary>
+    Login = 4,
     /// <summary>All reasons.</summary>
-    All = Kernel | QueuedRequests,
+    All = Kernel | QueuedRequests | Login,
 }
 
 /// <summary>
@@ -29,6 +33,9 @@ internal sealed class ClientSocket : ScheduledConnection
     /// <summary>Stop reading at this many unprocessed bytes; resume at half.</summary>
     private const int QueuedBytesMax = 64 << 10;
 
+    /// <summary>The longest frame that a login needs: a sasl packet with the largest token.</summary>
+    private const int LoginFrameBytesMax = RequestHeader.Length + sizeof(int) + SaslExchanges.TokenBytesMax;
+
     private static readonly byte[] TlsHandshake = [0x16, 0x03];
 
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(2);
@@ -39,7 +46,9 @@ internal sealed class ClientSocket : ScheduledConnection
     private readonly ClientServices _services;
     private FrameSplitter _splitter;
     private int _receiveBytes = ReceiveBytesMin;
+    private RequestBudget _budget;   // that of logins, until the kernel has confirmed the login
     private RequestBudget.Share? _largeRequest;
+    private volatile bool _hasLoggedIn;
     private PauseReasons _held;
     private int _queuedBytes;
     private TaskCompletionSource? _release;
@@ -54,6 +63,7 @@ internal sealed class ClientSocket : ScheduledConnection
         _transport = transport;
         _inputs = new(transport, services.Mailbox);
         _services = services;
+        _budget = services.Logins ?? services.Requests;
         _splitter = new(services.FrameBytesMax);
         Remote = remote;
         TlsIdentities = verifiedIdentities;
@@ -69,6 +79,12 @@ internal sealed class ClientSocket : ScheduledConnection
     /// <summary>The unsent replies.</summary>
     public SocketOutput Output { get; }
 
+    /// <summary>What the system holds for the socket; null where that is unknown.</summary>
+    public SystemBuffers? SystemBuffers { get; init; }
+
+    /// <summary>Whether reading is paused.</summary>
+    public bool IsPaused => Volatile.Read(ref _release) is not null;
+
     /// <summary>The SASL exchange; null before the first sasl packet. Used by one evaluation at a time.</summary>
     public ISaslExchange? Sasl { get; set; }
 
@@ -83,6 +99,8 @@ internal sealed class ClientSocket : ScheduledConnection
 
     /// <summary>Called once, when the connection is released.</summary>
     public Action? Ended { get; set; }
+
+    private bool MustLogIn => _budget == _services.Logins;
 
     private bool ReadsAhead => _receiveBytes > ReceiveBuffers.UsualBytes;
 
@@ -119,6 +137,13 @@ internal sealed class ClientSocket : ScheduledConnection
     {
         Applicant?.Answered();
         Applicant = null;
+    }
+
+    /// <summary>Continues with a large frame, after the kernel has handled the frames before it. Kernel thread only.</summary>
+    public void LoginChecked(bool hasLoggedIn)
+    {
+        _hasLoggedIn = hasLoggedIn;
+        Hold(PauseReasons.Login, false);
     }
 
     internal override bool IsEndOnItsWay() => Applicant is { } applicant && SocketPeek.HasEnded(applicant.Socket);
@@ -171,7 +196,15 @@ internal sealed class ClientSocket : ScheduledConnection
     {
         _hungUp = true;
         Hold(PauseReasons.All, false);
+        SystemBuffers?.DropUnsentAtClose();
         _transport.Dispose();
+    }
+
+    /// <summary>Resets the connection to get back what the system holds for it. Kernel thread only.</summary>
+    public void EvictFromSystem()
+    {
+        HostLog.ClientRefused(_services.Log, Remote, "the sockets of all clients hold too much memory (quorate.maxClientBytes)");
+        Abort();
     }
 
     /// <summary>Receives until the client closes the connection. Returns the fault in the received bytes; empty if none.</summary>
@@ -181,10 +214,20 @@ internal sealed class ClientSocket : ScheduledConnection
         try
         {
             var held = 0;
+            var isLoginChecked = false;   // for the frame that is incomplete
             while (true)
             {
                 if (Volatile.Read(ref _release) is { } release)
                     await release.Task;
+                var needsLargeBuffer = held == buffer.Length && held >= ReceiveBuffers.UsualBytes;
+                if (needsLargeBuffer && MustLogIn && !isLoginChecked)
+                {
+                    if (!await CheckLogin())
+                        return "";
+                    if (MustLogIn && !_hungUp && BinaryPrimitives.ReadInt32BigEndian(buffer) > LoginFrameBytesMax)
+                        return "a request before authentication that is longer than any login";
+                    isLoginChecked = true;
+                }
                 if (held == buffer.Length)
                     buffer = ReceiveBuffers.Double(buffer, ofClient: true);
                 if (!_hungUp)   // an evicted connection must not take its memory again
@@ -196,7 +239,7 @@ internal sealed class ClientSocket : ScheduledConnection
                 if (_hungUp)
                     continue;
                 if (_largeRequest is not null && !Output.Congested)   // a congested client is paused by its own fault
-                    _services.Requests.Protect(_largeRequest);
+                    _budget.Protect(_largeRequest);
                 held += received;
                 Adapt(held, buffer.Length);
 
@@ -206,6 +249,7 @@ internal sealed class ClientSocket : ScheduledConnection
                     var next = ReceiveBuffers.Rent(Math.Max(_receiveBytes, held - whole), ofClient: true);
                     buffer.AsSpan(whole, held - whole).CopyTo(next);
                     held -= whole;
+                    isLoginChecked = false;
                     var isWord = kind == FrameKind.FourLetterWord;
                     if (!isWord)
                         Applicant?.Asked();
@@ -234,15 +278,32 @@ internal sealed class ClientSocket : ScheduledConnection
         }
     }
 
+    /// <summary>Waits until the kernel has handled the earlier frames, and leaves the budget of logins if they were a login.</summary>
+    /// <returns>False if the server has ended.</returns>
+    private async ValueTask<bool> CheckLogin()
+    {
+        Hold(PauseReasons.Login, true);
+        if (!await _inputs.Deliver(QueuedInput.Of(InputKind.ClientAuth, this)))
+            return false;
+        if (Volatile.Read(ref _release) is { } release)
+            await release.Task;
+        if (_hasLoggedIn)
+        {
+            Count(0);
+            _budget = _services.Requests;
+        }
+        return true;
+    }
+
     /// <summary>Counts the size of the current buffer if it has grown for a large request.</summary>
     private void Count(int bufferBytes)
     {
         var countedElsewhere = ReadsAhead ? ReceiveBytesMax : ReceiveBuffers.UsualBytes;
         if (bufferBytes > countedElsewhere)
-            _services.Requests.Set(_largeRequest ??= new() { Evicted = OnRequestEvicted }, bufferBytes);
+            _budget.Set(_largeRequest ??= new() { Evicted = OnRequestEvicted }, bufferBytes);
         else if (_largeRequest is not null)
         {
-            _services.Requests.Set(_largeRequest, 0);
+            _budget.Set(_largeRequest, 0);
             _largeRequest = null;
         }
     }
@@ -320,6 +381,7 @@ internal sealed class ClientSocket : ScheduledConnection
     {
         if (Interlocked.Decrement(ref _directions) > 0)
             return;
+        SystemBuffers?.DropUnsentAfter(CloseTimeout);
         _transport.Dispose();
         Ended?.Invoke();
     }

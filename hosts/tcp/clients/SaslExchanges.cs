@@ -11,7 +11,7 @@ namespace Quorate.Hosts.Tcp;
 internal sealed class SaslExchanges(SaslOptions options, int concurrencyMax, Mailbox<QueuedInput> mailbox, ILogger log)
 {
     /// <summary>The size of the largest token. Kerberos tickets of Windows domains have up to 64 KB.</summary>
-    private const int TokenBytesMax = 68 << 10;
+    public const int TokenBytesMax = 68 << 10;
 
     private const int NonceBytes = 24;
 

@@ -42,7 +42,8 @@ internal sealed class BatchRunner : IBatchRunner
     {
         (_server, _id) = (server, settings.Id);
         _scheduler = new(settings, limits, new(this)) { IsListedDigest = services.IsListedDigest };
-        _driver = new(server, new TcpPorts(_clients, _scheduler, _unflushed, _peers, disk, services.Budget));
+        _memory = new(settings, limits, services, connections);
+        _driver = new(server, new TcpPorts(_clients, _scheduler, _unflushed, _peers, disk, services.Budget, _memory.Sockets));
         _meters = meters;
         _backups = backups;
         _queries = queries;
@@ -52,7 +53,6 @@ internal sealed class BatchRunner : IBatchRunner
         _refused = services.Refused;
         _gate = services.Gate;
         _sasl = sasl;
-        _memory = new(settings, limits, services, connections);
     }
 
     /// <summary>Whether the data are those of an ensemble with other voters, although the configuration names no other member.</summary>
@@ -145,8 +145,13 @@ internal sealed class BatchRunner : IBatchRunner
                 Deliver(input.Kind, now, _clients.Add((ClientSocket)input.Client!).Value, input.Bytes);
                 break;
             case InputKind.ClientFrame or InputKind.ClientFourLetterWord or InputKind.ClientClosed:
+                _memory.Sockets.Count((ClientSocket)input.Client!, input.Length);
                 _scheduler.Received(input.Client!, input.Kind, input.Buffer, input.Length);
                 return;
+            case InputKind.ClientAuth:   // the socket asks whether its client has logged in
+                _memory.Sockets.Watch((ClientSocket)input.Client!);
+                _scheduler.ReportWhenHandled(input.Client!);
+                break;
             case InputKind.ClientSasl:
                 _scheduler.SaslEvaluated(input.Client!, input.Bytes);
                 break;
@@ -229,6 +234,13 @@ internal sealed class BatchRunner : IBatchRunner
                 return false;
             runner.CountRequest((ClientSocket)connection, frame);
             return true;
+        }
+
+        /// <summary>Tells a socket whether its client has logged in. If the server has closed it, the hang-up ends its wait.</summary>
+        public void Handled(ScheduledConnection connection)
+        {
+            if (runner._server.HasLoggedIn(connection.Id) is { } hasLoggedIn)
+                ((ClientSocket)connection).LoginChecked(hasLoggedIn);
         }
     }
 }

@@ -7,9 +7,10 @@ namespace Quorate.Hosts.Tcp;
 /// <param name="peers">The links with other members.</param>
 /// <param name="disk">The disk thread.</param>
 /// <param name="budget">The limit for unsent replies.</param>
+/// <param name="sockets">The count of what the system holds for the connections.</param>
 internal readonly struct TcpPorts(
     Clients clients, ClientScheduler<BatchRunner.ClientPorts> scheduler, ClientsToFlush unflushed, Peers peers, DiskThreads disk,
-    OutputBudget budget) : IPorts
+    OutputBudget budget, SocketMemory sockets) : IPorts
 {
     public void Send(ServerId to, ReadOnlySpan<byte> frame) => peers.Send(to, frame);
 
@@ -28,6 +29,7 @@ internal readonly struct TcpPorts(
             client.Output.Evict();
             return;
         }
+        sockets.Count(client, frames.Length);
         unflushed.Add(client);
     }
 
@@ -41,8 +43,10 @@ internal readonly struct TcpPorts(
 
     public void Throttle(ConnectionId connection, bool hold)
     {
-        if (clients.Find(connection) is { } client)
-            scheduler.Throttle(client, hold);
+        if (clients.Find(connection) is not { } client)
+            return;
+        scheduler.Throttle(client, hold);
+        sockets.Watch(client);
     }
 
     public void Disk(in Effect request, ReadOnlySpan<byte> bytes) => disk.Begin(in request, bytes);

@@ -162,11 +162,11 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget) : I
         Evicted?.Invoke(dropped);
     }
 
-    /// <summary>Appends the rest of a large reply. Its chunks begin at the same places for all clients, however much was sent.</summary>
+    /// <summary>Appends the rest of a large reply. Its chunks end at the same places for all clients, however much was sent.</summary>
+    /// <remarks>The rest of a chunk that was sent in part is shared too, since most stalled sockets take the same bytes.</remarks>
     private bool AppendShared(ReadOnlySpan<byte> frames, int sent)
     {
-        var chunksBegun = (sent - HeaderBytes + FullBytes - 1) / FullBytes;
-        var sharedFrom = Math.Min(frames.Length, HeaderBytes + chunksBegun * FullBytes);
+        var sharedFrom = Math.Max(sent, HeaderBytes);
         lock (_gate)
         {
             if (_over || _ending)
@@ -177,10 +177,12 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget) : I
             Fill(frames[sent..sharedFrom]);
             if (_filled > 0)
                 _full.Enqueue(CutFilling());
-            for (var start = sharedFrom; start < frames.Length; start += FullBytes)
+            for (var start = sharedFrom; start < frames.Length;)
             {
-                var chunk = budget.Shared.Acquire(frames.Slice(start, Math.Min(FullBytes, frames.Length - start)));
+                var end = Math.Min(frames.Length, start + FullBytes - (start - HeaderBytes) % FullBytes);
+                var chunk = budget.Shared.Acquire(frames[start..end]);
                 _full.Enqueue(new(chunk.Bytes, chunk.Bytes.Length, chunk));
+                start = end;
             }
             return true;
         }

@@ -5,6 +5,9 @@ namespace Quorate.Kernel.Fronts;
 internal sealed class Authentication(
     Settings settings, Limits limits, Connections connections, ServerStatistics statistics, AuditTrail audit)
 {
+    /// <summary>The packets that a connection may send without being admitted. Its socket takes all their replies, read or not.</summary>
+    public const int LoginPacketsMax = 64;
+
     private readonly AuthenticationProviders _providers = new(settings);
     private readonly byte[][] _required = AuthenticationProviders.Encode(settings.RequiredSchemes);
     private readonly bool _requiresSasl = settings.RequiredSchemes.Exists(IsSasl);
@@ -155,7 +158,18 @@ internal sealed class Authentication(
     {
         var start = effects.Arena.Length;
         ReplyHeader.WriteFrame(effects.Writer, xid, Zxid.Zero, error);
+        Send(connection, start, effects);
+    }
+
+    /// <summary>Sends the reply that begins at a position of the arena, and closes a connection whose login does not end.</summary>
+    private void Send(Connection connection, int start, Effects effects)
+    {
         connections.Reply(connection, start, effects);
+        if (IsAdmitted(connection))
+            return;
+        connection.LoginPackets++;
+        if (connection.LoginPackets > LoginPacketsMax)
+            connections.Refuse(connection, $"it has not authenticated after {LoginPacketsMax} auth and sasl packets", effects);
     }
 
     private bool TryAddSasl(Connection connection, ReadOnlySpan<byte> identity)
@@ -193,7 +207,7 @@ internal sealed class Authentication(
         ReplyHeader.Write(effects.Writer, xid, Zxid.Zero, error);
         effects.Writer.Buffer(token, isNull: token.IsEmpty);
         effects.Writer.EndFrame(start);
-        connections.Reply(connection, start, effects);
+        Send(connection, start, effects);
     }
 
     private void RefuseSasl(Connection connection, int xid, string fault, Effects effects, ReadOnlySpan<byte> claimed = default)

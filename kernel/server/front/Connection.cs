@@ -71,6 +71,9 @@ internal sealed class Connection(ConnectionId id, int slot, byte[] endpoint, Wal
     /// <summary>Whether the client has got a null token, which ends a SASL exchange.</summary>
     public bool IsSaslOver { get; set; }
 
+    /// <summary>The number of auth and sasl packets after which it still lacked a required identity.</summary>
+    public int LoginPackets { get; set; }
+
     /// <summary>The session; while the connection is being established, the session to attach.</summary>
     public SessionId Session { get; set; }
     /// <summary>The session's row in the machine's table.</summary>

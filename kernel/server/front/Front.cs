@@ -415,6 +415,10 @@ internal sealed class Front
     /// <summary>Finds the connection of a session at this member; null if there is none.</summary>
     public Connection? ConnectionOf(SessionId session) => _connections.FindBySession(session);
 
+    /// <summary>Returns whether a connection has the identities that the settings require; null if it is closed.</summary>
+    public bool? HasLoggedIn(ConnectionId id) =>
+        _connections.Find(id) is { IsGone: false } connection ? _authentication.IsAdmitted(connection) : null;
+
     /// <summary>Returns the number of paths that a connection watches.</summary>
     public int WatchCountOf(Connection connection) => _watchTable.CountOf(connection.Slot);
 

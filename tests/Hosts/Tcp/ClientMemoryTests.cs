@@ -16,6 +16,7 @@ public sealed class ClientMemoryTests : IDisposable
     private const int Recursive = 1;
     private const int Clients = 8, Herd = 56;
     private const int Length = 1_000_000;
+    private const string SocketsAreFull = "the sockets of all clients hold too much memory (quorate.maxClientBytes)";
 
     private readonly TempFolder _folder = new();
     private readonly LogLines _log = new();
@@ -95,10 +96,40 @@ public sealed class ClientMemoryTests : IDisposable
         await GoesOn(other);
     }
 
-    private async Task<RunningServer> Start(long budget, TimeSpan? patience = null) => await RunningServer.Start(
+    /// <summary>Each socket takes its whole reply, so the process holds nothing.</summary>
+    [Fact]
+    public async Task Replies_that_lie_in_sockets_count()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "only Linux tells what a socket holds");
+        await using var server = await Start(2 << 20, patience: TimeSpan.FromMinutes(10), frameBytes: 64 << 10);
+        using var other = await Other(server);
+        Assert.Equal(0, (await other.Create("/small", new byte[15_000], 0, Cancel)).Error);
+        var read = new JuteBytes().Int(1).Int(GetData).Text("/small").Bool(false).ToFrame();
+        for (var i = 0; i < Herd; i++)
+            await Send(await Greedy(server), (byte[])[.. read, .. read]);
+        await _log.Has(SocketsAreFull, Cancel);
+        await GoesOn(other);
+    }
+
+    /// <summary>The server stops reading from these clients. Their send buffers alone stay far below the limit.</summary>
+    [Fact]
+    public async Task Requests_that_lie_in_sockets_count()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "only Linux tells what a socket holds");
+        await using var server = await Start(8 << 20, patience: TimeSpan.FromMinutes(10), frameBytes: 64 << 10);
+        using var other = await Other(server);
+        var read = new JuteBytes().Int(1).Int(GetData).Text("/kept").Bool(false).ToFrame();
+        var reads = Enumerable.Repeat(read, 50_000).SelectMany(static frame => frame).ToArray();
+        for (var i = 0; i < Herd; i++)
+            _ = Send(await Greedy(server), reads);
+        await _log.Has(SocketsAreFull, Cancel);
+        await GoesOn(other);
+    }
+
+    private async Task<RunningServer> Start(long budget, TimeSpan? patience = null, int? frameBytes = null) => await RunningServer.Start(
         _folder.Path, Cancel, options => options with
         {
-            Limits = options.Limits with { ClientBytes = budget },
+            Limits = options.Limits with { ClientBytes = budget, FrameBytes = frameBytes ?? options.Limits.FrameBytes },
             Settings = options.Settings with { MaxSessionTimeout = 4 * patience ?? options.Settings.MaxSessionTimeout },
         }, _log);
 
@@ -151,7 +182,7 @@ public sealed class ClientMemoryTests : IDisposable
             while (!bytes.IsEmpty)
                 bytes = bytes[await socket.SendAsync(bytes, Cancel)..];
         }
-        catch (SocketException)
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
             // It has.
         }

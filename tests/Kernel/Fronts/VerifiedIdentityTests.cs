@@ -1,5 +1,6 @@
 using CsCheck;
 using Quorate.Kernel;
+using Quorate.Kernel.Fronts;
 
 namespace Quorate.Tests.Fronts;
 
@@ -50,4 +51,21 @@ public sealed class VerifiedIdentityTests
             Assert.Equal(isAdmitted, world.Machine.Tree.Find("/a"u8) != Kernel.Trees.Tree.None);
             Assert.Equal(!isAdmitted, client.IsHungUp);
         });
+
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public void Only_a_client_that_has_logged_in_may_send_any_number_of_auth_packets(bool logsIn)
+    {
+        var world = new FrontWorld(Closed);
+        var client = world.Open();
+        client.Send(RequestFrames.Connect());
+        world.Settle();
+        for (var i = 0; i < Authentication.LoginPacketsMax; i++)
+            client.Send(RequestFrames.Auth("ip", ""));
+        if (logsIn)
+            client.Send(RequestFrames.Auth("digest", "super:secret"));
+        client.Send(RequestFrames.Auth("ip", ""));
+        world.Settle();
+        Assert.Equal(!logsIn, client.IsHungUp);
+    }
 }

@@ -112,11 +112,56 @@ public sealed class ClientSchedulerTests
         Assert.Equal((0, true), (connection.Delivered, connection.IsEndKnown));
     }
 
+    [Fact]
+    public void The_host_learns_that_frames_are_handled_only_after_the_last_of_them()
+    {
+        var host = new Host(1);
+        var connection = host.Connections[0];
+        host.Do(connection, Step.Send, 100);
+        host.Scheduler.ReportWhenHandled(connection);
+        foreach (var step in (Step[])[Step.Batch, Step.Batch, Step.Reply, Step.Batch, Step.Batch, Step.Batch, Step.Batch, Step.Batch])
+            host.Do(connection, step);
+        host.Scheduler.ReportWhenHandled(connection);
+        Assert.Equal([100, 100], connection.DeliveredAtReports);
+    }
+
+    [Fact]
+    public void A_sasl_packet_is_handled_only_when_it_has_been_evaluated()
+    {
+        var host = new Host(1);
+        var connection = host.Connections[0];
+        foreach (var step in (Step[])[Step.Send, Step.Batch, Step.Reply])
+            host.Do(connection, step);
+        var packet = new JuteBytes().Int(1).Int(102).Text("token").ToFrame();
+        host.Scheduler.Received(connection, InputKind.ClientFrame, packet, packet.Length);
+        host.Scheduler.ReportWhenHandled(connection);
+        host.Batch();
+        Assert.Empty(connection.DeliveredAtReports);
+        host.Scheduler.SaslEvaluated(connection, []);
+        Assert.Single(connection.DeliveredAtReports);
+    }
+
+    [Fact]
+    public void An_abandoned_ConnectRequest_does_not_wait_for_an_end_that_the_host_will_not_read()
+    {
+        var host = new Host(1);
+        var connection = host.Connections[0];
+        connection.HasUnreadEnd = true;
+        var request = new JuteBytes().Int(0).Long(0).Int(40_000).Long(0).Buffer(new byte[16]).ToFrame();
+        host.Scheduler.Received(connection, InputKind.ClientFrame, request, request.Length);
+        host.Batch();
+        host.Scheduler.ReportWhenHandled(connection);
+        host.Batch();
+        Assert.Equal([0], connection.DeliveredAtReports);
+    }
+
     private sealed class Connection(Host host, int number) : ScheduledConnection(new((ulong)number + 1))
     {
         public int Sent, Delivered, InThisBatch;
         public bool IsPaused, IsThrottled, IsAnswered, HasUnread, IsHungUp, HasEnded, MayLoseFrames, IsEndKnown, IsStallKnown;
         public bool HasUnreadEnd;
+
+        public List<int> DeliveredAtReports { get; } = [];
 
         public override bool IsCongested => HasUnread;
 
@@ -152,7 +197,13 @@ public sealed class ClientSchedulerTests
             Assert.InRange(++to.InThisBatch, 1, 32);
         }
 
-        public bool TryBeginSasl(ScheduledConnection connection, ReadOnlySpan<byte> frame) => false;
+        public bool TryBeginSasl(ScheduledConnection connection, ReadOnlySpan<byte> frame) => true;
+
+        public void Handled(ScheduledConnection connection)
+        {
+            var handled = (Connection)connection;
+            handled.DeliveredAtReports.Add(handled.Delivered);
+        }
     }
 
     private sealed class Host

@@ -1,0 +1,107 @@
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>The memory that the system holds in the sockets of all clients. Kernel thread only.</summary>
+/// <remarks>
+/// A measurement costs a system call for each socket. So only those are watched that can hold more than a few kilobytes: so much has passed
+/// through them, or the server does not read from them.
+/// </remarks>
+/// <param name="unmeasuredBytesMax">The bytes that may pass through all sockets before they are measured again.</param>
+internal sealed class SocketMemory(long unmeasuredBytesMax)
+{
+    private const int NegligibleBytes = 4 << 10;
+
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>Keeps the measurements below a tenth of the time, however many sockets are watched.</summary>
+    private static readonly TimeSpan IntervalPerSocket = TimeSpan.FromMicroseconds(20);
+
+    private readonly List<ClientSocket> _watched = [];
+    private long _unmeasuredBytes;
+    private Instant _measuredAt = Instant.Origin;
+
+    /// <summary>The memory of replies and events that the clients have not acknowledged, in bytes.</summary>
+    public long SendBytes { get; private set; }
+
+    /// <summary>The memory of requests that the server has not read, in bytes.</summary>
+    public long ReceiveBytes { get; private set; }
+
+    /// <summary>When <see cref="Update"/> must be called at the latest.</summary>
+    public Instant NextDeadline => _watched.Count == 0 ? Instant.Never : _measuredAt + Interval + _watched.Count * IntervalPerSocket;
+
+    /// <summary>Counts bytes that were received from a client, or are sent to it.</summary>
+    public void Count(ClientSocket client, int bytes)
+    {
+        if (client.SystemBuffers is not { } buffers)
+            return;
+        buffers.UnmeasuredBytes += bytes;
+        if (buffers.UnmeasuredBytes < NegligibleBytes)
+            return;
+        _unmeasuredBytes += bytes;
+        Watch(client);
+    }
+
+    /// <summary>Includes a socket in the measurements, until it holds next to nothing and is read.</summary>
+    public void Watch(ClientSocket client)
+    {
+        if (client.SystemBuffers is not { IsWatched: false } buffers)
+            return;
+        buffers.IsWatched = true;
+        _watched.Add(client);
+    }
+
+    /// <summary>Measures the sockets if that is due.</summary>
+    /// <returns>Whether it was due.</returns>
+    public bool Update(Instant now)
+    {
+        if (_unmeasuredBytes < unmeasuredBytesMax && now < NextDeadline)
+            return false;
+        (_unmeasuredBytes, _measuredAt, SendBytes, ReceiveBytes) = (0, now, 0, 0);
+        var kept = 0;
+        for (var i = 0; i < _watched.Count; i++)
+        {
+            var client = _watched[i];
+            var buffers = client.SystemBuffers!;
+            buffers.Measure(now);
+            var mayGrow = client.IsPaused || client.Output.UnsentBytes > 0;
+            buffers.IsWatched = mayGrow || buffers.SendBytes + buffers.ReceiveBytes >= NegligibleBytes;
+            if (!buffers.IsWatched)
+                continue;
+            SendBytes += buffers.SendBytes;
+            ReceiveBytes += buffers.ReceiveBytes;
+            _watched[kept++] = client;
+        }
+        _watched.RemoveRange(kept, _watched.Count - kept);
+        return true;
+    }
+
+    /// <summary>Evicts the clients that have taken none of the replies in their sockets since a time.</summary>
+    /// <remarks>A socket that is refilled shows no progress. For its client, the <see cref="OutputBudget"/> decides.</remarks>
+    public void EvictStalled(Instant since)
+    {
+        foreach (var client in _watched)
+        {
+            var buffers = client.SystemBuffers!;
+            if (buffers.SendBytes >= NegligibleBytes && buffers.ProgressAt < since && client.Output.UnsentBytes == 0)
+                Evict(client);
+        }
+    }
+
+    /// <summary>Evicts the clients whose sockets hold the most, until the others are within a limit.</summary>
+    public void MakeRoom(long limit)
+    {
+        if (SendBytes + ReceiveBytes <= limit)
+            return;
+        foreach (var client in _watched.OrderByDescending(static it => it.SystemBuffers!.SendBytes + it.SystemBuffers.ReceiveBytes))
+            if (SendBytes + ReceiveBytes > limit)
+                Evict(client);
+    }
+
+    private void Evict(ClientSocket client)
+    {
+        var buffers = client.SystemBuffers!;
+        SendBytes -= buffers.SendBytes;
+        ReceiveBytes -= buffers.ReceiveBytes;
+        client.EvictFromSystem();
+        buffers.Measure(_measuredAt);
+    }
+}

@@ -1,0 +1,77 @@
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>The buffers that Linux keeps for a TCP socket. They lie outside of the process, but count for its container.</summary>
+/// <remarks>Errors are ignored: the socket may be closed already, and a sandbox may not know an option.</remarks>
+internal sealed partial class SystemBuffers(Socket socket)
+{
+    /// <summary>The bytes that may wait for the peer's window. Bytes in flight do not count, so a far client keeps its speed.</summary>
+    private const int UnsentBytesMax = 32 << 10;
+
+    private const int SocketLevel = 1, Linger = 13, MemoryInfo = 55;
+    private const int TcpLevel = 6, UserTimeout = 18, NotSentLowWater = 25;
+
+    /// <summary>The places of SK_MEMINFO_RMEM_ALLOC and SK_MEMINFO_WMEM_QUEUED in the answer to <see cref="MemoryInfo"/>.</summary>
+    private const int ReceivedAt = 0, QueuedAt = 5;
+
+    /// <summary>The memory of the bytes that the peer has not acknowledged, as last measured.</summary>
+    public int SendBytes { get; private set; }
+
+    /// <summary>The memory of the bytes that this process has not received, as last measured.</summary>
+    public int ReceiveBytes { get; private set; }
+
+    /// <summary>When a measurement last found the send buffer empty or smaller than before.</summary>
+    public Instant ProgressAt { get; private set; }
+
+    /// <summary>The bytes that were sent or received since the last measurement.</summary>
+    public long UnmeasuredBytes { get; set; }
+
+    /// <summary>Whether the socket is among those that are measured.</summary>
+    public bool IsWatched { get; set; }
+
+    /// <summary>Leaves the replies of a slow client to the process, which shares equal ones. Accepted sockets inherit this.</summary>
+    public static void LimitUnsent(Socket listener) => Set(listener, TcpLevel, NotSentLowWater, [UnsentBytesMax]);
+
+    /// <summary>Limits how long the system keeps bytes that the peer does not take. They would outlast the socket by minutes.</summary>
+    public void DropUnsentAfter(TimeSpan timeout) => Set(socket, TcpLevel, UserTimeout, [(int)timeout.TotalMilliseconds]);
+
+    /// <summary>Makes closing the socket a reset, which frees its buffers at once.</summary>
+    public void DropUnsentAtClose() => Set(socket, SocketLevel, Linger, [1, 0]);
+
+    /// <summary>Asks the system for the present sizes. Those of a closed socket are zero.</summary>
+    public void Measure(Instant now)
+    {
+        Span<int> info = stackalloc int[QueuedAt + 1];
+        var length = info.Length * sizeof(int);
+        try
+        {
+            if (socket.SafeHandle.IsClosed || GetOption(socket.SafeHandle, SocketLevel, MemoryInfo, info, ref length) != 0)
+                info.Clear();
+        }
+        catch (ObjectDisposedException)
+        {
+            info.Clear();
+        }
+        if (SendBytes == 0 || info[QueuedAt] < SendBytes)
+            ProgressAt = now;
+        (SendBytes, ReceiveBytes, UnmeasuredBytes) = (info[QueuedAt], info[ReceivedAt], 0);
+    }
+
+    private static void Set(Socket socket, int level, int name, ReadOnlySpan<int> value)
+    {
+        try
+        {
+            if (!socket.SafeHandle.IsClosed)
+                _ = SetOption(socket.SafeHandle, level, name, value, value.Length * sizeof(int));
+        }
+        catch (ObjectDisposedException)
+        {
+            // Another thread has just closed it.
+        }
+    }
+
+    [LibraryImport("libc", EntryPoint = "getsockopt")]
+    private static partial int GetOption(SafeSocketHandle socket, int level, int name, Span<int> value, ref int length);
+
+    [LibraryImport("libc", EntryPoint = "setsockopt")]
+    private static partial int SetOption(SafeSocketHandle socket, int level, int name, ReadOnlySpan<int> value, int length);
+}
