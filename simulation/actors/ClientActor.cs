@@ -16,6 +16,8 @@ internal abstract class ClientActor : IActor
 
     public virtual bool TicksLast => false;
 
+    public virtual TimeSpan Pace => TimeSpan.Zero;
+
     public abstract bool IsFinished { get; }
 
     protected IActorPorts Ports { get; }

@@ -62,6 +62,15 @@ internal sealed partial class RequestGenerator
             ]);
         if (_workload.Bulk)
             _kinds.Add((1500, BulkRequest));
+        if (_workload.LargeData)
+            _kinds.AddRange(
+            [
+                (300, random => new Request.Create(OpCode.Create, LargeZnode(random), LargeData(random), Acl.Open)),
+                (300, random => new Request.SetData(LargeZnode(random), LargeData(random))),
+                (2400, random => new Request.Read(OpCode.GetData, LargeZnode(random), One(random, 4))),
+                (200, random => new Request.MultiRead([.. Several(random, d => new Request.Read(OpCode.GetData, LargeZnode(d)))])),
+                (200, random => new Request.Sync(LargeZnode(random))),
+            ]);
         if (_workload.Extremes)
             _kinds.AddRange(
             [
@@ -73,6 +82,12 @@ internal sealed partial class RequestGenerator
                 (40, DeepCreate),
             ]);
     }
+
+    private string LargeZnode(SeededRandom random) => $"/large-{Name(random)}";
+
+    /// <summary>Draws data of 17,000 to 30,000 bytes that no other step writes.</summary>
+    private byte[] LargeData(SeededRandom random) =>
+        Encoding.UTF8.GetBytes($"{_client}.{_step}".PadRight(17_000 + (int)random.Below(13_000)));
 
     private string Child(SeededRandom random) => $"{Island(random)}/{Name(random)}";
 

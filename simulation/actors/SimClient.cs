@@ -43,6 +43,8 @@ internal sealed class SimClient : ClientActor
 
     public override bool IsFinished => !HasSteps && Unanswered == 0;
 
+    public override TimeSpan Pace => IsFinishing ? TimeSpan.Zero : _workload.ReadPace;
+
     private bool HasSteps => !IsFinishing && _progress.Step < _workload.Steps;
 
     private bool MayStep => HasSteps && Unanswered < _workload.MaxOutstandingRequests;

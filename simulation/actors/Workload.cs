@@ -66,6 +66,12 @@ internal sealed record Workload
     /// <summary>Whether the client creates and deletes many large znodes.</summary>
     public bool Bulk { get; init; }
 
+    /// <summary>Whether most requests read or write a few znodes whose replies are large enough to wait for memory.</summary>
+    public bool LargeData { get; init; }
+
+    /// <summary>The time to read a hundred received bytes, until the storm ends.</summary>
+    public TimeSpan ReadPace { get; init; }
+
     /// <summary>How often the client drops its connection and connects to the next server.</summary>
     public int Reconnects { get; init; } = 5;
 
@@ -83,7 +89,10 @@ internal sealed record Workload
 
     /// <summary>Workloads for a single purpose.</summary>
     public static IReadOnlyList<string> Special { get; } =
-        ["readers", "syncers", "sleepers", "listers", "hoarders", "acls", "quotas", "extremes", "bulk", "registers", "impatient"];
+    [
+        "readers", "syncers", "sleepers", "listers", "hoarders", "acls", "quotas", "extremes", "bulk", "registers", "impatient",
+        "large", "largeslow",
+    ];
 
     /// <summary>The factor by which the clients that only wait for watch events are slower than others.</summary>
     private const int SleepFactor = 50;
@@ -126,6 +135,8 @@ internal sealed record Workload
             "quotas" => workload with { Islands = 1, Quotas = true, Acls = false },
             "extremes" => workload with { Islands = 1, Extremes = true },
             "bulk" => workload with { Bulk = true, ThinkTime = plan.ThinkTime + TimeSpan.FromMilliseconds(30) },
+            "large" => workload with { LargeData = true, Islands = 1, Misuses = false, Burst = 6, MaxOutstandingRequests = 8 },
+            "largeslow" => Of(plan with { Workload = "large" }) with { ReadPace = TimeSpan.FromMilliseconds(2) },
             // WingGong leaves out a subtree with other requests than these, and its search is exponential in the concurrent writes.
             "registers" => Of(plan with { Workload = "islands" }) with
             {

@@ -205,7 +205,8 @@ internal sealed class Liveness(World world) : Checker
         foreach (var link in world.Network.Clients.Where(static link => link.IsOpenAtMember))
         {
             var (member, settled) = (link.Member, SettledSince(link.Member));
-            Demand("Starvation", TrueTime.Later(settled + recovery, link.WaitsSince), turns, member, "has not served", link);
+            var waitsSince = TrueTime.Later(link.WaitsSince, member.ClientMemory.RepliesPiledUpAt);
+            Demand("Starvation", TrueTime.Later(settled + recovery, waitsSince), turns, member, "has not served", link);
             if (link.IsReadOnly)
                 IsPending |= Demand("ReadOnlyEnds", settled, recovery + slack, member, "has had a leader, but serves only reads to", link);
             else if (!_settings.ReadOnlyMode || link.WaitsSince != TrueTime.Never)

@@ -26,6 +26,7 @@ internal static class SpecialWorlds
             WithGrowth(Quiet(scenario), 2500 + scenario.Choice("swarm growth").Below(600)),
         _ when scenario.Members == 1 && scenario.Seed % 64 == 41 => WithCutWhileJoint(Quiet(scenario)),
         _ when scenario.Seed % 128 is 16 or 32 => WithReusedSlots(scenario),
+        _ when scenario.Seed % 64 == 34 => WithLittleMemory(scenario),
         _ when scenario.Seed % 128 == 27 => WithWaitingTurns(Quiet(scenario)),
         _ when scenario.Members < 3 => null,
         _ when scenario.Seed % 32 == 6 => HungDisks.Draw(Quiet(scenario)),
@@ -189,6 +190,29 @@ internal static class SpecialWorlds
             Clients = readers,
             Faults = [Parse($"at 3s pause {string.Join(',', readers.Select(static it => $"c{it.Number}"))} for 800ms every 1300ms")],
         }, LatePinger.Name, 12 * scenario.Members);
+    }
+
+    /// <summary>Lets slow and fast clients read large znodes from members with little memory.</summary>
+    /// <remarks>Half of these worlds have the ordinary faults. In the others, slow clients pause until the host closes them.</remarks>
+    private static Scenario WithLittleMemory(Scenario scenario)
+    {
+        var chance = scenario.Choice("swarm little memory");
+        var clients = Crowd(4 * scenario.Members + 2, "large", TimeSpan.FromMilliseconds(150));
+        scenario = Quiet(scenario) with
+        {
+            Settings = scenario.Settings with { MaxSessionTimeout = TimeSpan.FromSeconds(8) },
+            Limits = Scenario.SmallLimits with
+            {
+                ClientBytes = Pick(ref chance, 384 << 10, 512 << 10, 768 << 10),
+                RequestsPerConnection = Pick(ref chance, 4, 1000),
+                ReadWindowMax = Pick(ref chance, 2, Scenario.SmallLimits.ReadWindowMax),
+            },
+            Clients = [.. clients.Select(static plan => plan.Number % 3 == 0 ? plan : plan with { Workload = "largeslow" })],
+        };
+        if (chance.Below(2) == 0)
+            return scenario with { Faults = new SwarmFaults(scenario).Draw() };
+        var slow = scenario.Clients.Where(static plan => plan.Workload == "largeslow").Select(static plan => $"c{plan.Number}");
+        return scenario with { Faults = [Parse($"at 3s pause {string.Join(',', slow)} for 2800ms")] };
     }
 
     /// <summary>Caches even short replies, and lets new znodes take the slots of those that were read, among the ordinary faults.</summary>

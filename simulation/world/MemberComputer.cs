@@ -22,6 +22,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     {
         (Id, Processor) = (id, new(world.Scenario));
         (Settings, Limits, Switches) = (world.Scenario.SettingsOf(id), world.Scenario.Limits, new(this));
+        ClientMemory = new(this);
         _seeds = new(world.Seed, $"server {id}");
         _crashChance = new(world.Seed, $"fate {id}");
         var damage = new DiskDamage(world.Events, world.Counts, new(world.Seed, $"damage {id}"));
@@ -39,6 +40,9 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
 
     /// <summary>The admission gate of the current process, or null.</summary>
     public SimGate? Gate { get; private set; }
+
+    /// <summary>The count of what the host holds for clients.</summary>
+    public SimClientMemory ClientMemory { get; }
 
     /// <summary>The command that follows ZooKeeper; null once the member has taken over, or if it never had to.</summary>
     public ZooKeeperFollower? Follower { get; private set; }
@@ -128,7 +132,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
 
     protected override bool HasWork => base.HasWork || _scheduler!.HasWork;
 
-    protected override Instant NextDeadline => _driver!.Server.NextDeadline;
+    protected override Instant NextDeadline => Instant.Earlier(_driver!.Server.NextDeadline, ClientMemory.NextDeadline);
 
     /// <summary>Starts a server on the current disk, unless a fault keeps the computer down, or its release refuses the disk.</summary>
     public override void Start()
@@ -310,7 +314,10 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         var knowsThatClientsWait = ClientsWaitSince != TrueTime.Never;
         if (Gate!.Rules.IsOverloaded != knowsThatClientsWait)
             Deliver(new() { Now = now, Kind = InputKind.ClientsWait, Subject = knowsThatClientsWait ? 0 : 1u });
-        _scheduler!.BeginBatch(now);
+        var buffers = ClientMemory.Measure(_scheduler!.QueuedBytes);
+        if (server.ClientBudget is { } budget && budget.Host != buffers)
+            Deliver(new() { Now = now, Kind = InputKind.HostBuffers, Bytes = MemoryMarshal.AsBytes([buffers]) });
+        _scheduler.BeginBatch(now);
         // After a pause, a timer can wake the server before the host has polled its sockets.
         var hasPolled = !isDue || !IsInboxUnseen;
         var takenBefore = TakenInOrder;
@@ -321,6 +328,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         var work = new StepWork(server, inputBytes: 0);
         _driver.EndBatch();
         Switches.Collect(server.Raft);
+        ClientMemory.Enforce(server, _connections.Values, now.Instant);
         var time = Processor.EndBatch();
         time += Gate.ShareProcessor(time);
         Check(work, input: null);

@@ -679,6 +679,12 @@ internal enum Mutants
     [Planted("Large replies", 3, "Cached data are identified by slot and version number, which a new znode can repeat.")]
     CachedDataOutlivesZnode,
 
+    [Planted("The budget of clients", 1, "A read waits for memory although a write behind it is proposed already.")]
+    ReadPostponedBehindProposal,
+
+    [Planted("The budget of clients", 1, "A read that has waited for memory is not admitted when its turn comes.")]
+    WaitingReadNeverResumed,
+
     [Planted("Late hosts", 3, "A pass through the waiting inputs ends before each connection has had its turn.")]
     PassSkipsTurns,
 }

@@ -42,6 +42,8 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     private bool _isAdmitted;
     private bool _hasAsked;   // bytes that follow an ignored attempt cause a reset
     private long _pendingToClient;
+    private (long Replies, long Requests) _counted;   // in the memory of the member's host
+    private TrueTime _readAt;   // when the client last read bytes, or had none to read
     private bool _stalls;
     private bool _hasSentLastRequest;
     private uint _processNumber;
@@ -150,12 +152,12 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
         _applicant?.Answered();
         _applicant = null;
         CountReplies(frames);
+        if (_pendingToClient == 0)
+            _readAt = world.Now;
         _pendingToClient += frames.Length;
+        CountMemory();
         if (_pendingToClient > OutputBytes)
-        {
-            world.Counts.Fired(FaultClass.Overflow);
-            HangUp();
-        }
+            Evict();
         else if (frames.Length > sizeof(int) && XidOf(frames[sizeof(int)..]) is EventXid or SetWatchesXid
             && network.Happens(member.Node, client.Node, world.Scenario.Network.EventBreaks))
         {
@@ -175,11 +177,23 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     public void Processed(int length)
     {
         _pendingToClient -= length;
+        _readAt = world.Now;
+        CountMemory();
         if (!_stalls || _pendingToClient > StallBytes / 2 || !_open[1] || member.ProcessNumber != _processNumber)
             return;
         (_stalls, ServedAt) = (false, world.Now);
         member.Post(new((int)InputKind.ClientDrained, Id.Value, default, default));
         member.Wake();
+    }
+
+    /// <summary>Returns whether replies have waited for longer than a span, and the client has read none of them.</summary>
+    public bool HasReadNothingFor(TimeSpan span) => _counted.Replies > 0 && world.Now - _readAt > span;
+
+    /// <summary>Closes the connection because its client does not read.</summary>
+    public void Evict()
+    {
+        world.Counts.Fired(FaultClass.Overflow);
+        HangUp();
     }
 
     /// <summary>Closes the connection on the server's side, after the bytes already sent. The server is notified, too.</summary>
@@ -404,6 +418,14 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
             done += consumed;
         }
         _unread.Skip(done);
+        CountMemory();
+    }
+
+    private void CountMemory()
+    {
+        (long Replies, long Requests) held = _open[1] ? (_pendingToClient, _unread.Length) : (0, 0);
+        member.ClientMemory.Count(held.Replies - _counted.Replies, held.Requests - _counted.Requests);
+        _counted = held;
     }
 
     private void CountReplies(ReadOnlySpan<byte> frames)
@@ -437,6 +459,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
         _open[side] = false;
         if (side == 1)
             _unread.Clear();
+        CountMemory();
         if (!_open[0] && !_open[1])
             network.Forget(this);
     }
