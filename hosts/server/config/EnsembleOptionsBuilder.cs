@@ -37,6 +37,9 @@ internal sealed class EnsembleOptionsBuilder
     /// <summary>This server's own line; null if there are no server lines, and before <see cref="Resolve"/>.</summary>
     public ServerLine? Own { get; private set; }
 
+    /// <summary>Whether <see cref="Own"/> is from the data folder, because the configuration has no line for this server.</summary>
+    public bool IsOwnFromFolder { get; private set; }
+
     /// <summary>Whether this server has links with other members.</summary>
     public bool HasPeers { get; private set; }
 
@@ -58,6 +61,8 @@ internal sealed class EnsembleOptionsBuilder
     /// <remarks>Wanted members may all be empty while the present ones have data. So their file alone allows no new ensemble.</remarks>
     public bool MayFoundEnsemble()
     {
+        if (IsOwnFromFolder)
+            return false;
         if (Founders is not { } founders)
             return MembersFile is null;
         var ids = founders.List().Select(id => (byte)(founders with { Value = id }).Number(1, byte.MaxValue, "ids of server lines"));
@@ -79,8 +84,9 @@ internal sealed class EnsembleOptionsBuilder
 
     /// <summary>Determines which member this server is, and checks the server lines.</summary>
     /// <param name="dataDir">The folder with the file myid.</param>
+    /// <param name="dataLogDir">The folder of the journal.</param>
     /// <param name="note">Receives notes about the configuration.</param>
-    public void Resolve(string dataDir, Action<LogLevel, string> note)
+    public void Resolve(string dataDir, string dataLogDir, Action<LogLevel, string> note)
     {
         SecretText();   // also for a single server, whose operator would otherwise see the mistake only when it grows
         if (_lines.Count == 0)
@@ -95,8 +101,11 @@ internal sealed class EnsembleOptionsBuilder
         CheckLines();
         if (MembersFile is not null)
             WantedMembers();
-        HasPeers = _lines.Count > 1 || !StandaloneEnabled || Autopilot is not null || !MayFoundEnsemble();
-        Own = HasPeers || OwnId is not null || File.Exists(Path.Combine(dataDir, MyId)) ? OwnLine(dataDir, note) : _lines.First().Value;
+        var needsPeers = _lines.Count > 1 || !StandaloneEnabled || Autopilot is not null || !MayFoundEnsemble();
+        var hasId = OwnId is not null || File.Exists(Path.Combine(dataDir, MyId));
+        Own = needsPeers || hasId ? OwnLine(dataDir, dataLogDir, note) : _lines.First().Value;
+        IsOwnFromFolder = _lines.TryAdd(Own.Id.Value, Own);
+        HasPeers = needsPeers || IsOwnFromFolder;
         if (IsObserver is { } isObserver && isObserver != Own.IsObserver)
             note(
                 LogLevel.Warning,
@@ -141,7 +150,10 @@ internal sealed class EnsembleOptionsBuilder
     {
         try
         {
-            return OwnLine(dataDir, static (_, _) => { }) == Own;
+            var id = ReadId(dataDir);
+            if (IsOwnFromFolder)
+                return id is null || id == Own!.Id;
+            return StartRule.FindOwnLine(ConfiguredLines, id, Dns.GetHostName(), readFolder: static () => new())?.Id == Own!.Id;
         }
         catch (StartRefusedException)
         {
@@ -198,23 +210,71 @@ internal sealed class EnsembleOptionsBuilder
                 + $"but {far.Source.Key} is at {far.Host}. If that is another machine, use the member's address in the network.");
     }
 
-    private ServerLine OwnLine(string dataDir, Action<LogLevel, string> note)
+    private EnsembleMember[] ConfiguredLines => [.. _lines.Values.Select(static line => new EnsembleMember(line.Id, line.PeerAddress))];
+
+    private ServerLine OwnLine(string dataDir, string dataLogDir, Action<LogLevel, string> note)
     {
-        if (OwnId is not { } key)
-            return LineOfMyId(dataDir, note);
-        var id = (byte)key.Number(1, byte.MaxValue, "the N of this server's own server.N line");
-        var line = _lines.GetValueOrDefault(id) ?? throw key.Refused($"there is no line server.{id}. Add that line, or correct the id");
-        var path = Path.Combine(dataDir, MyId);
-        if (File.Exists(path) && LineOfMyId(dataDir, note) is { } ofFile && ofFile != line)
-            throw key.Refused($"{path} contains {ofFile.Id}. If that is the folder of member {ofFile.Id}, give this server its own folder. "
-                + "Otherwise correct the id or the file");
+        var id = ReadId(dataDir);
+        var own = StartRule.FindOwnLine(ConfiguredLines, id, Dns.GetHostName(), () => ReadMembers(dataDir, dataLogDir))
+            ?? throw NoOwnLine(dataDir, id);
+        if (!_lines.TryGetValue(own.Id.Value, out var line))
+        {
+            line = ServerLine.Of(own, origin: dataDir);
+            note(LogLevel.Warning, $"The configuration has no line {line.Source.Key}, but the data folder names this server as that "
+                + $"member. The server uses its line from there: {line.Source.Value}");
+        }
+        else if (id is null)
+        {
+            note(LogLevel.Information,
+                $"{Path.Combine(dataDir, MyId)} is missing. This server is {line.Source.Key}, because that line has its host name.");
+        }
         return line;
     }
 
-    private ServerLine LineOfMyId(string dataDir, Action<LogLevel, string> note)
+    private static FolderMembers ReadMembers(string dataDir, string dataLogDir)
+    {
+        var members = new FolderMembers();
+        if (!Directory.Exists(dataDir))
+            return members;
+        using var files = new ReadOnlyFiles(dataDir, dataLogDir);
+        new DirectDisk(files).Run(members.Reader.Begin, members.Reader.Completed);
+        return members;
+    }
+
+    private StartRefusedException NoOwnLine(string dataDir, ServerId? id)
+    {
+        if (OwnId is { } key)
+            return key.Refused($"there is no line server.{id}. Add that line, or correct the id");
+        var path = Path.Combine(dataDir, MyId);
+        if (id is not null)
+            return new($"{path} contains {id}, but there is no line server.{id}, only "
+                + $"{string.Join(", ", _lines.Keys.Select(static id => ServerLine.Prefix + id))}. "
+                + $"Add that line to the configuration of every member, or correct {path}.");
+        var create = Directory.Exists(dataDir) ? "" : "create the folder for the user of the server, and ";
+        return new($"{path} is missing. It tells the server which server line is its own. "
+            + "The host name of this machine selects none. If the folder is on a volume that is not mounted, mount that. "
+            + $"Otherwise {create}write {DescribeId(path)}.");
+    }
+
+    private static string DescribeId(string path) =>
+        $"the id of this server, the N of its own server.N line, as in: echo N > {DataFolder.Quoted(path)}";
+
+    /// <summary>Returns the id that the key or the file myid gives this server; null if there is neither.</summary>
+    private ServerId? ReadId(string dataDir)
+    {
+        if (OwnId is not { } key)
+            return ReadMyId(dataDir);
+        var id = new ServerId((byte)key.Number(1, byte.MaxValue, "the N of this server's own server.N line"));
+        var path = Path.Combine(dataDir, MyId);
+        if (File.Exists(path) && ReadMyId(dataDir) is { } ofFile && ofFile != id)
+            throw key.Refused($"{path} contains {ofFile}. If that is the folder of member {ofFile}, give this server its own folder. "
+                + "Otherwise correct the id or the file");
+        return id;
+    }
+
+    private static ServerId? ReadMyId(string dataDir)
     {
         var path = Path.Combine(dataDir, MyId);
-        var which = $"the id of this server, the N of its own server.N line, as in: echo N > {DataFolder.Quoted(path)}";
         SafePaths.RefusePlanted(path);
         string text;
         try
@@ -224,12 +284,7 @@ internal sealed class EnsembleOptionsBuilder
         catch (StartRefusedException e) when (e.InnerException is FileNotFoundException or DirectoryNotFoundException)
         {
             JournalLocation.NoJournalFolder(dataDir);
-            var line = LineOfHostName()
-                ?? throw new StartRefusedException($"{path} is missing. It tells the server which server line is its own. "
-                    + "The host name of this machine selects none. If the folder is on a volume that is not mounted, mount that. "
-                    + $"Otherwise {(Directory.Exists(dataDir) ? "" : "create the folder for the user of the server, and ")}write {which}.");
-            note(LogLevel.Information, $"{path} is missing. This server is {line.Source.Key}, because that line has its host name.");
-            return line;
+            return null;
         }
         catch (StartRefusedException e) when (e.InnerException is UnauthorizedAccessException)
         {
@@ -240,24 +295,8 @@ internal sealed class EnsembleOptionsBuilder
             throw new StartRefusedException($"{e.Message} Run as root: chown {FolderAccess.UserName} {file} && chmod u+r {file}", e);
         }
         if (!byte.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var id) || id == 0)
-            throw new StartRefusedException($"{path}: \"{Shown(text)}\" is not allowed: {which}.");
-        return _lines.GetValueOrDefault(id) ?? throw new StartRefusedException(
-            $"{path} contains {id}, but there is no line server.{id}, only "
-            + $"{string.Join(", ", _lines.Keys.Select(static id => ServerLine.Prefix + id))}. "
-            + $"Add that line to the configuration of every member, or correct {path}.");
-    }
-
-    /// <summary>
-    /// Returns the server line with the host name of this machine; null if there is none or more than one. The members of a StatefulSet and
-    /// the services of a compose file differ only in this name.
-    /// </summary>
-    private ServerLine? LineOfHostName()
-    {
-        var name = Dns.GetHostName();
-        var found = _lines.Values.Where(line => !line.IsLoopback
-            && (line.Host.Equals(name, StringComparison.OrdinalIgnoreCase)
-                || line.Host.StartsWith(name + ".", StringComparison.OrdinalIgnoreCase))).ToArray();
-        return found.Length == 1 ? found[0] : null;
+            throw new StartRefusedException($"{path}: \"{Shown(text)}\" is not allowed: {DescribeId(path)}.");
+        return new(id);
     }
 
     private void CheckAuthentication(Action<LogLevel, string> note)

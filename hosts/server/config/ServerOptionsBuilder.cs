@@ -63,7 +63,7 @@ internal sealed class ServerOptionsBuilder
         var dataDir = DataDir ?? DefaultDataDir;
         CheckLasts("dataDir", dataDir);   // first, because a temporary folder of the service hides the myid of the operator
         CheckLasts("dataLogDir", DataLogDir);
-        Ensemble.Resolve(dataDir, Note);
+        Ensemble.Resolve(dataDir, DataLogDir ?? dataDir, Note);
         var settings = BuildSettings();
         var limits = BuildLimits();
         var clients = ClientAddress();
@@ -226,7 +226,10 @@ internal sealed class ServerOptionsBuilder
             Note(LogLevel.Warning, $"clientPortAddress={only} restricts the client port of {own.Source.Key}. ZooKeeper would ignore it.");
             return Address(port, only, "clientPort");
         }
-        if ((ClientPort ?? port) != port || (ClientPortAddress is { } host && !own.ServesClientsAt(host)))
+        var differsFromKeys = (ClientPort ?? port) != port || (ClientPortAddress is { } host && !own.ServesClientsAt(host));
+        if (differsFromKeys && Ensemble.IsOwnFromFolder)   // the operator cannot correct that line
+            return Address(ClientPort ?? port, ClientPort == 0 ? null : ClientPortAddress ?? own.ClientHost, "clientPort");
+        if (differsFromKeys)
             throw own.Source.Refused(
                 "its client address differs from clientPort and clientPortAddress. Give those and the line the same host and port");
         if (own.ClientHost is null)

@@ -19,6 +19,9 @@ internal interface IRecoverySink : ISnapshotContent
     /// <summary>Whether the delivery begins as early as it can: with the first entry of the log, or with the oldest snapshot.</summary>
     bool NeedsHistory => false;
 
+    /// <summary>Whether the snapshot is read. Otherwise only the entries after it are delivered.</summary>
+    bool NeedsSnapshot => true;
+
     /// <summary>Whether a journal that begins with the first entry is delivered although all snapshots are lost.</summary>
     bool Salvages => false;
 

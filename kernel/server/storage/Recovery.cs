@@ -301,6 +301,12 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
             BeginJournal(LogPosition.Start, effects);
             return;
         }
+        if (!sink.NeedsSnapshot)
+        {
+            _candidates.Add(state.Snapshot);
+            BeginJournal(state.Snapshot.Position, effects);
+            return;
+        }
         if (sink.NeedsHistory && JournalBeginsWithLog && _gapAfter is null)
         {
             BeginJournal(LogPosition.Start, effects);

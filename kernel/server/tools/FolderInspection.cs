@@ -32,19 +32,15 @@ internal readonly record struct SessionReport(SessionId Id, int TimeoutMilliseco
 /// <param name="TimeToLive">The time to live of a TTL znode; null for other znodes.</param>
 internal readonly record struct ZnodeReport(string Path, Stat Stat, bool IsContainer, TimeSpan? TimeToLive);
 
-/// <summary>
-/// Recovers the state of a data folder as a server would, without changing the folder. Reads are passed on to the host; writes and
-/// deletions are answered as if they had succeeded.
-/// </summary>
+/// <summary>Recovers the state of a data folder as a server would, without changing the folder.</summary>
 /// <remarks>A damaged folder has a state if that can be rebuilt up to the damage. It shows the operator what would remain.</remarks>
 internal sealed class FolderInspection : IRecoverySink
 {
     private readonly Recovery _recovery;
+    private readonly ReadOnlyRecovery _reader;
     private readonly Zxid? _target;
     private readonly Changes _changes = new();
     private readonly Arena _reply = new();
-    private Effects _asked = new();
-    private Effects _spare = new();
     private bool _isWhole = true;   // false while the machine is partly loaded
     private bool _hasContent;
     private Zxid? _beforeTarget;    // the last zxid below the target that the history has
@@ -58,6 +54,7 @@ internal sealed class FolderInspection : IRecoverySink
     {
         History = history;
         _recovery = new(new(), this);
+        _reader = new(_recovery);
     }
 
     /// <summary>Creates an inspection of the state right after a zxid. It applies no later entry.</summary>
@@ -95,18 +92,11 @@ internal sealed class FolderInspection : IRecoverySink
     private bool HasState => _isWhole && (_hasContent || _recovery.Result is RecoveryResult.Recovered or RecoveryResult.Damaged);
 
     /// <summary>Starts the inspection. The effects only list and read files.</summary>
-    public void Begin(Effects effects)
-    {
-        _recovery.Begin(_asked);
-        PassOn(effects);
-    }
+    public void Begin(Effects effects) => _reader.Begin(effects);
 
     /// <summary>Processes the completion of a disk request and continues.</summary>
-    public void Completed(DiskTicket ticket, DiskOutcome outcome, ReadOnlySpan<byte> bytes, Effects effects)
-    {
-        _recovery.Completed(ticket, outcome, bytes, _asked);
-        PassOn(effects);
-    }
+    public void Completed(DiskTicket ticket, DiskOutcome outcome, ReadOnlySpan<byte> bytes, Effects effects) =>
+        _reader.Completed(ticket, outcome, bytes, effects);
 
     public IReadOnlyList<SessionReport> Sessions
     {
@@ -301,23 +291,4 @@ internal sealed class FolderInspection : IRecoverySink
     }
 
     private static Machine NewMachine() => new(hashKey: 0x1D5BEC7);
-
-    private void PassOn(Effects effects)
-    {
-        while (_asked.Count > 0)
-        {
-            (_asked, _spare) = (_spare, _asked);
-            for (var i = 0; i < _spare.Count; i++)
-            {
-                ref readonly var request = ref _spare[i];
-                if (request.Kind == EffectKind.DiskList)
-                    effects.DiskList(request.Ticket);
-                else if (request.Kind == EffectKind.DiskRead)
-                    effects.DiskRead(request.Ticket, request.Place.File, request.Place.Offset, request.Place.Length);
-                else
-                    _recovery.Completed(request.Ticket, DiskOutcome.Done, [], _asked);
-            }
-            _spare.Clear();
-        }
-    }
 }

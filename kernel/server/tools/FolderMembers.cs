@@ -1,0 +1,79 @@
+using Quorate.Kernel.Consensus;
+using Quorate.Kernel.Members;
+using Quorate.Kernel.Storage;
+
+namespace Quorate.Kernel;
+
+/// <summary>The members that a data folder names, from its superblock and its journal. Reading them changes no file.</summary>
+/// <remarks>
+/// All memberships count from the last one that is known to be committed. A member whose removal is not committed may still be needed for
+/// a majority. A folder that belongs to no ensemble names no members.
+/// </remarks>
+internal sealed class FolderMembers : IRecoverySink
+{
+    private readonly List<(LogPosition Position, Membership Membership)> _memberships = [];   // the oldest first
+    private ulong _birth;
+    private bool _logHasReachedOwnDisk;
+
+    public FolderMembers() => Reader = new(new(new(), this));
+
+    /// <summary>The disk requests that the host must perform before it asks for the members.</summary>
+    public ReadOnlyRecovery Reader { get; }
+
+    /// <summary>Returns the newest line of each member that has an address.</summary>
+    public List<EnsembleMember> Lines()
+    {
+        var lines = new List<EnsembleMember>();
+        foreach (var (_, membership) in _memberships)
+            foreach (var member in membership.Members.FindAll(static member => member.PeerAddress.Length > 0))
+            {
+                lines.RemoveAll(older => older.Id == member.Id);
+                lines.Add(new(member.Id, member.PeerAddress, member.ClientAddress, membership.IsObserver(member.Id)));
+            }
+        return lines;
+    }
+
+    /// <summary>Returns whether a member has the birth id of this folder. Several have it if they began on copies of one folder.</summary>
+    public bool HasOwnBirth(ServerId id) => _memberships.Exists(named => named.Membership.Find(id)?.Birth == _birth);
+
+    bool IRecoverySink.IsAlone => false;
+
+    bool IRecoverySink.NeedsSnapshot => false;
+
+    void IRecoverySink.Superblock(SuperblockState state)
+    {
+        _birth = state.Birth;
+        _logHasReachedOwnDisk = state.Snapshot.Number != 0;
+        if (state.Ensemble != 0 && Membership.TryDecode(state.Membership, out var membership))
+            _memberships.Add((state.Snapshot.Position, membership));
+    }
+
+    void IRecoverySink.Record(in JournalEntry entry, ReadOnlySpan<byte> body)
+    {
+        var position = new LogPosition(entry.Index, entry.Term, entry.Chain);
+        if (_memberships.Count == 0 || !position.IsNewerThan(_memberships[^1].Position))
+            return;
+        if (Reconfigurer.MembershipIn(body) is { } membership)
+            Add(position, membership);
+        while (_memberships.Count > 1 && _memberships[1].Position.Index <= entry.Commit)
+            _memberships.RemoveAt(0);
+    }
+
+    private void Add(in LogPosition position, Membership membership)
+    {
+        // A new disk gets the whole log, whose first memberships are older than the one with which the disk has joined.
+        _logHasReachedOwnDisk |= membership.Members.Exists(member => member.Matches(_birth));
+        if (_logHasReachedOwnDisk)
+            _memberships.Add((position, membership));
+    }
+
+    void IRecoverySink.Entry(in JournalEntry entry, ReadOnlySpan<byte> body) { }
+
+    void IRecoverySink.SnapshotLost() { }
+
+    void ISnapshotContent.SnapshotHeader(ReadOnlySpan<byte> header) { }
+
+    void ISnapshotContent.SnapshotRecord(ReadOnlySpan<byte> record) { }
+
+    bool ISnapshotContent.SnapshotTrailer(ReadOnlySpan<byte> trailer) => true;
+}

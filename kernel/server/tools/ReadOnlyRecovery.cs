@@ -1,0 +1,43 @@
+using Quorate.Kernel.Storage;
+
+namespace Quorate.Kernel;
+
+/// <summary>A recovery that changes no file. Reads are passed on to the host; other requests are answered as if they succeeded.</summary>
+internal sealed class ReadOnlyRecovery(Recovery recovery)
+{
+    private Effects _asked = new();
+    private Effects _spare = new();
+
+    /// <summary>Starts the recovery. The effects only list and read files.</summary>
+    public void Begin(Effects effects)
+    {
+        recovery.Begin(_asked);
+        PassOn(effects);
+    }
+
+    /// <summary>Processes the completion of a disk request and continues.</summary>
+    public void Completed(DiskTicket ticket, DiskOutcome outcome, ReadOnlySpan<byte> bytes, Effects effects)
+    {
+        recovery.Completed(ticket, outcome, bytes, _asked);
+        PassOn(effects);
+    }
+
+    private void PassOn(Effects effects)
+    {
+        while (_asked.Count > 0)
+        {
+            (_asked, _spare) = (_spare, _asked);
+            for (var i = 0; i < _spare.Count; i++)
+            {
+                ref readonly var request = ref _spare[i];
+                if (request.Kind == EffectKind.DiskList)
+                    effects.DiskList(request.Ticket);
+                else if (request.Kind == EffectKind.DiskRead)
+                    effects.DiskRead(request.Ticket, request.Place.File, request.Place.Offset, request.Place.Length);
+                else
+                    recovery.Completed(request.Ticket, DiskOutcome.Done, [], _asked);
+            }
+            _spare.Clear();
+        }
+    }
+}
