@@ -217,6 +217,9 @@ public sealed class Server : IReplica
     internal bool RefusesClients => _leaderless.RefusesClients;
     internal bool HasPendingReconfig => _pendingReconfig.Command is not null || _autopilot.HasPlan;
 
+    /// <summary>The members whose wanted addresses this leader has reported as not followed.</summary>
+    internal IReadOnlyList<Member> MovedMembers => _autopilot.Moved;
+
     /// <summary>The work so far, in bytes touched (docs/design.md#work). The containers count it themselves.</summary>
     internal long Work => (_raft.Log.Visits + _forwarder.Visits) * WorkMeter.ItemBytes + Machine.Work + (_context.Front?.Work ?? 0);
 

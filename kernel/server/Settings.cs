@@ -123,7 +123,7 @@ public sealed record Settings
     /// <summary>Whether this member, while it leads, changes the membership by itself (docs/design.md#autopilot).</summary>
     internal bool Autopilot { get; init; }
 
-    /// <summary>The name of the file with the wanted members; null for none. With one, no reconfig adds or removes members.</summary>
+    /// <summary>The name of the file with the wanted members; null for none. With one, no reconfig changes members or roles.</summary>
     internal string? MembersFile { get; init; }
 
     /// <summary>Whether this server may start a new ensemble of <see cref="Ensemble"/>. Otherwise it can only join one.</summary>

@@ -73,7 +73,7 @@ internal static class Members
             if (before is null)
             {
                 var status = Changeable(await member.Status(cancel));
-                if (joining.Any(server => ChangeRules.Find(status, server.Member) is null))
+                if (joining.Any(server => ChangeRules.Find(status, server.Member)?.IsObserver != server.IsObserver))
                     RefuseIfFileDecides(status);
                 if (await TryAdd(member, status, joining, cancel) is { } obstacle)
                     return Attempt.Blocked(obstacle);

@@ -68,10 +68,12 @@ internal static class MemberListPorts
     {
         if (!list.Members.Any(member => member.Id == options.Settings.Id))
             return null;   // it gets a message when it has been added
-        var file = options.Settings.MembersFile ?? options.ConfigFile ?? "the configuration";
+        var file = options.ConfigFile ?? "the configuration";
+        if (options.Settings.MembersFile is not null)   // the autopilot removes or reports the differences of that file
+            return LineOf(options, options.Settings.Id) is { ClientAddress: "" } ? DescribeOtherClientPort(options, list, file) : null;
         var differences = FindDifferences(options, list, file);
         if (differences.Count == 0)
-            return DescribeOtherClientPort(options, list, options.ConfigFile ?? "the configuration");
+            return DescribeOtherClientPort(options, list, file);
 
         var fact = $"The server lines differ from the ensemble's member list: {string.Join("; ", differences)}.";
         if (list.IsReconfigured)
@@ -91,14 +93,13 @@ internal static class MemberListPorts
     private static List<string> FindDifferences(ServerOptions options, MemberList list, string file)
     {
         var differences = new List<string>();
-        var followsFile = options.Settings.MembersFile is not null;   // the autopilot then removes the differences in ids
-        foreach (var member in list.Members.Where(member => !followsFile || LineOf(options, member.Id) is not null))
+        foreach (var member in list.Members)
             if (LineOf(options, member.Id) is not { } line)
                 differences.Add($"server.{member.Id} is missing in {file}");
             else if (member.PeerAddress.Length > 0 && FindDifference(options, line, member) is { } difference)
                 differences.Add($"server.{member.Id} is {difference.Listed} in the list and {difference.Configured} in {file}");
         foreach (var line in options.Settings.Ensemble)
-            if (!followsFile && !list.Members.Any(member => member.Id == line.Id))
+            if (!list.Members.Any(member => member.Id == line.Id))
                 differences.Add($"server.{line.Id} is in {file}, but is no member");
         return differences;
     }

@@ -105,13 +105,25 @@ internal static class EnsembleRules
     {
         if (inFile is null || status.Members.Count == 0)
             return null;
-        var wanted = inFile.Members.Select(static line => (int)line.Id.Value).ToList();
-        var present = status.Members.Select(static member => member.Id).ToList();
-        if (wanted.ToHashSet().SetEquals(present))
+        var byRole = status.Members.ToLookup(
+            static it => it.IsObserver, static it => new Member(new((byte)it.Id), it.PeerAddress, it.ClientAddress));
+        var present = new Membership([.. byRole[false]], [.. byRole[true]]);
+        var difference = new MembershipDifference(present, inFile);
+        if (difference.Moved is [var moved, ..])
+            return ProblemKinds.MembersPending.With(
+                $"{status.MembersFile} is not followed: it has {AddressesOf(inFile.Find(moved.Id)!)} for member {moved.Id}, "
+                + $"but the member list has {AddressesOf(moved)}, and the autopilot changes no addresses.",
+                "Take the change back, or move the member and give its new line to: quorate members add");
+        if (difference.Count == 0)
             return null;
         return ProblemKinds.MembersPending.With(
-            $"The members are {string.Join(", ", present)}, but {status.MembersFile} has {string.Join(", ", wanted)}.",
+            $"The members are {RolesOf(present)}, but {status.MembersFile} has {RolesOf(inFile)}.",
             "If that lasts, give all servers the same file, and start those that it names.");
+
+        static string AddressesOf(Member member) => $"{member.PeerAddress};{member.ClientAddress}".TrimEnd(';');
+
+        static string RolesOf(Membership all) =>
+            string.Join(", ", all.Members.Select(member => all.IsObserver(member.Id) ? $"{member.Id} (observer)" : $"{member.Id}"));
     }
 
     public static Problem MembersFileUnusable(string reason) => ProblemKinds.MembersFileUnusable.With(

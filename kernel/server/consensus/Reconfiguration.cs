@@ -31,9 +31,9 @@ internal sealed class Reconfiguration
         return change.IsValid(now, votersMin: 1) ? change.With(static server => server.Member.Birth) : null;
     }
 
-    /// <summary>Returns whether the request adds or removes a member.</summary>
-    public bool AddsOrRemoves(Membership now) =>
-        _servers.Count != now.Members.Count || now.Members.Exists(member => !_servers.ContainsKey(member.Id.Value));
+    /// <summary>Returns whether the request adds or removes a member, or changes a role.</summary>
+    public bool ChangesMembersOrRoles(Membership now) => _servers.Count != now.Members.Count || now.Members.Exists(
+        member => !_servers.TryGetValue(member.Id.Value, out var server) || server.IsObserver != now.IsObserver(member.Id));
 
     /// <summary>Checks a request.</summary>
     /// <param name="now">The membership in force.</param>

@@ -56,7 +56,7 @@ internal static class Metrics
             "autopilot_replaced_disks", "quorate.autopilot.replaced", "New disks that the autopilot has accepted for the present members.",
             view => view.ReplacedDisks),
         Autopilot(
-            "autopilot_pending_members", "quorate.autopilot.pending", "Servers that the file of this member has yet to add or remove.",
+            "autopilot_pending_members", "quorate.autopilot.pending", "Differences between the members and the file of this member.",
             view => view.PendingMembers),
         Member("learners", "quorate.followers", "The leader's followers and observers.", ensemble => ensemble.Followers, onlyLeader: true),
         Member(

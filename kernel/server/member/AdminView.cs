@@ -66,17 +66,8 @@ internal sealed class AdminView(
     }
 
     /// <inheritdoc/>
-    public long? PendingMembers
-    {
-        get
-        {
-            if (survey.Wanted.Members.Count == 0)
-                return null;
-            var joining = survey.Wanted.Members.FindAll(server => _raft.AppliedMembership.Find(server.Id) is null);
-            var leaving = _raft.AppliedMembership.Members.FindAll(member => survey.Wanted.Find(member.Id) is null);
-            return joining.Count + leaving.Count;
-        }
-    }
+    public long? PendingMembers =>
+        survey.Wanted.Members.Count == 0 ? null : new MembershipDifference(_raft.AppliedMembership, survey.Wanted).Count;
 
     /// <inheritdoc/>
     public Zxid Zxid => context.Machine.Zxid;

@@ -19,13 +19,20 @@ internal sealed class Autopilot(
     private Membership? _agreed;
     private PlannedChange? _planned;
     private LogIndex _barrier;
+    private bool _hasBegunChange;
 
     public Instant Deadline => IsActive ? _surveyEnd : Instant.Never;
 
     /// <summary>Whether a change waits for its confirmation.</summary>
     public bool HasPlan => _planned is not null;
 
+    /// <summary>The members that the majority wants at other addresses. The autopilot only reports that.</summary>
+    public IReadOnlyList<Member> Moved { get; private set; } = [];
+
     private bool IsActive => context.Settings.Autopilot && _raft.IsEstablishedLeader && context.State is ServerState.Serving;
+
+    /// <summary>The next step then follows at once. A server that is to be a voter serves clients before it has its vote.</summary>
+    private bool HasCompletedChange => _hasBegunChange && reconfigurer.IsIdle;
 
     /// <summary>Continues the survey and the change. Call it once in each batch.</summary>
     public void Advance(Effects effects)
@@ -37,7 +44,7 @@ internal sealed class Autopilot(
             Forget();
             BeginSurvey(effects);
         }
-        else if (context.Now.Instant >= _surveyEnd)
+        else if (context.Now.Instant >= _surveyEnd || HasCompletedChange)
         {
             Evaluate();
             BeginSurvey(effects);
@@ -53,6 +60,8 @@ internal sealed class Autopilot(
     {
         _agreed = null;
         _planned = null;
+        _hasBegunChange = false;
+        Moved = [];
     }
 
     private void BeginSurvey(Effects effects)
@@ -67,13 +76,26 @@ internal sealed class Autopilot(
     private void Evaluate()
     {
         _planned = null;
+        _hasBegunChange &= !reconfigurer.IsIdle;
         _agreed = survey.FindAgreed();
+        if (_agreed is not null)
+            ReviewAddresses(_agreed);
         foreach (var member in _raft.Membership.Members)
             ReviewDisk(member);
         if (!reconfigurer.IsIdle || _rules.Plan(KeepsUp) is not { } change || !reconfigurer.TryAppendBarrier())
             return;
         _planned = change;
         _barrier = _raft.Log.Last;
+    }
+
+    private void ReviewAddresses(Membership wanted)
+    {
+        var moved = new MembershipDifference(_raft.Membership, wanted).Moved;
+        foreach (var member in moved.FindAll(member => !Moved.Exists(reported => reported.Id == member.Id)))
+            context.Trace.Note(NoteLevel.Warning, 0,
+                $"{context.Settings.MembersFile} has other addresses for member {member.Id} than the member list, and is not followed: "
+                + "the autopilot changes no addresses. Take the change back, or move the member and run: quorate members add");
+        Moved = moved;
     }
 
     private void ReviewDisk(Member member)
@@ -95,6 +117,7 @@ internal sealed class Autopilot(
         if (!reconfigurer.TryBegin(change.Next.WithReplacementTime(change.Replaced, context.Now.Wall)))
             return;
         _planned = null;
+        _hasBegunChange = true;
         if (change.Replaced == default)
             context.Trace.Note(NoteLevel.Information, 0, $"The autopilot changes the ensemble from {present} to {change.Next}.");
         else

@@ -4,10 +4,10 @@ namespace Quorate.Kernel.Members;
 
 /// <summary>A change that the autopilot wants to make.</summary>
 /// <param name="Next">The membership after it.</param>
-/// <param name="Replaced">The member whose new disk it accepts; default if it adds or removes members.</param>
+/// <param name="Replaced">The member whose new disk it accepts; default if it changes members or roles.</param>
 internal sealed record PlannedChange(Membership Next, ServerId Replaced = default);
 
-/// <summary>The conditions under which the autopilot removes members, accepts a new disk or adds servers. They change nothing.</summary>
+/// <summary>The conditions under which the autopilot accepts a new disk, and changes members and roles. They change nothing.</summary>
 internal sealed class AutopilotRules(ServerContext context, MemberSurvey survey, Candidates candidates)
 {
     private readonly Raft _raft = context.Raft;
@@ -19,8 +19,9 @@ internal sealed class AutopilotRules(ServerContext context, MemberSurvey survey,
     public PlannedChange? Plan(Predicate<Member> works)
     {
         if (survey.FindAgreed() is not { } wanted)
-            return PlanReplacement(works);
-        return PlanRemoval(wanted, works) ?? PlanReplacement(works) ?? PlanAddition(wanted, works);
+            return PlanReplacement(Present, works);
+        return PlanReduction(wanted, works) ?? PlanReplacement(wanted, works)
+            ?? PlanAddition(wanted, works) ?? PlanPromotion(wanted, works);
     }
 
     /// <summary>Returns whether the disk of a member was replaced too recently for another replacement.</summary>
@@ -34,9 +35,11 @@ internal sealed class AutopilotRules(ServerContext context, MemberSurvey survey,
     /// <summary>Returns whether a member says that it has a link with the accepted disk of another.</summary>
     public bool IsHeardByAny(Member member) => Present.Members.Exists(other => survey.AnswerOf(other)?.IsLinkedWith(member.Id) == true);
 
-    private PlannedChange? PlanReplacement(Predicate<Member> works)
+    private PlannedChange? PlanReplacement(Membership wanted, Predicate<Member> works)
     {
-        if (!Present.IsComplete || Present.Members.Find(IsReplaceable) is not { } lost)
+        // An empty server without a line cannot start, so an unwanted member may never get its birth id.
+        var awaitsBirth = Present.Members.Exists(member => member.Birth == 0 && wanted.Find(member.Id) is not null);
+        if (awaitsBirth || Present.Members.Find(IsReplaceable) is not { } lost)
             return null;
         var renewed = lost with { Birth = 0, Replacements = lost.Replacements with { Count = lost.Replacements.Count + 1 } };
         var next = Reconfiguration.Apply(Present, joining: [new(renewed, Present.IsObserver(lost.Id))], leaving: []);
@@ -45,6 +48,7 @@ internal sealed class AutopilotRules(ServerContext context, MemberSurvey survey,
 
     private bool IsReplaceable(Member member) => candidates.HasStableNewDisk(member) && !IsHeardByAny(member) && !IsRateLimited(member);
 
+    /// <summary>Adds servers as observers. The folder of a voter must name it, because its line may leave the file at any time.</summary>
     private PlannedChange? PlanAddition(Membership wanted, Predicate<Member> works)
     {
         var joining = new List<ServerSpec>();
@@ -53,19 +57,33 @@ internal sealed class AutopilotRules(ServerContext context, MemberSurvey survey,
             if (_raft.FindNonMember(line.Id) is not { } server || !candidates.IsAtAddress(line.Id))
                 continue;
             if (works(server) && survey.Wants(server, wanted))
-                joining.Add(new(line with { Birth = server.Birth }, wanted.IsObserver(line.Id)));
+                joining.Add(new(line with { Birth = server.Birth }, IsObserver: true));
         }
+        return PlanGrowth(joining, works);
+    }
+
+    private PlannedChange? PlanPromotion(Membership wanted, Predicate<Member> works)
+    {
+        var ready = new MembershipDifference(Present, wanted).Promoted.FindAll(member => works(member) && survey.Wants(member, wanted));
+        return PlanGrowth(ready.ConvertAll(static member => new ServerSpec(member, IsObserver: false)), works);
+    }
+
+    private PlannedChange? PlanGrowth(List<ServerSpec> joining, Predicate<Member> works)
+    {
         if (joining.Count == 0 || Reconfiguration.Apply(Present, joining, leaving: []) is not { } next)
             return null;
         return HasBothMajorities(next, works) ? new(next) : null;
     }
 
-    private PlannedChange? PlanRemoval(Membership wanted, Predicate<Member> works)
+    /// <summary>Demotes and removes members in one change, which leaves exactly the wanted voters.</summary>
+    private PlannedChange? PlanReduction(Membership wanted, Predicate<Member> works)
     {
-        // Successors join first, so that the ensemble is never smaller than both lists.
-        var awaitsServers = wanted.Members.Exists(line => Present.Find(line.Id) is null);
-        var leaving = Present.Members.FindAll(member => wanted.Find(member.Id) is null);
-        if (awaitsServers || leaving.Count == 0 || Reconfiguration.Apply(Present, joining: [], leaving) is not { } next)
+        // Successors join and get their votes first, so that the voters are never fewer than in both lists.
+        var difference = new MembershipDifference(Present, wanted);
+        var awaitsSuccessors = difference.Joining.Count > 0 || difference.Promoted.Count > 0;
+        var demoted = difference.Demoted.ConvertAll(static member => new ServerSpec(member, IsObserver: true));
+        var leaving = difference.Leaving;
+        if (awaitsSuccessors || demoted.Count + leaving.Count == 0 || Reconfiguration.Apply(Present, demoted, leaving) is not { } next)
             return null;
 
         // Remaining voters that still have the former list would add the others again.

@@ -254,7 +254,7 @@ internal sealed class Reconfigurer(
             _refusal = wanted.Refusal;
             return wrong;
         }
-        if (_settings.MembersFile is { } file && wanted.AddsOrRemoves(_raft.Membership))
+        if (_settings.MembersFile is { } file && wanted.ChangesMembersOrRoles(_raft.Membership))
         {
             _refusal = $"the autopilot takes the members from {file}. Change that file on all members";
             return ErrorCode.ReconfigDisabled;

@@ -29,9 +29,7 @@ public sealed class AutopilotProcessTests : IAsyncDisposable
     public async Task One_member_becomes_three_then_five_then_three_and_a_lost_disk_is_replaced()
     {
         var cancel = TestContext.Current.CancellationToken;
-        using var certificate = _certificates.Issue("CN=quorate", "localhost");
-        _files.Write("key.pem", Certificates.Pem(certificate));
-        _files.Write("ca.pem", _certificates.Authority.ExportCertificatePem());
+        WriteCertificates();
         await Scale(1);
         var first = _servers[0];
         await using var client = await ZooClient.ConnectAsync(
@@ -46,6 +44,7 @@ public sealed class AutopilotProcessTests : IAsyncDisposable
         await Scale(3);
         await AssertRefused("remove", "3");
         await AssertRefused("add", $"{_lines[3]};2181");
+        await AssertRefused("add", $"{_lines[2]}:observer;2181");
         await Scale(5);
         await Scale(3);
 
@@ -56,6 +55,46 @@ public sealed class AutopilotProcessTests : IAsyncDisposable
         await AwaitMetric(third, "zk_autopilot_replaced_disks\t1\n");
         Assert.Equal("yes", (await QuorateProcess.Run(cancel, "get", "/held", "--dir", third.Data)).Output.Trim());
         await Until(async () => (await QuorateProcess.Run(cancel, "status", first.Data, "--changing", "certificates")).Code == 0);
+    }
+
+    [Fact(Timeout = 600_000)]
+    public async Task A_voter_restarts_without_its_line_and_without_myid_and_the_file_changes_roles_but_no_addresses()
+    {
+        WriteCertificates();
+        await Scale(1);
+        await Scale(2);
+
+        // The successor does not run, so the second server stays a voter, and no majority is without it.
+        WriteFiles(_lines[0], _lines[2]);
+        await RestartSecond();
+        File.Delete(Path.Combine(_servers[1].Data, "myid"));
+        await RestartSecond();
+
+        WriteFiles(_lines[0], $"{_lines[1]}:observer");
+        await AwaitMetric(_servers[1], "zk_server_state\tobserver\n");
+        WriteFiles(_lines[0], _lines[4].Replace("server.5", "server.2", StringComparison.Ordinal));
+        await AwaitMetric(_servers[0], "zk_quorum_size\t2\n");
+        await AwaitProblem("is not followed");
+    }
+
+    private async Task RestartSecond()
+    {
+        await _servers[1].Kill();
+        _servers[1].Launch();
+        await AwaitMetric(_servers[1], "zk_quorum_size\t2\n");
+    }
+
+    private void WriteFiles(params string[] lines)
+    {
+        for (var id = 1; id <= _servers.Count; id++)
+            File.WriteAllLines(_files[$"members-{id}"], lines);
+    }
+
+    private void WriteCertificates()
+    {
+        using var certificate = _certificates.Issue("CN=quorate", "localhost");
+        _files.Write("key.pem", Certificates.Pem(certificate));
+        _files.Write("ca.pem", _certificates.Authority.ExportCertificatePem());
     }
 
     private static async Task Until(Func<Task<bool>> holds)

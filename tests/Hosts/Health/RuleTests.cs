@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
 using Quorate.Hosts.Tcp;
+using Quorate.Kernel.Consensus;
 
 namespace Quorate.Tests.Health;
 
@@ -16,6 +17,18 @@ public sealed class RuleTests
         var failure = LinkFailure.Of(new("host2", 2888), new SocketException((int)error, "no name server answers"), wasEndedByPeer: false);
         var status = Facts.WithSecond(MemberRules.Unreached(Facts.Absent, failure));
         Assert.Equal(code, Assert.Single(EnsembleRules.Judge(status, null, [])).Code);
+    }
+
+    [Theory]
+    [InlineData("HOST3:2888:3888;[::]:2181", null), InlineData("host3:2888:3888:observer;2181", "has 1, 2, 3 (observer).")]
+    [InlineData("other:2888:3888;2181", "is not followed"), InlineData("host3:2888:3888;2182", "is not followed")]
+    public void Another_role_or_address_in_the_file_of_members_is_a_problem(string third, string? words)
+    {
+        Assert.Equal(ErrorCode.Ok, ServerSpec.Parse($"server.3={third}", out var line));
+        var wanted = Reconfiguration.Apply(new([new(new(1), "host1:2888:3888"), new(new(2), "host2:2888:3888")], []), [line], []);
+        var problem = EnsembleRules.JudgeWantedMembers(Facts.Healthy, wanted);
+        Assert.Equal(words is null, problem is null);
+        Assert.Contains(words ?? "", problem?.Detail ?? "", StringComparison.Ordinal);
     }
 
     [Fact]

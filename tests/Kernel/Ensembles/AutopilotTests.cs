@@ -149,10 +149,44 @@ public sealed class AutopilotTests
         }
     }
 
+    [Fact]
+    public void A_voter_stays_until_its_successor_has_a_vote()
+    {
+        Start(3, observers: 1);
+        _world[4].IsDiskSlow = true;
+        Want([1, 2, 4], at: [1, 2, 3, 4]);
+        AssertMembers("1 2 3 (4)");
+        Assert.Equal(2, Leader.Admin.PendingMembers);
+        _world[4].IsDiskSlow = false;
+        AssertMembers("1 2 4");
+        Assert.Equal(0, Leader.Admin.PendingMembers);
+    }
+
+    [Fact]
+    public void Observers_are_promoted_before_voters_are_demoted()
+    {
+        Start(3, observers: 2);
+        Want([3, 4, 5], at: [1, 2, 3, 4, 5], observers: [1, 2]);
+        AssertMembers("3 4 5 (1) (2)");
+        Assert.Single(_output, static line => line.Contains("from 1 2 3 4 5 to 3 4 5 (1) (2)", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_changed_address_is_reported_once_and_not_followed()
+    {
+        Start(3);
+        Want([1, 2, 3], at: [1, 2, 3], moved: 3);
+        AssertMembers("1 2 3");
+        Assert.Equal("member-3:2888", Leader.Membership.Find(new(3))!.PeerAddress);
+        Assert.Equal(1, Leader.Admin.PendingMembers);
+        Assert.Single(_output, static line => line.Contains("/etc/members has other addresses for member 3", StringComparison.Ordinal));
+    }
+
     [Theory]
+    [InlineData("server.3=member-3:2888:3888:observer;2181", null, true)]
     [InlineData(null, "3", true), InlineData("server.4=member-4:2888:3888;2181", null, true)]
     [InlineData("server.3=member-3:2999:3888;2181", null, false), InlineData("server.3=", null, false)]
-    public void A_reconfig_can_neither_add_nor_remove_a_member(string? joining, string? leaving, bool isRefused)
+    public void A_reconfig_can_change_neither_members_nor_roles(string? joining, string? leaving, bool isRefused)
     {
         Start(3);
         _world.Connect("operator", 2, isOperator: true);
@@ -163,10 +197,10 @@ public sealed class AutopilotTests
         Assert.Equal(isRefused, _output.Exists(static line => line.Contains("/etc/members", StringComparison.Ordinal)));
     }
 
-    private void Start(int members)
+    private void Start(int members, int observers = 0)
     {
         var settings = new Settings { Autopilot = true, MembersFile = "/etc/members" };
-        _world = new(members, 0, settings, new(), (_, text) => _output.Add(text), _output.Add);
+        _world = new(members, observers, settings, new(), (_, text) => _output.Add(text), _output.Add);
         _world.Elect(1);
     }
 
@@ -180,11 +214,13 @@ public sealed class AutopilotTests
         }
     }
 
-    private void Want(byte[] ids, int[] at)
+    private void Want(byte[] ids, int[] at, byte[]? observers = null, byte moved = 0)
     {
-        var wanted = new Membership(Array.ConvertAll(ids, static id => new Member(new(id), $"member-{id}:2888")), []);
+        var wanted = new Membership(Array.ConvertAll(ids, LineOf), Array.ConvertAll(observers ?? [], LineOf));
         foreach (var id in at)
             _world[id].Step(InputKind.Operator, (ulong)OperatorRequest.WantMembers, wanted.Encode());
+
+        Member LineOf(byte id) => new(new(id), id == moved ? "elsewhere:2888" : $"member-{id}:2888");
     }
 
     private void AssertMembers(string expected)
