@@ -1,8 +1,9 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of the autopilot (kernel/docs/design.md#autopilot). There is only one ensemble. Each change has working majorities. It
-/// follows a list that both majorities have, or replaces one disk by a stable, empty one, and not too often.
+/// The checker of the autopilot (kernel/docs/design.md#autopilot). There is only one ensemble. A voter can start without a line. Each
+/// change has working majorities, and accepts only servers at their addresses. It follows a list that both majorities have, or replaces
+/// one disk by a stable, empty one, and not too often.
 /// </summary>
 /// <remarks>It judges by the inputs that servers have read and the frames that they have sent, and uses no answer to a survey.</remarks>
 internal sealed class AutopilotRule(World world) : Checker
@@ -18,6 +19,9 @@ internal sealed class AutopilotRule(World world) : Checker
 
         /// <summary>For each link, the sender of its frames, and since when there has been no other, by the server's clock.</summary>
         public Dictionary<ulong, (PeerIdentity Sender, Instant Since)> Links { get; } = [];
+
+        /// <summary>The links whose servers the host has reached at their addresses.</summary>
+        public HashSet<ulong> Reached { get; } = [];
         public (Term Term, Membership? Membership) Led { get; set; }
         public (TrueTime At, LogIndex Committed) LastSurvey { get; set; }
     }
@@ -29,8 +33,25 @@ internal sealed class AutopilotRule(World world) : Checker
     private LogIndex _applied;
     private ulong _ensemble;
 
+    /// <summary>All lists that servers have read in usable files.</summary>
+    private IEnumerable<Membership> Lists =>
+        _servers.SelectMany(static server => server.WantedUntil.Keys).Where(static list => list.Voters.Count > 0);
+
     /// <inheritdoc/>
-    public override void Started(ServerId member) => Of(member).Links.Clear();
+    public override void Started(ServerId member)
+    {
+        Of(member).Links.Clear();
+        Of(member).Reached.Clear();
+    }
+
+    /// <summary>Checks the line that a server with a usable file has found for its start; null if it has found none.</summary>
+    public void Starts(MemberComputer member, ulong birth, EnsembleMember? own)
+    {
+        if (own is not null && own.Id != member.Id)
+            Report($"Server {member.Id} starts as server {own.Id}.");
+        if (own is null && birth != 0 && _committed.IsVoter(member.Id) && _committed.Includes(member.Id, birth))
+            Report($"Server {member.Id} cannot start, although it is a voter of {_committed} and has its disk.");
+    }
 
     /// <summary>Records an input that a server is about to process.</summary>
     public void Reads(MemberComputer member, in Input input)
@@ -43,8 +64,13 @@ internal sealed class AutopilotRule(World world) : Checker
                 server.Wanted = Membership.TryDecode(input.Bytes, out var wanted) ? wanted : Membership.Empty;
                 server.WantedUntil[server.Wanted] = TrueTime.Never;
                 break;
+            case InputKind.Operator when input.Subject == (ulong)OperatorRequest.ConfirmAddresses:
+                foreach (var id in input.Bytes)
+                    server.Reached.Add(id);
+                break;
             case InputKind.PeerConnected or InputKind.PeerDisconnected:
                 server.Links.Remove(input.Subject);
+                server.Reached.Remove(input.Subject);
                 break;
             case InputKind.PeerFrame when PeerCodec.TryRead(input.Bytes, out var message):
                 if (server.Links.GetValueOrDefault(input.Subject).Sender != message.Sender)
@@ -107,33 +133,54 @@ internal sealed class AutopilotRule(World world) : Checker
     private static bool IsMajority(Membership membership, Func<Member, bool> counts) =>
         membership.Voters.Count(counts) > membership.Voters.Count / 2;
 
+    private static HashSet<ServerId> VotersOf(Membership membership) => [.. membership.Voters.Select(static voter => voter.Id)];
+
+    private static bool HaveSameRoles(Membership one, Membership other) =>
+        IdsOf(one).SetEquals(IdsOf(other)) && VotersOf(one).SetEquals(VotersOf(other));
+
+    private static bool HasAddresses(Membership membership, Member member) =>
+        membership.Find(member.Id) is { } it && it.PeerAddress == member.PeerAddress && it.ClientAddress == member.ClientAddress;
+
     private void CheckChange(MemberComputer leader, Membership before, Membership next)
     {
         var change = $"Member {leader.Id} changes the ensemble from {before} to {next}";
-        var added = next.Members.Where(member => before.Find(member.Id) is null);
-        if (!IsMajority(before, Works) || !IsMajority(next, Works) || !added.All(Works))
-            Report($"{change}, but a majority or a new member has flushed nothing since the last survey.");
+        var added = next.Members.FindAll(member => before.Find(member.Id) is null);
+        var promoted = next.Voters.Where(voter => before.IsObserver(voter.Id));
+        if (!IsMajority(before, Works) || !IsMajority(next, Works) || !added.Concat(promoted).All(Works))
+            Report($"{change}, but a majority, a new member or a new voter has flushed nothing since the last survey.");
 
         var replaced = Replaced(before, next);
-        var keepsIds = IdsOf(before).SetEquals(IdsOf(next));
-        if (replaced is [var id] && keepsIds && before.IsComplete)
+        if (!next.Members.Except(added).All(member => HasAddresses(before, member)))
+            Report($"{change}, and gives a member another address.");
+        if (!replaced.Concat(added.Select(static member => member.Id)).All(id => Of(leader.Id).Reached.Contains(id.Value)))
+            Report($"{change}, and accepts a server that its host has not reached at its address.");
+
+        var keepsRoles = HaveSameRoles(before, next);
+        if (replaced is [var id] && keepsRoles && before.Members.All(member => member.Birth != 0 || IsUnwanted(member)))
             CheckNewDisk(leader, before.Find(id)!);
-        else if (replaced.Count > 0 || keepsIds)
+        else if (replaced.Count > 0 || keepsRoles)
             Report($"{change}, and replaces a disk beside another change, or changes nothing.");
-        else if (!_servers.SelectMany(static server => server.WantedUntil.Keys).Any(list => Justifies(list, leader, before, next)))
+        else if (!Lists.Any(list => IsShared(list, leader, before) && IsShared(list, leader, next) && Justifies(list, before, next)))
             Report($"{change}, but no majority of both has had a list that asks for it since the last survey.");
 
         bool Works(Member member) =>
             member.Id == leader.Id || _acknowledged.GetValueOrDefault((member.Birth, leader.Term)) > Of(leader.Id).LastSurvey.Committed;
+
+        bool IsUnwanted(Member member) => Lists.Any(list => list.Find(member.Id) is null && IsShared(list, leader, before));
     }
 
-    private bool Justifies(Membership list, MemberComputer leader, Membership before, Membership next)
+    /// <summary>A change either takes nothing away, or ends with exactly the list. So the voters are never fewer than in both.</summary>
+    private static bool Justifies(Membership list, Membership before, Membership next)
     {
-        var onlyAdds = IdsOf(next).IsSupersetOf(IdsOf(before)) && IdsOf(list).IsSupersetOf(IdsOf(next).Except(IdsOf(before)));
-        return (onlyAdds || IdsOf(list).SetEquals(IdsOf(next))) && IsMajority(before, HasList) && IsMajority(next, HasList);
-
-        bool HasList(Member voter) => Of(voter.Id).WantedUntil.TryGetValue(list, out var until) && until >= Of(leader.Id).LastSurvey.At;
+        var takesNothingAway = IdsOf(next).IsSupersetOf(IdsOf(before)) && VotersOf(next).IsSupersetOf(VotersOf(before));
+        var addsOnlyWanted = next.Members.All(member => before.Find(member.Id) is not null || HasAddresses(list, member))
+            && VotersOf(list).IsSupersetOf(VotersOf(next).Except(VotersOf(before)));
+        return addsOnlyWanted && (takesNothingAway || HaveSameRoles(list, next));
     }
+
+    /// <summary>Returns whether a majority of a membership has had a list since the last survey of a leader.</summary>
+    private bool IsShared(Membership list, MemberComputer leader, Membership membership) => IsMajority(
+        membership, voter => Of(voter.Id).WantedUntil.TryGetValue(list, out var until) && until >= Of(leader.Id).LastSurvey.At);
 
     private void CheckNewDisk(MemberComputer leader, Member member)
     {

@@ -17,10 +17,11 @@ internal sealed class AutopilotWorld
     private AutopilotWorld(Scenario plain)
     {
         _chance = plain.Choice("swarm autopilot");
+        var observers = plain.Members < 5 ? Pick(ref _chance, 0, 0, 1, 2) : 0;
         _scenario = plain with
         {
-            Observers = 0,
-            Spares = Math.Max(5 - plain.Members, 0) + _chance.Below(2),
+            Observers = observers,
+            Spares = Math.Max(5 - plain.Members - observers, 0) + _chance.Below(2),
             Settings = plain.Settings with
             {
                 Autopilot = true,
@@ -55,6 +56,7 @@ internal sealed class AutopilotWorld
     private void ChangeFiles(int at)
     {
         var wanted = _chance.Below(2) == 0 ? [.. _scenario.Ids.Take(Pick(ref _chance, 1, 3, 3, 5))] : SomeServers();
+        var lines = string.Join(',', LinesOf(wanted));
         var spread = Pick(ref _chance, 100, 3000, 12_000);
         var stopsUnwanted = _chance.Below(4) == 0;
         foreach (var id in _scenario.Ids)
@@ -64,12 +66,24 @@ internal sealed class AutopilotWorld
             if (_chance.Below(8) == 0)
                 Add(at + _chance.Below(spread), $"want {id}");
             if (_chance.Below(8) > 0)
-                Add(at + _chance.Below(spread), $"want {id} {string.Join(',', wanted)}");
+                Add(at + _chance.Below(spread), $"want {id} {lines}");
+            if (_chance.Below(4) == 0)
+                Add(at + spread + _chance.Below(1000), $"restart {id}");
         }
         if (_chance.Below(3) == 0)
             LoseDisk(at + _chance.Below(2 * spread), wanted[0]);
         if (_chance.Below(2) == 0)
             Disturb(at + _chance.Below(spread + 2000));
+    }
+
+    /// <summary>Makes some servers observers, but never all. In some lists, servers have moved.</summary>
+    private List<WantedLine> LinesOf(List<ServerId> servers)
+    {
+        var voter = servers[_chance.Below(servers.Count)];
+        var hasObservers = _chance.Below(2) == 0;
+        var hasMoves = _chance.Below(3) == 0;
+        return servers.ConvertAll(id => new WantedLine(
+            id, IsObserver: hasObservers && id != voter && _chance.Below(2) == 0, HasMoved: hasMoves && _chance.Below(2) == 0));
     }
 
     private void LoseDisk(int at, ServerId id)

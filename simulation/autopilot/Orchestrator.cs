@@ -2,19 +2,23 @@ namespace Quorate.Simulation;
 
 /// <summary>What surrounds servers with an autopilot: a file of wanted members for each, and disks that are taken out and put in.</summary>
 /// <remarks>
-/// In the calm phase all servers get the list that was written last. The only help for the autopilot is the one that the guide asks for:
-/// a disk that came back after it was replaced is emptied.
+/// In the calm phase all servers get the list that was written last, and run at its addresses. The only help for the autopilot is the one
+/// that the guides ask for: a disk that came back after it was replaced is emptied, and an address that the leader reports is taken back.
 /// </remarks>
 internal sealed class Orchestrator
 {
     private sealed record RemovedDisk(ulong Birth, (DiskFile Name, byte[] Bytes)[] Files);
 
-    private sealed class Machine(IReadOnlyList<ServerId> founders)
+    private sealed class Machine(IReadOnlyList<WantedLine> founders)
     {
         /// <summary>The servers in the last usable file.</summary>
-        public IReadOnlyList<ServerId> Lines { get; set; } = founders;
+        public IReadOnlyList<WantedLine> Lines { get; set; } = founders;
         public bool IsFileUsable { get; set; } = true;
         public bool NamesFounders { get; set; } = true;
+
+        /// <summary>The line of its last start, at whose address it runs; null if that start was refused.</summary>
+        public EnsembleMember? Own { get; set; }
+        public bool IsRefused { get; set; }
 
         /// <summary>The birth id of its disk; 0 until that belongs to the ensemble.</summary>
         public ulong Birth { get; set; }
@@ -23,42 +27,69 @@ internal sealed class Orchestrator
 
     private readonly World _world;
     private readonly Machine[] _machines;
-    private IReadOnlyList<ServerId> _newest;
+    private IReadOnlyList<WantedLine> _newest;
 
     public Orchestrator(World world)
     {
         _world = world;
-        _newest = [.. world.Scenario.Ids.Take(world.Scenario.Members)];
+        var founders = world.Scenario.Ids.SkipLast(world.Scenario.Spares);
+        _newest = [.. founders.Select(id => new WantedLine(id, IsObserver: id.Value > world.Scenario.Members))];
         _machines = [.. world.Scenario.Ids.Select(_ => new Machine(_newest))];
     }
 
-    /// <summary>Returns the settings for a start. A real server needs its own line; here it is added, so that more servers run.</summary>
+    /// <summary>Reads the file and the folder as a starting process does. Returns false if it refuses to start.</summary>
+    public bool TryFindOwnLine(MemberComputer member)
+    {
+        var machine = _machines[member.Node];
+        // Every second server has no file myid, like a pod.
+        ServerId? id = (_world.Seed + member.Id.Value) % 2 == 0 ? member.Id : null;
+        machine.Own = machine.IsFileUsable ? StartRule.FindOwnLine(LinesOf(machine), id, WantedLine.HostOf(member.Id), ReadFolder) : null;
+        machine.IsRefused = machine.Own is null;
+        if (machine.IsFileUsable)
+            _world.AutopilotRule?.Starts(member, machine.Birth, machine.Own);
+        _world.QuorumHealth.Update();
+        return !machine.IsRefused;
+
+        FolderMembers ReadFolder()
+        {
+            var members = new FolderMembers();
+            member.Disk.ReadAtOnce(members.Reader);
+            return members;
+        }
+    }
+
+    /// <summary>Returns whether a server is down because neither its file nor its folder names it.</summary>
+    public bool HasNoLine(MemberComputer member) =>
+        _machines[member.Node] is { IsRefused: true, IsFileUsable: true } machine && !machine.Lines.Any(line => line.Id == member.Id);
+
+    /// <summary>Returns the settings for a start that has found its line.</summary>
     public Settings Configure(MemberComputer member)
     {
         var machine = _machines[member.Node];
-        var lines = MembersOf(machine.Lines.Append(member.Id)).Members;
+        var lines = LinesOf(machine);
         return member.Settings with
         {
-            Ensemble = [.. lines.Select(static line => new EnsembleMember(line.Id, line.PeerAddress, line.ClientAddress))],
-            MayFoundEnsemble = machine.NamesFounders && machine.Lines.Contains(member.Id),
+            Ensemble = [.. lines.Union([machine.Own!]).OrderBy(static line => line.Id.Value)],
+            MayFoundEnsemble = machine.NamesFounders && lines.Contains(machine.Own!),
             MembersFile = "members",
             TracksReadiness = true,
         };
     }
 
-    /// <summary>Changes the file of a server. Without servers, the file is malformed.</summary>
-    public void WriteFile(MemberComputer member, IReadOnlyList<ServerId> wanted)
+    /// <summary>Changes the file of a server. Without a voter, the file is malformed.</summary>
+    public void WriteFile(MemberComputer member, IReadOnlyList<WantedLine> wanted)
     {
         if (_world.HistoryCheckers.CommittedHistory.Last == LogIndex.Zero)
             return;   // the founders need their file until the ensemble exists
         var machine = _machines[member.Node];
-        machine.IsFileUsable = wanted.Count > 0;
+        machine.IsFileUsable = wanted.Any(static line => !line.IsObserver);
         if (machine.IsFileUsable)
         {
             machine.Lines = _newest = wanted;
             machine.NamesFounders = false;
         }
         Inform(member);
+        StartIfRefused(member);
     }
 
     public void InsertNewDisk(MemberComputer member) => Exchange(member, new(Birth: 0, Files: []));
@@ -75,9 +106,11 @@ internal sealed class Orchestrator
             _machines[member.Node].Birth = identity.Birth;
     }
 
-    /// <summary>Does what hosts do each second.</summary>
+    /// <summary>Does what hosts and their supervisors do each second.</summary>
     public void Tick()
     {
+        if (_world.Phase == Phase.Calm)
+            TakeBackReportedAddresses();
         foreach (var member in _world.Members)
         {
             if (_world.Phase != Phase.Calm)
@@ -88,29 +121,68 @@ internal sealed class Orchestrator
             WriteFile(member, _newest);
             if (HasReplacedDisk(member))
                 InsertNewDisk(member);
+            if (IsMisplaced(member))
+                Restart(member);
         }
     }
 
-    /// <summary>Says what the autopilot has yet to do; null if the wanted servers are the members, each with its present disk.</summary>
+    /// <summary>Says what the autopilot has yet to do; null if the members are as wanted, each with its present disk.</summary>
     public string? Unrest()
     {
         if (_world.Leader?.Server?.Membership is not { } membership)
             return null;
-        if (membership.IsJoint || !_newest.ToHashSet().SetEquals(membership.Members.Select(static member => member.Id)))
+        var lines = membership.Members.Select(
+            member => new EnsembleMember(member.Id, member.PeerAddress, member.ClientAddress, membership.IsObserver(member.Id)));
+        if (membership.IsJoint || !lines.ToHashSet().SetEquals(_newest.Select(static line => line.ToLine())))
             return $"The members are {membership}, but {string.Join(' ', _newest)} are wanted.";
         return membership.Members.Find(member => !HasItsDisk(member)) is { } lost ? $"The disk of member {lost.Id} is not accepted." : null;
     }
 
-    private static Membership MembersOf(IEnumerable<ServerId> ids) =>
-        new([.. ids.Distinct().Select(static id => new Member(id, $"10.0.0.{id}:2888:3888", $"10.0.0.{id}:2181"))], []);
+    private static EnsembleMember[] LinesOf(Machine machine) => [.. machine.Lines.Distinct().Select(static line => line.ToLine())];
+
+    private static Membership MembersOf(EnsembleMember[] lines)
+    {
+        var byRole = lines.ToLookup(static it => it.IsObserver, static it => new Member(it.Id, it.PeerAddress, it.ClientAddress));
+        return new([.. byRole[false]], [.. byRole[true]]);
+    }
+
+    private static void Restart(MemberComputer member)
+    {
+        member.ForceDown(mode: null);
+        member.AllowUp();
+    }
+
+    /// <summary>Stands for a supervisor, which tries again and again. Only a changed file can change the result.</summary>
+    private void StartIfRefused(MemberComputer member)
+    {
+        if (_machines[member.Node].IsRefused)
+            member.Start();
+    }
 
     private void Inform(MemberComputer member)
     {
         if (!member.IsUp)
             return;
         var machine = _machines[member.Node];
-        member.Request(OperatorRequest.WantMembers, MembersOf(machine.IsFileUsable ? machine.Lines : []).Encode());
-        member.Request(OperatorRequest.ConfirmAddresses, [.. _world.MemberIds.Select(static id => id.Value)]);
+        var reached = member.Server!.Contacts.Where(IsAtAddress).Select(static contact => contact.Id.Value);
+        member.Request(OperatorRequest.WantMembers, MembersOf(machine.IsFileUsable ? LinesOf(machine) : []).Encode());
+        member.Request(OperatorRequest.ConfirmAddresses, [.. reached]);
+    }
+
+    private bool IsAtAddress(EnsembleMember line) => _machines[_world.NodeOf(line.Id)].Own?.PeerAddress == line.PeerAddress;
+
+    private bool IsMisplaced(MemberComputer member) =>
+        member.IsUp && _newest.Any(line => line.Id == member.Id && !IsAtAddress(line.ToLine()));
+
+    /// <summary>Gives members their listed addresses again, if the leader reports that the file is not followed.</summary>
+    private void TakeBackReportedAddresses()
+    {
+        if (_world.Leader?.Server is not { } leader)
+            return;
+        _newest = [.. _newest.Select(line => IsReported(line) ? line with { HasMoved = !line.HasMoved } : line)];
+
+        bool IsReported(WantedLine line) => leader.MovedMembers.Exists(
+            member => member.Id == line.Id && member.PeerAddress != line.ToLine().PeerAddress);
     }
 
     private void Exchange(MemberComputer member, RemovedDisk next)

@@ -40,7 +40,7 @@ internal sealed class QuorumHealth(World world)
         var connected = ConnectedVoters();
         if (FindLed(connected.Length) is var led && led != _led)
             (_ledBefore, _led, ChangedAt) = (LedTime, led, world.Now);
-        if (_majority != 0 && IsFullyConnected(_majority, connected))
+        if (IsMajority(_majority, connected.Length) && IsFullyConnected(_majority, connected))
             return;
         _majority = FindMajority(connected);
         Since = _majority != 0 ? world.Now : TrueTime.Never;
@@ -62,7 +62,11 @@ internal sealed class QuorumHealth(World world)
     }
 
     private bool IsMajority(uint group, int voters) =>
-        BitOperations.PopCount(group) > (world.Scenario.ChangesMembers ? voters - 1 : voters / 2);
+        group != 0 && BitOperations.PopCount(group) > (world.Scenario.ChangesMembers ? voters - Outsiders - 1 : voters / 2);
+
+    /// <summary>The number of servers that neither their file nor their folder names, and that have lost no disk. None is needed.</summary>
+    private int Outsiders =>
+        world.Orchestrator is { } orchestrator ? world.Members.Count(member => orchestrator.HasNoLine(member) && !member.IsWiped) : 0;
 
     /// <summary>Returns the connected voters of each voter as bit masks. The mask of a voter that is not healthy is 0.</summary>
     private uint[] ConnectedVoters()

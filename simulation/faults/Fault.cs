@@ -204,7 +204,7 @@ internal sealed record Fault
     public CrashMode Mode { get; init; }
 
     /// <summary>The servers in a changed file of members; none if the file is malformed.</summary>
-    public IReadOnlyList<ServerId> Wanted { get; init; } = [];
+    public IReadOnlyList<WantedLine> Wanted { get; init; } = [];
 
     /// <summary>The membership change of a reconfig.</summary>
     public MemberChange Change { get; init; }

@@ -103,7 +103,7 @@ internal static class FaultText
                 fault with { Amount = ScenarioValueText.ParsePerMillion(word) },
             FaultKind.Crash => fault with { Mode = ScenarioValueText.ParseName<CrashMode>(word, "mode of a crash") },
             FaultKind.Reconfig => fault with { Change = ScenarioValueText.ParseName<MemberChange>(word, "change of a member") },
-            FaultKind.Want => fault with { Wanted = [.. word.Split(',').Select(ScenarioValueText.ParseId)] },
+            FaultKind.Want => fault with { Wanted = [.. word.Split(',').Select(WantedLine.Parse)] },
             FaultKind.Ask when !char.IsAsciiLetter(word[0]) => fault with { Amount = ScenarioValueText.ParseInt(word) },
             FaultKind.Ask => fault with { Request = ScenarioValueText.ParseName<OperatorRequest>(word, "request of an operator") },
             FaultKind.Rot or FaultKind.Misdirect or FaultKind.Tamper or FaultKind.Hang =>

@@ -291,9 +291,9 @@ internal sealed record Scenario
     {
         if (!Settings.Autopilot)
             return Has(FaultKind.Want, FaultKind.NewDisk, FaultKind.OldDisk) ? "want, newDisk and oldDisk need autopilot=yes" : null;
-        if (Servers == 1 || Observers > 0 || ZooKeeper is not null || HasCutovers || HasStrangers || Has(FaultKind.Reconfig))
-            return "an autopilot needs several servers, and no observers, reconfigs or other ensembles";
-        if (Faults.FirstOrDefault(fault => fault.Wanted.Except(Ids).Any()) is { } wrong)
+        if (Servers == 1 || ZooKeeper is not null || HasCutovers || HasStrangers || Has(FaultKind.Reconfig))
+            return "an autopilot needs several servers, and no reconfigs or other ensembles";
+        if (Faults.FirstOrDefault(fault => fault.Wanted.Select(static line => line.Id).Except(Ids).Any()) is { } wrong)
             return $"a wanted server does not exist: {FaultText.Print(wrong)}";
         return null;
     }

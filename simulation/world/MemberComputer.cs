@@ -139,6 +139,8 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     {
         if (IsUp || DownFaults > 0 || IsGivenUp || (_downgrades > 0 && FormatRule.KeepsPreviousOut(this, isDurable: false)))
             return;
+        if (World.Orchestrator?.TryFindOwnLine(this) == false)
+            return;
         (Role, Term, KnownLeader, _hasRecovered) = (Role.Follower, default, default, false);
         World.FaultAtlas.Starting(this);
         if (ProcessNumber == 1)

@@ -338,7 +338,11 @@ internal sealed class World : IEventTarget
     /// Whether all clients have finished, and all members of the core follow the same leader and have applied the same entries. A leader
     /// that is transferring leadership does not count.
     /// </summary>
-    public bool IsAtRest => IsSettled && Scenario.Core.All(id => Members[NodeOf(id)].AppliedIndex == Leader!.AppliedIndex);
+    public bool IsAtRest => IsSettled && Core.All(member => member.AppliedIndex == Leader!.AppliedIndex);
+
+    /// <summary>The servers that must come to rest. A server without a line stays down, and the autopilot must remove it.</summary>
+    private IEnumerable<MemberComputer> Core =>
+        Scenario.Core.Select(id => Members[NodeOf(id)]).Where(member => Orchestrator?.HasNoLine(member) != true);
 
     /// <summary>Returns an operation of a client, not of a witness, that has waited since before a time of the calm, or null.</summary>
     public Operation? Waiting(TrueTime since) => Phase != Phase.Calm ? null
@@ -359,9 +363,8 @@ internal sealed class World : IEventTarget
                 return false;
             if (Scenario.Others != OthersState.Well && !Scenario.Core.Contains(leader.Id))
                 return false;   // the leader is about to notice that it is cut off
-            foreach (var id in Scenario.Core)
-                if (Members[NodeOf(id)] is var member
-                    && (!member.IsUp || member.KnownLeader != leader.Id || member.Term != leader.Term))
+            foreach (var member in Core)
+                if (!member.IsUp || member.KnownLeader != leader.Id || member.Term != leader.Term)
                     return false;
             return true;
         }
@@ -424,7 +427,7 @@ internal sealed class World : IEventTarget
     }
 
     private bool IsCoreBehind =>
-        Scenario.Core.Any(id => Members[NodeOf(id)] is { IsUp: false, IsGivenUp: false } or { IsReading: true } or { IsFarBehind: true });
+        Core.Any(static member => member is { IsUp: false, IsGivenUp: false } or { IsReading: true } or { IsFarBehind: true });
 
     /// <summary>Leaves the world alone until it is at rest or its time is over.</summary>
     public void AwaitRest() => Events.Add(Now + CalmCheckInterval, this, (int)EventKind.CheckCalm);

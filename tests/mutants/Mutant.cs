@@ -673,6 +673,15 @@ internal enum Mutants
     [Planted("Autopilot", 3, "The autopilot does not remove the leader.")]
     LeaderNeverLeaves,
 
+    [Planted("Autopilot", 3, "A voter whose line has left the file does not look into its folder, and cannot start.")]
+    VoterNeedsItsLine,
+
+    [Planted("Autopilot", 3, "The autopilot removes voters before their successors have a vote.")]
+    RemovalBeforePromotion,
+
+    [Planted("Autopilot", 3, "The autopilot replaces a disk while another wanted member still has no birth id.")]
+    TwoDisksAtOnce,
+
     [Planted("Priorities", 3, "An operator's move overrules priorities only in the term before the successor is elected.")]
     MoveEndsAtElection,
 

@@ -229,6 +229,20 @@ internal sealed class SimDisk(
         }
     }
 
+    /// <summary>Performs the reads of a process that has not started its server yet.</summary>
+    public void ReadAtOnce(ReadOnlyRecovery reader)
+    {
+        var effects = new Effects();
+        reader.Begin(effects);
+        for (var i = 0; i < effects.Count; i++)
+        {
+            var place = effects[i].Place;
+            var found = effects[i].Kind == EffectKind.DiskList ? List() : Find(place.File)!.Read(place.Offset, place.Length);
+            reader.Completed(effects[i].Ticket, DiskOutcome.Done, found.Span, effects);
+            pool.Return(found);
+        }
+    }
+
     /// <summary>Deletes the files that were set aside, as an operator does.</summary>
     public void RemoveSetAside()
     {
