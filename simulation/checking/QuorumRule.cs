@@ -25,6 +25,7 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
     private readonly (Term Term, bool IsJoint, TrueTime PendingSince)[] _leading = new (Term, bool, TrueTime)[world.Scenario.Servers];
     private readonly Leadership?[] _leaderships = new Leadership?[world.Scenario.Servers];
     private readonly List<(Leadership Leadership, TrueTime End)> _ended = [];
+    private readonly LogPosition[] _checkedEnds = new LogPosition[world.Scenario.Servers];
     private readonly bool _changesMembers = world.Scenario.ChangesMembers;
 
     /// <summary>Returns whether a member has led since a time, with a membership whose majorities have answered since then.</summary>
@@ -166,7 +167,11 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
             && !HaveAnswered(new(server.Identity.Birth, server.Membership), since))
             Report($"Member {leader.Id} begins the change to {server.Membership}, but no majority has answered since {since}.");
         var (raft, changes) = (server.Raft, 0);
-        for (var index = raft.Committed.Next; raft.IsEstablishedLeader && index <= raft.Log.Last; index = index.Next)
+        // Reading the log counts as work of the server, so the same log is not read again for each frame.
+        if (!raft.IsEstablishedLeader || _checkedEnds[leader.Node] == raft.Log.LastPosition)
+            return;
+        _checkedEnds[leader.Node] = raft.Log.LastPosition;
+        for (var index = raft.Committed.Next; index <= raft.Log.Last; index = index.Next)
             if (Reconfigurer.MembershipIn(raft.Log[index].Body) is { } next && ++changes > 1)
                 Report($"Member {leader.Id} appends the membership {next} before the one in front of it is committed.");
     }
