@@ -16,6 +16,7 @@ internal sealed class Liveness(World world) : Checker
 
     private readonly Settings _settings = world.Scenario.Settings;
     private readonly TrueTime[,] _heard = new TrueTime[world.Scenario.Servers, world.Scenario.Servers];   // by receiver and sender
+    private readonly TrueTime[] _leftOutAt = new TrueTime[world.Scenario.Servers];
     private readonly LastSeen[] _last = new LastSeen[world.Scenario.Servers];
     private readonly TrueTime[] _raisedUntil = new TrueTime[Doublings];
     private (Term Term, TrueTime At) _firstElection;
@@ -228,8 +229,14 @@ internal sealed class Liveness(World world) : Checker
         foreach (var member in majority)
             since = TrueTime.Later(since, TrueTime.Later(member.DiskStalledUntil, member.Switches.ForcedElectionAt));
         foreach (var member in majority)
-            Demand("Election", member.Server!.RefusesClients ? since : TrueTime.Later(since, _ledAt),
+        {
+            // A leader takes on no non-member during a change, so a removed observer has no leader until the change is complete.
+            if (world.Leader?.Server!.Membership is { IsJoint: true } joint && joint.Find(member.Id) is null)
+                _leftOutAt[member.Node] = now;
+            var due = TrueTime.Later(since, _leftOutAt[member.Node]);
+            Demand("Election", member.Server!.RefusesClients ? due : TrueTime.Later(due, _ledAt),
                 LeaderlessLimit + 4 * _settings.ElectionTimeoutMax, member, "has been in a healthy majority, but has no leader");
+        }
         if (world.Leader is { } leader && leader.Server!.LogEnd > _committed
             && majority.All(member => (member.Term, member.KnownLeader) == (leader.Term, leader.Id)))
             Demand("LeaderProgress", TrueTime.Later(_stalledSince, TrueTime.Later(health.Since, _roleChangedAt)),
