@@ -18,6 +18,9 @@ internal sealed class ClientBudget(Settings settings, Limits limits, Connections
 
     private const int WatchesAtOnce = 1024;
 
+    /// <summary>How many times more watches a connection must have than a large holder, to be closed for it.</summary>
+    private const int DisplacementFactor = 8;
+
     /// <summary>The purposes of memory, each with the 64ths of the budget up to which connections and watches may grow for it.</summary>
     private enum Claim
     {
@@ -36,8 +39,8 @@ internal sealed class ClientBudget(Settings settings, Limits limits, Connections
     // The sessions that were closed for their watches, with the room that each needs to be admitted again.
     private readonly Dictionary<SessionId, long> _closed = [];
     private readonly Queue<(SessionId Session, Instant Until)> _closedInOrder = new();
-    private bool _allHaveFew;       // in this batch, so that not each refusal visits all connections
-    private long _answeredBytes;    // in this batch; the host has not reported them yet
+    private long _mostWatchBytes = long.MaxValue;   // of any connection in this batch, so that not each refusal visits them all
+    private long _answeredBytes;                    // in this batch; the host has not reported them yet
 
     /// <summary>What the host has last reported.</summary>
     public HostBuffers Host { get; set; }
@@ -71,7 +74,7 @@ internal sealed class ClientBudget(Settings settings, Limits limits, Connections
     /// <summary>Begins a batch, and releases a portion of the free slots.</summary>
     public void BeginBatch()
     {
-        _allHaveFew = false;
+        _mostWatchBytes = long.MaxValue;
         _answeredBytes = 0;
         if (HasSlotsToRelease)
             watches.Shrink();
@@ -138,13 +141,15 @@ internal sealed class ClientBudget(Settings settings, Limits limits, Connections
 
     private bool TryMakeRoom(Connection asking, Claim claim, long bytes, Effects effects)
     {
-        // A session that was closed displaces no other. Otherwise they would close each other for ever.
-        var mayDisplace = watches.BytesOf(asking.Slot) + bytes <= FewWatchesBytes && !_closed.ContainsKey(asking.Session);
         while (!Fits(claim, bytes))
         {
             if (connections.RemoveUnusedWatches(WatchesAtOnce) > 0)
                 continue;
-            if (!mayDisplace || FindLargestHolder() is not { } largest)
+            if (_closed.ContainsKey(asking.Session))
+                return false;   // otherwise sessions would close each other for ever
+            var wanted = watches.BytesOf(asking.Slot) + bytes;
+            var displacesAbove = wanted <= FewWatchesBytes ? FewWatchesBytes : DisplacementFactor * wanted;
+            if (FindLargestHolder(displacesAbove) is not { } largest)
                 return false;
             RememberClosed(largest.Session, needed: 0);
             connections.Refuse(largest, $"the memory for clients is full, and it has the most watches ({Key})", effects);
@@ -154,21 +159,21 @@ internal sealed class ClientBudget(Settings settings, Limits limits, Connections
         return true;
     }
 
-    /// <summary>Finds the connection with the most watches; null if all have few.</summary>
-    private Connection? FindLargestHolder()
+    /// <summary>Finds the connection with the most watches; null if none has more than so many bytes of them.</summary>
+    private Connection? FindLargestHolder(long above)
     {
-        if (_allHaveFew)
+        if (_mostWatchBytes <= above)
             return null;
         Connection? largest = null;
-        var most = FewWatchesBytes;
+        var most = 0L;
         for (var slot = 0; slot < connections.Slots; slot++)
         {
             watches.Work.Visit();
             if (watches.BytesOf(slot) > most && connections[slot] is { } connection)
                 (largest, most) = (connection, watches.BytesOf(slot));
         }
-        _allHaveFew = largest is null;
-        return largest;
+        _mostWatchBytes = most;
+        return most > above ? largest : null;
     }
 
     private void RememberClosed(SessionId session, long needed)

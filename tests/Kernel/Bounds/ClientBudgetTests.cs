@@ -58,6 +58,22 @@ public class ClientBudgetTests
             world.Open().Handshake(0, new byte[16], 8000).SendAll().Expect("granted");
     }
 
+    [Theory]
+    [InlineData(1), InlineData(2), InlineData(3)]
+    public void A_large_holder_displaces_only_those_that_have_eight_times_as_much(int leaks)
+    {
+        var world = World.Serving(limits: Small);
+        var leakers = Enumerable.Range(0, leaks).Select(i => new Watcher(world, i)).ToList();
+        for (var round = 0; round < 500 / leaks; round++)
+            leakers.ForEach(static leaker => leaker.Grow(1));
+        Assert.DoesNotContain(leakers, static leaker => leaker.Client.IsGone);
+
+        var cache = new Watcher(world, leaks);
+        cache.Grow(60);
+        Assert.Equal(60, cache.Paths.Count);
+        Assert.Single(leakers, static leaker => leaker.Client.IsGone);
+    }
+
     [Fact]
     public void The_largest_holder_is_closed_when_the_reserve_is_used_up_and_its_session_continues()
     {
