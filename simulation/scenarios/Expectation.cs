@@ -5,10 +5,10 @@ internal enum RunEvent
 {
     /// <summary>Terms with a leader.</summary>
     Elections,
-    /// <summary>Terms with a leader that was elected after the warm-up. A new ensemble may need several elections.</summary>
-    LaterElections,
     /// <summary>Elections won by another member than the previous one.</summary>
     LeaderChanges,
+    /// <summary>Terms with a leader that was elected after the warm-up. A new ensemble may need several elections.</summary>
+    LaterElections,
     /// <summary>Logs truncated because of a conflict with a new leader.</summary>
     Truncations,
     /// <summary>Durable snapshots, written or received.</summary>
