@@ -52,7 +52,7 @@ public sealed class ExampleStories
         await RunSingleContainer();
         await ReplaceContainer("--env QUORATE_DATA_DIR=/volume/quorate --env QUORATE_CLIENT_PORT=2199 --env QUORATE_CLOSED=true "
             + $"--env QUORATE_DIGEST_AUTHENTICATION_PROVIDER_SUPER_DIGEST={SuperDigest}", arguments: "");
-        await ReplaceContainer(options: "", "serve /conf/zoo.cfg");
+        await ReplaceContainer(options: "", "serve");
         var curator = await Succeeds(Shell(
             $"{onHost} java @/var/tmp/curator/options 127.0.0.1:2181,127.0.0.1:2182,127.0.0.1:2183 &>>log/curator & echo $!"));
         try

@@ -49,6 +49,9 @@ internal static class Hook
 
     private static async Task CheckHealth(bool mustServe, CancellationToken cancel)
     {
+        // An importer has no control socket until it has taken over.
+        if (!mustServe && ContainerFolders.FindOnly() is { } folder && new TakeoverFiles(folder, folder).IsFollowing)
+            return;
         using var member = new RunningMember(MemberFolder.OfRunning(place: null), TimeSpan.Zero);
         var serves = await member.Serves(cancel);
         if (mustServe && !serves)

@@ -128,25 +128,12 @@ internal static class MemberFolder
         // The server on this machine may belong to another ensemble.
         if (Shell?.GetResult("--server") is System.CommandLine.Parsing.OptionResult { Implicit: false })
             throw new StartRefusedException("This command does not use the --server of the shell. Name a local server: --dir PATH.");
-        if (FindInContainer() is { } running)
+        if (ContainerFolders.FindOnly() is { } running)
             return (running, null);
         var here = Serve.DataDir();
         if (Directory.Exists(here) || !Directory.Exists(Installed))
             return (here, null);
         return Read(Path.Combine(Installed, ConfigName));
-    }
-
-    /// <summary>Returns the folder of the one server in this container; null outside of the image, or without such a server.</summary>
-    /// <remarks>A command in the container sees the variables of the server, but neither its zoo.cfg nor its options.</remarks>
-    private static string? FindInContainer()
-    {
-        if (!Package.Of(Environment.GetEnvironmentVariables()).IsImage)
-            return null;
-        // Other containers can share the network, but their folders are not held here.
-        var held = ControlSocketPath.BoundFolders().Where(IsHeld).ToArray();
-        return held is [var only] ? only : null;
-
-        static bool IsHeld(string folder) => Directory.Exists(folder) && DataFolder.HolderOf(folder, acceptsCopy: true) is not null;
     }
 
     private static (string DataDir, string? DataLogDir) Read(string config)

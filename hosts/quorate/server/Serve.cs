@@ -139,9 +139,10 @@ internal static class Serve
     {
         var section = ReadSettings(SettingsPath.Value);
         var config = new ZooConfig();
+        var variables = Environment.GetEnvironmentVariables();
+        file ??= Package.FindConfigFile(variables);
         if (file is not null)
             config.AddFile(file);
-        var variables = Environment.GetEnvironmentVariables();
         foreach (var name in ignoresJvm ? JvmOptions.Variables.Concat(ZooConfig.ImageVariables(variables)) : [])
             variables.Remove(name);
         config.AddSection(section).AddEnvironment(variables);

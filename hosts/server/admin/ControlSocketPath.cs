@@ -27,17 +27,6 @@ internal sealed record ControlSocketPath(string Path, UnixDomainSocketEndPoint E
         return new(path, new($"{SafePaths.NameOf(handle)}/{Name}"), handle);
     }
 
-    /// <summary>Returns the folders of the control sockets in this network namespace of Linux, as their servers have named them.</summary>
-    public static IEnumerable<string> BoundFolders()
-    {
-        const int PathColumn = 7;
-        return (
-            from line in DiskErrors.ReadOr([], static () => File.ReadAllLines("/proc/self/net/unix"))
-            let path = line.Split(' ', PathColumn + 1, StringSplitOptions.RemoveEmptyEntries).ElementAtOrDefault(PathColumn)
-            where System.IO.Path.GetFileName(path) == Name
-            select System.IO.Path.GetDirectoryName(path)).OfType<string>().Distinct();
-    }
-
     /// <summary>Returns the message for a path that is too long.</summary>
     public static string TooLong(string folder) =>
         $"The path {folder} is too long for a socket ({PathBytesMax} bytes with the name of the socket), so the commands of "

@@ -15,8 +15,10 @@ internal sealed class StorageAlarm(ServerId id, ILogger log)
         var former = _codes;
         _codes = [.. threats.Select(static threat => threat.Code)];
         foreach (var begun in threats.Where(threat => !former.Contains(threat.Code)))
-            HostLog.Note(log, LogLevel.Warning, $"{begun.Detail} {begun.Advice}");
+            Log(LogLevel.Warning, $"{begun.Detail} {begun.Advice}");
         foreach (var ended in former.Except(_codes))
-            HostLog.Note(log, LogLevel.Information, $"The problem {ended} is over.");
+            Log(LogLevel.Information, $"The problem {ended} is over.");
     }
+
+    private void Log(LogLevel level, string text) => HostLog.Note(log, level, text);
 }

@@ -251,7 +251,7 @@ internal sealed class EnsembleOptionsBuilder
                 + $"{string.Join(", ", _lines.Keys.Select(static id => ServerLine.Prefix + id))}. "
                 + $"Add that line to the configuration of every member, or correct {path}.");
         var create = Directory.Exists(dataDir) ? "" : "create the folder for the user of the server, and ";
-        return new($"{path} is missing. It tells the server which server line is its own. "
+        return new($"{path} is missing. It tells the server which server line is its own, as QUORATE_MY_ID does. "
             + "The host name of this machine selects none. If the folder is on a volume that is not mounted, mount that. "
             + $"Otherwise {create}write {DescribeId(path)}.");
     }

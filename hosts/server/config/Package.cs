@@ -9,13 +9,30 @@ internal sealed record Package(string? ImageDataDir, string[] TemporaryFolders)
 {
     public const string ImageDataDirVariable = "QUORATE_IMAGE_DATA_DIR", TemporaryFoldersVariable = "QUORATE_TEMPORARY_FOLDERS";
 
+    /// <summary>The variable with the place at which users of ZooKeeper's image mount their zoo.cfg.</summary>
+    public const string ImageConfigFileVariable = "QUORATE_IMAGE_CONFIG_FILE";
+
+    /// <summary>The variable with the folders of RuntimeDirectory=, which systemd deletes when the service stops.</summary>
+    private const string RuntimeFoldersVariable = "RUNTIME_DIRECTORY";
+
     public static readonly Package None = new(null, []);
 
     public bool IsImage => ImageDataDir is not null;
 
-    public static Package Of(IDictionary variables) => new(
-        variables[ImageDataDirVariable] is string { Length: > 0 } dataDir ? dataDir : null,
-        (variables[TemporaryFoldersVariable] as string ?? "").Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries));
+    public static Package Of(IDictionary variables)
+    {
+        var dataDir = variables[ImageDataDirVariable] is string { Length: > 0 } named ? named : null;
+        var temporary = FoldersIn(TemporaryFoldersVariable);
+        return new(dataDir, temporary is [] ? [] : [.. temporary, .. FoldersIn(RuntimeFoldersVariable)]);
+
+        string[] FoldersIn(string name) =>
+            (variables[name] as string ?? "").Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries);
+    }
+
+    /// <summary>Returns the zoo.cfg that is mounted into the image; null if there is none.</summary>
+    /// <remarks>Docker mounts a folder if the file is missing on the host. That counts too, so that reading it stops the start.</remarks>
+    public static string? FindConfigFile(IDictionary variables) =>
+        variables[ImageConfigFileVariable] is string path && Path.Exists(path) ? path : null;
 
     /// <summary>Checks that the data in a folder outlive the container or the service. Returns a warning if that is in doubt.</summary>
     /// <exception cref="StartRefusedException">The folder is a temporary one.</exception>
@@ -41,6 +58,8 @@ internal sealed record Package(string? ImageDataDir, string[] TemporaryFolders)
                 throw new StartRefusedException($"{key}={folder} is not allowed: the files in {temporary} are deleted when "
                     + $"{(IsImage ? "the container is replaced" : "the service stops")}, so all data would be lost. {remedy}");
         }
+        if (!IsImage && mount is { IsInMemory: true })
+            return $"{key}={folder} is kept in memory, so all data are lost when the machine restarts. {remedy}";
         if (!IsImage || volume is not null)
             return null;
         return $"{key}={folder} lies outside of a volume, so all data are lost when the container is replaced. "

@@ -86,6 +86,7 @@ internal sealed class ServerOptionsBuilder
             DataDir = dataDir,
             DataLogDir = DataLogDir,
             ConfigFile = File,
+            ImageVolume = dataDir == Package.ImageDataDir ? Path.GetDirectoryName(dataDir) : null,
             Clients = clients is not null && ClientPortAddress is { } only && !ListenAddress.IsAny(only)
                 ? clients with { Restriction = only } : clients,
             SecureClients = secure,

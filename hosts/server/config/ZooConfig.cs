@@ -34,7 +34,7 @@ public sealed class ZooConfig
     private static readonly string[] CommandVariables =
     [
         "QUORATE_SERVER", "QUORATE_AUTH", "QUORATE_LOG_FORMAT", "QUORATE_LOG_LEVEL", "QUORATE_FENCING_TOKEN", "QUORATE_LEASE",
-        Package.ImageDataDirVariable, Package.TemporaryFoldersVariable,
+        Package.ImageDataDirVariable, Package.ImageConfigFileVariable, Package.TemporaryFoldersVariable,
     ];
 
     private const string DynamicFileKey = "dynamicConfigFile", SuperUserKey = "superUser";

@@ -235,8 +235,12 @@ internal sealed class DataFolder : IDisposable
 
     /// <summary>Refuses to begin with an empty tree if ZooKeeper's data are one level above or below dataDir. Changes nothing.</summary>
     /// <remarks>That happens when a container keeps its volume and gets another image.</remarks>
+    /// <param name="dataDir">The folder of the superblock and the snapshots.</param>
+    /// <param name="dataLogDir">The folder of the journal.</param>
+    /// <param name="isMember">Whether the server is a member of an ensemble.</param>
+    /// <param name="volume">The volume of the image. Other images keep ZooKeeper's data in any folder of it.</param>
     /// <exception cref="StartRefusedException">There are such data, and the folders have none of Quorate.</exception>
-    public static void RefuseZooKeeperNearby(string dataDir, string dataLogDir, bool isMember)
+    public static void RefuseZooKeeperNearby(string dataDir, string dataLogDir, bool isMember, string? volume = null)
     {
         var data = System.IO.Path.TrimEndingDirectorySeparator(System.IO.Path.GetFullPath(dataDir));
         string[] own = [data, dataLogDir];
@@ -244,7 +248,8 @@ internal sealed class DataFolder : IDisposable
         // The constructor refuses ZooKeeper's data in the folders themselves, and knows the command for them.
         if (hasOwnData || own.Any(ZooKeeperFiles.HoldData))
             return;
-        var near = Entries(data).Prepend(System.IO.Path.GetDirectoryName(data)).OfType<string>();
+        string?[] above = [System.IO.Path.GetDirectoryName(data), System.IO.Path.GetDirectoryName(Mount.Resolve(data))];
+        var near = above.OfType<string>().Concat(Entries(data)).Concat(volume is null ? [] : Entries(volume));
         if (near.FirstOrDefault(ZooKeeperFiles.HoldData) is { } other)
             throw NeedsImport(other, isMember, $"{Quoted(other)} --to {Quoted(data)} (add --dataLogDir DIR if its logs are elsewhere)");
 

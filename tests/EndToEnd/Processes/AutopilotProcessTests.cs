@@ -60,15 +60,18 @@ public sealed class AutopilotProcessTests : IAsyncDisposable
     [Fact(Timeout = 600_000)]
     public async Task A_voter_restarts_without_its_line_and_without_myid_and_the_file_changes_roles_but_no_addresses()
     {
+        var cancel = TestContext.Current.CancellationToken;
         WriteCertificates();
         await Scale(1);
         await Scale(2);
+        Assert.Equal(0, (await QuorateProcess.Run(cancel, "create", "/kept", "yes", "--dir", _servers[0].Data)).Code);
 
         // The successor does not run, so the second server stays a voter, and no majority is without it.
         WriteFiles(_lines[0], _lines[2]);
         await RestartSecond();
         File.Delete(Path.Combine(_servers[1].Data, "myid"));
         await RestartSecond();
+        await Until(async () => (await QuorateProcess.Run(cancel, "get", "/kept", "--dir", _servers[1].Data)).Output.Trim() == "yes");
 
         WriteFiles(_lines[0], $"{_lines[1]}:observer");
         await AwaitMetric(_servers[1], "zk_server_state\tobserver\n");

@@ -12,6 +12,8 @@ public sealed class ManifestTests
     [InlineData("config.clientPort=0", "clientTls.only")]
     [InlineData("clientTls.existingSecret=tls,config.CLIENT_PORT=2181", "clientTls.only")]
     [InlineData("config.secureClientPort=2282", "clientTls.only")]
+    [InlineData("config.dataDir=/data", "its own value of dataDir")]
+    [InlineData(@"config.metricsProvider\.httpPort=7000", "its own value of metricsProvider.httpPort")]
     [InlineData("clientTls.only=true", "clientTls.existingSecret")]
     [InlineData("restore=monday.backup", "Only helm install and helm upgrade can restore")]
     public async Task The_chart_refuses_values_that_cannot_work(string values, string reason)
@@ -20,6 +22,15 @@ public sealed class ManifestTests
         var (code, output) = await Script.Run(helm, Cancel);
         Assert.Equal(1, code);
         Assert.Contains(reason, output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_key_in_config_replaces_the_default_of_the_chart()
+    {
+        var chart = await Manifest.Render("quorate", @"clientTls.existingSecret=tls,config.ssl\.trustStore\.location=/own", Cancel);
+        var members = $"{Kind(chart, "StatefulSet")}";
+        Assert.Contains("/own", members, StringComparison.Ordinal);
+        Assert.DoesNotContain("QUORATE_SSL_TRUST_STORE_LOCATION", members, StringComparison.Ordinal);
     }
 
     [Fact]

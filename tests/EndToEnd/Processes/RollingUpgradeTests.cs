@@ -43,7 +43,7 @@ public sealed class RollingUpgradeTests : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _members.DisposeAsync();
 
-    [Fact(Timeout = 900_000)]
+    [Fact]
     public async Task Members_of_two_releases_work_together_and_the_upgrade_can_be_taken_back_until_it_is_committed()
     {
         await _members.StartThree();

@@ -189,7 +189,8 @@ public sealed class EnsembleConfigTests : IDisposable
     [Theory]
     [InlineData(
         null,
-        "myid is missing. It tells the server which server line is its own. The host name of this machine selects none. "
+        "myid is missing. It tells the server which server line is its own, as QUORATE_MY_ID does. "
+        + "The host name of this machine selects none. "
         + "If the folder is on a volume that is not mounted, mount that. "
         + "Otherwise write the id of this server, the N of its own server.N line, as in: echo N > ")]
     [InlineData("", "myid: \"\" is not allowed: the id of this server")]

@@ -116,6 +116,26 @@ public sealed class PackagedServerTests : IDisposable
         Assert.Contains(advice, ServiceSandbox.Judge(folder, Mount.Find(folder, Mounts)), StringComparison.Ordinal);
 
     [Fact]
+    public void The_unit_warns_of_a_folder_in_memory_and_refuses_one_that_systemd_deletes()
+    {
+        var unit = Package.Of(Variables([$"{Package.TemporaryFoldersVariable}=/tmp", "RUNTIME_DIRECTORY=/run/quorate"]));
+        Assert.Contains("kept in memory", unit.Judge("dataDir", "/dev/shm/a", Mount.Find("/dev/shm/a", Mounts)), StringComparison.Ordinal);
+        Assert.Null(unit.Judge("dataDir", "/srv/a", Mount.Find("/srv/a", Mounts)));
+        Assert.Throws<StartRefusedException>(() => unit.Judge("dataDir", "/run/quorate", mount: null));
+    }
+
+    [Fact]
+    public async Task The_image_does_not_begin_empty_on_the_volume_of_another_image()
+    {
+        Directory.CreateDirectory(_folder["zookeeper/version-2"]);
+        _folder.Write("zookeeper/version-2/snapshot.0", "");
+        var read = new ZooConfig().AddEnvironment(Variables([$"{Package.ImageDataDirVariable}={_folder["quorate"]}"])).Build();
+        var refusal = await Assert.ThrowsAsync<StartRefusedException>(
+            () => RunningServer.Start(read.DataDir, Cancel, options => options with { ImageVolume = read.ImageVolume }));
+        Assert.Contains($"quorate import {_folder["zookeeper"]}", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_file_system_that_has_become_read_only_is_no_fault_of_the_unit() =>
         Assert.Null(ServiceSandbox.Judge("/failed/data", Mount.Find("/failed/data", Mounts)));
 

@@ -92,20 +92,33 @@ spec:
         # The peer port opens at once, also while DNS does not know this pod yet.
         - { name: QUORATE_QUORUM_LISTEN_ON_ALL_IPS, value: "true" }
         - { name: QUORATE_SSL_QUORUM, value: "true" }
-        - { name: QUORATE_SSL_QUORUM_KEY_STORE_LOCATION, value: /tls/peers/tls-combined.pem }
-        - { name: QUORATE_SSL_QUORUM_TRUST_STORE_LOCATION, value: /tls/peers/ca.crt }
         {{- if $clientTls }}
         - { name: QUORATE_SECURE_CLIENT_PORT, value: "2281" }
-        - { name: QUORATE_SECURE_CLIENT_PORT_ADDRESS, value: 0.0.0.0 }
-        - { name: QUORATE_SSL_KEY_STORE_LOCATION, value: /tls/clients/tls-combined.pem }
-        - { name: QUORATE_SSL_TRUST_STORE_LOCATION, value: /tls/clients/ca.crt }
         {{- end }}
         - { name: QUORATE_CLIENT_PORT, value: {{ include "quorate.hasPlainPort" . | empty | ternary "0" "2181" | quote }} }
         # This port has only probes and metrics: no znodes, clients or settings.
         - { name: QUORATE_METRICS_PROVIDER_CLASS_NAME, value: org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider }
         - { name: QUORATE_METRICS_PROVIDER_HTTP_PORT, value: "8080" }
-        - { name: QUORATE_METRICS_PROVIDER_HTTP_HOST, value: 0.0.0.0 }
-        - { name: QUORATE_LOG_FORMAT, value: json }
+        {{- $fixed := list "dataDir" "autopilot" "dynamicConfigFile" "founders" "quorumListenOnAllIPs" "sslQuorum" }}
+        {{- range concat $fixed (list "metricsProvider.className" "metricsProvider.httpPort") }}
+          {{- if include "quorate.setting" (list $ (. | lower | replace "." "")) }}
+            {{- fail (printf "The chart depends on its own value of %s. Remove that key from config." .) }}
+          {{- end }}
+        {{- end }}
+        {{- /* These are only defaults. The server would refuse one beside another value from config. */}}
+        {{- $defaults := dict "LOG_FORMAT" "json" "METRICS_PROVIDER_HTTP_HOST" "0.0.0.0" }}
+        {{- $_ := set $defaults "SSL_QUORUM_KEY_STORE_LOCATION" "/tls/peers/tls-combined.pem" }}
+        {{- $_ = set $defaults "SSL_QUORUM_TRUST_STORE_LOCATION" "/tls/peers/ca.crt" }}
+        {{- if $clientTls }}
+          {{- $_ = set $defaults "SECURE_CLIENT_PORT_ADDRESS" "0.0.0.0" }}
+          {{- $_ = set $defaults "SSL_KEY_STORE_LOCATION" "/tls/clients/tls-combined.pem" }}
+          {{- $_ = set $defaults "SSL_TRUST_STORE_LOCATION" "/tls/clients/ca.crt" }}
+        {{- end }}
+        {{- range $key, $value := $defaults }}
+        {{- if not (include "quorate.setting" (list $ ($key | lower | replace "_" ""))) }}
+        - { name: QUORATE_{{ $key }}, value: {{ $value }} }
+        {{- end }}
+        {{- end }}
         {{- range $key, $value := .Values.config }}
         {{- /* Helm reads all numbers as floats, and would print a million as 1e+06. */}}
         {{- $text := kindIs "float64" $value | ternary (int64 $value) $value }}
