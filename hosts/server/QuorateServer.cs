@@ -120,6 +120,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
             IsListedDigest = digests is null ? null : id => digests.Current.Contains(id),
             Requests = new(options.Limits.ClientBytes),
             Logins = ClientServices.CreateLogins(settings, options.Limits),
+            LargeReceiveBuffers = ClientServices.CreateLargeReceiveBuffers(options.Limits),
             ReservedDescriptors = options.Limits.ReservedDescriptors,
         };
         _listeners = new(options, _links is null ? null : _links.Listen, Listener(services, tls), log);

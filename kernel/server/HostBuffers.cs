@@ -41,7 +41,7 @@ internal readonly record struct HostBuffers(long Replies, long PartialRequests, 
         Math.Max((room - Replies - Other) / RequestWeight, Floor(limits, divisor: 32));
 
     /// <summary>Returns the limit of what the system holds in sockets, beside these buffers of the process.</summary>
-    /// <remarks>The floor is high: that memory lies outside of the heap, and each held client may fill its socket.</remarks>
+    /// <remarks>The floor is high: that memory lies outside of the heap.</remarks>
     public long SocketsMax(Limits limits, long room) => Math.Max(room - Total, Floor(limits, divisor: 2));
 
     /// <summary>Returns whether so little of the room is free that clients which make no progress must give their part back.</summary>

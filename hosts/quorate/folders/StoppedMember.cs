@@ -27,7 +27,7 @@ internal static class StoppedMember
         if (DataFolder.HolderOf(folder) is { } holder)
             throw new StartRefusedException($"{folder} is now in use by {holder}. Run the command again.");
         if (inspection.Refusal is { } refusal)
-            throw new StartRefusedException($"{folder} is damaged, so a backup of it would be, too: {refusal}");
+            throw new StartRefusedException($"No server could start on {folder}, so it cannot be backed up: {refusal}");
         if (logs is null && LacksJournal(inspection, found))
             throw new StartRefusedException($"{folder} is not complete: {NoJournal}");
         if (files.JournalElsewhere is { } problem)

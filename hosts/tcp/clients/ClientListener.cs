@@ -58,8 +58,10 @@ internal sealed class ClientListener(
         {
             socket.SendBufferSize = SendBufferBytes;         // inherited by accepted sockets
             socket.ReceiveBufferSize = ReceiveBufferBytes;
-            if (OperatingSystem.IsLinux())
-                SystemBuffers.LimitUnsent(socket);
+            if (!OperatingSystem.IsLinux())
+                continue;
+            SystemBuffers.LimitUnsent(socket);
+            SystemBuffers.LimitUnread(socket);
         }
         return sockets;
     }
@@ -79,6 +81,8 @@ internal sealed class ClientListener(
             Refuse(socket, remote, limit);
             return;
         }
+        if (OperatingSystem.IsLinux())
+            SystemBuffers.KeepReceiveBufferSmall(socket);
         HostMeters.Connections.Add(1);
         _ = Serve(new(services.Gate, socket, remote.Address, SilenceMax), remote);
     }

@@ -38,7 +38,6 @@ internal sealed class ClientSocket : ScheduledConnection
 
     private static readonly byte[] TlsHandshake = [0x16, 0x03];
 
-    private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(2);
 
     private readonly object _gate = new();
     private readonly Transport _transport;
@@ -49,6 +48,8 @@ internal sealed class ClientSocket : ScheduledConnection
     private RequestBudget _budget;   // that of logins, until the kernel has confirmed the login
     private RequestBudget.Share? _largeRequest;
     private volatile bool _hasLoggedIn;
+    private bool _hasLargeReceiveBuffer;
+    private bool _hasAskedWord;
     private PauseReasons _held;
     private int _queuedBytes;
     private TaskCompletionSource? _release;
@@ -99,6 +100,9 @@ internal sealed class ClientSocket : ScheduledConnection
 
     /// <summary>Called once, when the connection is released.</summary>
     public Action? Ended { get; set; }
+
+    /// <summary>How long the last replies wait for their reader. The reader of a four-letter word may be a person with a pager.</summary>
+    private TimeSpan CloseTimeout => TimeSpan.FromSeconds(_hasAskedWord && !_stops ? 20 : 2);
 
     private bool MustLogIn => _budget == _services.Logins;
 
@@ -220,14 +224,18 @@ internal sealed class ClientSocket : ScheduledConnection
                 if (Volatile.Read(ref _release) is { } release)
                     await release.Task;
                 var needsLargeBuffer = held == buffer.Length && held >= ReceiveBuffers.UsualBytes;
-                if (needsLargeBuffer && MustLogIn && !isLoginChecked)
+                var sendsMuch = needsLargeBuffer || ReadsAhead;
+                if (sendsMuch && MustLogIn && !isLoginChecked)
                 {
                     if (!await CheckLogin())
                         return "";
-                    if (MustLogIn && !_hungUp && BinaryPrimitives.ReadInt32BigEndian(buffer) > LoginFrameBytesMax)
-                        return "a request before authentication that is longer than any login";
                     isLoginChecked = true;
                 }
+                var exceedsLogin = needsLargeBuffer && BinaryPrimitives.ReadInt32BigEndian(buffer) > LoginFrameBytesMax;
+                if (exceedsLogin && MustLogIn && !_hungUp)
+                    return "a request before authentication that is longer than any login";
+                if (sendsMuch && !MustLogIn)
+                    TryGrowReceiveBuffer();
                 if (held == buffer.Length)
                     buffer = ReceiveBuffers.Double(buffer, ofClient: true);
                 if (!_hungUp)   // an evicted connection must not take its memory again
@@ -251,6 +259,7 @@ internal sealed class ClientSocket : ScheduledConnection
                     held -= whole;
                     isLoginChecked = false;
                     var isWord = kind == FrameKind.FourLetterWord;
+                    _hasAskedWord |= isWord;
                     if (!isWord)
                         Applicant?.Asked();
                     var length = whole;
@@ -293,6 +302,15 @@ internal sealed class ClientSocket : ScheduledConnection
             _budget = _services.Requests;
         }
         return true;
+    }
+
+    /// <summary>Grows the socket's receive buffer for good, if there is room. A buffer that shrinks would drop packets.</summary>
+    private void TryGrowReceiveBuffer()
+    {
+        if (_hasLargeReceiveBuffer || SystemBuffers is null || !_services.LargeReceiveBuffers.Wait(0))
+            return;
+        _hasLargeReceiveBuffer = true;
+        SystemBuffers.GrowReceiveBuffer();
     }
 
     /// <summary>Counts the size of the current buffer if it has grown for a large request.</summary>
@@ -383,6 +401,8 @@ internal sealed class ClientSocket : ScheduledConnection
             return;
         SystemBuffers?.DropUnsentAfter(CloseTimeout);
         _transport.Dispose();
+        if (_hasLargeReceiveBuffer)
+            _services.LargeReceiveBuffers.Release();
         Ended?.Invoke();
     }
 

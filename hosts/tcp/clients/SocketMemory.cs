@@ -86,13 +86,15 @@ internal sealed class SocketMemory(long unmeasuredBytesMax)
         }
     }
 
-    /// <summary>Evicts the clients whose sockets hold the most, until the others are within a limit.</summary>
+    /// <summary>Evicts the clients whose sockets hold the most replies, until the replies are within their part of a limit.</summary>
+    /// <remarks>No client is evicted for its unread requests: the server has paused it, and the size of its buffer bounds them.</remarks>
     public void MakeRoom(long limit)
     {
-        if (SendBytes + ReceiveBytes <= limit)
+        var sendBytesMax = Math.Max(limit - ReceiveBytes, limit / 2);
+        if (SendBytes <= sendBytesMax)
             return;
-        foreach (var client in _watched.OrderByDescending(static it => it.SystemBuffers!.SendBytes + it.SystemBuffers.ReceiveBytes))
-            if (SendBytes + ReceiveBytes > limit)
+        foreach (var client in _watched.OrderByDescending(static it => it.SystemBuffers!.SendBytes))
+            if (SendBytes > sendBytesMax)
                 Evict(client);
     }
 

@@ -7,8 +7,14 @@ internal sealed partial class SystemBuffers(Socket socket)
     /// <summary>The bytes that may wait for the peer's window. Bytes in flight do not count, so a far client keeps its speed.</summary>
     private const int UnsentBytesMax = 32 << 10;
 
-    private const int SocketLevel = 1, Linger = 13, MemoryInfo = 55;
-    private const int TcpLevel = 6, UserTimeout = 18, NotSentLowWater = 25;
+    /// <summary>The memory of a receive buffer at first. It holds the largest TLS record.</summary>
+    public const int SmallReceiveBytes = 16 << 10;
+
+    /// <summary>The memory of a receive buffer that has grown.</summary>
+    public const int LargeReceiveBytes = 256 << 10;
+
+    private const int SocketLevel = 1, ReceiveBuffer = 8, Linger = 13, MemoryInfo = 55, BufferLock = 72, OnlySendBuffer = 1;
+    private const int TcpLevel = 6, WindowClamp = 10, UserTimeout = 18, NotSentLowWater = 25;
 
     /// <summary>The places of SK_MEMINFO_RMEM_ALLOC and SK_MEMINFO_WMEM_QUEUED in the answer to <see cref="MemoryInfo"/>.</summary>
     private const int ReceivedAt = 0, QueuedAt = 5;
@@ -30,6 +36,23 @@ internal sealed partial class SystemBuffers(Socket socket)
 
     /// <summary>Leaves the replies of a slow client to the process, which shares equal ones. Accepted sockets inherit this.</summary>
     public static void LimitUnsent(Socket listener) => Set(listener, TcpLevel, NotSentLowWater, [UnsentBytesMax]);
+
+    /// <summary>Gives the sockets of a listener a small receive buffer, since they take bytes even before they are accepted.</summary>
+    public static void LimitUnread(Socket listener)
+    {
+        KeepReceiveBufferSmall(listener);
+        Set(listener, SocketLevel, BufferLock, [OnlySendBuffer]);   // otherwise the handshake would allow no window above 64 KiB
+    }
+
+    /// <summary>Keeps the system from growing the receive buffer of a socket. Linux doubles the size that it is given.</summary>
+    public static void KeepReceiveBufferSmall(Socket socket) => Set(socket, SocketLevel, ReceiveBuffer, [SmallReceiveBytes / 2]);
+
+    /// <summary>Lets the peer send more at once.</summary>
+    public void GrowReceiveBuffer()
+    {
+        Set(socket, SocketLevel, ReceiveBuffer, [LargeReceiveBytes / 2]);
+        Set(socket, TcpLevel, WindowClamp, [LargeReceiveBytes]);
+    }
 
     /// <summary>Limits how long the system keeps bytes that the peer does not take. They would outlast the socket by minutes.</summary>
     public void DropUnsentAfter(TimeSpan timeout) => Set(socket, TcpLevel, UserTimeout, [(int)timeout.TotalMilliseconds]);

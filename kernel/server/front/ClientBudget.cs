@@ -12,7 +12,8 @@ internal readonly record struct ClientMemoryUsage(long Used, long Lasting, long 
 /// <remarks>
 /// Connections and watches last, so they are admitted or refused here. Requests and replies pass, and share whatever these leave.
 /// </remarks>
-internal sealed class ClientBudget(Settings settings, Limits limits, Connections connections, WatchTable watches, ReplyCache cache)
+internal sealed class ClientBudget(
+    Settings settings, Limits limits, Connections connections, Authentication authentication, WatchTable watches, ReplyCache cache)
 {
     public const string Key = "quorate.maxClientBytes";
 
@@ -147,9 +148,7 @@ internal sealed class ClientBudget(Settings settings, Limits limits, Connections
                 continue;
             if (_closed.ContainsKey(asking.Session))
                 return false;   // otherwise sessions would close each other for ever
-            var wanted = watches.BytesOf(asking.Slot) + bytes;
-            var displacesAbove = wanted <= FewWatchesBytes ? FewWatchesBytes : DisplacementFactor * wanted;
-            if (FindLargestHolder(displacesAbove) is not { } largest)
+            if (FindLargestHolder(above: DisplacesAbove(asking, bytes)) is not { } largest)
                 return false;
             RememberClosed(largest.Session, needed: 0);
             connections.Refuse(largest, $"the memory for clients is full, and it has the most watches ({Key})", effects);
@@ -157,6 +156,16 @@ internal sealed class ClientBudget(Settings settings, Limits limits, Connections
         while (watches.CanShrink && !Fits(Claim.Overhead, bytes + watches.FreeBytes))
             watches.Shrink();
         return true;
+    }
+
+    /// <summary>Returns the bytes of watches above which another connection is closed to make room for this one.</summary>
+    private long DisplacesAbove(Connection asking, long bytes)
+    {
+        // A session comes before its login. It may be a stranger's, so it displaces a leak, but no ordinary cache.
+        if (!authentication.IsAdmitted(asking))
+            return limits.ClientBytes / 64;
+        var wanted = watches.BytesOf(asking.Slot) + bytes;
+        return wanted <= FewWatchesBytes ? FewWatchesBytes : DisplacementFactor * wanted;
     }
 
     /// <summary>Finds the connection with the most watches; null if none has more than so many bytes of them.</summary>

@@ -36,8 +36,8 @@ internal sealed class Front
         _watchTable = new(random.Next());
         _connections = new(settings, limits, _watchTable, Statistics, trace);
         Replies = new(machine.Tree, limits);
-        Budget = new(settings, limits, _connections, _watchTable, Replies);
         _authentication = new(settings, limits, _connections, Statistics, audit);
+        Budget = new(settings, limits, _connections, _authentication, _watchTable, Replies);
         TouchReports = new(incarnation);
         _touches = new(replication, machine, Expiry, TouchReports);
         _throttle = new(settings, limits, _connections, _touches);

@@ -12,7 +12,7 @@ namespace Quorate.Tests.Hosts;
 /// </summary>
 public sealed class ClientMemoryTests : IDisposable
 {
-    private const int GetData = 4, Ping = 11, AddWatch = 106;
+    private const int GetData = 4, SetData = 5, Ping = 11, AddWatch = 106;
     private const int Recursive = 1;
     private const int Clients = 8, Herd = 56;
     private const int Length = 1_000_000;
@@ -111,19 +111,45 @@ public sealed class ClientMemoryTests : IDisposable
         await GoesOn(other);
     }
 
-    /// <summary>The server stops reading from these clients. Their send buffers alone stay far below the limit.</summary>
+    /// <summary>The server stops reading from these clients. It has room for the large receive buffers of a few of them.</summary>
     [Fact]
-    public async Task Requests_that_lie_in_sockets_count()
+    public async Task Requests_that_lie_in_sockets_are_bounded()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "only Linux tells what a socket holds");
-        await using var server = await Start(8 << 20, patience: TimeSpan.FromMinutes(10), frameBytes: 64 << 10);
+        const int Budget = 8 << 20;
+        await using var server = await Start(Budget, patience: TimeSpan.FromMinutes(10), frameBytes: 64 << 10);
         using var other = await Other(server);
         var read = new JuteBytes().Int(1).Int(GetData).Text("/kept").Bool(false).ToFrame();
         var reads = Enumerable.Repeat(read, 50_000).SelectMany(static frame => frame).ToArray();
         for (var i = 0; i < Herd; i++)
             _ = Send(await Greedy(server), reads);
-        await _log.Has(SocketsAreFull, Cancel);
+        var unread = 0L;
+        for (var before = -1L; unread == 0 || unread != before; await Task.Delay(200, Cancel))
+            (before, unread) = (unread, UnreadBytes(server.Port));
+        Assert.InRange(unread, 1, Budget / 2 + Herd * 2 * SystemBuffers.SmallReceiveBytes);
+        Assert.DoesNotContain(_log.All, static line => line.Contains(SocketsAreFull, StringComparison.Ordinal));
         await GoesOn(other);
+
+        // The second column has the local address, and the fifth has the bytes in the queues for sending and for receiving.
+        static long UnreadBytes(int port) => File.ReadLines("/proc/net/tcp")
+            .Select(static line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+            .Where(columns => columns[1].EndsWith($":{port:X4}", StringComparison.Ordinal))
+            .Sum(static columns => Convert.ToInt64(columns[4].Split(':')[1], 16));
+    }
+
+    [Fact]
+    public async Task Writers_that_the_server_pauses_keep_their_connections()
+    {
+        const int Writes = 200, ReplyBytes = 4 + 16 + 68;
+        await using var server = await Start(8 << 20, patience: TimeSpan.FromMinutes(10), frameBytes: 64 << 10);
+        using var other = await Other(server);
+        var write = new JuteBytes().Int(1).Int(SetData).Text("/kept").Buffer(new byte[2000]).Int(-1).ToFrame();
+        var writes = Enumerable.Repeat(write, Writes).SelectMany(static frame => frame).ToArray();
+        var writers = new List<Socket>();
+        for (var i = 0; i < Herd; i++)
+            writers.Add(await Greedy(server));
+        await Task.WhenAll(writers.SelectMany(writer =>
+            (Task[])[Send(writer, writes), QuorateServerTests.Exactly(writer, new byte[Writes * ReplyBytes])]));
     }
 
     private async Task<RunningServer> Start(long budget, TimeSpan? patience = null, int? frameBytes = null) => await RunningServer.Start(

@@ -88,6 +88,21 @@ public class ClientBudgetTests
         largest.Client.Reattach().Exists("/d", watch: true).SendAll().Expect("granted", "exists NoNode");
     }
 
+    /// <summary>A 64th of the budget is the room of eight of these watches.</summary>
+    [Theory]
+    [InlineData(6, false), InlineData(300, true)]
+    public void Sessions_that_have_not_logged_in_displace_only_a_leak(int watches, bool isDisplaced)
+    {
+        var world = World.Serving(new() { RequiredSchemes = ["digest"] }, Small);
+        var holder = new Watcher(world, 0);
+        holder.Client.Auth("digest", "bob:pw").SendAll().Take();
+        holder.Grow(watches);
+        Assert.Equal(watches, holder.Paths.Count);
+        for (var i = 0; i < 500; i++)
+            world.Open().Handshake(0, new byte[16], 8000).SendAll();
+        Assert.Equal(isDisplaced, holder.Client.IsGone);
+    }
+
     [Fact]
     public void Among_connections_with_few_watches_a_new_session_is_refused_and_nobody_is_closed()
     {
