@@ -233,7 +233,7 @@ internal sealed class ClientSocket : ScheduledConnection
                 }
                 var exceedsLogin = needsLargeBuffer && BinaryPrimitives.ReadInt32BigEndian(buffer) > LoginFrameBytesMax;
                 if (exceedsLogin && MustLogIn && !_hungUp)
-                    return "a request before authentication that is longer than any login";
+                    _ = DiscardAndClose("a request before authentication that is longer than any login");
                 if (sendsMuch && !MustLogIn)
                     TryGrowReceiveBuffer();
                 if (held == buffer.Length)
@@ -404,6 +404,15 @@ internal sealed class ClientSocket : ScheduledConnection
         if (_hasLargeReceiveBuffer)
             _services.LargeReceiveBuffers.Release();
         Ended?.Invoke();
+    }
+
+    /// <summary>Discards what the client still sends, and then closes. A reset at once could hide the earlier replies.</summary>
+    private async Task DiscardAndClose(string fault)
+    {
+        _hungUp = true;
+        HostLog.ClientRefused(_services.Log, Remote, fault);
+        await Task.Delay(CloseTimeout);
+        Abort();
     }
 
     private async Task EvictLater()
