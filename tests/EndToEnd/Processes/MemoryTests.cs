@@ -48,7 +48,7 @@ public sealed class MemoryTests
     }
 
     [Fact(Timeout = 600_000)]
-    public async Task Watches_on_long_paths_end_their_connection_and_not_the_server()
+    public async Task Watches_on_long_paths_are_refused_and_do_not_end_the_server()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = new LimitedProcess(Settings, heap: Memory);
@@ -58,17 +58,17 @@ public sealed class MemoryTests
         for (var round = 0; round < 3; round++)
         {
             using var client = await RawClient.Connect(server.Port, Timeout, cancel);
-            await Assert.ThrowsAsync<IOException>(async () =>
+            var error = 0;
+            for (var i = 0; i < 273 && error == 0; i++)
             {
-                for (var i = 0; i < 273; i++)
-                {
-                    await client.Call(AddWatch, new JuteBytes().Text(Path(round, i) + new string('x', Megabyte)).Int(0), cancel);
-                    await other.Exists("/a", cancel);   // on a slow machine, its session would expire meanwhile
-                }
-            });
-            Assert.Equal(0, (await other.Exists("/a", cancel)).Error);
+                var watch = new JuteBytes().Text(Path(round, i) + new string('x', Megabyte)).Int(0);
+                error = (await client.Call(AddWatch, watch, cancel)).Error;
+                await other.Exists("/a", cancel);   // on a slow machine, its session would expire meanwhile
+            }
+            Assert.Equal((int)ErrorCode.SystemError, error);
+            Assert.Equal(0, (await other.Watch("/a", cancel)).Error);
         }
-        Assert.True(await server.Prints("and it has the most", TimeSpan.FromSeconds(30), cancel), server.Output);
+        Assert.True(await server.Prints("exceeds quorate.maxClientBytes", TimeSpan.FromSeconds(30), cancel), server.Output);
     }
 
     [Theory(Timeout = 600_000)]
