@@ -30,9 +30,17 @@ internal sealed record Package(string? ImageDataDir, string[] TemporaryFolders)
     }
 
     /// <summary>Returns the zoo.cfg that is mounted into the image; null if there is none.</summary>
-    /// <remarks>Docker mounts a folder if the file is missing on the host. That counts too, so that reading it stops the start.</remarks>
-    public static string? FindConfigFile(IDictionary variables) =>
-        variables[ImageConfigFileVariable] is string path && Path.Exists(path) ? path : null;
+    /// <remarks>
+    /// Docker mounts a folder if the file is missing on the host, and a folder that this user may not enter can hide the file. Both count,
+    /// so that reading the file stops the start.
+    /// </remarks>
+    public static string? FindConfigFile(IDictionary variables)
+    {
+        if (variables[ImageConfigFileVariable] is not string path)
+            return null;
+        var mayExist = Path.Exists(path) || FolderAccess.FindUnreachable(path) is not null;
+        return mayExist ? path : null;
+    }
 
     /// <summary>Checks that the data in a folder outlive the container or the service. Returns a warning if that is in doubt.</summary>
     /// <exception cref="StartRefusedException">The folder is a temporary one.</exception>

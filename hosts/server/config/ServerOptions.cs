@@ -21,8 +21,8 @@ public sealed record ServerOptions
     /// <summary>The zoo.cfg from which the options were read, for error messages; null if there was none.</summary>
     internal string? ConfigFile { get; init; }
 
-    /// <summary>The volume of the image, if <see cref="DataDir"/> is the default folder in it; otherwise null.</summary>
-    internal string? ImageVolume { get; init; }
+    /// <summary>The default of <see cref="DataDir"/> in the volume of the image; null outside of the image.</summary>
+    internal string? ImageDataDir { get; init; }
 
     /// <summary>Reads the configuration as a restart would; null if that is impossible. It may block, and throw as a start does.</summary>
     internal Func<ServerOptions>? ReadAgain { get; init; }

@@ -86,7 +86,7 @@ internal sealed class ServerOptionsBuilder
             DataDir = dataDir,
             DataLogDir = DataLogDir,
             ConfigFile = File,
-            ImageVolume = dataDir == Package.ImageDataDir ? Path.GetDirectoryName(dataDir) : null,
+            ImageDataDir = Package.ImageDataDir,
             Clients = clients is not null && ClientPortAddress is { } only && !ListenAddress.IsAny(only)
                 ? clients with { Restriction = only } : clients,
             SecureClients = secure,
@@ -243,16 +243,18 @@ internal sealed class ServerOptionsBuilder
         // Otherwise a later source could not close a port to which an earlier one has given an address.
         if (ClientPort == 0)
             return null;
-        var port = ClientPort ?? (File is null && Ensemble.Own is null ? 2181 : 0);
-        // Nobody can reach the loopback address of a container.
-        var defaultHost = Package.IsImage && port != 0 ? "0.0.0.0" : null;
-        return Address(port, ClientPortAddress ?? defaultHost, "clientPort");
+        // The default port of the image is public, so it would be a way around TLS.
+        var isImageWithTls = Package.IsImage && SecureClientPort > 0;
+        var hasDefaultPort = File is null && Ensemble.Own is null && !isImageWithTls;
+        return Address(ClientPort ?? (hasDefaultPort ? 2181 : 0), ClientPortAddress, "clientPort");
     }
 
     private ListenAddress? Address(int port, string? host, string key)
     {
         if (port == 0)
             return host is null ? null : throw Refused($"{key}Address is set, but {key} is not: set the port, as in {key}=2181");
+        if (host is null && Package.IsImage)   // nobody can reach the loopback address of a container
+            return new("0.0.0.0", port, key);
         if (host is null && File is not null)
             NoteEveryAddress(key, port);
         if (host is null && File is null)

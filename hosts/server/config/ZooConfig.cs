@@ -137,8 +137,7 @@ public sealed class ZooConfig
             if (!last.TryGetValue(option.Setting.Key, out var own) || JvmOptions.Overrules(option.Setting, own))
                 CheckJvmOption(option);
         if (_variables is not null)
-            foreach (var name in ImageVariables(_variables))
-                CheckImageVariable(name, _variables[name] as string ?? "");
+            CheckUnreadVariables(_variables);
         if (!_values.Exists(IsServerLine) && last.Values.FirstOrDefault(NeedsEnsemble) is { } ofEnsemble)
             throw ofEnsemble.Refused("without server lines this server would serve alone. Add the lines of all members, or remove the key");
 
@@ -297,6 +296,19 @@ public sealed class ZooConfig
     internal static string[] ImageVariables(IDictionary variables) =>
         [.. variables.Keys.OfType<string>().Where(static name => name.Split('_') is ["ZOO" or "ZOOKEEPER", _, ..])];
 
+    /// <summary>Checks the variables of ZooKeeper's images, and those that users take for keys.</summary>
+    private void CheckUnreadVariables(IDictionary variables)
+    {
+        foreach (var name in ImageVariables(variables))
+            CheckImageVariable(name, variables[name] as string ?? "");
+        if (variables["QUORATE_SERVERS"] is string servers)
+            RefuseLargerEnsemble("QUORATE_SERVERS", servers);
+        foreach (var name in (string[])["QUORATE_CONFIG", "QUORATE_CONFIG_FILE"])
+            if (_builder.File is null && variables[name] is string { Length: > 0 } file)
+                throw new StartRefusedException($"{name} has no effect, so the server would run without {file}. "
+                    + "Name the file as an argument, as in: quorate serve zoo.cfg");
+    }
+
     private void CheckImageVariable(string name, string text)
     {
         if (name is "ZOO_SERVERS" or "ZOOKEEPER_SERVERS")
@@ -310,7 +322,7 @@ public sealed class ZooConfig
         _builder.Note(LogLevel.Information, $"environment variable {name} is ignored: {ImagesUnread}.{substitute}");
     }
 
-    /// <summary>Refuses a variable of an image that lists more servers than the configuration has.</summary>
+    /// <summary>Refuses a variable that lists more servers than the configuration has.</summary>
     private void RefuseLargerEnsemble(string name, string servers)
     {
         // A semicolon also separates a server from its address for clients, which does not count.
@@ -319,7 +331,7 @@ public sealed class ZooConfig
         if (listed <= configured)
             return;
         var how = configured == 1 ? "alone" : "in another";
-        throw new StartRefusedException($"{name} names an ensemble, but this server would serve {how}: {ImagesUnread}. "
+        throw new StartRefusedException($"{name} names an ensemble, but this server would serve {how}: the variable has no effect. "
             + "Set a line for each member, as in QUORATE_SERVER_1=host1:2888:3888;2181. "
             + "If the variable is not meant for this server, remove it.");
     }
@@ -332,6 +344,7 @@ public sealed class ZooConfig
         return name switch
         {
             "ZOO_CFG_EXTRA" => text,
+            "ZOO_DATA_DIR" or "ZOOKEEPER_DATA_DIR" when text is not "" => $"dataDir={text}",
             "ZOO_ENABLE_AUTH" or "ZOOKEEPER_SASL_ENABLED" when isOn => "java.security.auth.login.config=FILE",
             "ZOOKEEPER_AUTH_PROVIDER_SASL" => "java.security.auth.login.config=FILE",
             "ZOO_DATADIR_AUTOCREATE_DISABLE" when text is not "" => JvmOptions.NoAutocreate,

@@ -213,14 +213,16 @@ internal sealed class DataFolder : IDisposable
         var near = Directory.EnumerateDirectories(Path).Except([LogPath, .. DiskFiles.SetAsideFolders(Path, Path)])
             .Append(System.IO.Path.GetFullPath($"{Path}/.."));
         if (!File.Exists($"{Path}/superblock") && near.FirstOrDefault(HasData) is { } other)
-            throw new StartRefusedException($"dataDir={Path} has no superblock, but {other} has one. If the data there are meant for this "
-                + "server, move the files from there into dataDir. If it is to begin without them, move them further away, or choose "
-                + "another dataDir.");
+            throw MisplacedData(Path, other);
 
         // In a shared folder such as /tmp, a stranger could otherwise prevent the start.
         bool HasData(string folder) => File.Exists($"{folder}/superblock")
             && FileStatus.Of($"{folder}/superblock", followsLink: false)?.IsForeign(Path) != true;
     }
+
+    private static StartRefusedException MisplacedData(string dataDir, string other) => new(
+        $"dataDir={dataDir} has no superblock, but {other} has one. If the data there are meant for this server, move the files from there "
+        + "into dataDir. If it is to begin without them, move them further away, or choose another dataDir.");
 
     /// <summary>Refuses a folder with ZooKeeper's data, which must not be served as an empty tree, unless it has a superblock.</summary>
     private void RefuseZooKeeper(string folder, string? config, bool isMember)
@@ -233,14 +235,17 @@ internal sealed class DataFolder : IDisposable
         throw NeedsImport(folder, isMember, ImportArguments(config));
     }
 
-    /// <summary>Refuses to begin with an empty tree if ZooKeeper's data are one level above or below dataDir. Changes nothing.</summary>
-    /// <remarks>That happens when a container keeps its volume and gets another image.</remarks>
+    /// <summary>
+    /// Refuses to begin with an empty tree if ZooKeeper's data are one level above or below dataDir, or any data are beside it in the
+    /// volume of the image. Changes nothing.
+    /// </summary>
+    /// <remarks>That happens when a container keeps its volume, and gets another image or another zoo.cfg.</remarks>
     /// <param name="dataDir">The folder of the superblock and the snapshots.</param>
     /// <param name="dataLogDir">The folder of the journal.</param>
     /// <param name="isMember">Whether the server is a member of an ensemble.</param>
-    /// <param name="volume">The volume of the image. Other images keep ZooKeeper's data in any folder of it.</param>
+    /// <param name="imageDataDir">The default of dataDir in the image; null outside of the image.</param>
     /// <exception cref="StartRefusedException">There are such data, and the folders have none of Quorate.</exception>
-    public static void RefuseZooKeeperNearby(string dataDir, string dataLogDir, bool isMember, string? volume = null)
+    public static void RefuseDataNearby(string dataDir, string dataLogDir, bool isMember, string? imageDataDir = null)
     {
         var data = System.IO.Path.TrimEndingDirectorySeparator(System.IO.Path.GetFullPath(dataDir));
         string[] own = [data, dataLogDir];
@@ -249,12 +254,27 @@ internal sealed class DataFolder : IDisposable
         if (hasOwnData || own.Any(ZooKeeperFiles.HoldData))
             return;
         string?[] above = [System.IO.Path.GetDirectoryName(data), System.IO.Path.GetDirectoryName(Mount.Resolve(data))];
-        var near = above.OfType<string>().Concat(Entries(data)).Concat(volume is null ? [] : Entries(volume));
+        var beside = FoldersBeside(data, imageDataDir);
+        var near = above.OfType<string>().Concat(Entries(data)).Concat(beside);
         if (near.FirstOrDefault(ZooKeeperFiles.HoldData) is { } other)
             throw NeedsImport(other, isMember, $"{Quoted(other)} --to {Quoted(data)} (add --dataLogDir DIR if its logs are elsewhere)");
-
-        static string[] Entries(string folder) => DiskErrors.ReadOr([], () => Directory.GetFileSystemEntries(folder));
+        // A folder such as quorate.old was moved aside on purpose.
+        var former = beside.FirstOrDefault(it => !it.StartsWith(data, StringComparison.Ordinal) && File.Exists($"{it}/superblock"));
+        if (former is not null)
+            throw MisplacedData(data, former);
     }
+
+    /// <summary>Returns the folders in the volume of the image that may have been the dataDir of this container.</summary>
+    private static string[] FoldersBeside(string dataDir, string? imageDataDir)
+    {
+        var volume = System.IO.Path.GetDirectoryName(dataDir);
+        if (imageDataDir is null || volume is null || volume != System.IO.Path.GetDirectoryName(imageDataDir))
+            return [];
+        // Servers with folders of their own choice may share a volume.
+        return dataDir == imageDataDir ? Entries(volume) : [imageDataDir];
+    }
+
+    private static string[] Entries(string folder) => DiskErrors.ReadOr([], () => Directory.GetFileSystemEntries(folder));
 
     private static StartRefusedException NeedsImport(string folder, bool isMember, string arguments)
     {

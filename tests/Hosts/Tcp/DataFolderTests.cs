@@ -121,8 +121,8 @@ public class DataFolderTests
         folder.Write("volume/version-2/log.1", "");
         DataFolder.Fresh(folder["volume/quorate"], "import", source: folder["volume"]).Dispose();
         folder.Write("volume/quorate/superblock", "");
-        DataFolder.RefuseZooKeeperNearby(folder["volume/quorate"], folder["volume/quorate"], isMember: false);
-        DataFolder.RefuseZooKeeperNearby(folder["sibling"], folder["sibling"], isMember: false);
+        DataFolder.RefuseDataNearby(folder["volume/quorate"], folder["volume/quorate"], isMember: false);
+        DataFolder.RefuseDataNearby(folder["sibling"], folder["sibling"], isMember: false);
     }
 
     [Fact]

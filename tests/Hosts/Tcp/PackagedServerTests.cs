@@ -58,6 +58,26 @@ public sealed class PackagedServerTests : IDisposable
         InImage("secureClientPort=2281\nssl.keyStore.location=/keys\nssl.clientAuth=none").Clients);
 
     [Fact]
+    public void TLS_by_variables_takes_the_place_of_the_plain_port()
+    {
+        string[] tls = ["QUORATE_SECURE_CLIENT_PORT=2281", "QUORATE_SSL_KEY_STORE_LOCATION=/keys", "QUORATE_SSL_CLIENT_AUTH=none"];
+        var options = InImage(null, tls);
+        Assert.Equal((null, "0.0.0.0:2281"), (options.Clients, $"{options.SecureClients}"));
+        Assert.Equal("0.0.0.0:2181", $"{InImage(null, [.. tls, "QUORATE_CLIENT_PORT=2181"]).Clients}");
+    }
+
+    [Theory]
+    [InlineData("ZOO_DATA_DIR=/volume", "dataDir=/volume"), InlineData("ZOOKEEPER_DATA_DIR=/volume", "dataDir=/volume")]
+    [InlineData("QUORATE_CONFIG=/conf/own.cfg", "without /conf/own.cfg")]
+    [InlineData("QUORATE_SERVERS=server.1=a:2888:3888 server.2=b:2888:3888", "would serve alone")]
+    public void A_variable_without_effect_is_refused_unless_a_file_says_the_same(string variable, string words)
+    {
+        Assert.Contains(words, Assert.Throws<StartRefusedException>(() => InImage(null, variable)).Message, StringComparison.Ordinal);
+        var file = "dataDir=/volume\nserver.1=localhost:2888:3888;2181\nserver.2=localhost:2889:3889;2182";
+        Assert.Equal("/volume", InImage(file, variable, "QUORATE_MY_ID=1").DataDir);
+    }
+
+    [Fact]
     public void Two_variables_of_a_key_must_agree()
     {
         Assert.Equal(7, InImage(null, "QUORATE_SNAP_COUNT=7", "QUORATE_snapCount=7").Settings.SnapshotEveryEntries);
@@ -131,8 +151,20 @@ public sealed class PackagedServerTests : IDisposable
         _folder.Write("zookeeper/version-2/snapshot.0", "");
         var read = new ZooConfig().AddEnvironment(Variables([$"{Package.ImageDataDirVariable}={_folder["quorate"]}"])).Build();
         var refusal = await Assert.ThrowsAsync<StartRefusedException>(
-            () => RunningServer.Start(read.DataDir, Cancel, options => options with { ImageVolume = read.ImageVolume }));
+            () => RunningServer.Start(read.DataDir, Cancel, options => options with { ImageDataDir = read.ImageDataDir }));
         Assert.Contains($"quorate import {_folder["zookeeper"]}", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("quorate", "own", true), InlineData("own", "quorate", true), InlineData("own", "quorate/", true)]
+    [InlineData("quorate.old", "quorate", false), InlineData("member-1", "member-2", false)]
+    public void The_image_does_not_begin_empty_beside_its_former_folder(string former, string dataDir, bool isRefused)
+    {
+        Directory.CreateDirectory(_folder[former]);
+        _folder.Write($"{former}/superblock", "");
+        var refusal = Record.Exception(
+            () => DataFolder.RefuseDataNearby(_folder[dataDir], _folder[dataDir], isMember: false, imageDataDir: _folder["quorate"]));
+        Assert.Equal(isRefused, refusal is StartRefusedException);
     }
 
     [Fact]
