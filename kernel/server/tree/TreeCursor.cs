@@ -20,11 +20,15 @@ internal sealed class TreeCursor(Tree tree, ISnapshotSink sink, int number, int 
     /// <summary>The approximate size of a record without path and data, in bytes.</summary>
     private const int RecordBytes = 100;
 
+    private const int PostponedPerChunk = 512;
+
     private readonly int _end = tree.HighWater;
     private readonly int _expectedCount = tree.Count;
     private readonly Digest _expected = tree.Digest;
     private readonly SlotSet _visited = new();
-    private readonly Queue<(Znode Znode, long EphemeralOrdinal)> _postponed = new();
+    // In chunks, because the end of a session can postpone all its ephemerals. One queue would double, and never shrink.
+    private readonly Queue<Queue<(Znode Znode, long EphemeralOrdinal)>> _postponed = new();
+    private Queue<(Znode Znode, long EphemeralOrdinal)> _lastChunk = new();
     private Digest _written;
     private int _count, _position, _lists;
     private long _overflow;   // the bytes written since the sink became full
@@ -63,7 +67,12 @@ internal sealed class TreeCursor(Tree tree, ISnapshotSink sink, int number, int 
     public void WritePostponed(bool evenIfFull)
     {
         while (IsBehind && (evenIfFull || !sink.IsFull))
-            Write(_postponed.Dequeue());
+        {
+            var chunk = _postponed.Peek();
+            Write(chunk.Dequeue());
+            if (chunk.Count == 0)
+                _postponed.Dequeue();
+        }
     }
 
     /// <summary>Marks a slot whose znode did not exist at the start.</summary>
@@ -79,9 +88,19 @@ internal sealed class TreeCursor(Tree tree, ISnapshotSink sink, int number, int 
     private void WriteOrPostpone(in (Znode Znode, long EphemeralOrdinal) state)
     {
         if (sink.IsFull && _overflow >= overflowBytes)
-            _postponed.Enqueue(state);
+            Postpone(state);
         else
             Write(state);
+    }
+
+    private void Postpone(in (Znode Znode, long EphemeralOrdinal) state)
+    {
+        if (_lastChunk.Count is 0 or PostponedPerChunk)
+        {
+            _lastChunk = new();
+            _postponed.Enqueue(_lastChunk);
+        }
+        _lastChunk.Enqueue(state);
     }
 
     private void Write(in (Znode Znode, long EphemeralOrdinal) state)

@@ -68,6 +68,12 @@ public class HeldMemoryTests(ITestOutputHelper output)
     internal void A_small_request_does_not_copy_all_data_into_a_snapshot(PhaseKind fill, PhaseKind change) =>
         new MemoryHistory().Run(new(fill, 60_000), new(change), new(PhaseKind.Restart));
 
+    [Fact]
+    public void A_snapshot_gives_back_the_memory_of_many_postponed_ephemerals() => new MemoryHistory().Run(
+        new(PhaseKind.Acls, 30721), new(PhaseKind.UnreadRequests, 7), new(PhaseKind.Thin, KeptEach: 32769),
+        new(PhaseKind.EphemeralNames, 3), new(PhaseKind.Resize, 10241, KeptEach: 353), new(PhaseKind.EphemeralNames, 13313),
+        new(PhaseKind.ReadBurst), new(PhaseKind.CloseInSnapshot));
+
     [Theory]
     [InlineData(PhaseKind.SyncBurst)]
     [InlineData(PhaseKind.ReadBurst)]
