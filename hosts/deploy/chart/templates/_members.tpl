@@ -99,14 +99,15 @@ spec:
         # This port has only probes and metrics: no znodes, clients or settings.
         - { name: QUORATE_METRICS_PROVIDER_CLASS_NAME, value: org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider }
         - { name: QUORATE_METRICS_PROVIDER_HTTP_PORT, value: "8080" }
+        - { name: QUORATE_METRICS_PROVIDER_HTTP_HOST, value: 0.0.0.0 }
         {{- $fixed := list "dataDir" "autopilot" "dynamicConfigFile" "founders" "quorumListenOnAllIPs" "sslQuorum" }}
-        {{- range concat $fixed (list "metricsProvider.className" "metricsProvider.httpPort") }}
+        {{- range concat $fixed (list "metricsProvider.className" "metricsProvider.httpPort" "metricsProvider.httpHost") }}
           {{- if include "quorate.setting" (list $ (. | lower | replace "." "")) }}
             {{- fail (printf "The chart depends on its own value of %s. Remove that key from config." .) }}
           {{- end }}
         {{- end }}
         {{- /* These are only defaults. The server would refuse one beside another value from config. */}}
-        {{- $defaults := dict "LOG_FORMAT" "json" "METRICS_PROVIDER_HTTP_HOST" "0.0.0.0" }}
+        {{- $defaults := dict "LOG_FORMAT" "json" }}
         {{- $_ := set $defaults "SSL_QUORUM_KEY_STORE_LOCATION" "/tls/peers/tls-combined.pem" }}
         {{- $_ = set $defaults "SSL_QUORUM_TRUST_STORE_LOCATION" "/tls/peers/ca.crt" }}
         {{- if $clientTls }}
