@@ -52,8 +52,13 @@ internal sealed partial class Raft
             if (peer.ProbationEnd <= now.Instant + Probation / 2 && peer.Priority > (best?.Priority ?? settings.Priority))
                 best = peer;
         }
-        if (best is null || now.Instant < best.ProbationEnd || (now.Instant < _moveHoldsUntil && Term <= _moveTerm)
-            || !IsEstablishedLeader || IsTransferring || IsChanging || IsStopping || !TransferTo(best.Id, now))
+        if (best is null || now.Instant < best.ProbationEnd)
+            return;
+        var isHeldByMove = now.Instant < _moveHoldsUntil && Term <= _moveTerm;
+        var isBusy = IsTransferring || IsChanging || IsStopping;
+        if (isHeldByMove || isBusy || !IsEstablishedLeader)
+            return;
+        if (!TransferTo(best.Id, now))
             return;
         (best.HandedOver, best.ProbationEnd) = ((Math.Min(best.HandedOver.Count + 1, DoublingsMax), now.Instant), Instant.Never);
         trace.Note(NoteLevel.Information, 0, $"Member {best.Id} has a higher priority: {best.Priority}, this member {settings.Priority}.");
