@@ -1,5 +1,5 @@
 using Quorate.Kernel;
-using Quorate.Kernel.Ground;
+using Quorate.Kernel.Primitives;
 
 namespace Quorate.Simulation.Costs;
 

@@ -18,9 +18,9 @@ internal sealed class CostServer
 
         public void Reply(ConnectionId to, ReadOnlySpan<byte> frames) => server.Traffic += frames.Length;
 
-        public void HangUp(ConnectionId connection) => server._completions.Enqueue((InputKind.ClientClosed, connection.Value));
+        public void Close(ConnectionId connection) => server._completions.Enqueue((InputKind.ClientClosed, connection.Value));
 
-        public void Throttle(ConnectionId connection, bool hold) { }   // each client has one request at a time
+        public void Throttle(ConnectionId connection, bool isThrottled) { }   // each client has one request at a time
 
         public void Disk(in Effect request, ReadOnlySpan<byte> bytes) =>
             server._completions.Enqueue((InputKind.DiskDone, request.Ticket.Value));

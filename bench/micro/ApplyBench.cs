@@ -1,7 +1,7 @@
 using System.Text;
 using BenchmarkDotNet.Attributes;
 using Quorate.Kernel;
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.StateMachine;
 using Quorate.Kernel.Wire;
 
 namespace Quorate.Bench;
@@ -27,7 +27,7 @@ public class ApplyBench
         var data = new byte[BenchmarkTrees.DataBytes];
         Span<byte> limits = stackalloc byte[ReplicatedLimits.Length];
         ReplicatedLimits.Of(new()).Write(limits);
-        Apply(new() { Kind = CommandKind.Open });
+        Apply(new() { Kind = CommandKind.NoOp });
         Apply(new() { Kind = CommandKind.Limits, Body = limits });
         Span<byte> opening = stackalloc byte[SessionCommand.Length];
         new SessionCommand(Password: 1, TimeoutMilliseconds: 30_000).Write(opening);
@@ -35,7 +35,7 @@ public class ApplyBench
         {
             Kind = CommandKind.CreateSession,
             Origin = new(1),
-            Incarnation = new(Birth: 7, Starts: 1),
+            Incarnation = new(DiskId: 7, Starts: 1),
             Sequence = 1,
             Body = opening,
         }).Session;

@@ -1,6 +1,6 @@
 using BenchmarkDotNet.Attributes;
 using Quorate.Kernel;
-using Quorate.Kernel.Ground;
+using Quorate.Kernel.Primitives;
 using Quorate.Kernel.Storage;
 
 namespace Quorate.Bench;
@@ -12,7 +12,7 @@ public class JournalBench
     private const int BodyBytes = 180;
     private const int BatchEntries = 64, RecoveredEntries = 100_000;
     private const long SegmentBytes = 64 << 20;
-    private const ulong Birth = 77;
+    private const ulong DiskId = 77;
 
     private readonly byte[] _body = new byte[BodyBytes];
     private readonly byte[] _record = new byte[JournalRecord.SizeOf(BodyBytes)];
@@ -23,7 +23,7 @@ public class JournalBench
     private Instant _now = Instant.Origin;
 
     [GlobalSetup(Targets = [nameof(Encode), nameof(AppendAndSubmit)])]
-    public void Open() => _journal = new(SegmentBytes, new(), Birth, JournalStart.Empty);
+    public void Open() => _journal = new(SegmentBytes, new(), DiskId, JournalStart.Empty);
 
     /// <summary>Encodes one record: header, checksums and body.</summary>
     [Benchmark]
@@ -52,9 +52,9 @@ public class JournalBench
     {
         var tickets = new DiskTickets();
         var superblock = new Superblock(tickets, null);
-        superblock.Write(new() { Ensemble = 7, Birth = Birth, Starts = 1 }, _effects);
+        superblock.Write(new() { Ensemble = 7, DiskId = DiskId, Starts = 1 }, _effects);
         Settle((ticket, _) => superblock.Completed(ticket, DiskOutcome.Done, _effects));
-        _journal = new(SegmentBytes, tickets, Birth, JournalStart.Empty);
+        _journal = new(SegmentBytes, tickets, DiskId, JournalStart.Empty);
         while (_last.Index.Value < RecoveredEntries)
         {
             Append(BatchEntries);

@@ -9,7 +9,7 @@ internal sealed class NullWorld
 
     public long Replies { get; private set; }
     public long ReplyBytes { get; private set; }
-    public long HungUp { get; private set; }
+    public long ClosedByServer { get; private set; }
 
     public void Reply(ReadOnlySpan<byte> frames)
     {
@@ -18,7 +18,7 @@ internal sealed class NullWorld
     }
 
     /// <summary>Counts a closed connection. No benchmark expects more than the end of its own sessions.</summary>
-    public void HangUp() => HungUp++;
+    public void Close() => ClosedByServer++;
 
     public void Begin(DiskTicket ticket) => _done.Enqueue(ticket);
 
@@ -34,9 +34,9 @@ internal readonly struct NullPorts(NullWorld world) : IPorts
 
     public void Reply(ConnectionId to, ReadOnlySpan<byte> frames) => world.Reply(frames);
 
-    public void HangUp(ConnectionId connection) => world.HangUp();
+    public void Close(ConnectionId connection) => world.Close();
 
-    public void Throttle(ConnectionId connection, bool hold) => Invariant.Broken("a client of the benchmark was throttled");
+    public void Throttle(ConnectionId connection, bool isThrottled) => Invariant.Broken("a client of the benchmark was throttled");
 
     public void Disk(in Effect request, ReadOnlySpan<byte> bytes) => world.Begin(request.Ticket);
 }

@@ -178,8 +178,8 @@ public sealed partial class ZooClient
                 case ClientEffectKind.Send when _link?.Number == effect.Subject:
                     Send(_link, _effects.Bytes(effect));
                     break;
-                case ClientEffectKind.HangUp when _link?.Number == effect.Subject:
-                    HangUp(_link);
+                case ClientEffectKind.Close when _link?.Number == effect.Subject:
+                    CloseAfterSending(_link);
                     break;
                 case ClientEffectKind.Completed:
                     Complete(effect);
@@ -223,7 +223,7 @@ public sealed partial class ZooClient
         }
     }
 
-    private void HangUp(Link link)
+    private void CloseAfterSending(Link link)
     {
         if (_client.Fault != LinkFault.None)
             RecordFault(link, ClientErrors.Of(_client.Fault));

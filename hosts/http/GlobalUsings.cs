@@ -4,4 +4,4 @@ global using System.Text.Json;
 global using Microsoft.AspNetCore.Http;
 global using Quorate.Hosts.Tcp;
 global using Quorate.Kernel;
-global using Quorate.Kernel.Fronts;
+global using Quorate.Kernel.Frontend;

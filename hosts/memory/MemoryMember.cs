@@ -23,13 +23,13 @@ public sealed class MemoryMember
     {
         public FrameSplitter Splitter = new(frameBytes);
         public byte[] Incomplete = [];
-        public bool IsHungUp;
+        public bool IsClosedByServer;
 
         public MemoryConnection Client => client;
 
         public override bool IsCongested => false;
 
-        public override bool IsClosing => IsHungUp;
+        public override bool IsClosing => IsClosedByServer;
 
         public override bool IsOutputOver => client.IsClosed;
 
@@ -269,19 +269,19 @@ public sealed class MemoryMember
             member._scheduler.Replied(end);
         }
 
-        public void HangUp(ConnectionId connection)
+        public void Close(ConnectionId connection)
         {
             if (!member._connections.TryGetValue(connection.Value, out var end))
                 return;
-            end.IsHungUp = true;
-            member._scheduler.HungUp(end);
+            end.IsClosedByServer = true;
+            member._scheduler.ClosedByServer(end);
             member.Close(end);
         }
 
-        public void Throttle(ConnectionId connection, bool hold)
+        public void Throttle(ConnectionId connection, bool isThrottled)
         {
             if (member._connections.TryGetValue(connection.Value, out var end))
-                member._scheduler.Throttle(end, hold);
+                member._scheduler.Throttle(end, isThrottled);
         }
 
         public void Disk(in Effect request, ReadOnlySpan<byte> bytes) => member.BeginDiskRequest(request, bytes);

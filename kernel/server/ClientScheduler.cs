@@ -6,7 +6,7 @@ namespace Quorate.Kernel;
 public interface IClientPorts
 {
     /// <summary>Passes an input to <see cref="Driver{TPorts}.Deliver"/>.</summary>
-    /// <param name="connection">The connection that the input is about; null for <see cref="InputKind.Backlog"/>.</param>
+    /// <param name="connection">The connection that the input is about; null for <see cref="InputKind.QueuedInputs"/>.</param>
     /// <param name="input">The input.</param>
     void Deliver(ScheduledConnection? connection, in Input input);
 
@@ -40,7 +40,7 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
     private readonly Arena _authPacket = new(initial: 256, kept: 4096);
     private TPorts _ports = ports;
     private ClockReading _now;
-    private Backlog _backlog;
+    private InputPasses _passes;
     private long _queuedBytes;
 
     /// <summary>
@@ -129,8 +129,8 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
         _stalled.Enqueue(connection);
     }
 
-    /// <summary>Handles <see cref="IPorts.HangUp"/>. The end of the connection may be queued already, and waits no longer.</summary>
-    public void HungUp(ScheduledConnection connection) => Schedule(connection);
+    /// <summary>Handles <see cref="IPorts.Close"/>. The end of the connection may be queued already, and waits no longer.</summary>
+    public void ClosedByServer(ScheduledConnection connection) => Schedule(connection);
 
     /// <summary>Handles <see cref="IPorts.Throttle"/>.</summary>
     public void Throttle(ScheduledConnection connection, bool hold)
@@ -164,8 +164,9 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
             frames += isLost ? DropFrames(connection) : TakeTurn(connection);
             Continue(connection);
         }
-        if (_backlog.Count(taken, queued, turns, _scheduled.Count) is var backlog and not BacklogState.Empty)
-            _ports.Deliver(null, new() { Now = _now, Kind = InputKind.Backlog, Subject = (ulong)backlog });
+        var remaining = _passes.Count(taken, queued, turns, _scheduled.Count);
+        if (remaining is not QueuedInputs.Empty)
+            _ports.Deliver(null, new() { Now = _now, Kind = InputKind.QueuedInputs, Subject = (ulong)remaining });
         return frames;
     }
 

@@ -14,7 +14,7 @@ public sealed class Driver<TPorts>(Server server, TPorts ports) where TPorts : s
     private const int BatchBytes = 4 << 20;
 
     /// <summary>The work after which they wait, too. A read can take much work and have a short reply.</summary>
-    private const int BatchWork = BatchBytes * Fronts.ReadWindow.WorkPerByte;
+    private const int BatchWork = BatchBytes * Frontend.ReadWindow.WorkPerByte;
 
     private readonly Effects _effects = new();
     private TPorts _ports = ports;
@@ -52,7 +52,7 @@ public sealed class Driver<TPorts>(Server server, TPorts ports) where TPorts : s
             if (made >= SliceBytes)
                 Perform();
         }
-        while ((server.ReadyReads > 0 || server.HasBacklog) && made < BatchBytes && work < BatchWork);
+        while ((server.ReadyReads > 0 || server.HasBlockedEntries) && made < BatchBytes && work < BatchWork);
         server.EndBatch(_effects);
         Perform();
     }
@@ -71,11 +71,11 @@ public sealed class Driver<TPorts>(Server server, TPorts ports) where TPorts : s
                 case EffectKind.Reply:
                     _ports.Reply(new(effect.Subject), bytes);
                     break;
-                case EffectKind.HangUp:
-                    _ports.HangUp(new(effect.Subject));
+                case EffectKind.Close:
+                    _ports.Close(new(effect.Subject));
                     break;
-                case EffectKind.Hold or EffectKind.Release:
-                    _ports.Throttle(new(effect.Subject), effect.Kind == EffectKind.Hold);
+                case EffectKind.Throttle or EffectKind.Unthrottle:
+                    _ports.Throttle(new(effect.Subject), effect.Kind == EffectKind.Throttle);
                     break;
                 default:
                     _ports.Disk(effect, bytes);

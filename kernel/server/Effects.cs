@@ -8,11 +8,11 @@ public enum EffectKind : byte
     /// <summary>Append bytes to the output of a client connection. They begin and end at frame boundaries.</summary>
     Reply,
     /// <summary>Close a client connection after its output has been written.</summary>
-    HangUp,
+    Close,
     /// <summary>Stop reading from a client connection.</summary>
-    Hold,
-    /// <summary>Resume reading from a held connection.</summary>
-    Release,
+    Throttle,
+    /// <summary>Resume reading from a throttled connection.</summary>
+    Unthrottle,
     /// <summary>Write bytes at a position in a file. Creates the file if necessary, and flushes its folder then.</summary>
     DiskWrite,
     /// <summary>Read bytes at a position in a file.</summary>
@@ -119,11 +119,11 @@ public sealed class Effects
     }
 
     /// <summary>Closes a connection after its output has been written.</summary>
-    internal void HangUp(ConnectionId connection) => Add(EffectKind.HangUp, connection.Value, default);
+    internal void Close(ConnectionId connection) => Add(EffectKind.Close, connection.Value, default);
 
     /// <summary>Stops or resumes reading from a connection.</summary>
-    internal void Throttle(ConnectionId connection, bool hold) =>
-        Add(hold ? EffectKind.Hold : EffectKind.Release, connection.Value, default);
+    internal void Throttle(ConnectionId connection, bool isThrottled) =>
+        Add(isThrottled ? EffectKind.Throttle : EffectKind.Unthrottle, connection.Value, default);
 
     /// <summary>Writes a copy of <paramref name="bytes"/> at an offset of a file.</summary>
     internal void DiskWrite(DiskTicket ticket, DiskFile file, long offset, ReadOnlySpan<byte> bytes) =>

@@ -1,4 +1,4 @@
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.StateMachine;
 using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel;
@@ -62,8 +62,8 @@ internal sealed class MemberReport
     /// <summary>Whether a server with another data folder runs under the member's id. It counts only once a reconfig accepts it.</summary>
     public bool HasOtherDisk { get; internal init; }
 
-    /// <summary>Another member with the same birth id, because both began on copies of one data folder; null for none.</summary>
-    internal ServerId? SharesBirthWith { get; init; }
+    /// <summary>Another member with the same disk id, because both began on copies of one data folder; null for none.</summary>
+    internal ServerId? SharesDiskIdWith { get; init; }
 
     /// <summary>Whether a server of another ensemble, or with a state for a new one, runs under the id of the member.</summary>
     public bool HasOtherEnsemble { get; internal init; }
@@ -97,7 +97,7 @@ internal sealed record MemberState(string Mode, LogIndex Applied, int Connection
     /// <summary>The newest format version that its program supports.</summary>
     public uint NewestFormat { get; internal init; } = FormatVersion.First;
 
-    /// <summary>A hash of the ids and birth ids in its membership.</summary>
+    /// <summary>A hash of the ids and disk ids in its membership.</summary>
     internal ulong MembersHash { get; init; }
 
     /// <summary>The ids of the members with which it has no link.</summary>

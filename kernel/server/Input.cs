@@ -37,8 +37,8 @@ public enum InputKind : byte
     ClientSasl,
     /// <summary>An auth or sasl packet without its password, from <see cref="ClientScheduler{TPorts}"/>. Never a client's bytes.</summary>
     ClientAuth,
-    /// <summary>Inputs wait in the host beyond this batch; <see cref="Input.Subject"/> is a <see cref="BacklogState"/>.</summary>
-    Backlog,
+    /// <summary>Inputs wait in the host beyond this batch; <see cref="Input.Subject"/> is a <see cref="QueuedInputs"/>.</summary>
+    QueuedInputs,
     /// <summary>The host has refused client connections because of a limit; <see cref="Input.Subject"/> is their number.</summary>
     ClientsRefused,
     /// <summary>

@@ -266,7 +266,7 @@ public sealed record Limits
         Demand(WriteWindowFloor >= 1, "WriteWindowFloor must be at least 1");
         Demand(UnflushedBytes >= 0, "UnflushedBytes must not be negative");
         Demand(RequestsPerConnection >= 1, "RequestsPerConnection must be at least 1");
-        Demand(AnswerBytesPerBatch >= 1 && ReadWindowMax >= Fronts.ReadWindow.InitialWindow,
+        Demand(AnswerBytesPerBatch >= 1 && ReadWindowMax >= Frontend.ReadWindow.InitialWindow,
             "AnswerBytesPerBatch must be at least 1, ReadWindowMax at least 2");
         Demand(RequestsOutstanding >= RequestsPerConnection, "RequestsOutstanding must be at least RequestsPerConnection");
         Demand(Connections >= 1 && Sessions >= 1 && Znodes >= 16, "Connections, Sessions and Znodes must be positive");

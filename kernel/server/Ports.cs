@@ -13,10 +13,10 @@ public interface IPorts
     void Reply(ConnectionId to, ReadOnlySpan<byte> frames);
 
     /// <summary>Closes a connection after its output is written. The server still receives <see cref="InputKind.ClientClosed"/>.</summary>
-    void HangUp(ConnectionId connection);
+    void Close(ConnectionId connection);
 
     /// <summary>Stops or resumes reading from a connection.</summary>
-    void Throttle(ConnectionId connection, bool hold);
+    void Throttle(ConnectionId connection, bool isThrottled);
 
     /// <summary>Starts a disk request of any of the six kinds. It completes later with <see cref="InputKind.DiskDone"/>.</summary>
     void Disk(in Effect request, ReadOnlySpan<byte> bytes);

@@ -1,10 +1,10 @@
 using System.Runtime.InteropServices;
 using Quorate.Kernel.Admission;
 using Quorate.Kernel.Consensus;
-using Quorate.Kernel.Fronts;
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.Frontend;
 using Quorate.Kernel.Members;
 using Quorate.Kernel.Scans;
+using Quorate.Kernel.StateMachine;
 using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel;
@@ -25,7 +25,7 @@ public sealed class Server : IReplica
     private readonly ServerContext _context;
     private readonly Raft _raft;
     private readonly HostDeadline _deadline;
-    private readonly OperatorNotes _notes;
+    private readonly OperatorWarnings _notes;
     private readonly ProposalForwarder _forwarder;
     private readonly ReadIndex _readIndex;
     private readonly PendingReconfig _pendingReconfig;
@@ -40,7 +40,7 @@ public sealed class Server : IReplica
     private readonly FollowerCatchUp _catchUp;
     private readonly LogWriter _logWriter;
     private readonly SnapshotInstaller _installer;
-    private readonly LeaderUpkeep _upkeep;
+    private readonly LeaderHousekeeping _housekeeping;
     private readonly DivergenceCheck _divergence;
     private readonly Applier _applier;
     private readonly ApplyStall _applyStall;
@@ -60,7 +60,7 @@ public sealed class Server : IReplica
     private readonly TakeoverAgreement _agreement;
     private readonly ImportReset _importReset;
     private readonly WaitingClients _waitingClients;
-    private BacklogState _backlog;
+    private QueuedInputs _backlog;
     private bool _isStarted, _hasSubmitted;
 
     /// <summary>Creates a server. It starts to read its disk at the first tick.</summary>
@@ -92,9 +92,9 @@ public sealed class Server : IReplica
         _catchUp = new(_context, _checkpointer);
         _logWriter = new(_context, _forwarder);
         _installer = new(_context, _checkpointer, _logWriter, _forwarder, _proposer);
-        _upkeep = new(_context, _proposer);
+        _housekeeping = new(_context, _proposer);
         _divergence = new(_context);
-        _applier = new(_context, _forwarder, _checkpointer, _nonMembers, _divergence, _upkeep, new(_context, _forwarder, _proposer));
+        _applier = new(_context, _forwarder, _checkpointer, _nonMembers, _divergence, _housekeeping, new(_context, _forwarder, _proposer));
         _applyStall = new(_context);
         _diskProbe = new(_context, _applyStall);
         _stalledLeader = new(_context, _applyStall);
@@ -105,7 +105,7 @@ public sealed class Server : IReplica
         _admin = new(_context, _notes, _readIndex, _divergence, survey);
         _reporter = new(_context, _admin, _nonMembers, _bootstrap);
         _upgrade = new(_context, _reporter);
-        _agreement = new(_context, _reconfigurer, _bootstrap, _upkeep);
+        _agreement = new(_context, _reconfigurer, _bootstrap, _housekeeping);
         _importReset = new(_context, _checkpointer, _installer);
         _waitingClients = new(_context);
         Readiness = new(_context);
@@ -115,7 +115,7 @@ public sealed class Server : IReplica
         _diskCompletions = new(_context, _bootstrap, _logWriter, _checkpointer, _catchUp, _installer, _importReset, _applyStall);
         _takeover = new(_context, _applier, _logWriter, _checkpointer);
         _operatorRequests = new(
-            _context, _checkpointer, Backup, _upkeep, _shutdown, _reporter, _upgrade, _proposer, _takeover, survey, _candidates);
+            _context, _checkpointer, Backup, _housekeeping, _shutdown, _reporter, _upgrade, _proposer, _takeover, survey, _candidates);
     }
 
     /// <summary>The state of the server.</summary>
@@ -139,7 +139,7 @@ public sealed class Server : IReplica
     internal int ReadyReads => _context.Front?.ReadyReads ?? 0;
 
     /// <summary>Whether committed entries wait for earlier reads of their sessions (docs/design.md#reads-before-later-writes).</summary>
-    internal bool HasBacklog => _applier.HasBacklog && IsActive;
+    internal bool HasBlockedEntries => _applier.HasBlockedEntries && IsActive;
 
     /// <summary>The members in the log; null while this server belongs to no ensemble. Each change creates a new object.</summary>
     internal MemberList? MemberList => _contacts.MemberList;
@@ -246,7 +246,7 @@ public sealed class Server : IReplica
         if (State is ServerState.Failed)
         {
             if (input.Kind == InputKind.ClientOpened)
-                effects.HangUp(new(input.Subject));
+                effects.Close(new(input.Subject));
             return;
         }
         if (!_isStarted)
@@ -284,18 +284,18 @@ public sealed class Server : IReplica
         {
             case InputKind.Tick:
                 break;
-            case InputKind.Backlog:
-                _backlog = (BacklogState)input.Subject;
+            case InputKind.QueuedInputs:
+                _backlog = (QueuedInputs)input.Subject;
                 break;
             case InputKind.ClientOpened when front is null || State is ServerState.Stopping or ServerState.Stopped:
-                effects.HangUp(connection);
+                effects.Close(connection);
                 break;
             case InputKind.ClientOpened:
                 front.Opened(connection, input.Bytes, _context.Now, effects);
                 break;
             case InputKind.ClientFrame or InputKind.ClientAuth or InputKind.ClientSasl
                 when _context.IsNonMember || WritesAreStopped || HasReleasedState:
-                effects.HangUp(connection);
+                effects.Close(connection);
                 break;
             case InputKind.ClientFrame or InputKind.ClientAuth when State is ServerState.Looking or ServerState.Serving:
                 front!.Frame(connection, input.Bytes, _context.Now, effects, isHashed: input.Kind == InputKind.ClientAuth);
@@ -402,7 +402,7 @@ public sealed class Server : IReplica
         _readIndex.Advance(effects);               // releases pongs, syncs and linearizable reads
         if (Backup.Advance())
             _checkpointer.Request();
-        _upkeep.ProposeDeletes();                  // before clients take the room that applied entries have left
+        _housekeeping.ProposeDeletes();                  // before clients take the room that applied entries have left
         _context.Front.Pump(effects);              // may open the write window
         _proposer.ProposeWaiting(effects);
         _proposer.EndTermIfNecessary();
@@ -425,7 +425,7 @@ public sealed class Server : IReplica
             _hasSubmitted = false;
             _autopilot.Advance(effects);
             _waitingClients.Advance(effects);
-            _upkeep.Advance(_backlog);
+            _housekeeping.Advance(_backlog);
             _context.Front.BeginReadBatch(_context.Now, effects);
         }
         var answered = _context.Front.AnswerReads(bytesMax, workMax, _context.Now, effects);
@@ -452,7 +452,7 @@ public sealed class Server : IReplica
             _logWriter.Submit(effects);
             _checkpointer.Advance(effects);
         }
-        (_hasSubmitted, _backlog) = (true, BacklogState.Empty);
+        (_hasSubmitted, _backlog) = (true, QueuedInputs.Empty);
         _deadline.Publish(FindNextDeadline());
     }
 
@@ -464,11 +464,11 @@ public sealed class Server : IReplica
         var next = State is ServerState.Stopped ? Instant.Never : _context.Front.NextDeadline;
         if (HasReleasedState)
             return next;
-        if (_applier.HasMore || ReadyReads > 0 || HasBacklog || _context.Front.AnyReadWaits || _context.Front.HasUnusedWatches)
+        if (_applier.HasMore || ReadyReads > 0 || HasBlockedEntries || _context.Front.AnyReadWaits || _context.Front.HasUnusedWatches)
             next = now;
         _applier.BeginBatch();
         foreach (var deadline in (ReadOnlySpan<Instant>)[
-            _upkeep.Deadline, _raft.NextDeadline, _bootstrap.HelloAt, _catchUp.Deadline, _leaderless.Deadline, _readIndex.Deadline,
+            _housekeeping.Deadline, _raft.NextDeadline, _bootstrap.HelloAt, _catchUp.Deadline, _leaderless.Deadline, _readIndex.Deadline,
             _forwarder.Deadline, _pendingReconfig.Deadline(now), _checkpointer.Deadline, _logWriter.Deadline, _proposer.Deadline,
             _readIndex.RetryDeadline, _autopilot.Deadline])
             next = Instant.Earlier(next, deadline);

@@ -1,9 +1,9 @@
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Kernel;
 
 /// <summary>The severity of a log message.</summary>
-public enum NoteLevel : byte
+public enum LogSeverity : byte
 {
     /// <summary>Details for debugging.</summary>
     Detail,
@@ -22,7 +22,7 @@ public interface ITrace
     /// <param name="level">The severity.</param>
     /// <param name="subject">The connection concerned; 0 for none.</param>
     /// <param name="text">The message. It names what is affected and, for a problem, the remedy.</param>
-    void Note(NoteLevel level, ulong subject, string text);
+    void Log(LogSeverity level, ulong subject, string text);
 
     /// <summary>Whether <see cref="Applied"/> is called. It costs a digest of the state for each entry.</summary>
     internal bool SeesEntries => false;
@@ -101,7 +101,7 @@ public sealed class NullTrace : ITrace
     private NullTrace() { }
 
     /// <inheritdoc/>
-    public void Note(NoteLevel level, ulong subject, string text) { }
+    public void Log(LogSeverity level, ulong subject, string text) { }
 
     /// <inheritdoc/>
     public void RoleChanged(Role role, Term term, ServerId leader) { }

@@ -46,7 +46,7 @@ internal sealed class ClientDriver(IActorPorts ports, Action<ClientNotification>
     /// <summary>Abandons the session without closing it.</summary>
     public void Abandon()
     {
-        HangUp();
+        Close();
         Client = null;
     }
 
@@ -92,7 +92,7 @@ internal sealed class ClientDriver(IActorPorts ports, Action<ClientNotification>
         Closed();
     }
 
-    private void HangUp()
+    private void Close()
     {
         ports.Close();
         _frames.Clear();
@@ -122,8 +122,8 @@ internal sealed class ClientDriver(IActorPorts ports, Action<ClientNotification>
             case ClientEffectKind.Send:
                 ports.Send(_effects.Bytes(effect));
                 break;
-            case ClientEffectKind.HangUp:
-                HangUp();
+            case ClientEffectKind.Close:
+                Close();
                 break;
             default:
                 _notifications.Enqueue((client, new(

@@ -27,7 +27,7 @@ internal sealed class AutopilotRule(World world) : Checker
     }
 
     private readonly Observed[] _servers = [.. world.Scenario.Ids.Select(static _ => new Observed())];
-    private readonly Dictionary<(ulong Birth, Term Term), LogIndex> _acknowledged = [];
+    private readonly Dictionary<(ulong DiskId, Term Term), LogIndex> _acknowledged = [];
     private readonly Dictionary<ServerId, WallTime> _replacedAt = [];
     private Membership _committed = Membership.Empty;
     private LogIndex _applied;
@@ -45,11 +45,11 @@ internal sealed class AutopilotRule(World world) : Checker
     }
 
     /// <summary>Checks the line that a server with a usable file has found for its start; null if it has found none.</summary>
-    public void Starts(MemberComputer member, ulong birth, EnsembleMember? own)
+    public void Starts(MemberComputer member, ulong diskId, EnsembleMember? own)
     {
         if (own is not null && own.Id != member.Id)
             Report($"Server {member.Id} starts as server {own.Id}.");
-        if (own is null && birth != 0 && _committed.IsVoter(member.Id) && _committed.Includes(member.Id, birth))
+        if (own is null && diskId != 0 && _committed.IsVoter(member.Id) && _committed.Includes(member.Id, diskId))
             Report($"Server {member.Id} cannot start, although it is a voter of {_committed} and has its disk.");
     }
 
@@ -84,10 +84,10 @@ internal sealed class AutopilotRule(World world) : Checker
         var kind = PeerCodec.KindOf(frame);
         if (kind == PeerKind.SurveyQuery)
             Of(member.Id).LastSurvey = (world.Now, member.Server!.Raft.Committed);
-        if (kind is not (PeerKind.AppendAnswer or PeerKind.HeartbeatAnswer) || !PeerCodec.TryRead(frame, out var message))
+        if (kind is not (PeerKind.AppendResponse or PeerKind.HeartbeatResponse) || !PeerCodec.TryRead(frame, out var message))
             return;
-        var key = (message.Sender.Birth, message.Term);
-        var matched = FollowerAnswer.Read(message.Body).Matched;
+        var key = (message.Sender.DiskId, message.Term);
+        var matched = AppendResponse.Read(message.Body).Matched;
         if (matched > _acknowledged.GetValueOrDefault(key))
             _acknowledged[key] = matched;
     }
@@ -128,7 +128,7 @@ internal sealed class AutopilotRule(World world) : Checker
     private static HashSet<ServerId> IdsOf(Membership membership) => [.. membership.Members.Select(static member => member.Id)];
 
     private static List<ServerId> Replaced(Membership before, Membership next) =>
-        [.. from member in before.Members where member.Birth != 0 && next.Find(member.Id)?.Birth == 0 select member.Id];
+        [.. from member in before.Members where member.DiskId != 0 && next.Find(member.Id)?.DiskId == 0 select member.Id];
 
     private static bool IsMajority(Membership membership, Func<Member, bool> counts) =>
         membership.Voters.Count(counts) > membership.Voters.Count / 2;
@@ -156,7 +156,7 @@ internal sealed class AutopilotRule(World world) : Checker
             Report($"{change}, and accepts a server that its host has not reached at its address.");
 
         var keepsRoles = HaveSameRoles(before, next);
-        if (replaced is [var id] && keepsRoles && before.Members.All(member => member.Birth != 0 || IsUnwanted(member)))
+        if (replaced is [var id] && keepsRoles && before.Members.All(member => member.DiskId != 0 || IsUnwanted(member)))
             CheckNewDisk(leader, before.Find(id)!);
         else if (replaced.Count > 0 || keepsRoles)
             Report($"{change}, and replaces a disk beside another change, or changes nothing.");
@@ -164,7 +164,7 @@ internal sealed class AutopilotRule(World world) : Checker
             Report($"{change}, but no majority of both has had a list that asks for it since the last survey.");
 
         bool Works(Member member) =>
-            member.Id == leader.Id || _acknowledged.GetValueOrDefault((member.Birth, leader.Term)) > Of(leader.Id).LastSurvey.Committed;
+            member.Id == leader.Id || _acknowledged.GetValueOrDefault((member.DiskId, leader.Term)) > Of(leader.Id).LastSurvey.Committed;
 
         bool IsUnwanted(Member member) => Lists.Any(list => list.Find(member.Id) is null && IsShared(list, leader, before));
     }
@@ -185,7 +185,7 @@ internal sealed class AutopilotRule(World world) : Checker
     private void CheckNewDisk(MemberComputer leader, Member member)
     {
         var isLinked = Of(leader.Id).Links.TryGetValue(member.Id.Value, out var link);
-        if (!isLinked || link.Sender.Ensemble != 0 || link.Sender.Birth == member.Birth)
+        if (!isLinked || link.Sender.Ensemble != 0 || link.Sender.DiskId == member.DiskId)
             Report($"Member {leader.Id} gives up the disk of member {member.Id}, although it hears no other, empty one there.");
         else if (leader.Clock.Read(world.Now).Instant - link.Since < leader.Settings.NewDiskStableTime)
             Report($"Member {leader.Id} accepts a disk of member {member.Id} that has not been stable for long enough.");

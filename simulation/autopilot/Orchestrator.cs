@@ -7,7 +7,7 @@ namespace Quorate.Simulation;
 /// </remarks>
 internal sealed class Orchestrator
 {
-    private sealed record RemovedDisk(ulong Birth, (DiskFile Name, byte[] Bytes)[] Files);
+    private sealed record RemovedDisk(ulong DiskId, (DiskFile Name, byte[] Bytes)[] Files);
 
     private sealed class Machine(IReadOnlyList<WantedLine> founders)
     {
@@ -20,8 +20,8 @@ internal sealed class Orchestrator
         public EnsembleMember? Own { get; set; }
         public bool IsRefused { get; set; }
 
-        /// <summary>The birth id of its disk; 0 until that belongs to the ensemble.</summary>
-        public ulong Birth { get; set; }
+        /// <summary>The disk id of its disk; 0 until that belongs to the ensemble.</summary>
+        public ulong DiskId { get; set; }
         public RemovedDisk? Removed { get; set; }
     }
 
@@ -46,7 +46,7 @@ internal sealed class Orchestrator
         machine.Own = machine.IsFileUsable ? StartRule.FindOwnLine(LinesOf(machine), id, WantedLine.HostOf(member.Id), ReadFolder) : null;
         machine.IsRefused = machine.Own is null;
         if (machine.IsFileUsable)
-            _world.AutopilotRule?.Starts(member, machine.Birth, machine.Own);
+            _world.AutopilotRule?.Starts(member, machine.DiskId, machine.Own);
         _world.QuorumHealth.Update();
         return !machine.IsRefused;
 
@@ -92,7 +92,7 @@ internal sealed class Orchestrator
         StartIfRefused(member);
     }
 
-    public void InsertNewDisk(MemberComputer member) => Exchange(member, new(Birth: 0, Files: []));
+    public void InsertNewDisk(MemberComputer member) => Exchange(member, new(DiskId: 0, Files: []));
 
     public void InsertOldDisk(MemberComputer member)
     {
@@ -103,7 +103,7 @@ internal sealed class Orchestrator
     public void Stepped(MemberComputer member)
     {
         if (member.Server!.Identity is { Ensemble: not 0 } identity)
-            _machines[member.Node].Birth = identity.Birth;
+            _machines[member.Node].DiskId = identity.DiskId;
     }
 
     /// <summary>Does what hosts and their supervisors do each second.</summary>
@@ -191,8 +191,8 @@ internal sealed class Orchestrator
             return;
         var machine = _machines[member.Node];
         member.ForceDown(CrashMode.Lose);
-        machine.Removed = new(machine.Birth, member.Disk.Flushed());
-        machine.Birth = next.Birth;
+        machine.Removed = new(machine.DiskId, member.Disk.Flushed());
+        machine.DiskId = next.DiskId;
         member.Wipe();
         member.AllowUp();   // the first reason to be down still holds
         member.Disk.Load(next.Files);
@@ -211,11 +211,11 @@ internal sealed class Orchestrator
         bool HasMajority(Membership membership) => membership.SpareVoters(voter => voter.Id != id && HasItsDisk(voter)) >= 0;
     }
 
-    private bool HasItsDisk(Member member) => member.Birth != 0 && member.Birth == _machines[_world.NodeOf(member.Id)].Birth;
+    private bool HasItsDisk(Member member) => member.DiskId != 0 && member.DiskId == _machines[_world.NodeOf(member.Id)].DiskId;
 
     private bool HasReplacedDisk(MemberComputer member)
     {
         var listed = _world.Leader?.Server?.Membership.Find(member.Id);
-        return listed is { Birth: not 0 } && _machines[member.Node].Birth != 0 && !HasItsDisk(listed);
+        return listed is { DiskId: not 0 } && _machines[member.Node].DiskId != 0 && !HasItsDisk(listed);
     }
 }

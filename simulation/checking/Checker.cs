@@ -51,8 +51,8 @@ internal abstract class Checker
     /// <summary>See <see cref="ITrace.Truncated"/>.</summary>
     public virtual void Truncated(ServerId member, LogIndex keep) { }
 
-    /// <summary>See <see cref="ITrace.Note"/>.</summary>
-    public virtual void Noted(ServerId member, NoteLevel level, string text) { }
+    /// <summary>See <see cref="ITrace.Log"/>.</summary>
+    public virtual void Noted(ServerId member, LogSeverity level, string text) { }
 
     /// <summary>Called at the beginning of each phase.</summary>
     public virtual void Entered(Phase phase, TrueTime now) { }

@@ -75,9 +75,9 @@ internal sealed class Checkers(EventQueue events)
         Array.ForEach(_checkers, checker => checker.Truncated(member, keep));
     }
 
-    public void Noted(ServerId member, NoteLevel level, string text)
+    public void Noted(ServerId member, LogSeverity level, string text)
     {
-        Write($"member {member}: {(level >= NoteLevel.Warning ? $"{level}: " : "")}{text}", member);
+        Write($"member {member}: {(level >= LogSeverity.Warning ? $"{level}: " : "")}{text}", member);
         Array.ForEach(_checkers, checker => checker.Noted(member, level, text));
     }
 

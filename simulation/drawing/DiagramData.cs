@@ -159,11 +159,11 @@ internal sealed class DiagramData(TrueTime from, bool isNewest) : Checker
         mark.Texts.Add($"{entry.Index}: {PeerText.Of(entry.Command)}, {entry.Answer?.ToString() ?? "not applied"}, zxid {entry.Zxid}");
     }
 
-    public override void Noted(ServerId member, NoteLevel level, string text) =>
+    public override void Noted(ServerId member, LogSeverity level, string text) =>
         _notes.Add(Now, new(World.NodeOf(member), Now, level, text));
 
     /// <summary>Records a note about a computer.</summary>
-    public void AddNote(int node, string text) => _notes.Add(Now, new(node, Now, NoteLevel.Information, text));
+    public void AddNote(int node, string text) => _notes.Add(Now, new(node, Now, LogSeverity.Information, text));
 
     public override void Entered(Phase phase, TrueTime now)
     {

@@ -17,10 +17,10 @@ internal static class PeerText
 
     private static Layer LayerOf(PeerKind kind) => kind switch
     {
-        PeerKind.PreVote or PeerKind.Vote or PeerKind.PreVoteAnswer or PeerKind.VoteAnswer or PeerKind.TimeoutNow => Layer.Elections,
-        PeerKind.Append or PeerKind.AppendAnswer => Layer.Replication,
-        PeerKind.Heartbeat or PeerKind.HeartbeatAnswer => Layer.Heartbeats,
-        PeerKind.SnapshotChunk or PeerKind.SnapshotAnswer => Layer.Snapshots,
+        PeerKind.PreVote or PeerKind.Vote or PeerKind.PreVoteResponse or PeerKind.VoteResponse or PeerKind.TimeoutNow => Layer.Elections,
+        PeerKind.Append or PeerKind.AppendResponse => Layer.Replication,
+        PeerKind.Heartbeat or PeerKind.HeartbeatResponse => Layer.Heartbeats,
+        PeerKind.SnapshotChunk or PeerKind.SnapshotResponse => Layer.Snapshots,
         PeerKind.Forward or PeerKind.Refused => Layer.Forwarding,
         PeerKind.TouchReport or PeerKind.Confirmed or PeerKind.ClientsWait => Layer.TouchReports,
         _ => Layer.Handshakes,
@@ -37,14 +37,14 @@ internal static class PeerText
         PeerKind.PreVote or PeerKind.Vote when VoteRequest.Read(body) is var ballot =>
             $"request {(kind == PeerKind.Vote ? "vote" : "pre-vote")}, term {ballot.Term}\n"
             + $"log ends at {ballot.LastIndex}/{ballot.LastTerm}{(ballot.Forced ? "; leadership transfer" : "")}",
-        PeerKind.PreVoteAnswer or PeerKind.VoteAnswer when VoteAnswer.Read(body) is var answer =>
-            $"{(kind == PeerKind.VoteAnswer ? "vote" : "pre-vote")} {(answer.Granted ? "granted" : "refused")}, term {answer.Term}",
+        PeerKind.PreVoteResponse or PeerKind.VoteResponse when VoteResponse.Read(body) is var answer =>
+            $"{(kind == PeerKind.VoteResponse ? "vote" : "pre-vote")} {(answer.Granted ? "granted" : "refused")}, term {answer.Term}",
         PeerKind.TimeoutNow => "start an election now",
         PeerKind.Append => Append(body),
-        PeerKind.AppendAnswer => Answer(FollowerAnswer.Read(body)),
+        PeerKind.AppendResponse => Answer(AppendResponse.Read(body)),
         PeerKind.Heartbeat when Heartbeat.Read(body) is var heartbeat =>
             $"heartbeat, committed {heartbeat.Commit}\nround {heartbeat.Round}{(heartbeat.RepairedToken != 0 ? ", repair complete" : "")}",
-        PeerKind.HeartbeatAnswer => "heartbeat reply, " + Answer(FollowerAnswer.Read(body)),
+        PeerKind.HeartbeatResponse => "heartbeat reply, " + Answer(AppendResponse.Read(body)),
         PeerKind.StateComparison when StateComparison.Read(body) is var evidence => evidence.Kind switch
         {
             StateComparisonKind.Contradicted => $"a majority contradicts entry {evidence.Position.Index}",
@@ -53,7 +53,7 @@ internal static class PeerText
         },
         PeerKind.Outdated => $"stop: your log has lost committed entry {OutdatedNotice.Read(body).Held.Index}",
         PeerKind.SnapshotChunk => body.Length < SnapshotPortion.HeaderBytes ? "part of a snapshot" : Portion(SnapshotPortion.Read(body)),
-        PeerKind.SnapshotAnswer =>
+        PeerKind.SnapshotResponse =>
             body.Length < SnapshotProgressReport.Length ? "reply to part of a snapshot" : Progress(SnapshotProgressReport.Read(body)),
         PeerKind.Forward => Forward(body),
         PeerKind.Refused => "refused: send it again",
@@ -61,9 +61,9 @@ internal static class PeerText
         PeerKind.Confirmed => Confirmed(body),
         PeerKind.ClientsWait => "clients wait: postpone expiry",
         PeerKind.SurveyQuery => "which members are wanted?",
-        PeerKind.SurveyAnswer => "wanted members and links",
+        PeerKind.SurveyResponse => "wanted members and links",
         PeerKind.DiskQuery => "do your disks work?",
-        PeerKind.DiskAnswer => "my disks work",
+        PeerKind.DiskResponse => "my disks work",
         _ => "greeting",
     };
 
@@ -88,15 +88,15 @@ internal static class PeerText
         return text.ToString();
     }
 
-    private static string Answer(in FollowerAnswer answer)
+    private static string Answer(in AppendResponse answer)
     {
         var text = new StringBuilder();
-        if ((answer.Flags & AnswerFlags.Rejected) != 0)
+        if ((answer.Flags & ResponseFlags.Rejected) != 0)
             text.Append(CultureInfo.InvariantCulture, $"no match at {answer.Rejected}, try {answer.Hint.Index}/{answer.Hint.Term}\n");
-        if ((answer.Flags & AnswerFlags.Contradicts) != 0)
+        if ((answer.Flags & ResponseFlags.Contradicts) != 0)
             text.Append(CultureInfo.InvariantCulture, $"logs contradict each other at {answer.Hint.Index}\n");
         text.Append(CultureInfo.InvariantCulture, $"flushed {answer.Matched}\nreceived {answer.Received}, round {answer.Round}");
-        if ((answer.Flags & AnswerFlags.Full) != 0)
+        if ((answer.Flags & ResponseFlags.Full) != 0)
             text.Append("; buffer full");
         if (answer.RepairToken != 0)
             text.Append("; acknowledged entries may be lost");
@@ -108,8 +108,8 @@ internal static class PeerText
 
     private static string Progress(SnapshotProgressReport report) => report.Answer switch
     {
-        PortionAnswer.Continue => $"snapshot {report.Snapshot}: continue at {report.Wanted}",
-        PortionAnswer.Done => $"snapshot {report.Snapshot}: complete",
+        PortionResponse.Continue => $"snapshot {report.Snapshot}: continue at {report.Wanted}",
+        PortionResponse.Done => $"snapshot {report.Snapshot}: complete",
         _ => $"snapshot {report.Snapshot}: aborted",
     };
 

@@ -49,4 +49,4 @@ internal sealed record LockSpan(int Node, TrueTime Begun, HeldLock Lock)
 }
 
 /// <summary>A log message of a member.</summary>
-internal sealed record MemberNote(int Node, TrueTime At, NoteLevel Level, string Text);
+internal sealed record MemberNote(int Node, TrueTime At, LogSeverity Level, string Text);

@@ -49,7 +49,7 @@ internal sealed class ZooKeeperHistory
 
     /// <summary>Lets a model continue with the first zxid of an epoch.</summary>
     public static void BeginEpoch(ZnodeModel model, Term epoch) =>
-        model.Apply(new() { Index = default, Term = epoch, Kind = CommandKind.Open, Zxid = new(epoch, 0) });
+        model.Apply(new() { Index = default, Term = epoch, Kind = CommandKind.NoOp, Zxid = new(epoch, 0) });
 
     public List<SessionId> SessionsAt(Zxid zxid) =>
     [

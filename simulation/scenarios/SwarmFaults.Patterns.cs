@@ -172,7 +172,7 @@ internal sealed partial class SwarmFaults
 
     /// <summary>The kinds of frames that members send without an autopilot and with working disks.</summary>
     private static IEnumerable<PeerKind> CommonFrames =>
-        Enum.GetValues<PeerKind>().Except([PeerKind.SurveyQuery, PeerKind.SurveyAnswer, PeerKind.DiskQuery, PeerKind.DiskAnswer]);
+        Enum.GetValues<PeerKind>().Except([PeerKind.SurveyQuery, PeerKind.SurveyResponse, PeerKind.DiskQuery, PeerKind.DiskResponse]);
 
     private List<ServerId> OutsideCore() => [.. scenario.Ids.Where(id => !scenario.Core.Contains(id))];
 

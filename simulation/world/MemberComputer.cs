@@ -50,11 +50,11 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     /// <summary>Whether the process runs and has its ports.</summary>
     public bool IsListening => IsUp && Follower is null;
 
-    /// <summary>The birth id with which the member has taken over from ZooKeeper; 0 if it has not.</summary>
-    public ulong TakeoverBirth { get; private set; }
+    /// <summary>The disk id with which the member has taken over from ZooKeeper; 0 if it has not.</summary>
+    public ulong TakeoverDiskId { get; private set; }
 
     /// <summary>Whether the member follows ZooKeeper, or has taken over and has not served yet.</summary>
-    public bool IsTakingOver => Follower is not null || (TakeoverBirth != 0 && !_hasServed && !IsWiped);
+    public bool IsTakingOver => Follower is not null || (TakeoverDiskId != 0 && !_hasServed && !IsWiped);
 
     /// <summary>The settings of the current server.</summary>
     public Settings Settings { get; private set; }
@@ -353,7 +353,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         (_failedStarts, _hasRecovered) = (0, true);
         if (Follower is not null)
         {
-            (Follower, TakeoverBirth) = (null, Server!.Identity.Birth);
+            (Follower, TakeoverDiskId) = (null, Server!.Identity.DiskId);
             World.Counts.Fired(FaultClass.Takeover);
             World.Checkers.Write($"member {Id} has taken over from ZooKeeper, with a log up to entry {Server.LogEnd}.", Id);
             World.Network.Began(this);
@@ -484,7 +484,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     /// <summary>Whether the disk is only a copy of ZooKeeper's data. It need not survive a crash, and its log has gaps.</summary>
     private bool IsCopy => Server!.Raft.IsImporting;
 
-    private bool KnowsAllDisks => _hasServed && !IsReading && !Server!.Raft.AppliedMembership.HasAnyBirth;
+    private bool KnowsAllDisks => _hasServed && !IsReading && !Server!.Raft.AppliedMembership.HasAnyDiskId;
 
     private const int RestartEvent = 1;
     private const int IdleCallsMax = 1000;
@@ -501,7 +501,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
             World.Checkers.Report("AuditSecrecy", $"Member {Id} reports a password or its hash for the audit log: {request.User}");
     }
 
-    void ITrace.Note(NoteLevel level, ulong subject, string text) => World.Checkers.Noted(Id, level, text);
+    void ITrace.Log(LogSeverity level, ulong subject, string text) => World.Checkers.Noted(Id, level, text);
 
     void ITrace.RoleChanged(Role role, Term term, ServerId leader)
     {
@@ -574,24 +574,24 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
             member._scheduler!.Replied(link);
         }
 
-        public void HangUp(ConnectionId connection)
+        public void Close(ConnectionId connection)
         {
-            World.Digest.Add(member.Node, (int)EffectKind.HangUp, connection.Value, 0, default);
+            World.Digest.Add(member.Node, (int)EffectKind.Close, connection.Value, 0, default);
             if (!member._connections.TryGetValue(connection.Value, out var link))
                 return;
-            World.HistoryCheckers.Expiry.HungUp(link.Session, connection);
-            World.Liveness.HangsUp(link);
-            link.HangUp(member.BeforeBatch.Zxid);
-            member._scheduler!.HungUp(link);
+            World.HistoryCheckers.Expiry.ClosedByServer(link.Session, connection);
+            World.Liveness.ServerCloses(link);
+            link.CloseByServer(member.BeforeBatch.Zxid);
+            member._scheduler!.ClosedByServer(link);
         }
 
-        public void Throttle(ConnectionId connection, bool hold)
+        public void Throttle(ConnectionId connection, bool isThrottled)
         {
-            World.Digest.Add(member.Node, (int)(hold ? EffectKind.Hold : EffectKind.Release), connection.Value, 0, default);
+            World.Digest.Add(member.Node, (int)(isThrottled ? EffectKind.Throttle : EffectKind.Unthrottle), connection.Value, 0, default);
             if (!member._connections.TryGetValue(connection.Value, out var link))
                 return;
             link.RecordThrottle();
-            member._scheduler!.Throttle(link, hold);
+            member._scheduler!.Throttle(link, isThrottled);
         }
 
         /// <summary>Delivers an input from the scheduler.</summary>

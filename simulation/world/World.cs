@@ -60,7 +60,7 @@ internal sealed class World : IEventTarget
                 ExpiryLimit = Liveness.ExpiryLimit,
                 HeldSince = HeldSince,
                 IsSilentAt = (member, session) => Members[NodeOf(member)].Server!.Machine is { WritesAreStopped: false, Sessions: var all }
-                    && all.Find(session) is var row and not Kernel.Machines.Sessions.None && all[row].SilentMilliseconds > 0,
+                    && all.Find(session) is var row and not Kernel.StateMachine.Sessions.None && all[row].SilentMilliseconds > 0,
                 HasMajorityAnsweredSince = since => QuorumRule?.HasMajorityAnsweredSince(since) != false,
                 TouchTime = TouchTimeOf(scenario),
                 Service = ServiceRules.Of(scenario),

@@ -1,6 +1,6 @@
 using CsCheck;
 using Quorate.Kernel;
-using Quorate.Kernel.Ground;
+using Quorate.Kernel.Primitives;
 
 namespace Quorate.Tests;
 

@@ -73,7 +73,7 @@ public class FleetTests
             Zxid = default,
             Digest = default,
             Answer = ErrorCode.Ok,
-            Command = new() { Kind = Quorate.Kernel.Machines.CommandKind.ExpireSession, Session = session },
+            Command = new() { Kind = Quorate.Kernel.StateMachine.CommandKind.ExpireSession, Session = session },
         });
         Assert.Equal(isHealthy, checker.Finding is not null);
     }

@@ -14,7 +14,7 @@ public sealed class PlantedBugShrinkTests : IDisposable
     public async Task A_snapshot_without_its_flush_is_shrunk_to_one_crash_and_few_clients()
     {
         var (file, page) = (Path.Combine(_folder.FullName, "small.scenario"), Path.Combine(_folder.FullName, "small.html"));
-        var (code, output, _) = await MutantTests.Run("shrink", "SnapshotNotFlushed", "15", "1", "150", file, page);
+        var (code, output, _) = await PlantedBugTests.Run("shrink", "SnapshotNotFlushed", "15", "1", "150", file, page);
         Assert.True(code == 0, output);
         var lines = output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.StartsWith("SpuriousFailure: Member 1 ", lines[0], StringComparison.Ordinal);

@@ -1,5 +1,5 @@
 using Quorate.Kernel;
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.StateMachine;
 using Quorate.Simulation.Checking;
 
 namespace Quorate.Tests.Simulation;
@@ -229,7 +229,7 @@ public class TraceCheckerTests
         Index = new(index),
         Term = new(1),
         Time = default,
-        Command = new() { Kind = CommandKind.Open },
+        Command = new() { Kind = CommandKind.NoOp },
         Answer = null,
         Zxid = new(zxid),
         Digest = new(digest),

@@ -49,12 +49,12 @@ public class StopScenarios
                 client.Output.Append("reply"u8);
                 client.Output.Flush();
                 if (batch[i].Kind == InputKind.ClientClosed)
-                    client.HangUp();
+                    client.Close();
             }
         }
         mailbox.Close();
         foreach (var client in clients)
-            client.HangUp();
+            client.Close();
         await Task.WhenAll(running);
         await Task.WhenAll(gone.ToArray());
         Specification.Assert(budget.UnsentBytes == 0, "{0} bytes are still owed", budget.UnsentBytes);
@@ -78,7 +78,7 @@ public class StopScenarios
             client.Hold(PauseReasons.Kernel, false);
             client.Hold(PauseReasons.QueuedRequests, false);
         }
-        client.HangUp();
+        client.Close();
         await running;
         await gone;
     }

@@ -24,7 +24,7 @@ internal sealed record MutationSite(SyntaxNode Node, MutationOperator Operator)
     private static readonly string Switch = $"global::{typeof(MutantSwitch).FullName}";
     private static readonly StatementSyntax CountIteration = ParseStatement($"{Switch}.{nameof(MutantSwitch.CountIteration)}();");
 
-    /// <summary>The name, as in kernel/server/Backlog.cs:30:13+11:True, with the line, the column and the length of the code.</summary>
+    /// <summary>The name, as in kernel/server/InputPasses.cs:30:13+11:True, with the line, the column and the length of the code.</summary>
     public string Name
     {
         get

@@ -1,4 +1,4 @@
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.StateMachine;
 using Quorate.Kernel.Storage;
 
 namespace Quorate.Cli;
@@ -63,19 +63,19 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
     {
         var segments = found.FindAll(static it => it.File.Kind == DiskFileKind.Journal);
         var reports = segments.ConvertAll(it =>
-            DataFolderReport.Segment(it.File.Number, newest?.State.Birth ?? 0, Bytes(it.File, SegmentHeader.PreambleBytes)));
+            DataFolderReport.Segment(it.File.Number, newest?.State.DiskId ?? 0, Bytes(it.File, SegmentHeader.PreambleBytes)));
         // Without a superblock, use the ids in the headers of the segments.
-        var birth = newest?.State.Birth ?? reports.Find(static it => it.Condition == BlockCondition.Valid)?.Birth ?? 0;
+        var diskId = newest?.State.DiskId ?? reports.Find(static it => it.Condition == BlockCondition.Valid)?.DiskId ?? 0;
         var classifier = new JournalClassifier(
             reports, newest?.State.FirstSegment ?? 0, _inspection.State?.Index ?? LogIndex.Zero, _inspection.TornAt);
-        return [.. segments.Select(it => Segment(it.File, it.Length, birth, classifier))];
+        return [.. segments.Select(it => Segment(it.File, it.Length, diskId, classifier))];
     }
 
-    private SegmentView Segment(DiskFile file, long length, ulong birth, JournalClassifier classifier)
+    private SegmentView Segment(DiskFile file, long length, ulong diskId, JournalClassifier classifier)
     {
         var name = DiskFiles.NameOf(file);
         var bytes = Bytes(file, length);
-        var report = DataFolderReport.Segment(file.Number, birth, bytes);
+        var report = DataFolderReport.Segment(file.Number, diskId, bytes);
         var header = classifier.ClassifyHeader(report);
         if (header == RecordStatus.Damaged)
             _damage.Add($"{name}, offset 0: the header is damaged.");
@@ -180,7 +180,7 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
         slot.Slot, Word(slot.Condition), slot.Condition != BlockCondition.Valid ? null : Content(slot));
 
     private static SlotContent Content(SuperblockSlotReport slot) => new(
-        slot.Generation, ReportRows.Hex(slot.State.Ensemble), ReportRows.Hex(slot.State.Birth), slot.State.Starts,
+        slot.Generation, ReportRows.Hex(slot.State.Ensemble), ReportRows.Hex(slot.State.DiskId), slot.State.Starts,
         slot.State.Term.Value, slot.State.VotedFor.Value, FolderInspection.MembersOf(slot),
         [.. slot.Snapshots.Select(
             static it => new PointerView(it.Number, it.Position.Index.Value, it.Position.Term.Value, ReportRows.Hex(it.Position.Chain)))],

@@ -1,4 +1,4 @@
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.StateMachine;
 using Command = System.CommandLine.Command;
 
 namespace Quorate.Cli;

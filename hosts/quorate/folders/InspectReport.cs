@@ -17,7 +17,8 @@ internal sealed record SlotView(int Slot, string Condition, SlotContent? Content
 
 /// <summary>The content of a superblock slot.</summary>
 internal sealed record SlotContent(
-    ulong Generation, string Ensemble, string Birth, uint Starts, uint Term, byte VotedFor, string Members,
+    ulong Generation, string Ensemble, [property: JsonPropertyName("birth")] string DiskId, uint Starts, uint Term, byte VotedFor,
+    string Members,
     IReadOnlyList<PointerView> Snapshots,
     ulong FirstSegment);
 

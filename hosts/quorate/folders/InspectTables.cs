@@ -25,7 +25,7 @@ internal static class InspectTables
         yield return Table(
             "superblock",
             [
-                "slot", "condition", "generation", "ensemble", "birth", "starts", "term", "vote", "members", "snapshots (index)",
+                "slot", "condition", "generation", "ensemble", "disk id", "starts", "term", "vote", "members", "snapshots (index)",
                 "first segment",
             ],
             report.Superblock, Cells);
@@ -49,7 +49,7 @@ internal static class InspectTables
         if (slot.Content is not { } it)
             return [slot.Slot, slot.Condition];
         var snapshots = string.Join(", ", it.Snapshots.Select(static pointer => $"{pointer.Number} ({pointer.Index})"));
-        return [slot.Slot, slot.Condition, it.Generation, it.Ensemble, it.Birth, it.Starts, it.Term, it.VotedFor, it.Members, snapshots,
+        return [slot.Slot, slot.Condition, it.Generation, it.Ensemble, it.DiskId, it.Starts, it.Term, it.VotedFor, it.Members, snapshots,
             it.FirstSegment];
     }
 

@@ -1,6 +1,6 @@
 using System.Text.Json;
-using Quorate.Kernel.Machines;
 using Quorate.Kernel.Members;
+using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Hosts.Tcp;
 

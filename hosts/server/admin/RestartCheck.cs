@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Quorate.Kernel.Consensus;
+using Quorate.Kernel.Members;
 
 namespace Quorate.Hosts.Tcp;
 

@@ -283,7 +283,7 @@ internal sealed class StatusCollector(
         // The kernel counts a voter that no client can reach, and one whose disk hangs until a write shows that.
         var unusable = report.Members.Count(it => IsServingVoter(it) && IsUnusable(hosts[it.Member.Id]));
         var newest = report.Members.FirstOrDefault(member => member.Member.Id == report.Leader)?.State?.Applied.Value;
-        var twin = report.Members.LastOrDefault(static it => it.SharesBirthWith is not null);
+        var twin = report.Members.LastOrDefault(static it => it.SharesDiskIdWith is not null);
         var probationEnd = DateTimeOffset.FromUnixTimeMilliseconds(options.Settings.ProbationEnd.Milliseconds);
         return new()
         {
@@ -307,7 +307,7 @@ internal sealed class StatusCollector(
                 IsObserver = member.Member.IsObserver,
                 IsConnected = member.IsConnected,
                 HasOtherDisk = member.HasOtherDisk,
-                SharesBirthWith = member.Member.Id == twin?.Member.Id ? member.SharesBirthWith?.Value : null,
+                SharesDiskIdWith = member.Member.Id == twin?.Member.Id ? member.SharesDiskIdWith?.Value : null,
                 HasOtherEnsemble = member.HasOtherEnsemble,
                 IsBehind = member.IsBehind,
                 NotConnectedTo = member.State is null ? null : [.. member.NotConnectedTo.Select(static id => (int)id.Value)],

@@ -1,4 +1,5 @@
 using Quorate.Kernel.Consensus;
+using Quorate.Kernel.Members;
 
 namespace Quorate.Hosts.Tcp;
 

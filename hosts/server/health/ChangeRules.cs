@@ -1,4 +1,5 @@
 using Quorate.Kernel.Consensus;
+using Quorate.Kernel.Members;
 
 namespace Quorate.Hosts.Tcp;
 
@@ -134,7 +135,7 @@ internal static class ChangeRules
     /// <summary>Says why a member that was added does not take part in full; null if it does.</summary>
     public static ChangeObstacle? JudgeAdded(ServerStatus status, MemberStatus member)
     {
-        var hasOtherData = member.HasOtherDisk || member.HasOtherEnsemble || member.SharesBirthWith is not null;
+        var hasOtherData = member.HasOtherDisk || member.HasOtherEnsemble || member.SharesDiskIdWith is not null;
         var lacksLinks = member is { IsConnected: false } or { NotConnectedTo: [_, ..] } or { NotReachedBy: [_, ..] };
         if (hasOtherData || lacksLinks)
             return MemberRules.Judge(member, status) is { } problem

@@ -1,5 +1,6 @@
 using Quorate.Kernel.Consensus;
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.Members;
+using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Hosts.Tcp;
 

@@ -132,7 +132,7 @@ internal static class MemberRules
         { IsBehind: true } => Describe(
             ProblemKinds.MemberBehind, member, "does not keep up with the leader: it catches up or is being repaired, or its disk hangs.",
             "If that lasts, read its log, and run quorate status on the machine of the leader."),
-        { SharesBirthWith: { } other } => Describe(
+        { SharesDiskIdWith: { } other } => Describe(
             ProblemKinds.CopiedFolder, member,
             $"began on a copy of the same data folder as member {other}, so a mix-up of their disks would go unnoticed.",
             "Correct all other problems first, and then follow the guide."),

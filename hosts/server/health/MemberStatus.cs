@@ -21,7 +21,8 @@ internal sealed record MemberStatus
     public bool HasOtherDisk { get; init; }
 
     /// <summary>A member that began on a copy of the same folder. Set for one at a time, so that no majority is emptied.</summary>
-    public int? SharesBirthWith { get; init; }
+    [JsonPropertyName("sharesBirthWith")]
+    public int? SharesDiskIdWith { get; init; }
 
     /// <summary>Whether a server of another ensemble runs under its id.</summary>
     public bool HasOtherEnsemble { get; init; }

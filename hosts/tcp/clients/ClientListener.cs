@@ -104,7 +104,7 @@ internal sealed class ClientListener(
     }
 
     /// <summary>Starts the receive loop. It does not wait for the end, since each waiting method takes memory for each client.</summary>
-    private async Task Serve(SocketApplicant applicant, IPEndPoint remote)
+    private async Task Serve(PendingSocket applicant, IPEndPoint remote)
     {
         var socket = applicant.Socket;
         var plain = !NeedsTls && services.Mailbox.Poller is { } poller ? new PolledTransport(socket, poller) : new PlainTransport(socket);
@@ -135,7 +135,7 @@ internal sealed class ClientListener(
     }
 
     /// <summary>Takes a connection through the gate. Returns null if it has ended there.</summary>
-    private async ValueTask<ClientSocket?> Open(SocketApplicant applicant, PlainTransport plain, IPEndPoint remote)
+    private async ValueTask<ClientSocket?> Open(PendingSocket applicant, PlainTransport plain, IPEndPoint remote)
     {
         var socket = applicant.Socket;
         if (socket.Available == 0)
@@ -157,13 +157,13 @@ internal sealed class ClientListener(
             applicant.Asked();   // in this step, or the gate would open all others before the first is read
         return new(transport, remote, verifiedIdentities, services)
         {
-            Applicant = applicant,
+            PendingConnection = applicant,
             SystemBuffers = OperatingSystem.IsLinux() ? new(socket) : null,
         };
     }
 
     /// <summary>Waits for the first bytes or the end. A socket that has once waited in .NET wakes its thread for each request.</summary>
-    private async ValueTask WaitForBytes(SocketApplicant applicant, PlainTransport plain)
+    private async ValueTask WaitForBytes(PendingSocket applicant, PlainTransport plain)
     {
         if (tls is not null || plain is not PolledTransport)
         {
@@ -176,7 +176,7 @@ internal sealed class ClientListener(
         while (!applicant.Socket.Poll(0, SelectMode.SelectRead));
     }
 
-    private void ReportDismissal(SocketApplicant applicant, IPEndPoint remote)
+    private void ReportDismissal(PendingSocket applicant, IPEndPoint remote)
     {
         switch (applicant.Dismissal)
         {

@@ -96,7 +96,7 @@ internal sealed class ClientSocket : ScheduledConnection
     public override bool IsOutputOver => Output.IsOver;
 
     /// <summary>The connection at the admission gate; null after the first reply, and if it came through no gate.</summary>
-    public SocketApplicant? Applicant { get; set; }
+    public PendingSocket? PendingConnection { get; set; }
 
     /// <summary>Called once, when the connection is released.</summary>
     public Action? Ended { get; set; }
@@ -129,7 +129,7 @@ internal sealed class ClientSocket : ScheduledConnection
         }
         if (fault.Length > 0)
             HostLog.ClientRefused(_services.Log, Remote, fault);
-        Applicant?.Leave(byClient: !_hungUp);
+        PendingConnection?.Leave(byClient: !_hungUp);
         var closed = QueuedInput.Of(InputKind.ClientClosed, this);
         if (!_services.Mailbox.TryProcessInline([closed]) && !_services.Mailbox.PutUrgent(closed))
             Output.End();
@@ -139,8 +139,8 @@ internal sealed class ClientSocket : ScheduledConnection
     /// <summary>Tells the gate of the first reply. Kernel thread only.</summary>
     public void EndAdmission()
     {
-        Applicant?.Answered();
-        Applicant = null;
+        PendingConnection?.Answered();
+        PendingConnection = null;
     }
 
     /// <summary>Continues with a large frame, after the kernel has handled the frames before it. Kernel thread only.</summary>
@@ -150,7 +150,7 @@ internal sealed class ClientSocket : ScheduledConnection
         Hold(PauseReasons.Login, false);
     }
 
-    internal override bool IsEndOnItsWay() => Applicant is { } applicant && SocketPeek.HasEnded(applicant.Socket);
+    internal override bool IsEndOnItsWay() => PendingConnection is { } applicant && SocketPeek.HasEnded(applicant.Socket);
 
     public override void Pause(bool pause) => Hold(Output.IsOver ? PauseReasons.All : PauseReasons.Kernel, pause);
 
@@ -185,7 +185,7 @@ internal sealed class ClientSocket : ScheduledConnection
 
     /// <summary>Closes the connection when all replies are sent, or after a timeout if they are not read. Kernel thread only.</summary>
     /// <param name="stops">Whether the server is stopping. Then a client that does not read is not logged.</param>
-    public void HangUp(bool stops = false)
+    public void Close(bool stops = false)
     {
         _stops |= stops;
         _hungUp = true;
@@ -261,7 +261,7 @@ internal sealed class ClientSocket : ScheduledConnection
                     var isWord = kind == FrameKind.FourLetterWord;
                     _hasAskedWord |= isWord;
                     if (!isWord)
-                        Applicant?.Asked();
+                        PendingConnection?.Asked();
                     var length = whole;
                     if (isWord && buffer.AsSpan(0, whole).SequenceEqual("mntr"u8))
                     {

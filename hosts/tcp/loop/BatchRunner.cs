@@ -105,7 +105,7 @@ internal sealed class BatchRunner : IBatchRunner
             if (afterException)
                 client.Abort();
             else
-                client.HangUp(stops: true);
+                client.Close(stops: true);
         }
         // The end of the links tells the other members that this one no longer leads.
         _peers.CloseAll(atOnce: afterException);
@@ -201,7 +201,7 @@ internal sealed class BatchRunner : IBatchRunner
         foreach (var client in _closing)
         {
             _clients.Remove(client);
-            client.HangUp();
+            client.Close();
         }
         _closing.Clear();
     }

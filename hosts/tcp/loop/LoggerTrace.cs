@@ -17,7 +17,7 @@ internal sealed class LoggerTrace(ILogger log, ILogger clientLog, LeaderHistory 
 
     public bool SeesRequests => audit is not null;
 
-    public void Note(NoteLevel level, ulong subject, string text)
+    public void Log(LogSeverity level, ulong subject, string text)
     {
         var logLevel = LevelOf(level);
         HostLog.Note(subject == 0 ? log : clientLog, logLevel, text);
@@ -49,11 +49,11 @@ internal sealed class LoggerTrace(ILogger log, ILogger clientLog, LeaderHistory 
             AuditLine.ClientOf(request), AuditLine.OperationOf(request), AuditLine.PathOf(request), AuditLine.ResultOf(request));
     }
 
-    private static LogLevel LevelOf(NoteLevel level) => level switch
+    private static LogLevel LevelOf(LogSeverity level) => level switch
     {
-        NoteLevel.Detail => LogLevel.Debug,
-        NoteLevel.Information => LogLevel.Information,
-        NoteLevel.Warning => LogLevel.Warning,
+        LogSeverity.Detail => LogLevel.Debug,
+        LogSeverity.Information => LogLevel.Information,
+        LogSeverity.Warning => LogLevel.Warning,
         _ => LogLevel.Error,
     };
 }

@@ -33,19 +33,19 @@ internal readonly struct TcpPorts(
         unflushed.Add(client);
     }
 
-    public void HangUp(ConnectionId connection)
+    public void Close(ConnectionId connection)
     {
         if (clients.Find(connection) is not { } client)
             return;
-        client.HangUp();
-        scheduler.HungUp(client);
+        client.Close();
+        scheduler.ClosedByServer(client);
     }
 
-    public void Throttle(ConnectionId connection, bool hold)
+    public void Throttle(ConnectionId connection, bool isThrottled)
     {
         if (clients.Find(connection) is not { } client)
             return;
-        scheduler.Throttle(client, hold);
+        scheduler.Throttle(client, isThrottled);
         sockets.Watch(client);
     }
 

@@ -28,12 +28,12 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
     private async Task<PeerSocket?> Authenticated(Socket socket)
     {
         var caller = "";
-        SocketApplicant? applicant = null;
+        PendingSocket? applicant = null;
         try
         {
             if (FileDescriptors.Refuse(socket, services.Limits.ReservedDescriptors, isFromMember: true) is { } shortage)
                 return Refuse("anyone", shortage);
-            applicant = services.ApplicantOf(socket);
+            applicant = services.PendingOf(socket);
             if (!applicant.TryEnter(room: services.Limits.PeerHandshakes))
                 return Refuse("anyone", PeerFaults.Describe(PeerFault.TooManyHandshakes));
             caller = Unmapped(socket.RemoteEndPoint).ToString();
@@ -55,7 +55,7 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
         }
     }
 
-    private async Task<PeerSocket?> Handshake(SocketApplicant applicant, string place)
+    private async Task<PeerSocket?> Handshake(PendingSocket applicant, string place)
     {
         var socket = applicant.Socket;
         services.Prepare(socket);

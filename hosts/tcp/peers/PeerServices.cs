@@ -47,7 +47,7 @@ internal sealed record PeerServices(
     {
         if (Tls is null || DialsPlain)
             return (new PlainTransport(socket), null);
-        var applicant = ApplicantOf(socket);
+        var applicant = PendingOf(socket);
         applicant.TryEnter(room: null);   // strangers cannot take its room
         try
         {
@@ -60,7 +60,7 @@ internal sealed record PeerServices(
     }
 
     /// <summary>Prepares a connection for the gate of the members.</summary>
-    public SocketApplicant ApplicantOf(Socket socket) =>
+    public PendingSocket PendingOf(Socket socket) =>
         new(_gate, socket, SocketListener.Unmapped(socket.RemoteEndPoint).Address, PeerOptions.HandshakeTimeout);
 
     /// <summary>Creates a link. It ends when the secret or the certificate with which it began is no longer accepted.</summary>

@@ -90,7 +90,7 @@ internal sealed class PeerSocket(ServerId id, ulong processId, string remoteAddr
     }
 
     /// <summary>Closes the link after all flushed frames are sent. Kernel thread only.</summary>
-    public void HangUp()
+    public void Close()
     {
         _endReason ??= "this server stops";
         Output.End();

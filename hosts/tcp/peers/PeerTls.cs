@@ -67,7 +67,7 @@ internal sealed class PeerTls
     /// <summary>Runs the TLS handshake on a connection: to a host, or an accepted one if that is null.</summary>
     /// <exception cref="InvalidCredentialException">This side has refused the certificate of the other.</exception>
     /// <exception cref="AuthenticationException">The handshake failed otherwise; the message says why.</exception>
-    public async Task<(Transport Transport, TlsHandshake? Tls)> Authenticate(SocketApplicant applicant, string? host)
+    public async Task<(Transport Transport, TlsHandshake? Tls)> Authenticate(PendingSocket applicant, string? host)
     {
         var below = new HandshakeStream(applicant);
         var (stream, handshake) = (new SslStream(below), new TlsHandshake(_options, Certificates));

@@ -50,7 +50,7 @@ internal sealed class Peers
             if (atOnce)
                 link?.Abort();
             else
-                link?.HangUp();
+                link?.Close();
         }
     }
 }

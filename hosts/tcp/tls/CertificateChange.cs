@@ -1,4 +1,5 @@
 using Quorate.Kernel.Consensus;
+using Quorate.Kernel.Members;
 using static Quorate.Hosts.Tcp.TlsCertificates;
 
 namespace Quorate.Hosts.Tcp;

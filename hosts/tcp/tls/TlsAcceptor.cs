@@ -10,7 +10,7 @@ internal sealed class TlsAcceptor(TlsOptions options, TimeSpan timeout, ILogger 
     public Reloadable<TlsCertificates> Certificates { get; } = TlsCertificates.Read(options, "ssl.");
 
     /// <summary>Runs a TLS handshake. If it fails, closes the socket and returns null. The caller logs a dismissal.</summary>
-    public async Task<(Transport Transport, ReadOnlyMemory<byte> Vouched)?> Handshake(SocketApplicant applicant, IPEndPoint remote)
+    public async Task<(Transport Transport, ReadOnlyMemory<byte> Vouched)?> Handshake(PendingSocket applicant, IPEndPoint remote)
     {
         var (socket, dismissed) = (applicant.Socket, applicant.Dismissed);
         var below = new HandshakeStream(applicant);

@@ -8,7 +8,7 @@ internal enum ClientEffectKind : byte
     /// <summary>Send whole frames on a connection, with their length prefixes.</summary>
     Send,
     /// <summary>Close a connection after everything sent has been written. No further input from it is expected.</summary>
-    HangUp,
+    Close,
     /// <summary>Request <see cref="ClientEffect.Subject"/> is complete; the bytes are the body of the reply.</summary>
     Completed,
     /// <summary>A watch was triggered; the bytes are the path.</summary>
@@ -84,7 +84,7 @@ internal sealed class ClientEffects
         Add(new() { Kind = ClientEffectKind.Send, Subject = link, Bytes = bytes });
     }
 
-    internal void HangUp(ulong link) => Add(new() { Kind = ClientEffectKind.HangUp, Subject = link });
+    internal void Close(ulong link) => Add(new() { Kind = ClientEffectKind.Close, Subject = link });
 
     internal void Complete(
         ulong ticket, OpCode op, RequestOutcome outcome, ErrorCode error, Zxid zxid = default, ReadOnlySpan<byte> body = default) =>

@@ -42,7 +42,7 @@ internal sealed partial class ClientSession
     {
         if (isRefused)
             return LinkFault.Refused;
-        effects.HangUp(_link);
+        effects.Close(_link);
         StartSessionCheck(SessionCheck.OldSession);
         return LinkFault.None;
     }

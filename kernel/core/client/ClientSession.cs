@@ -408,7 +408,7 @@ internal sealed partial class ClientSession
 
     private void Disconnect(LinkFault fault, ClientEffects effects)
     {
-        effects.HangUp(_link);
+        effects.Close(_link);
         ConnectionLost(fault, effects);
     }
 
@@ -442,7 +442,7 @@ internal sealed partial class ClientSession
     private void End(SessionState state, ErrorCode error, ClientEffects effects)
     {
         if (_phase is Phase.Connecting or Phase.Handshaking or Phase.Connected)
-            effects.HangUp(_link);
+            effects.Close(_link);
         _phase = Phase.Ended;
         _timers.EndFence();
         SetState(state, effects);

@@ -28,10 +28,10 @@ internal sealed class AdmissionGate
     private readonly AdmissionWindow _window = new();
     private readonly AcceptPacer _pacer = new();
     private readonly WaitingLine _begun = new(), _plain = new(), _needingSlots = new();
-    private readonly AddressShares<Applicant> _unopened = new(), _room = new(), _slots = new();
-    private readonly List<Applicant> _inTlsStep = [], _inPlainStep = [];
-    private readonly Queue<Applicant> _toReview = new();
-    private readonly Predicate<Applicant> _mayBegin;
+    private readonly AddressShares<PendingConnection> _unopened = new(), _room = new(), _slots = new();
+    private readonly List<PendingConnection> _inTlsStep = [], _inPlainStep = [];
+    private readonly Queue<PendingConnection> _toReview = new();
+    private readonly Predicate<PendingConnection> _mayBegin;
     private Instant _emptyAt, _admittedAt;
     private bool _isLineStanding, _isTurnOfPlain, _isStopped;
     private long _abandoned, _timedOut;
@@ -61,7 +61,7 @@ internal sealed class AdmissionGate
     /// <param name="applicant">The connection.</param>
     /// <param name="room">How many connections may be unopened, of those that entered with such a limit; null for no limit.</param>
     /// <param name="now">The time.</param>
-    public void Enter(Applicant applicant, int? room, Instant now)
+    public void Enter(PendingConnection applicant, int? room, Instant now)
     {
         // A client that comes again has given up its former attempt, which must not count against it.
         if (_unopened.OldestOf(applicant.Address) is { } former)
@@ -76,7 +76,7 @@ internal sealed class AdmissionGate
             Dismiss(applicant, Dismissal.NoRoom);
             return;
         }
-        (applicant.State, applicant.EnteredAt) = (ApplicantState.AwaitsClient, now);
+        (applicant.State, applicant.EnteredAt) = (PendingState.AwaitsClient, now);
         _pacer.CountArrival();
         _unopened.Add(applicant, applicant.Address);
         _toReview.Enqueue(applicant);
@@ -85,64 +85,64 @@ internal sealed class AdmissionGate
     }
 
     /// <summary>Queues a connection whose client has sent the bytes for its next step. Its former step may still be ending.</summary>
-    public void RequestTurn(Applicant applicant, Instant now)
+    public void RequestTurn(PendingConnection applicant, Instant now)
     {
-        if (applicant.State != ApplicantState.AwaitsClient)
+        if (applicant.State != PendingState.AwaitsClient)
             return;
         if (Waiting == 0)
             _emptyAt = now;
-        (applicant.State, applicant.WaitsSince, applicant.SeenAt) = (ApplicantState.AwaitsTurn, now, now);
+        (applicant.State, applicant.WaitsSince, applicant.SeenAt) = (PendingState.AwaitsTurn, now, now);
         LineOf(applicant).Add(applicant, isAlone: applicant.Steps == 0 && _unopened.CountOf(applicant.Address) == 1);
         if (Backlog is not null && DismissIfLeft(applicant, now))
             _pacer.CountDeadArrival();
     }
 
     /// <summary>Frees the worker of a step, whatever has become of its connection.</summary>
-    public void EndStep(Applicant applicant, Instant now)
+    public void EndStep(PendingConnection applicant, Instant now)
     {
         InStepLike(applicant).Remove(applicant);
         applicant.Cost += now - applicant.StepBeganAt;
     }
 
     /// <summary>Records that the host passes a connection to the server. Returns false if it was dismissed before.</summary>
-    public bool TryOpen(Applicant applicant)
+    public bool TryOpen(PendingConnection applicant)
     {
-        if (applicant.State != ApplicantState.AwaitsClient)
+        if (applicant.State != PendingState.AwaitsClient)
             return false;
         Remove(applicant);
-        applicant.State = ApplicantState.Open;
+        applicant.State = PendingState.Open;
         return true;
     }
 
     /// <summary>Records that the whole ConnectRequest of an open connection has arrived.</summary>
-    public void Asked(Applicant applicant, Instant now)
+    public void Asked(PendingConnection applicant, Instant now)
     {
-        if (applicant.State != ApplicantState.Open)
+        if (applicant.State != PendingState.Open)
             return;
-        (applicant.State, applicant.WaitsSince) = (ApplicantState.AwaitsAnswer, now);
+        (applicant.State, applicant.WaitsSince) = (PendingState.AwaitsAnswer, now);
         _window.Asked();
     }
 
     /// <summary>Records the server's first reply to an open connection, which ends its admission.</summary>
-    public void Answered(Applicant applicant, Instant now)
+    public void Answered(PendingConnection applicant, Instant now)
     {
-        if (applicant.State == ApplicantState.AwaitsAnswer)
+        if (applicant.State == PendingState.AwaitsAnswer)
         {
             _pacer.CountAnswer();
             _window.CountCost(applicant.Cost);
             _window.Answered(now - applicant.WaitsSince, othersWait: Waiting > 0);
         }
-        applicant.State = ApplicantState.Outside;
+        applicant.State = PendingState.Outside;
     }
 
     /// <summary>Forgets a connection that has ended, in any state.</summary>
     /// <param name="applicant">The connection.</param>
     /// <param name="byClient">Whether its client has ended it.</param>
-    public void Leave(Applicant applicant, bool byClient)
+    public void Leave(PendingConnection applicant, bool byClient)
     {
-        if (applicant.State == ApplicantState.AwaitsAnswer)
+        if (applicant.State == PendingState.AwaitsAnswer)
             _window.Unanswered(byClient);
-        if (byClient && applicant.State is ApplicantState.AwaitsAnswer or ApplicantState.AwaitsTurn)
+        if (byClient && applicant.State is PendingState.AwaitsAnswer or PendingState.AwaitsTurn)
             _abandoned++;
         Remove(applicant);
     }
@@ -157,7 +157,7 @@ internal sealed class AdmissionGate
             Review(applicant, now);
             if (IsUnopened(applicant))
                 _toReview.Enqueue(applicant);
-            if (applicant.State == ApplicantState.AwaitsTurn)
+            if (applicant.State == PendingState.AwaitsTurn)
                 oldest = Instant.Earlier(oldest, applicant.WaitsSince);
         }
         _pacer.Tick(_plain.AddressCount + _needingSlots.AddressCount, queueDelay: now - oldest);
@@ -183,20 +183,20 @@ internal sealed class AdmissionGate
         _isLineStanding &= Waiting > 0;
     }
 
-    private static bool IsUnopened(Applicant applicant) => applicant.State is ApplicantState.AwaitsClient or ApplicantState.AwaitsTurn;
+    private static bool IsUnopened(PendingConnection applicant) => applicant.State is PendingState.AwaitsClient or PendingState.AwaitsTurn;
 
     /// <summary>Time is counted in ticks, so that a pause of the server does not count against the client.</summary>
-    private static bool HasKeptWaiting(Applicant applicant, TimeSpan time) =>
+    private static bool HasKeptWaiting(PendingConnection applicant, TimeSpan time) =>
         (applicant.ClientTicks - 1) * TickInterval.Ticks >= time.Ticks;
 
-    private WaitingLine LineOf(Applicant applicant) => applicant.Steps switch
+    private WaitingLine LineOf(PendingConnection applicant) => applicant.Steps switch
     {
         0 when applicant.NeedsSlot => _needingSlots,
         > 0 and < PreferredSteps => _begun,
         _ => _plain,
     };
 
-    private Applicant? Choose(Instant now)
+    private PendingConnection? Choose(Instant now)
     {
         if (_begun.Choose(newestFirst: false, _mayBegin) is { } begun)
             return begun;
@@ -207,15 +207,15 @@ internal sealed class AdmissionGate
     }
 
     /// <summary>Under overload the oldest client is the one that gives up next, and the work for it would be in vain.</summary>
-    private Applicant? ChooseNew(WaitingLine line) =>
+    private PendingConnection? ChooseNew(WaitingLine line) =>
         HasWorker(forTls: line == _needingSlots) ? line.Choose(newestFirst: IsOverloaded, _mayBegin) : null;
 
     /// <summary>Plain connections have a worker of their own, because a step of TLS can take long, or hang on a file.</summary>
     private bool HasWorker(bool forTls) => forTls ? _inTlsStep.Count < _limits.TlsWorkers : _inPlainStep.Count == 0;
 
-    private List<Applicant> InStepLike(Applicant applicant) => applicant.NeedsSlot ? _inTlsStep : _inPlainStep;
+    private List<PendingConnection> InStepLike(PendingConnection applicant) => applicant.NeedsSlot ? _inTlsStep : _inPlainStep;
 
-    private bool MayBegin(Applicant applicant)
+    private bool MayBegin(PendingConnection applicant)
     {
         if (!HasWorker(forTls: applicant.NeedsSlot) || InStepLike(applicant).Contains(applicant) || HasItsShareOfWorkers(applicant))
             return false;
@@ -225,7 +225,7 @@ internal sealed class AdmissionGate
     }
 
     /// <summary>A proxy brings all clients from one address. But a stranger's expensive steps must leave a worker to others.</summary>
-    private bool HasItsShareOfWorkers(Applicant applicant)
+    private bool HasItsShareOfWorkers(PendingConnection applicant)
     {
         var workers = 0;
         foreach (var other in InStepLike(applicant))
@@ -234,7 +234,7 @@ internal sealed class AdmissionGate
         return workers >= Math.Max(1, _limits.TlsWorkers - 1);
     }
 
-    private void BeginStep(Applicant applicant, Instant now)
+    private void BeginStep(PendingConnection applicant, Instant now)
     {
         var line = LineOf(applicant);
         line.Remove(applicant);
@@ -246,20 +246,20 @@ internal sealed class AdmissionGate
             _isTurnOfPlain = line != _plain;
             _pacer.CountAdmission();
         }
-        (applicant.State, applicant.StepBeganAt) = (ApplicantState.AwaitsClient, now);
+        (applicant.State, applicant.StepBeganAt) = (PendingState.AwaitsClient, now);
         applicant.Steps++;
         InStepLike(applicant).Add(applicant);
         applicant.BeginStep();
     }
 
-    private void TakeSlot(Applicant applicant)
+    private void TakeSlot(PendingConnection applicant)
     {
         if (_slots.Count >= _limits.Handshakes)
             Dismiss(_slots.NextToEvict, Dismissal.NoSlot);
         _slots.Add(applicant, applicant.Address);
     }
 
-    private bool TryMakeRoom(Applicant applicant, Instant now)
+    private bool TryMakeRoom(PendingConnection applicant, Instant now)
     {
         var oldest = _room.NextToEvict;
         if (!_room.IsBelowItsShare(applicant.Address) && now - oldest.EnteredAt < _limits.TimeoutWhenFull)
@@ -268,17 +268,17 @@ internal sealed class AdmissionGate
         return true;
     }
 
-    private void Review(Applicant applicant, Instant now)
+    private void Review(PendingConnection applicant, Instant now)
     {
         switch (applicant.State)
         {
-            case ApplicantState.AwaitsTurn when now - applicant.WaitsSince >= _limits.WaitMax:
+            case PendingState.AwaitsTurn when now - applicant.WaitsSince >= _limits.WaitMax:
                 Dismiss(applicant, Dismissal.Abandoned);
                 break;
-            case ApplicantState.AwaitsTurn when now - applicant.SeenAt >= CheckInterval:
+            case PendingState.AwaitsTurn when now - applicant.SeenAt >= CheckInterval:
                 DismissIfLeft(applicant, now);
                 break;
-            case ApplicantState.AwaitsClient:
+            case PendingState.AwaitsClient:
                 applicant.ClientTicks++;
                 if (applicant.Steps == 0 && HasKeptWaiting(applicant, applicant.SilenceMax))
                     Dismiss(applicant, Dismissal.Silent);
@@ -289,16 +289,16 @@ internal sealed class AdmissionGate
     }
 
     /// <summary>A handshake that has begun is finished: its last message can have a request and the end right behind it.</summary>
-    private bool DismissIfLeft(Applicant applicant, Instant now)
+    private bool DismissIfLeft(PendingConnection applicant, Instant now)
     {
         applicant.SeenAt = now;
-        if (applicant is not { State: ApplicantState.AwaitsTurn, Steps: 0 } || !applicant.HasLeft())
+        if (applicant is not { State: PendingState.AwaitsTurn, Steps: 0 } || !applicant.HasLeft())
             return false;
         Dismiss(applicant, Dismissal.Abandoned);
         return true;
     }
 
-    private void Dismiss(Applicant applicant, Dismissal why)
+    private void Dismiss(PendingConnection applicant, Dismissal why)
     {
         if (why is Dismissal.Abandoned)
             _abandoned++;
@@ -309,12 +309,12 @@ internal sealed class AdmissionGate
         applicant.Dismiss();
     }
 
-    private void Remove(Applicant applicant)
+    private void Remove(PendingConnection applicant)
     {
         LineOf(applicant).Remove(applicant);
         _unopened.Remove(applicant);
         _room.Remove(applicant);
         _slots.Remove(applicant);
-        applicant.State = ApplicantState.Outside;
+        applicant.State = PendingState.Outside;
     }
 }

@@ -23,7 +23,7 @@ internal sealed class InputQueue<T>
 
     /// <summary>
     /// The number of inputs so far that were the oldest when they were taken. Only these count as taken for the
-    /// <see cref="Backlog"/>: a pass must not end while a ping from before its beginning waits.
+    /// <see cref="InputPasses"/>: a pass must not end while a ping from before its beginning waits.
     /// </summary>
     public long TakenInOrder { get; private set; }
 

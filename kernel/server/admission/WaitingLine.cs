@@ -10,9 +10,9 @@ internal sealed class WaitingLine
     /// <summary>The number of addresses of each group that one search examines.</summary>
     private const int SearchMax = 16;
 
-    private readonly Dictionary<Applicant, LinkedListNode<Applicant>> _places = [];
-    private readonly Dictionary<ulong, LinkedListNode<LinkedList<Applicant>>> _addresses = [];
-    private readonly LinkedList<LinkedList<Applicant>> _byArrival = [], _inRotation = [];
+    private readonly Dictionary<PendingConnection, LinkedListNode<PendingConnection>> _places = [];
+    private readonly Dictionary<ulong, LinkedListNode<LinkedList<PendingConnection>>> _addresses = [];
+    private readonly LinkedList<LinkedList<PendingConnection>> _byArrival = [], _inRotation = [];
     private bool _isTurnOfRotation;
 
     public int Count => _places.Count;
@@ -21,17 +21,17 @@ internal sealed class WaitingLine
 
     /// <param name="applicant">The connection.</param>
     /// <param name="isAlone">Whether this is its first turn, and its address has no other connection at the gate.</param>
-    public void Add(Applicant applicant, bool isAlone)
+    public void Add(PendingConnection applicant, bool isAlone)
     {
         if (!_addresses.TryGetValue(applicant.Address, out var address))
-            _addresses.Add(applicant.Address, address = _byArrival.AddLast(new LinkedList<Applicant>()));
+            _addresses.Add(applicant.Address, address = _byArrival.AddLast(new LinkedList<PendingConnection>()));
         _places.Add(applicant, address.Value.AddLast(applicant));
         if (!isAlone && address.List == _byArrival)
             Rotate(address);
     }
 
     /// <summary>Removes a connection; does nothing if it is not in this line.</summary>
-    public void Remove(Applicant applicant)
+    public void Remove(PendingConnection applicant)
     {
         if (!_places.Remove(applicant, out var place))
             return;
@@ -44,14 +44,14 @@ internal sealed class WaitingLine
     }
 
     /// <summary>Returns the connection whose turn it is among those that may begin, or null. It stays in the line.</summary>
-    public Applicant? Choose(bool newestFirst, Predicate<Applicant> mayBegin)
+    public PendingConnection? Choose(bool newestFirst, Predicate<PendingConnection> mayBegin)
     {
         if (_isTurnOfRotation)
             return ChooseInRotation(newestFirst, mayBegin) ?? ChooseByArrival(newestFirst, mayBegin);
         return ChooseByArrival(newestFirst, mayBegin) ?? ChooseInRotation(newestFirst, mayBegin);
     }
 
-    private Applicant? ChooseByArrival(bool newestFirst, Predicate<Applicant> mayBegin)
+    private PendingConnection? ChooseByArrival(bool newestFirst, Predicate<PendingConnection> mayBegin)
     {
         var address = newestFirst ? _byArrival.Last : _byArrival.First;
         for (var examined = 0; address is not null && examined < SearchMax; examined++)
@@ -67,7 +67,7 @@ internal sealed class WaitingLine
         return null;
     }
 
-    private Applicant? ChooseInRotation(bool newestFirst, Predicate<Applicant> mayBegin)
+    private PendingConnection? ChooseInRotation(bool newestFirst, Predicate<PendingConnection> mayBegin)
     {
         for (var left = Math.Min(_inRotation.Count, SearchMax); left > 0; left--)
         {
@@ -82,7 +82,7 @@ internal sealed class WaitingLine
         return null;
     }
 
-    private void Rotate(LinkedListNode<LinkedList<Applicant>> address)
+    private void Rotate(LinkedListNode<LinkedList<PendingConnection>> address)
     {
         address.List!.Remove(address);
         _inRotation.AddLast(address);

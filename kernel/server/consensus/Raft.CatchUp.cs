@@ -12,7 +12,7 @@ internal sealed partial class Raft
     /// Returns the number of unacknowledged entries up to which more are sent to a follower that is catching up, which is also the largest
     /// number in one frame: half of what a ring holds.
     /// </summary>
-    public static int CatchUpEntries(Limits limits) => (limits.LogRingEntries + OpeningEntries) / 2;
+    public static int CatchUpEntries(Limits limits) => (limits.LogRingEntries + NoOpEntries) / 2;
 
     /// <summary>
     /// Sends a frame of at least one entry, which is full or ends where there is no more to read. It is dropped if the follower does not
@@ -94,7 +94,7 @@ internal sealed partial class Raft
         Time.SkipEntries();
         _flushed = Committed = Applied = position.Index;
         IsImportRejected = false;          // if the superblock named the snapshot before the rejection
-        _answerFlags = AnswerFlags.None;   // they concern the replaced log
+        _responseFlags = ResponseFlags.None;   // they concern the replaced log
         ResetMembership(membership, now);
         CompleteRepair();
         if (Leader == default)

@@ -2,7 +2,7 @@ namespace Quorate.Kernel.Consensus;
 
 /// <summary>
 /// Confirmation rounds: the proof that this member still led after a read index was requested. Syncs and touch reports share the rounds
-/// (docs/design.md#confirmation-rounds). A round is confirmed when a quorum has answered it, and never before the opening entry is applied.
+/// (docs/design.md#confirmation-rounds). A round is confirmed when a quorum has answered it, and never before the no-op entry is applied.
 /// </summary>
 /// <remarks>
 /// The number of a round is the last read index that was requested before it began. Every frame to followers carries it. An answer covers
@@ -32,9 +32,9 @@ internal sealed partial class Raft
 
     private ulong _confirmed;
 
-    /// <summary>Returns whether a member or non-member with this birth id has answered a round, and counts towards quorums.</summary>
+    /// <summary>Returns whether a member or non-member with this disk id has answered a round, and counts towards quorums.</summary>
     public bool HasAnswered(Member server, ulong round) =>
-        IsSelf(server) || (_progress[server.Id.Value] is { Counts: true } peer && peer.Member.Birth == server.Birth && peer.Round >= round);
+        IsSelf(server) || (_progress[server.Id.Value] is { Counts: true } peer && peer.Member.DiskId == server.DiskId && peer.Round >= round);
 
     /// <summary>Begins the next round if the present one is answered, or takes long. So no request waits for two rounds.</summary>
     private void BeginRound(ClockReading now)

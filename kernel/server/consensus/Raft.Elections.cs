@@ -112,7 +112,7 @@ internal sealed partial class Raft
     {
         Invariant.Holds(Role != Role.Leader);
         if (Leader != default)
-            trace.Note(NoteLevel.Information, 0, $"Lost the leader of term {Term}, member {Leader}.");
+            trace.Log(LogSeverity.Information, 0, $"Lost the leader of term {Term}, member {Leader}.");
         ElectionEnded(isWon: false, now);
         if (Leader != default || Role == Role.Candidate)
             BecomeFollower(Term, default, now);
@@ -136,7 +136,7 @@ internal sealed partial class Raft
         _isPreVoting = false;
         _isForced = forced;
         Role = Role.Candidate;
-        OpeningIndex = LogIndex.Max;
+        NoOpIndex = LogIndex.Max;
         Leader = default;
         ForgetLeader();
         (Term, VotedFor) = (Term.Next, Self);
@@ -182,12 +182,12 @@ internal sealed partial class Raft
             _isPreVoting = false;
             ResetElectionTimer(now);
         }
-        Answer(from, PeerKind.PreVoteAnswer, new VoteAnswer(ballot.Term, granted), effects);
+        Answer(from, PeerKind.PreVoteResponse, new VoteResponse(ballot.Term, granted), effects);
     }
 
-    private void OnPreVoteAnswer(ServerId from, in PeerMessage message, ClockReading now)
+    private void OnPreVoteResponse(ServerId from, in PeerMessage message, ClockReading now)
     {
-        var answer = VoteAnswer.Read(message.Body);
+        var answer = VoteResponse.Read(message.Body);
         if (!_isPreVoting || answer.Term != Term.Next || FindSender(from, message) is not { } peer)
             return;
         peer.Vote = answer.Granted && !peer.IsOutdated ? Vote.Granted : Vote.Refused;
@@ -225,7 +225,7 @@ internal sealed partial class Raft
         var isFree = VotedFor == from || (VotedFor == default && Leader == default);
         if (!isFree || !IsUpToDate(ballot))
         {
-            Answer(from, PeerKind.VoteAnswer, new VoteAnswer(Term, Granted: false), effects);
+            Answer(from, PeerKind.VoteResponse, new VoteResponse(Term, Granted: false), effects);
             return;
         }
         if (VotedFor == default)
@@ -245,13 +245,13 @@ internal sealed partial class Raft
     {
         Invariant.Holds((_durableTerm, _durableVote) == (Term, VotedFor));
         _votePending = false;
-        Answer(VotedFor, PeerKind.VoteAnswer, new VoteAnswer(Term, Granted: true), effects);
+        Answer(VotedFor, PeerKind.VoteResponse, new VoteResponse(Term, Granted: true), effects);
         Failpoints?.Pass(Failpoint.Voted);
     }
 
-    private void OnVoteAnswer(ServerId from, in PeerMessage message, ClockReading now)
+    private void OnVoteResponse(ServerId from, in PeerMessage message, ClockReading now)
     {
-        var answer = VoteAnswer.Read(message.Body);
+        var answer = VoteResponse.Read(message.Body);
         if (Role != Role.Candidate || answer.Term != Term || FindSender(from, message) is not { } peer)
             return;
         peer.Vote = answer.Granted && !peer.IsOutdated ? Vote.Granted : Vote.Refused;
@@ -324,7 +324,7 @@ internal sealed partial class Raft
         if (Role == Role.Candidate || Leader != from)
         {
             BecomeFollower(Term, from, now);
-            trace.Note(NoteLevel.Information, 0, $"Following member {from}, the leader of term {Term}.");
+            trace.Log(LogSeverity.Information, 0, $"Following member {from}, the leader of term {Term}.");
         }
         _isPreVoting = false;
         _leaderHeardAt = now.Instant;

@@ -16,7 +16,7 @@ internal sealed partial class Raft
     private LogIndex _acknowledged;        // up to here it was acknowledged as flushed to the present leader
     private ulong _roundHeard, _roundAnswered;
     private bool _answerPending, _heartbeatAnswerPending;
-    private AnswerFlags _answerFlags;
+    private ResponseFlags _responseFlags;
     private LogIndex _rejected;
     private LogPosition _hint;
     private LogIndex _digestReported;
@@ -30,7 +30,7 @@ internal sealed partial class Raft
         (_received, _acknowledged, CatchUpTarget) = (LogIndex.Zero, LogIndex.Zero, null);
         (_roundHeard, _roundAnswered) = (0, 0);
         _answerPending = _heartbeatAnswerPending = _isTimeoutNowPending = false;
-        _answerFlags = AnswerFlags.None;
+        _responseFlags = ResponseFlags.None;
     }
 
     private void OnHeartbeat(in PeerMessage message)
@@ -61,7 +61,7 @@ internal sealed partial class Raft
         var (previous, before) = (entries.Header.Previous, _received);
         if (entries.Header.Round > _roundHeard)
             _roundHeard = entries.Header.Round;
-        _answerFlags = AnswerFlags.None;
+        _responseFlags = ResponseFlags.None;
         CatchUpTarget ??= entries.Header.Commit;
         if (IsOverruled(previous.Index, previous.Term, now))
             return;
@@ -73,7 +73,7 @@ internal sealed partial class Raft
         else
             TakeEntries(ref entries, now);
         // Entries are acknowledged when they are flushed. Everything else that the leader waits for is answered at the end of the batch.
-        _answerPending |= before == LogIndex.Zero || _received == before || _answerFlags != AnswerFlags.None;
+        _answerPending |= before == LogIndex.Zero || _received == before || _responseFlags != ResponseFlags.None;
         CommitThrough(entries.Header.Commit < _received ? entries.Header.Commit : _received);
     }
 
@@ -81,7 +81,7 @@ internal sealed partial class Raft
     private void TakeEntries(ref AppendReader entries, ClockReading now)
     {
         var agreed = entries.Header.Previous.Index;
-        while (_answerFlags == AnswerFlags.None && entries.TryNext(out var entry) && !IsOverruled(entry.Index, entry.Term, now))
+        while (_responseFlags == ResponseFlags.None && entries.TryNext(out var entry) && !IsOverruled(entry.Index, entry.Term, now))
         {
             if (entry.Index < Log.Base)
                 agreed = entry.Index;   // applied long ago
@@ -108,7 +108,7 @@ internal sealed partial class Raft
     {
         if (!Log.MakeRoom(entry.Body.Length, Droppable) || (_flushed < Log.Last && Takes(Failpoint.FollowerFull)))
         {
-            _answerFlags = AnswerFlags.Full;
+            _responseFlags = ResponseFlags.Full;
             return false;
         }
         if (!TryExtend(entry, now, out var here))
@@ -161,18 +161,18 @@ internal sealed partial class Raft
         var index = previous.Index < Log.Last ? previous.Index : Log.Last;
         while (index > Committed && Log.TermAt(index) > previous.Term)
             index = index.Previous;
-        _answerFlags = AnswerFlags.Rejected;
+        _responseFlags = ResponseFlags.Rejected;
         _rejected = previous.Index;
         _hint = Log.PositionAt(index);
     }
 
     private void Contradict(in LogPosition here)
     {
-        if (_answerFlags != AnswerFlags.Contradicts)
-            trace.Note(NoteLevel.Warning, 0,
+        if (_responseFlags != ResponseFlags.Contradicts)
+            trace.Log(LogSeverity.Warning, 0,
                 $"The log of leader {Leader} differs from this member's at entry {here.Index}: one of them is damaged. "
                 + "The one that contradicts a majority will stop.");
-        _answerFlags = AnswerFlags.Contradicts;
+        _responseFlags = ResponseFlags.Contradicts;
         _hint = here;
     }
 
@@ -184,10 +184,10 @@ internal sealed partial class Raft
         if (Leader == default || (!_answerPending && matched <= _acknowledged && _roundHeard == _roundAnswered))
             return;
         var (applied, digest) = DigestToReport();
-        var answer = new FollowerAnswer
+        var answer = new AppendResponse
         {
-            Flags = _answerFlags | (_pauses.IsUnreliable(now.Instant) ? AnswerFlags.Unreliable : AnswerFlags.None)
-                | (LacksVoters ? AnswerFlags.LacksVoters : AnswerFlags.None) | (CannotApply ? AnswerFlags.CannotApply : AnswerFlags.None),
+            Flags = _responseFlags | (_pauses.IsUnreliable(now.Instant) ? ResponseFlags.Unreliable : ResponseFlags.None)
+                | (LacksVoters ? ResponseFlags.LacksVoters : ResponseFlags.None) | (CannotApply ? ResponseFlags.CannotApply : ResponseFlags.None),
             Priority = OfferedPriority,
             Held = Prove(matched),
             Received = _received,
@@ -198,7 +198,7 @@ internal sealed partial class Raft
             Digest = digest,
             RepairToken = _repairToken,
         };
-        Answer(Leader, _heartbeatAnswerPending ? PeerKind.HeartbeatAnswer : PeerKind.AppendAnswer, answer, effects);
+        Answer(Leader, _heartbeatAnswerPending ? PeerKind.HeartbeatResponse : PeerKind.AppendResponse, answer, effects);
         (_acknowledged, _roundAnswered) = (matched, _roundHeard);
         _answerPending = _heartbeatAnswerPending = false;
     }

@@ -20,7 +20,7 @@ internal sealed partial class Raft
 
     /// <summary>Records the membership in the hello message of another server.</summary>
     public void NoteMembershipOf(ServerId from, Membership membership) =>
-        _isListedBy[from.Value] = membership.Includes(Self, Identity.Birth);
+        _isListedBy[from.Value] = membership.Includes(Self, Identity.DiskId);
 
     /// <summary>
     /// Returns whether a server belongs to this ensemble. If only one side has the final id, it must list the disk of the other side.
@@ -30,7 +30,7 @@ internal sealed partial class Raft
         if (sender.Ensemble == Identity.Ensemble)
             return true;
         if (sender.Ensemble == EnsembleId.ProvisionalOf(Identity.Ensemble))
-            return Membership.Includes(from, sender.Birth);
+            return Membership.Includes(from, sender.DiskId);
         return Identity.Ensemble == EnsembleId.ProvisionalOf(sender.Ensemble) && _isListedBy[from.Value];
     }
 
@@ -42,7 +42,7 @@ internal sealed partial class Raft
         if (Recognizes(from, message.Sender))
             return IsProvisional || IsTakenFromProvisional(message.Kind);
         if (!_warned[from.Value])
-            trace.Note(NoteLevel.Warning, 0, $"Member {from} belongs to another ensemble. Its frames are dropped. "
+            trace.Log(LogSeverity.Warning, 0, $"Member {from} belongs to another ensemble. Its frames are dropped. "
                 + "Check its address, its data folder, and that both have the same server lines.");
         _warned[from.Value] = true;
         return false;
@@ -50,6 +50,6 @@ internal sealed partial class Raft
 
     /// <summary>Returns whether a kind of frame neither asks for a vote nor brings data.</summary>
     private static bool IsTakenFromProvisional(PeerKind kind) =>
-        kind is PeerKind.Hello or PeerKind.PreVoteAnswer or PeerKind.VoteAnswer or PeerKind.AppendAnswer or PeerKind.HeartbeatAnswer
-            or PeerKind.SnapshotAnswer or PeerKind.RepairRequest or PeerKind.StateQuery or PeerKind.State or PeerKind.DiskAnswer;
+        kind is PeerKind.Hello or PeerKind.PreVoteResponse or PeerKind.VoteResponse or PeerKind.AppendResponse or PeerKind.HeartbeatResponse
+            or PeerKind.SnapshotResponse or PeerKind.RepairRequest or PeerKind.StateQuery or PeerKind.State or PeerKind.DiskResponse;
 }

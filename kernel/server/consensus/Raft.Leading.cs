@@ -16,11 +16,11 @@ internal sealed partial class Raft
     private long _framedBytes;
     private Instant _commitAwaitedSince = Instant.Never;   // of a commit in the present batch
 
-    /// <summary>The index of the opening entry of this leader's term. No round is confirmed before it is applied.</summary>
-    public LogIndex OpeningIndex { get; private set; } = LogIndex.Max;
+    /// <summary>The index of the no-op entry of this leader's term. No round is confirmed before it is applied.</summary>
+    public LogIndex NoOpIndex { get; private set; } = LogIndex.Max;
 
-    /// <summary>Whether this member is an established leader: it has applied the opening entry of its term.</summary>
-    public bool IsEstablishedLeader => Role == Role.Leader && Applied >= OpeningIndex;
+    /// <summary>Whether this member is an established leader: it has applied the no-op entry of its term.</summary>
+    public bool IsEstablishedLeader => Role == Role.Leader && Applied >= NoOpIndex;
 
     /// <summary>The time without a commit after which a leader steps down.</summary>
     public TimeSpan StallTimeout => 2 * ElectionTimeout;
@@ -77,7 +77,7 @@ internal sealed partial class Raft
         Invariant.Holds(Role == Role.Candidate && VotedFor == Self);
         Role = Role.Leader;
         Leader = Self;
-        OpeningIndex = Log.Last.Next;
+        NoOpIndex = Log.Last.Next;
         _round = _registered;
         _stalledSince = _commitAwaitedSince = Instant.Never;
         ElectionEnded(isWon: true, now);
@@ -89,7 +89,7 @@ internal sealed partial class Raft
         Failpoints?.Pass(Failpoint.Elected);
         trace.RoleChanged(Role, Term, Leader);
         if (!_isAlone)
-            trace.Note(NoteLevel.Information, 0, $"Elected leader of term {Term}. Members: {Membership}.");
+            trace.Log(LogSeverity.Information, 0, $"Elected leader of term {Term}. Members: {Membership}.");
     }
 
     private void TickAsLeader(ClockReading now, Effects effects)
@@ -135,7 +135,7 @@ internal sealed partial class Raft
     private void StepDown(string because, ClockReading now)
     {
         Invariant.Holds(Role == Role.Leader);
-        trace.Note(NoteLevel.Information, 0, $"Stepping down as leader of term {Term}: {because}.");
+        trace.Log(LogSeverity.Information, 0, $"Stepping down as leader of term {Term}: {because}.");
         BecomeFollower(Term, default, now);
     }
 
@@ -247,12 +247,12 @@ internal sealed partial class Raft
     {
         if (Role != Role.Leader || FindSender(from, message) is not { } peer)
             return;
-        var answer = FollowerAnswer.Read(message.Body);
+        var answer = AppendResponse.Read(message.Body);
         if (answer.Matched > Log.Last || answer.Received > Log.Last || answer.Round > _round)
             return;   // impossible as an answer to this leader
-        peer.IsUnreliable = (answer.Flags & AnswerFlags.Unreliable) != 0;
-        peer.CannotApply = (answer.Flags & AnswerFlags.CannotApply) != 0;
-        (peer.Priority, peer.LacksVoters) = (answer.Priority, (answer.Flags & AnswerFlags.LacksVoters) != 0);
+        peer.IsUnreliable = (answer.Flags & ResponseFlags.Unreliable) != 0;
+        peer.CannotApply = (answer.Flags & ResponseFlags.CannotApply) != 0;
+        (peer.Priority, peer.LacksVoters) = (answer.Priority, (answer.Flags & ResponseFlags.LacksVoters) != 0);
         NoteHeard(peer, now);
         var counted = peer.Counts;
         UpdateRepair(peer, answer);
@@ -264,7 +264,7 @@ internal sealed partial class Raft
         }
         if (answer.Applied != LogIndex.Zero)
             replica.PeerState(from, answer.Applied, answer.Digest);
-        if ((answer.Flags & AnswerFlags.Contradicts) != 0)
+        if ((answer.Flags & ResponseFlags.Contradicts) != 0)
         {
             HandleContradiction(peer, answer.Hint, effects);
             return;
@@ -274,11 +274,11 @@ internal sealed partial class Raft
             Commit();   // it may have acknowledged the last entry while it did not count
         peer.Holds(answer.Held, Committed);
         ReviewSync(peer, now);
-        if (message.Kind == PeerKind.HeartbeatAnswer || peer.IsLossSuspected)
+        if (message.Kind == PeerKind.HeartbeatResponse || peer.IsLossSuspected)
             ResendIfLost(peer, answer);
     }
 
-    private void UpdateProgress(Progress peer, in FollowerAnswer answer)
+    private void UpdateProgress(Progress peer, in AppendResponse answer)
     {
         peer.Received = answer.Received;
         if (peer.Matched(answer.Matched))
@@ -287,9 +287,9 @@ internal sealed partial class Raft
                 _stalledSince = Instant.Never;   // a voter that catches up is progress too
             Commit();
         }
-        if ((answer.Flags & AnswerFlags.Rejected) != 0)
+        if ((answer.Flags & ResponseFlags.Rejected) != 0)
             Rejected(peer, answer);
-        else if ((answer.Flags & AnswerFlags.Full) != 0)
+        else if ((answer.Flags & ResponseFlags.Full) != 0)
         {
             peer.BecomeProbe(answer.Received.Next);
             peer.IsPaused = true;   // until the next answer to a heartbeat
@@ -306,7 +306,7 @@ internal sealed partial class Raft
         Invariant.Holds(peer.Match <= Log.Last);
     }
 
-    private void Rejected(Progress peer, in FollowerAnswer answer)
+    private void Rejected(Progress peer, in AppendResponse answer)
     {
         if (peer.Probed is { } place ? answer.Rejected != place : peer.State == ProgressState.Snapshot || answer.Rejected <= peer.Match)
             return;
@@ -323,7 +323,7 @@ internal sealed partial class Raft
     /// Only an answer to a round that began after the last append proves a loss (docs/design.md#lost-appends). A probe is also
     /// overdue if it has arrived, but the rejection of a late append hides its success.
     /// </remarks>
-    private void ResendIfLost(Progress peer, in FollowerAnswer answer)
+    private void ResendIfLost(Progress peer, in AppendResponse answer)
     {
         var isOverdue = peer.State == ProgressState.Probe ? peer.IsPaused
             : peer.State is ProgressState.Replicate or ProgressState.Journal && !peer.IsPaused

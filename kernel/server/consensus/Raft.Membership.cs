@@ -8,8 +8,8 @@ namespace Quorate.Kernel.Consensus;
 /// Joint consensus (thesis §4.3): a change is proposed as a joint membership. When that is applied, <see cref="MustLeaveJoint"/> tells the
 /// present leader to propose the final one. Only one change is under way at a time.
 /// <para>
-/// A member is identified by id and birth id. A server with the same id and another birth id is not the member, because its disk was wiped
-/// or its log is older than the change. It does not count its own vote and starts no election (docs/design.md#birth-ids).
+/// A member is identified by id and disk id. A server with the same id and another disk id is not the member, because its disk was wiped
+/// or its log is older than the change. It does not count its own vote and starts no election (docs/design.md#disk-ids).
 /// </para>
 /// </remarks>
 internal sealed partial class Raft
@@ -43,15 +43,15 @@ internal sealed partial class Raft
     public IReadOnlyList<Progress> Peers => _peers;
 
     /// <summary>Whether this member belongs to the applied membership.</summary>
-    public bool IsMember => AppliedMembership.Includes(Self, Identity.Birth);
+    public bool IsMember => AppliedMembership.Includes(Self, Identity.DiskId);
 
     /// <summary>Whether this member is the only one.</summary>
-    public bool IsAlone => Membership.IsAlone(Self, Identity.Birth);
+    public bool IsAlone => Membership.IsAlone(Self, Identity.DiskId);
 
     /// <summary>Whether this member is a voter, incoming or outgoing.</summary>
     public bool IsVoter => IsVoterOf(Membership);
 
-    private bool IsSoleVoter => Membership.IsSoleVoter(Self, Identity.Birth);
+    private bool IsSoleVoter => Membership.IsSoleVoter(Self, Identity.DiskId);
 
     /// <summary>Whether a change is under way. The next one has to wait.</summary>
     public bool IsChanging => _unapplied.Count > 0 || Membership.IsJoint;
@@ -131,7 +131,7 @@ internal sealed partial class Raft
         Invariant.Holds(_nonMembers.Count == 0 || Role == Role.Leader);
         _isAlone = IsAlone && _nonMembers.Count == 0;
         foreach (var peer in _peers)
-            if ((membership.Find(peer.Id) ?? FindNonMember(peer.Id)) is not { } next || !peer.Member.Matches(next.Birth))
+            if ((membership.Find(peer.Id) ?? FindNonMember(peer.Id)) is not { } next || !peer.Member.Matches(next.DiskId))
                 _progress[peer.Id.Value] = null;
         _peers.Clear();
         for (var i = 0; i < membership.Members.Count; i++)
@@ -141,10 +141,10 @@ internal sealed partial class Raft
             _peers.Add(ProgressOf(nonMember, now));
     }
 
-    private bool IsVoterOf(Membership membership) => membership.IsVoter(Self) && membership.Includes(Self, Identity.Birth);
+    private bool IsVoterOf(Membership membership) => membership.IsVoter(Self) && membership.Includes(Self, Identity.DiskId);
 
     /// <summary>Returns whether a voter is this member itself.</summary>
-    private bool IsSelf(Member voter) => voter.Id == Self && voter.Matches(Identity.Birth);
+    private bool IsSelf(Member voter) => voter.Id == Self && voter.Matches(Identity.DiskId);
 
     private Progress ProgressOf(Member member, ClockReading now)
     {
@@ -161,18 +161,18 @@ internal sealed partial class Raft
     }
 
     /// <summary>
-    /// Returns the sender of an answer, or null if its birth id differs from the membership's, as after its disk was wiped.
+    /// Returns the sender of an answer, or null if its disk id differs from the membership's, as after its disk was wiped.
     /// </summary>
     private Progress? FindSender(ServerId from, in PeerMessage message)
     {
         var peer = _progress[from.Value];
-        if (peer is not null && peer.Member.Matches(message.Sender.Birth))
+        if (peer is not null && peer.Member.Matches(message.Sender.DiskId))
             return peer;
-        if (peer?.Member.Birth == 0)
-            return null;   // the leader is about to append its birth id
+        if (peer?.Member.DiskId == 0)
+            return null;   // the leader is about to append its disk id
         peer?.HasOtherDisk = true;
         if (!_warned[from.Value])
-            trace.Note(NoteLevel.Warning, 0, peer is null
+            trace.Log(LogSeverity.Warning, 0, peer is null
                 ? $"Server {from} is not a member of the ensemble. Its votes and acknowledgements are ignored."
                 : $"Member {from} has another data folder than when it joined. Its votes and acknowledgements are ignored. "
                     + $"If its disk was lost, accept the new one: quorate members replace {from}");

@@ -39,16 +39,16 @@ internal sealed partial class Raft
     }
 
     /// <summary>
-    /// Returns whether a member or non-member with this birth id is linked, counts towards quorums, and receives entries from memory.
+    /// Returns whether a member or non-member with this disk id is linked, counts towards quorums, and receives entries from memory.
     /// </summary>
-    public bool IsSynced(ServerId id, ulong birth) =>
+    public bool IsSynced(ServerId id, ulong diskId) =>
         id == Self || (_linked[id.Value]
-            && _progress[id.Value] is { State: ProgressState.Replicate, Counts: true } peer && peer.Member.Birth == birth
+            && _progress[id.Value] is { State: ProgressState.Replicate, Counts: true } peer && peer.Member.DiskId == diskId
             && peer.Match > LogIndex.Zero);
 
     /// <summary>Returns whether this leader, or a synced member or non-member, has flushed the log up to an index.</summary>
     public bool HasFlushed(Member server, LogIndex index) =>
-        IsSelf(server) ? _flushed >= index : IsSynced(server.Id, server.Birth) && MatchOf(server.Id) >= index;
+        IsSelf(server) ? _flushed >= index : IsSynced(server.Id, server.DiskId) && MatchOf(server.Id) >= index;
 
     /// <summary>Returns the last entry that a server is known to hold.</summary>
     public LogIndex MatchOf(ServerId id) => _progress[id.Value]?.Match ?? LogIndex.Zero;

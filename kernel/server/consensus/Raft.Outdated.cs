@@ -51,7 +51,7 @@ internal sealed partial class Raft
     private bool MayLackEntries => !IsIntact || !settings.FlushBeforeReply;
 
     /// <summary>The end of the log, without the entries that this member has appended as a leader before it committed any.</summary>
-    private LogPosition AgreedEnd => Role == Role.Leader && !IsEstablishedLeader ? Log.PositionAt(OpeningIndex.Previous) : Log.LastPosition;
+    private LogPosition AgreedEnd => Role == Role.Leader && !IsEstablishedLeader ? Log.PositionAt(NoOpIndex.Previous) : Log.LastPosition;
 
     /// <summary>
     /// Handles the end of another member's log. It is the first message on a link, so an outdated member is detected before its votes and
@@ -65,11 +65,11 @@ internal sealed partial class Raft
         peer.IsOutdated = end < peer.Held.Index;
         if (!peer.IsOutdated)
             return;
-        trace.Note(NoteLevel.Warning, 0, $"Member {from} had acknowledged entry {peer.Held.Index}, but its log ends at entry {end}: "
+        trace.Log(LogSeverity.Warning, 0, $"Member {from} had acknowledged entry {peer.Held.Index}, but its log ends at entry {end}: "
             + "its disk was reset to an older copy. Its votes and acknowledgements are ignored. "
             + $"Start it on an empty data folder, then accept it: quorate members replace {from}");
         Span<byte> body = stackalloc byte[OutdatedNotice.Bytes];
-        new OutdatedNotice(message.Sender.Birth, peer.Held).Write(body);
+        new OutdatedNotice(message.Sender.DiskId, peer.Held).Write(body);
         Send(from, PeerKind.Outdated, body, effects);
     }
 
@@ -77,7 +77,7 @@ internal sealed partial class Raft
     {
         var notice = OutdatedNotice.Read(message.Body);
         var (held, end) = (notice.Held, AgreedEnd);
-        if (notice.Birth != Identity.Birth || MayLackEntries || held.Index <= end.Index)
+        if (notice.DiskId != Identity.DiskId || MayLackEntries || held.Index <= end.Index)
             return;
         if (held.Term < end.Term || held.Index <= _provedSinceStart)
             return;   // a later leader truncated it
@@ -96,7 +96,7 @@ internal sealed partial class Raft
         if (now.Instant < _nextUnprovedNote)
             return;
         _nextUnprovedNote = now.Instant + UnprovedNoticeInterval;
-        trace.Note(NoteLevel.Warning, 0, $"Member {from} claims that this member had acknowledged entry {held}, which its log lacks, "
+        trace.Log(LogSeverity.Warning, 0, $"Member {from} claims that this member had acknowledged entry {held}, which its log lacks, "
             + $"but has no proof. This member continues. Check member {from}: it is faulty, or another program uses its id.");
     }
 
@@ -127,5 +127,5 @@ internal sealed partial class Raft
     }
 
     private Progress? FindProgress(ServerId from, in PeerMessage message) =>
-        _progress[from.Value] is { } peer && peer.Member.Matches(message.Sender.Birth) ? peer : null;
+        _progress[from.Value] is { } peer && peer.Member.Matches(message.Sender.DiskId) ? peer : null;
 }

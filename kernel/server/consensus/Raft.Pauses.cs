@@ -43,7 +43,7 @@ internal sealed partial class Raft
         if (IsSaturated || IsTransferring || now.Instant < _transferAllowedAt || Successor(IsReliable) is null)
             return;
         _transferAllowedAt = now.Instant + TransferIntervalTimeouts * settings.ElectionTimeout;
-        trace.Note(NoteLevel.Warning, 0, "This member pauses repeatedly. Transferring leadership. Check the load of this machine.");
+        trace.Log(LogSeverity.Warning, 0, "This member pauses repeatedly. Transferring leadership. Check the load of this machine.");
         Transfer(now, IsReliable);
     }
 
@@ -67,7 +67,7 @@ internal sealed partial class Raft
     private void TransferForStuckDisk(ClockReading now)
     {
         Invariant.Holds(_flushed <= Log.Last && !IsTransferring);
-        trace.Note(NoteLevel.Warning, 0,
+        trace.Log(LogSeverity.Warning, 0,
             "The disk has not completed a flush for two election timeouts. Transferring leadership. Check the disk.");
         if (Transfer(now))
             _isForDisk = true;

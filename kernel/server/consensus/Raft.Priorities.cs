@@ -61,11 +61,11 @@ internal sealed partial class Raft
         if (!TransferTo(best.Id, now))
             return;
         (best.HandedOver, best.ProbationEnd) = ((Math.Min(best.HandedOver.Count + 1, DoublingsMax), now.Instant), Instant.Never);
-        trace.Note(NoteLevel.Information, 0, $"Member {best.Id} has a higher priority: {best.Priority}, this member {settings.Priority}.");
+        trace.Log(LogSeverity.Information, 0, $"Member {best.Id} has a higher priority: {best.Priority}, this member {settings.Priority}.");
         trace.HandsOver(best.Id);
     }
 
     private bool IsHealthy(Progress peer, Instant now) =>
-        IsSynced(peer.Id, peer.Member.Birth) && peer.SyncedAt != Instant.Never && now - peer.SyncedAt < 2 * settings.ElectionTimeout
+        IsSynced(peer.Id, peer.Member.DiskId) && peer.SyncedAt != Instant.Never && now - peer.SyncedAt < 2 * settings.ElectionTimeout
         && Membership.KeepsVote(peer.Id) && !peer.IsUnreliable && !peer.CannotApply && (!peer.LacksVoters || LacksVoters);
 }

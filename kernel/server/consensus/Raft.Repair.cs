@@ -117,7 +117,7 @@ internal sealed partial class Raft
             && Log.MakeRoom(entry.Body.Length, Droppable) && TryExtend(entry, now, out _)) ;
         CommitThrough(entries.Header.Commit < Log.Last ? entries.Header.Commit : Log.Last);
         if (Log.Last > before)
-            trace.Note(NoteLevel.Information, 0, $"Restored entries {before.Next} to {Log.Last} from member {from}.");
+            trace.Log(LogSeverity.Information, 0, $"Restored entries {before.Next} to {Log.Last} from member {from}.");
         if (Log.Last > before && NeedsRepair)
             RequestRepair(from, effects);
     }
@@ -130,7 +130,7 @@ internal sealed partial class Raft
     }
 
     /// <summary>Records whether a follower is under repair and must not be counted.</summary>
-    private void UpdateRepair(Progress peer, in FollowerAnswer answer)
+    private void UpdateRepair(Progress peer, in AppendResponse answer)
     {
         Invariant.Holds(Role == Role.Leader && IsIntact);
         if (answer.RepairToken == 0)
@@ -138,7 +138,7 @@ internal sealed partial class Raft
         else if (answer.RepairToken != peer.RepairToken)
         {
             peer.BeginRepair(answer.RepairToken, Log.Last, RequestReadIndex());
-            trace.Note(NoteLevel.Warning, 0,
+            trace.Log(LogSeverity.Warning, 0,
                 $"Member {peer.Id} may have lost acknowledged entries. It does not count for majorities until it has all entries again.");
         }
         peer.RepairMatch = answer.Matched;

@@ -3,23 +3,23 @@ namespace Quorate.Kernel.Consensus;
 /// <summary>Proposing, flushing, committing and applying entries.</summary>
 /// <remarks>
 /// Entries of earlier terms cannot be committed before an entry of the leader's own term (thesis §3.6.2). If a full log left no room for
-/// that entry, it could never be committed. Proposals therefore leave room in the ring for opening entries, since every leader that fails
+/// that entry, it could never be committed. Proposals therefore leave room in the ring for no-op entries, since every leader that fails
 /// may leave one behind. With other members they also leave the size of one entry, because the gap before the end of a follower's ring may
 /// be larger.
 /// <para>
-/// Proposals also leave room for upkeep: entries that the leader itself appends about sessions (silent, touched, expired).
+/// Proposals also leave room for housekeeping: entries that the leader itself appends about sessions (silent, touched, expired).
 /// These must not wait behind clients that keep the log full. The room is a number of small entries beyond the bound. When it is used up,
-/// upkeep waits for applied entries like everything else. But no proposal is accepted before this room is free again, so every applied
-/// entry makes room for upkeep first.
+/// housekeeping waits for applied entries like everything else. But no proposal is accepted before this room is free again, so every applied
+/// entry makes room for housekeeping first.
 /// </para>
 /// </remarks>
 internal sealed partial class Raft
 {
-    private const int OpeningEntries = 256, UpkeepEntries = 256;
+    private const int NoOpEntries = 256, HousekeepingEntries = 256;
 
     private LogIndex _flushed;
 
-    private int ReservedBytes => OpeningEntries * EntryLog.SmallBytes + (_isAlone ? 0 : limits.FrameBytes + limits.IdentityBytes);
+    private int ReservedBytes => NoOpEntries * EntryLog.SmallBytes + (_isAlone ? 0 : limits.FrameBytes + limits.IdentityBytes);
 
     /// <summary>The last entry that is both applied and flushed. Up to it, only slow followers may need the log in memory.</summary>
     private LogIndex Droppable => Applied < _flushed ? Applied : _flushed;
@@ -30,25 +30,25 @@ internal sealed partial class Raft
     /// </summary>
     public bool HasRoom(int length) =>
         Role == Role.Leader && _transferTo == default
-        && HasRoomBesideUpkeep(length)
+        && HasRoomBesideHousekeeping(length)
         && Log.BytesAfter(Committed) < limits.UncommittedBytes && !SeemsFull(Failpoint.LogFull) && !SeemsFull(Failpoint.UpkeepFull);
 
     /// <summary>
     /// Returns whether the leader can append an entry of its own. It may use the room that proposals of clients leave free.
     /// </summary>
-    public bool HasRoomForUpkeep(int length) =>
-        Role == Role.Leader && _transferTo == default && Log.MakeRoom(length + ReservedBytes, Droppable, OpeningEntries)
+    public bool HasRoomForHousekeeping(int length) =>
+        Role == Role.Leader && _transferTo == default && Log.MakeRoom(length + ReservedBytes, Droppable, NoOpEntries)
         && !SeemsFull(Failpoint.UpkeepFull);
 
-    /// <summary>Returns whether the ring can take an entry and still leave all the room for upkeep.</summary>
-    public bool HasRoomBesideUpkeep(int length) =>
-        Log.MakeRoom(length + UpkeepEntries * EntryLog.SmallBytes + ReservedBytes, Droppable, UpkeepEntries + OpeningEntries);
+    /// <summary>Returns whether the ring can take an entry and still leave all the room for housekeeping.</summary>
+    public bool HasRoomBesideHousekeeping(int length) =>
+        Log.MakeRoom(length + HousekeepingEntries * EntryLog.SmallBytes + ReservedBytes, Droppable, HousekeepingEntries + NoOpEntries);
 
     /// <summary>Returns whether the simulator makes the log full. As with a real limit, applied entries make room again.</summary>
     private bool SeemsFull(Failpoint branch) => Applied < Log.Last && Takes(branch);
 
     /// <summary>
-    /// Returns whether there is room for the opening entries of this leader's term. If not, committed entries have to be applied first.
+    /// Returns whether there is room for the no-op entries of this leader's term. If not, committed entries have to be applied first.
     /// </summary>
     public bool HasRoomToOpen(int length) => Role == Role.Leader && Log.MakeRoom(length, Droppable);
 
@@ -95,7 +95,7 @@ internal sealed partial class Raft
             return;
         var committed = _isAlone ? _flushed : new LogIndex(ReachedByMajority(VoterValue.Match, own: _flushed.Value));
         // Only entries of the leader's own term are committed by counting. They commit the entries before them (thesis §3.6.2).
-        if (committed < OpeningIndex || committed <= Committed)
+        if (committed < NoOpIndex || committed <= Committed)
             return;
         (_commitAwaitedSince, _stalledSince) = (Instant.Earlier(_commitAwaitedSince, _stalledSince), Instant.Never);
         Invariant.Holds(committed <= Log.Last);

@@ -43,7 +43,7 @@ internal sealed partial class Raft
         if (ReachedByMajority(VoterValue.MayFlush, own: hasFlushed ? 1ul : 0) == 1)
             return;
         if (_disksStalledAt <= _stalledSince)
-            trace.Note(NoteLevel.Warning, 0, "Writes wait for slow disks, which another leader would need too. Check the storage.");
+            trace.Log(LogSeverity.Warning, 0, "Writes wait for slow disks, which another leader would need too. Check the storage.");
         _disksStalledAt = through;
     }
 

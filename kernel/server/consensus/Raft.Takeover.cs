@@ -34,7 +34,7 @@ internal sealed partial class Raft
     {
         if (Log.Last.Value - Committed.Value >= UncommittedImports)
             CommitThrough(Committed.Next);
-        if (Log.MakeRoom(length + ReservedBytes, Droppable, OpeningEntries))
+        if (Log.MakeRoom(length + ReservedBytes, Droppable, NoOpEntries))
             return Log.Append(epoch, default, length);
         if (Droppable == Committed)
             CommitThrough(new((Committed.Value + Log.Last.Value + 1) / 2));
@@ -61,7 +61,7 @@ internal sealed partial class Raft
         if (IsImportRejected)
             return;
         IsImportRejected = true;
-        trace.Note(NoteLevel.Warning, 0, $"{reason} This member copies its files to {RecoveryText.SetAsideFolder}, and takes the state "
+        trace.Log(LogSeverity.Warning, 0, $"{reason} This member copies its files to {RecoveryText.SetAsideFolder}, and takes the state "
             + "of the ensemble. When the ensemble has your data, check that folder with quorate inspect and delete it.");
         BecomeFollower(Term, Role == Role.Follower ? Leader : default, now);
     }

@@ -34,7 +34,7 @@ internal sealed partial class Raft
         _transferTo = successor.Id;
         _transferUntil = now.Instant + settings.ElectionTimeout;
         _isTimeoutNowSent = false;
-        trace.Note(NoteLevel.Information, 0, $"Transferring the leadership of term {Term} to member {_transferTo}.");
+        trace.Log(LogSeverity.Information, 0, $"Transferring the leadership of term {Term} to member {_transferTo}.");
         Failpoints?.Pass(Failpoint.TransferBegun);
         return true;
     }
@@ -77,7 +77,7 @@ internal sealed partial class Raft
             StepDown("its disk does not respond", now);
             return;
         }
-        trace.Note(NoteLevel.Information, 0,
+        trace.Log(LogSeverity.Information, 0,
             $"Member {_transferTo} did not take over within an election timeout. This member keeps leading term {Term}.");
         ForgetTransfer();
     }
@@ -103,7 +103,7 @@ internal sealed partial class Raft
         _isTimeoutNowPending = HasMembershipToApply;
         if (!MayCampaign || IsDiskStuck(now))
             return;
-        trace.Note(NoteLevel.Information, 0, $"Leader {Leader} transfers leadership to this member.");
+        trace.Log(LogSeverity.Information, 0, $"Leader {Leader} transfers leadership to this member.");
         Campaign(now, forced: true);
     }
 

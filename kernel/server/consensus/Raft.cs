@@ -29,7 +29,7 @@ internal sealed partial class Raft(Settings settings, Limits limits, SeededRando
     private ServerId Self => settings.Id;
 
     /// <summary>The newest entries, in memory.</summary>
-    public EntryLog Log { get; } = new(limits, more: OpeningEntries + UpkeepEntries);
+    public EntryLog Log { get; } = new(limits, more: NoOpEntries + HousekeepingEntries);
 
     /// <summary>The time of the entries. It becomes ctime and mtime; consensus does not depend on it.</summary>
     public LeaderTime Time { get; } = new();
@@ -169,16 +169,16 @@ internal sealed partial class Raft(Settings settings, Limits limits, SeededRando
                 OnOutdated(from, message, now);
                 return;
             case PeerKind.Vote when !IsAskedForVote(from, message, now):
-                Answer(from, PeerKind.VoteAnswer, new VoteAnswer(message.Term, Granted: false), effects);
+                Answer(from, PeerKind.VoteResponse, new VoteResponse(message.Term, Granted: false), effects);
                 return;
-            case PeerKind.PreVoteAnswer when VoteAnswer.Read(message.Body).Granted:
+            case PeerKind.PreVoteResponse when VoteResponse.Read(message.Body).Granted:
                 break;   // the voter may be in the term of the election already, which is no reason to enter it
             default:
                 if (message.Term > Term)
                     BecomeFollower(message.Term, default, now);
                 break;
         }
-        if (message.Term < Term && message.Kind is not (PeerKind.PreVoteAnswer or PeerKind.VoteAnswer or PeerKind.RepairEntries))
+        if (message.Term < Term && message.Kind is not (PeerKind.PreVoteResponse or PeerKind.VoteResponse or PeerKind.RepairEntries))
             AnswerStaleTerm(from, message, effects);
         else
             HandleFrame(from, message, now, effects);
@@ -194,14 +194,14 @@ internal sealed partial class Raft(Settings settings, Limits limits, SeededRando
     {
         switch (message.Kind)
         {
-            case PeerKind.PreVoteAnswer:
-                OnPreVoteAnswer(from, message, now);
+            case PeerKind.PreVoteResponse:
+                OnPreVoteResponse(from, message, now);
                 break;
             case PeerKind.Vote:
                 OnVote(from, message, now, effects);
                 break;
-            case PeerKind.VoteAnswer:
-                OnVoteAnswer(from, message, now);
+            case PeerKind.VoteResponse:
+                OnVoteResponse(from, message, now);
                 break;
             case PeerKind.Append when NoteHeard(from, now):
                 OnAppend(message, now);
@@ -209,7 +209,7 @@ internal sealed partial class Raft(Settings settings, Limits limits, SeededRando
             case PeerKind.Heartbeat when NoteHeard(from, now):
                 OnHeartbeat(message);
                 break;
-            case PeerKind.AppendAnswer or PeerKind.HeartbeatAnswer:
+            case PeerKind.AppendResponse or PeerKind.HeartbeatResponse:
                 OnAnswer(from, message, now, effects);
                 break;
             case PeerKind.TimeoutNow when NoteHeard(from, now):
@@ -228,9 +228,9 @@ internal sealed partial class Raft(Settings settings, Limits limits, SeededRando
     private void AnswerStaleTerm(ServerId from, in PeerMessage message, Effects effects)
     {
         if (message.Kind is PeerKind.Append or PeerKind.Heartbeat)
-            Answer(from, PeerKind.HeartbeatAnswer, new FollowerAnswer(), effects);
+            Answer(from, PeerKind.HeartbeatResponse, new AppendResponse(), effects);
         else if (message.Kind is PeerKind.Vote)
-            Answer(from, PeerKind.VoteAnswer, new VoteAnswer(message.Term, Granted: false), effects);
+            Answer(from, PeerKind.VoteResponse, new VoteResponse(message.Term, Granted: false), effects);
     }
 
     private void BecomeFollower(Term term, ServerId leader, ClockReading now)
@@ -247,7 +247,7 @@ internal sealed partial class Raft(Settings settings, Limits limits, SeededRando
         }
         Role = Role.Follower;
         Leader = leader;
-        OpeningIndex = LogIndex.Max;
+        NoOpIndex = LogIndex.Max;
         _isPreVoting = false;
         ClearNonMembers(now);
         ForgetLeader();
@@ -259,16 +259,16 @@ internal sealed partial class Raft(Settings settings, Limits limits, SeededRando
     private void Send(ServerId to, PeerKind kind, ReadOnlySpan<byte> body, Effects effects) =>
         effects.Send(to, PeerCodec.Write(effects, kind, Identity, Term, body));
 
-    private void Answer(ServerId to, PeerKind kind, in VoteAnswer answer, Effects effects)
+    private void Answer(ServerId to, PeerKind kind, in VoteResponse answer, Effects effects)
     {
-        Span<byte> body = stackalloc byte[VoteAnswer.Bytes];
+        Span<byte> body = stackalloc byte[VoteResponse.Bytes];
         answer.Write(body);
         Send(to, kind, body, effects);
     }
 
-    private void Answer(ServerId to, PeerKind kind, in FollowerAnswer answer, Effects effects)
+    private void Answer(ServerId to, PeerKind kind, in AppendResponse answer, Effects effects)
     {
-        Span<byte> body = stackalloc byte[FollowerAnswer.Bytes];
+        Span<byte> body = stackalloc byte[AppendResponse.Bytes];
         answer.Write(body);
         Send(to, kind, body, effects);
     }
@@ -276,6 +276,6 @@ internal sealed partial class Raft(Settings settings, Limits limits, SeededRando
     private void Fail(string reason)
     {
         Failure = reason;
-        trace.Note(NoteLevel.Error, 0, reason);
+        trace.Log(LogSeverity.Error, 0, reason);
     }
 }

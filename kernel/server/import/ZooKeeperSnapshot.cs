@@ -1,5 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.StateMachine;
 using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel.Importing;

@@ -1,4 +1,4 @@
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.StateMachine;
 using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel.Importing;

@@ -50,13 +50,13 @@ internal sealed class MemberMessages(
             case PeerKind.SurveyQuery:
                 survey.Answer(from, message, effects);
                 break;
-            case PeerKind.SurveyAnswer:
+            case PeerKind.SurveyResponse:
                 survey.AnswerReceived(from, message);
                 break;
             case PeerKind.DiskQuery when from == raft.Leader && message.Term == raft.Term:
                 diskProbe.QueryReceived(from, message.Body, effects);
                 break;
-            case PeerKind.DiskAnswer when message.Term == raft.Term:
+            case PeerKind.DiskResponse when message.Term == raft.Term:
                 stalledLeader.AnswerReceived(from, message);
                 break;
             case PeerKind.StateQuery:
@@ -69,7 +69,7 @@ internal sealed class MemberMessages(
             case PeerKind.SnapshotChunk:
                 installer.PortionReceived(from, message, effects);
                 break;
-            case PeerKind.SnapshotAnswer:
+            case PeerKind.SnapshotResponse:
                 catchUp.AnswerReceived(from, message.Body);
                 break;
         }

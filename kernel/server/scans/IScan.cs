@@ -1,5 +1,5 @@
-using Quorate.Kernel.Fronts;
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.Frontend;
+using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Kernel.Scans;
 

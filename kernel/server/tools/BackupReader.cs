@@ -1,5 +1,5 @@
 using Quorate.Kernel.Consensus;
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.StateMachine;
 using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel;

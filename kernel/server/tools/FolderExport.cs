@@ -1,5 +1,5 @@
 using Quorate.Kernel.Importing;
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.StateMachine;
 using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel;

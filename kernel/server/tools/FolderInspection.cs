@@ -1,6 +1,6 @@
 using Quorate.Kernel.Consensus;
-using Quorate.Kernel.Machines;
 using Quorate.Kernel.Members;
+using Quorate.Kernel.StateMachine;
 using Quorate.Kernel.Storage;
 using Quorate.Kernel.Trees;
 
@@ -170,7 +170,7 @@ internal sealed class FolderInspection : IRecoverySink
 
     /// <summary>Whether the ensemble has no other member. An imported or restored folder has no ensemble until it is served.</summary>
     private bool IsOnlyMember(Membership membership, ServerId self) =>
-        _superblock.Ensemble == 0 || membership.IsAlone(self, _superblock.Birth);
+        _superblock.Ensemble == 0 || membership.IsAlone(self, _superblock.DiskId);
 
     private ReadOnlySpan<byte> EncodedMembers =>
         Machine.MembershipIn(_superblock.Ensemble) is { IsEmpty: false } kept ? kept : _superblock.Membership;
@@ -181,7 +181,7 @@ internal sealed class FolderInspection : IRecoverySink
         self = default;
         if (Membership.TryDecode(EncodedMembers, out var membership))
             foreach (var known in membership.Members)
-                if (known.Birth == _superblock.Birth)
+                if (known.DiskId == _superblock.DiskId)
                     self = known.Id;
         return membership;
     }

@@ -12,7 +12,7 @@ namespace Quorate.Kernel;
 internal sealed class FolderMembers : IRecoverySink
 {
     private readonly List<(LogPosition Position, Membership Membership)> _memberships = [];   // the oldest first
-    private ulong _birth;
+    private ulong _diskId;
     private bool _logHasReachedOwnDisk;
 
     public FolderMembers() => Reader = new(new(new(), this));
@@ -33,8 +33,8 @@ internal sealed class FolderMembers : IRecoverySink
         return lines;
     }
 
-    /// <summary>Returns whether a member has the birth id of this folder. Several have it if they began on copies of one folder.</summary>
-    public bool HasOwnBirth(ServerId id) => _memberships.Exists(named => named.Membership.Find(id)?.Birth == _birth);
+    /// <summary>Returns whether a member has the disk id of this folder. Several have it if they began on copies of one folder.</summary>
+    public bool HasOwnDiskId(ServerId id) => _memberships.Exists(named => named.Membership.Find(id)?.DiskId == _diskId);
 
     bool IRecoverySink.IsAlone => false;
 
@@ -42,7 +42,7 @@ internal sealed class FolderMembers : IRecoverySink
 
     void IRecoverySink.Superblock(SuperblockState state)
     {
-        _birth = state.Birth;
+        _diskId = state.DiskId;
         _logHasReachedOwnDisk = state.Snapshot.Number != 0;
         if (state.Ensemble != 0 && Membership.TryDecode(state.Membership, out var membership))
             _memberships.Add((state.Snapshot.Position, membership));
@@ -62,7 +62,7 @@ internal sealed class FolderMembers : IRecoverySink
     private void Add(in LogPosition position, Membership membership)
     {
         // A new disk gets the whole log, whose first memberships are older than the one with which the disk has joined.
-        _logHasReachedOwnDisk |= membership.Members.Exists(member => member.Matches(_birth));
+        _logHasReachedOwnDisk |= membership.Members.Exists(member => member.Matches(_diskId));
         if (_logHasReachedOwnDisk)
             _memberships.Add((position, membership));
     }

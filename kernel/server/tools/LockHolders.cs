@@ -1,5 +1,5 @@
-using Quorate.Kernel.Machines;
 using Quorate.Kernel.Recipes;
+using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Kernel;
 

@@ -1,4 +1,5 @@
 using Quorate.Kernel.Consensus;
+using Quorate.Kernel.Members;
 
 namespace Quorate.Kernel;
 
@@ -20,7 +21,7 @@ internal static class StartRule
         var missing = folder.Lines().FindAll(named => !configured.Exists(line => line.Id == named.Id));
         if (Select(missing, id, hostName) is { } selected)
             return selected;
-        return id is null && folder.Lines().FindAll(named => folder.HasOwnBirth(named.Id)) is [var owner] && missing.Contains(owner)
+        return id is null && folder.Lines().FindAll(named => folder.HasOwnDiskId(named.Id)) is [var owner] && missing.Contains(owner)
             ? owner : null;
     }
 

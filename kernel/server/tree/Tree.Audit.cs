@@ -17,7 +17,7 @@ internal sealed partial class Tree
     public void CheckInvariants()
     {
         Invariant.Holds(!_undo.IsOpen && _loading is null);
-        var (live, children, ephemerals, upkeep, limits) = (0, 0, 0, 0, 0);
+        var (live, children, ephemerals, housekeeping, limits) = (0, 0, 0, 0, 0);
         var summaries = 0;
         var (bytes, stored) = (0L, 0L);
         var (blobs, references) = (0, new int[Acls.HighWater]);
@@ -33,7 +33,7 @@ internal sealed partial class Tree
             references[znode.Acl]++;
             children += CheckChildren(slot);
             ephemerals += znode.IsEphemeral ? 1 : 0;
-            upkeep += EphemeralType.IsDeletedByServer(znode.Owner) ? 1 : 0;
+            housekeeping += EphemeralType.IsDeletedByServer(znode.Owner) ? 1 : 0;
             Invariant.Holds(_containersAndTtls.Contains(slot) == EphemeralType.IsDeletedByServer(znode.Owner));
             Invariant.Holds(Find(PathOf(slot)) == slot);
             Invariant.Holds(slot == Root ? znode.Parent == None : Find(Paths.Parent(PathOf(slot))) == znode.Parent);
@@ -49,7 +49,7 @@ internal sealed partial class Tree
         _ephemerals.CheckInvariants();
         Invariant.Holds(live == Count && children == Count - 1 && _index.Count == Count - 1);
         Invariant.Holds(ephemerals == EphemeralCount);
-        Invariant.Holds(upkeep == _containersAndTtls.Count);
+        Invariant.Holds(housekeeping == _containersAndTtls.Count);
         Invariant.Holds(limits == Quotas.Active);
         Invariant.Holds(summaries == _dataDigests.Count && _quotaValues.Count <= summaries);
         Invariant.Holds(bytes == Bytes);

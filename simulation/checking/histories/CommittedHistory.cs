@@ -58,7 +58,7 @@ internal sealed class CommittedHistory : Checker
 
     /// <summary>Records the zxid of a restored or exported state. A read-only member serves that state before any entry follows.</summary>
     internal void BeginsAt(Zxid zxid) =>
-        _numbered.TryAdd(zxid, new() { Index = Last, Term = zxid.Epoch, Kind = CommandKind.Open, Zxid = zxid });
+        _numbered.TryAdd(zxid, new() { Index = Last, Term = zxid.Epoch, Kind = CommandKind.NoOp, Zxid = zxid });
 
     /// <summary>Begins the history with the transactions of ZooKeeper up to an index. The ephemerals of one session are left out.</summary>
     internal void TakenOver(LogIndex start, IEnumerable<CommittedEntry> transactions, SessionId unknown)

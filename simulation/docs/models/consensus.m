@@ -1,4 +1,4 @@
--- Raft with joint consensus, birth ids and the repair of damaged members. ../specification.md explains it.
+-- Raft with joint consensus, disk ids and the repair of damaged members. ../specification.md explains it.
 
 const
   -- The size of the world.
@@ -16,8 +16,8 @@ const
   JointElection: true;      -- the outgoing voters must elect too
   JointCommit: true;        -- the outgoing voters must acknowledge too
   OneChangeAtATime: true;   -- a membership is committed before the next is appended
-  CheckBirths: true;        -- votes and acknowledgements under another birth id do not count
-  BirthInTwoSteps: true;    -- a voter loses its birth id before it gets another
+  CheckDiskIds: true;        -- votes and acknowledgements under another disk id do not count
+  DiskIdInTwoSteps: true;    -- a voter loses its disk id before it gets another
   VoteByTarget: true;       -- a damaged member votes as if its log ended at its repair target
   LostAbstains: true;       -- a member that lost its repair target does not vote
   IntactCandidates: true;   -- a damaged member starts no election
@@ -26,11 +26,11 @@ type
   Server: 1..Servers;
   Term: 0..Terms;
   Index: 0..Entries;
-  Birth: 0..Wipes + 1;      -- 0: none
+  DiskId: 0..Wipes + 1;      -- 0: none
   ServerSet: array [Server] of boolean;
   Membership: record
     incoming, outgoing: ServerSet;      -- outgoing is empty unless the membership is joint
-    birth: array [Server] of Birth;
+    diskId: array [Server] of DiskId;
   end;
   Position: record term: Term; index: Index; end;
 
@@ -45,7 +45,7 @@ var
   last: array [Server] of Position;
   term: array [Server] of Term;
   voted: ServerSet;
-  birth: array [Server] of Birth;
+  diskId: array [Server] of DiskId;
   health: array [Server] of enum { intact, damaged, lostTarget };
   target: array [Server] of Position;
 
@@ -63,7 +63,7 @@ function InForce(s: Server): Membership; begin return sent[last[s].term].log[las
 
 function IsJoint(m: Membership): boolean; begin return exists s: Server do m.outgoing[s] end; end;
 
-function Counts(m: Membership; s: Server; b: Birth): boolean; begin return m.birth[s] = b | !CheckBirths; end;
+function Counts(m: Membership; s: Server; b: DiskId): boolean; begin return m.diskId[s] = b | !CheckDiskIds; end;
 
 function IsMajority(group: ServerSet; voters: ServerSet): boolean;
 var all, present: 0..Servers;
@@ -93,8 +93,8 @@ procedure Locate(var p: Position; t: Term; i: Index); begin p.term := sent[t].lo
 procedure Init(); begin
   clear sent; clear last; clear term; clear voted; clear health; clear target; clear role; clear votes; clear match;
   for s: Server do
-    birth[s] := 1;
-    if s <= Founders then sent[0].log[0].membership.incoming[s] := true; sent[0].log[0].membership.birth[s] := 1; end;
+    diskId[s] := 1;
+    if s <= Founders then sent[0].log[0].membership.incoming[s] := true; sent[0].log[0].membership.diskId[s] := 1; end;
   end;
 end;
 
@@ -109,10 +109,10 @@ end;
 -- A removed voter may be the only server that holds its removal, so any membership in its log will do.
 function MayCampaign(s: Server; t: Term): boolean; begin
   return t > term[s] & (health[s] = intact | !IntactCandidates)
-    & exists i: Index do i <= last[s].index & Counts(sent[last[s].term].log[i].membership, s, birth[s]) end;
+    & exists i: Index do i <= last[s].index & Counts(sent[last[s].term].log[i].membership, s, diskId[s]) end;
 end;
 procedure Campaign(s: Server; t: Term); begin
-  LearnTerm(s, t); role[s] := candidate; voted[s] := true; votes[s][s] := Counts(InForce(s), s, birth[s]);
+  LearnTerm(s, t); role[s] := candidate; voted[s] := true; votes[s][s] := Counts(InForce(s), s, diskId[s]);
 end;
 
 function MayVote(s: Server; c: Server): boolean; begin
@@ -123,7 +123,7 @@ function MayVote(s: Server; c: Server): boolean; begin
 end;
 procedure Vote(s: Server; c: Server); begin
   LearnTerm(s, term[c]); voted[s] := true;
-  if Counts(InForce(c), s, birth[s]) then votes[c][s] := true; end;
+  if Counts(InForce(c), s, diskId[s]) then votes[c][s] := true; end;
 end;
 
 function MayLead(s: Server): boolean; begin
@@ -141,12 +141,12 @@ end;
 function MayBecome(old: Membership; new: Membership): boolean; begin
   if IsJoint(old) then        -- the final membership
     return !IsJoint(new) & new.incoming = old.incoming
-      & forall s: Server do new.incoming[s] -> new.birth[s] = old.birth[s] end;
+      & forall s: Server do new.incoming[s] -> new.diskId[s] = old.diskId[s] end;
   elsif IsJoint(new) then     -- a reconfig
     return new.outgoing = old.incoming
-      & forall s: Server do new.birth[s] = old.birth[s] | old.birth[s] = 0 | new.birth[s] = 0 | !BirthInTwoSteps end;
-  else                        -- birth ids for voters that have none
-    return new.incoming = old.incoming & forall s: Server do new.birth[s] = old.birth[s] | old.birth[s] = 0 end;
+      & forall s: Server do new.diskId[s] = old.diskId[s] | old.diskId[s] = 0 | new.diskId[s] = 0 | !DiskIdInTwoSteps end;
+  else                        -- disk ids for voters that have none
+    return new.incoming = old.incoming & forall s: Server do new.diskId[s] = old.diskId[s] | old.diskId[s] = 0 end;
   end;
 end;
 
@@ -161,7 +161,7 @@ end;
 procedure Append(s: Server; m: Membership); begin
   alias own: sent[term[s]] do
     own.length := own.length + 1; own.log[own.length].term := term[s]; own.log[own.length].membership := m;
-    Locate(last[s], term[s], own.length); match[s][s][birth[s]] := own.length;
+    Locate(last[s], term[s], own.length); match[s][s][diskId[s]] := own.length;
   end;
 end;
 
@@ -179,7 +179,7 @@ procedure Accept(s: Server; t: Term; i: Index); begin
   if i > last[s].index | sent[last[s].term].log[i].term != sent[t].log[i].term then Store(s, t, i); end;
   if health[s] != lostTarget & sent[t].log[i].term = t then     -- other acknowledgements commit nothing
     for l: Server do
-      if role[l] = leader & term[l] = t & match[l][s][birth[s]] < i then match[l][s][birth[s]] := i; end;
+      if role[l] = leader & term[l] = t & match[l][s][diskId[s]] < i then match[l][s][diskId[s]] := i; end;
     end;
   end;
 end;
@@ -196,7 +196,7 @@ procedure Commit(l: Server; i: Index); begin sent[term[l]].commit := i; end;
 -- Faults of disks, and repair -----------------------------------------------------------------------------------------
 
 procedure Wipe(s: Server); begin
-  StepDown(s); birth[s] := birth[s] + 1;
+  StepDown(s); diskId[s] := diskId[s] + 1;
   clear last[s]; term[s] := 0; voted[s] := false; health[s] := intact; clear target[s];
 end;
 
@@ -281,21 +281,21 @@ ruleset s: Server do
     m := InForce(s); m.outgoing := m.incoming;
     for v: Server do
       m.incoming[v] := v <= Kept | v > Founders;
-      if m.incoming[v] & !m.outgoing[v] then m.birth[v] := birth[v]; end;
+      if m.incoming[v] & !m.outgoing[v] then m.diskId[v] := diskId[v]; end;
     end;
     if m.incoming != m.outgoing then TryAppend(s, m); end;
   end;
   rule "leave joint" role[s] = leader ==> var m: Membership; begin
     m := InForce(s); clear m.outgoing;
-    for v: Server do if !m.incoming[v] then m.birth[v] := 0; end; end;
+    for v: Server do if !m.incoming[v] then m.diskId[v] := 0; end; end;
     if IsJoint(InForce(s)) then TryAppend(s, m); end;
   end;
   ruleset v: Server do
-    rule "accept a new disk" role[s] = leader & birth[v] > 1 ==> var m: Membership; begin
+    rule "accept a new disk" role[s] = leader & diskId[v] > 1 ==> var m: Membership; begin
       m := InForce(s);
-      if m.incoming[v] & m.birth[v] != birth[v] then
-        if m.birth[v] = 0 then m.birth[v] := birth[v];
-        else m.outgoing := m.incoming; m.birth[v] := BirthInTwoSteps ? 0 : birth[v]; end;
+      if m.incoming[v] & m.diskId[v] != diskId[v] then
+        if m.diskId[v] = 0 then m.diskId[v] := diskId[v];
+        else m.outgoing := m.incoming; m.diskId[v] := DiskIdInTwoSteps ? 0 : diskId[v]; end;
         TryAppend(s, m);
       end;
     end;

@@ -99,7 +99,7 @@ procedure Commit(); begin
   if awaited > 0 then awaited := awaited - 1; end;
 end;
 
--- Another leader commits its opening entry. The entries of former leaders were committed before that, or are gone.
+-- Another leader commits its no-op entry. The entries of former leaders were committed before that, or are gone.
 procedure Elect(); begin
   idle := silence; isLogged := silence > 0; isClosing := isClosed; clear tail; length := 0; awaited := 0;
   if request = recorded then request := sent; end;

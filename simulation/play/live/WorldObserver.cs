@@ -122,8 +122,8 @@ internal sealed class WorldObserver
         if (message.Connection == 0)
             return PeerCodec.KindOf(message.Frames) switch
             {
-                PeerKind.PreVote or PeerKind.PreVoteAnswer or PeerKind.Vote or PeerKind.VoteAnswer => MessageKind.Vote,
-                PeerKind.Append or PeerKind.AppendAnswer or PeerKind.Forward or PeerKind.SnapshotChunk => MessageKind.Data,
+                PeerKind.PreVote or PeerKind.PreVoteResponse or PeerKind.Vote or PeerKind.VoteResponse => MessageKind.Vote,
+                PeerKind.Append or PeerKind.AppendResponse or PeerKind.Forward or PeerKind.SnapshotChunk => MessageKind.Data,
                 _ => MessageKind.Heartbeat,
             };
         var xid = message.Frames.Length < 2 * sizeof(int) ? 0 : BinaryPrimitives.ReadInt32BigEndian(message.Frames.AsSpan(sizeof(int)));

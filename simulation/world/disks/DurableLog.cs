@@ -110,7 +110,7 @@ internal sealed class DurableLog
     private void ReadJournal(SimDisk disk, SuperblockSlotReport superblock, DiskFile without)
     {
         var segments = disk.Files.Where(file => file.Name.Kind == DiskFileKind.Journal && file.Name != without)
-            .Select(file => DataFolderReport.Segment(file.Name.Number, superblock.State.Birth, file.Flushed())).ToList();
+            .Select(file => DataFolderReport.Segment(file.Name.Number, superblock.State.DiskId, file.Flushed())).ToList();
         HasSegmentWithoutHeader = segments.Exists(static segment => segment is { Condition: not BlockCondition.Valid, Records.Count: > 0 });
         var classifier = new JournalClassifier(segments, superblock.State.FirstSegment, LogIndex.Max, tornTail: null);
         foreach (var segment in segments.Where(static segment => segment.Condition == BlockCondition.Valid))

@@ -37,8 +37,8 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     private readonly bool[] _hasSent = new bool[2];
     private FrameSplitter _splitter = new(member.Limits.FrameBytes);
     private readonly StreamBuffer _unread = new();
-    private bool _isPaused, _isHungUp, _isFrameServed;
-    private SimApplicant? _applicant;   // until the first reply
+    private bool _isPaused, _isClosedByServer, _isFrameServed;
+    private PendingLink? _applicant;   // until the first reply
     private bool _isAdmitted;
     private bool _hasAsked;   // bytes that follow an ignored attempt cause a reset
     private long _pendingToClient;
@@ -47,7 +47,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     private bool _stalls;
     private bool _hasSentLastRequest;
     private uint _processNumber;
-    private Zxid _appliedAtHangUp;
+    private Zxid _appliedAtClose;
     private int _unanswered;
     private int? _closeXid;   // of the first closeSession, until it is answered
 
@@ -60,7 +60,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
 
     public override bool IsCongested => _stalls;
 
-    public override bool IsClosing => _isHungUp;
+    public override bool IsClosing => _isClosedByServer;
 
     public override bool IsOutputOver => !_open[1];
 
@@ -163,7 +163,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
         {
             world.Counts.Fired(FaultClass.Break);
             Send(1, Segment.Data, world.Pool.Copy(frames[..(sizeof(int) + BinaryPrimitives.ReadInt32BigEndian(frames))]));
-            HangUp();
+            CloseByServer();
         }
         else
             Send(1, Segment.Data, world.Pool.Copy(frames));
@@ -193,16 +193,16 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     public void Evict()
     {
         world.Counts.Fired(FaultClass.Overflow);
-        HangUp();
+        CloseByServer();
     }
 
     /// <summary>Closes the connection on the server's side, after the bytes already sent. The server is notified, too.</summary>
-    public void HangUp(Zxid applied = default)
+    public void CloseByServer(Zxid applied = default)
     {
-        _isHungUp = true;
+        _isClosedByServer = true;
         if (!_open[1])
             return;
-        _appliedAtHangUp = applied;
+        _appliedAtClose = applied;
         Send(1, Segment.Close, default);
         CloseServer();
     }
@@ -238,7 +238,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     {
         // Each buffer has one frame. The host may drop those of a connection that it has closed.
         if (!_isFrameServed && !_open[1])
-            world.HistoryCheckers.Expiry.HungUp(Session, Id);
+            world.HistoryCheckers.Expiry.ClosedByServer(Session, Id);
         _isFrameServed = false;
         world.Pool.Return(buffer);
     }
@@ -331,7 +331,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
                 client.Received(this, bytes);
                 break;
             default:
-                CompleteThrough = kind == Segment.Close ? _appliedAtHangUp : default;
+                CompleteThrough = kind == Segment.Close ? _appliedAtClose : default;
                 CloseClient();
                 break;
         }
@@ -442,7 +442,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     private void CloseServer()
     {
         ClosedAt = world.Now;
-        _applicant?.Leave(byClient: !_isHungUp);
+        _applicant?.Leave(byClient: !_isClosedByServer);
         if (_isAdmitted && member.ProcessNumber == _processNumber)
             member.Post(new((int)InputKind.ClientClosed, Id.Value, default, default));
         Drop(1);

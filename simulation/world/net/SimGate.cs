@@ -10,7 +10,7 @@ internal sealed class SimGate(MemberComputer member) : IEventTarget
     private static readonly TimeSpan PauseCheck = TimeSpan.FromMilliseconds(100);
 
     private readonly Queue<(TimeSpan Work, Action Done)> _jobs = new();
-    private readonly Queue<SimApplicant> _backlog = new();
+    private readonly Queue<PendingLink> _backlog = new();
     private TrueTime _jobEndsAt;
     private (AdmissionReport Report, bool IsOverloaded) _published;
     private bool _isTicking, _isAccepting;
@@ -24,12 +24,12 @@ internal sealed class SimGate(MemberComputer member) : IEventTarget
 
     private World World => member.World;
 
-    private int AcceptsPerJob => 1 + (int)(SimApplicant.StepTime(World.Scenario).Ticks / (World.Scenario.AcceptTime.Ticks + 1));
+    private int AcceptsPerJob => 1 + (int)(PendingLink.StepTime(World.Scenario).Ticks / (World.Scenario.AcceptTime.Ticks + 1));
 
     /// <summary>Puts a new connection into the backlog of the port.</summary>
-    public SimApplicant Add(ClientLink link)
+    public PendingLink Add(ClientLink link)
     {
-        var applicant = new SimApplicant(this, link);
+        var applicant = new PendingLink(this, link);
         _backlog.Enqueue(applicant);
         AcceptNext();
         return applicant;

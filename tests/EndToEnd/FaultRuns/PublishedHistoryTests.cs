@@ -1,7 +1,7 @@
 using System.Formats.Tar;
 using System.IO.Compression;
 using System.Text.RegularExpressions;
-using Quorate.Kernel.Ground;
+using Quorate.Kernel.Primitives;
 using Quorate.Simulation.Checking;
 
 namespace Quorate.Tests.FaultRuns;

@@ -41,7 +41,7 @@ public sealed class CatalogueTests
         ["member-misplaced"] = static () => [MemberRules.Misplaced(Follower, "host4")],
         ["other-ensemble"] = static () => Judge(Follower with { HasOtherEnsemble = true }),
         ["other-disk"] = static () => Judge(Follower with { HasOtherDisk = true }),
-        ["copied-folder"] = static () => Judge(Follower with { SharesBirthWith = 3 }),
+        ["copied-folder"] = static () => Judge(Follower with { SharesDiskIdWith = 3 }),
         ["older-release"] = static () => Judge(Follower with { SendsOlderFormat = true }),
         ["member-silent"] = static () => Judge(Follower with { Mode = null }),
         ["report-missing"] = static () => Judge(WithSecond(Follower with { Host = null }) with { Upgrade = new(4, 4, [], []) }),

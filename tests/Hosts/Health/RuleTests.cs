@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel.Consensus;
+using Quorate.Kernel.Members;
 
 namespace Quorate.Tests.Health;
 

@@ -128,7 +128,7 @@ public abstract class ClientSocketTests : IDisposable
         Assert.Equal(InputKind.ClientClosed, Next().Kind);
 
         _socket.Output.Append("imok"u8);
-        _socket.HangUp();
+        _socket.Close();
         Assert.Equal("imok", Encoding.ASCII.GetString(ReadAll()));
         await _gone.Task.WaitAsync(TimeSpan.FromSeconds(60), TestContext.Current.CancellationToken);
     }
@@ -146,7 +146,7 @@ public abstract class ClientSocketTests : IDisposable
         _client.Send([.. Frame(10, 1), .. bad]);
         Assert.Equal(InputKind.ClientFrame, Next().Kind);
         Assert.Equal(InputKind.ClientClosed, Next().Kind);
-        _socket.HangUp();
+        _socket.Close();
         Assert.Empty(ReadAll());
     }
 
@@ -202,7 +202,7 @@ public abstract class ClientSocketTests : IDisposable
         Assert.Equal(InputKind.ClientOpened, Next().Kind);
         _socket.Hold(PauseReasons.Kernel, true);
         _socket.Output.Append("bye"u8);
-        _socket.HangUp();
+        _socket.Close();
         Assert.Equal("bye", Encoding.ASCII.GetString(ReadAll()));
         _client.Dispose();
         Assert.Equal(InputKind.ClientClosed, Next().Kind);
@@ -218,7 +218,7 @@ public abstract class ClientSocketTests : IDisposable
         _client.Dispose();
         Assert.Equal(InputKind.ClientClosed, Next().Kind);
         Assert.False(_gone.Task.IsCompleted);
-        _socket.HangUp();
+        _socket.Close();
         await _gone.Task.WaitAsync(TimeSpan.FromSeconds(60), TestContext.Current.CancellationToken);
     }
 

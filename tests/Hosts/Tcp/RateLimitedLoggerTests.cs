@@ -19,7 +19,7 @@ public sealed class RateLimitedLoggerTests
         var trace = new LoggerTrace(lines, new RateLimitedLogger(lines, linesMax: 1, TimeSpan.FromMinutes(1)), new(), audit: null);
         for (var id = 1; id <= 5000; id++)
             trace.SessionConnected(new(id), "10.0.0.1:1"u8, 8000);
-        trace.Note(Kernel.NoteLevel.Warning, subject: 1, "refused");
+        trace.Log(Kernel.LogSeverity.Warning, subject: 1, "refused");
         Assert.InRange(lines.All.Length, 601, 1202);   // the loop may reach into a second interval
         Assert.Contains("Warning: refused", lines.All);
         trace.SessionDisconnected(new(0xabc), "10.0.0.2:2"u8, hasWritten: true);

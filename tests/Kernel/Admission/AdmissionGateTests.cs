@@ -307,7 +307,7 @@ public sealed class AdmissionGateTests
         }
     }
 
-    private sealed class Caller(ulong address, Queue<Caller> running) : Applicant(address, silenceMax: TimeSpan.FromSeconds(3))
+    private sealed class Caller(ulong address, Queue<Caller> running) : PendingConnection(address, silenceMax: TimeSpan.FromSeconds(3))
     {
         private int _dismissals;
 

@@ -71,8 +71,8 @@ public class ServerAllocationTests
         {
             public void Send(ServerId to, ReadOnlySpan<byte> frame) { }
             public void Reply(ConnectionId to, ReadOnlySpan<byte> frames) => load._replies += frames.Length;
-            public void HangUp(ConnectionId connection) => Assert.Fail("hung up");
-            public void Throttle(ConnectionId connection, bool hold) { }
+            public void Close(ConnectionId connection) => Assert.Fail("hung up");
+            public void Throttle(ConnectionId connection, bool isThrottled) { }
             public void Disk(in Effect request, ReadOnlySpan<byte> bytes) => load._disk.Enqueue(request.Ticket);
         }
 

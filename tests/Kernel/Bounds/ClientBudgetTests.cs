@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 using CsCheck;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
-using Quorate.Kernel.Fronts;
+using Quorate.Kernel.Frontend;
 using Quorate.Tests.Servers;
 
 namespace Quorate.Tests.Bounds;
@@ -83,7 +83,7 @@ public class ClientBudgetTests
         largest.Grow(500);
         for (var i = 0; i < 40; i++)
             world.Client();
-        largest.Client.ExpectHangUp();
+        largest.Client.ExpectClose();
         smaller.AssertHasItsWatches();
         largest.Client.Reattach().Exists("/d", watch: true).SendAll().Expect("granted", "exists NoNode");
     }
@@ -111,7 +111,7 @@ public class ClientBudgetTests
         watchers.ForEach(static watcher => watcher.Grow(3));
         watchers.ForEach(static watcher => watcher.Grow(1));
         var newcomers = Enumerable.Range(0, 100).Select(_ => world.Open().Handshake(0, new byte[16], 8000).SendAll()).ToList();
-        newcomers[^1].Expect().ExpectHangUp();
+        newcomers[^1].Expect().ExpectClose();
         watchers.ForEach(static watcher => watcher.AssertHasItsWatches());
         Assert.True(watchers[0].Reconnect());
         watchers[0].AssertHasItsWatches();

@@ -35,8 +35,8 @@ public class ConnectionBoundTests
     {
         var world = World.Serving(limits: Base with { Connections = 2 });
         var (first, second, third) = (world.Client(), world.Client(), world.Open());
-        third.ExpectHangUp();
-        Assert.False(first.IsHungUp || second.IsHungUp);
+        third.ExpectClose();
+        Assert.False(first.IsClosedByServer || second.IsClosedByServer);
         world.Close(first);
         world.Client().Create("/a").SendAll().Expect("create /a");
     }
@@ -182,11 +182,11 @@ public class ConnectionBoundTests
         var client = world.Client();
         client.Exists("/a", watch: true).Exists("/b", watch: true).AddWatch("/c", 0).Exists("/a", watch: true).SendAll();
         client.Expect("exists NoNode", "exists NoNode", "add", "exists NoNode");
-        client.Exists("/d", watch: true).SendAll().ExpectHangUp();
+        client.Exists("/d", watch: true).SendAll().ExpectClose();
         client = client.Reattach();
         client.Exists("/d", watch: true).SendAll().Expect("granted", "exists NoNode");
         client.Create("/e").Create("/f").Create("/g").SendAll().Take();
-        client.SetWatches(client.LastZxid, "/e", "/f", "/g").SendAll().ExpectHangUp();
+        client.SetWatches(client.LastZxid, "/e", "/f", "/g").SendAll().ExpectClose();
         Assert.Equal(1, world.Server.SessionCount);
     }
 
@@ -197,7 +197,7 @@ public class ConnectionBoundTests
         var client = world.Client();
         for (var i = 0; i < 20 && !client.IsGone; i++)
             client.Auth("digest", $"user{i}:password").SendAll();
-        client.ExpectHangUp();
+        client.ExpectClose();
         var received = client.Take();
         Assert.Equal("auth AuthFailed", received[^1]);
         Assert.InRange(received.Length, 5, 15);
@@ -208,7 +208,7 @@ public class ConnectionBoundTests
     public void IdentityBytes_includes_identities_that_the_host_has_verified()
     {
         var world = World.Serving(limits: Base with { FrameBytes = 1024, IdentityBytes = 500, LogRingBytes = 4096 });
-        world.Open(verifiedIdentities: w => Identities.Write(w, "x509"u8, new byte[600])).ExpectHangUp();
+        world.Open(verifiedIdentities: w => Identities.Write(w, "x509"u8, new byte[600])).ExpectClose();
         var client = world.Open(verifiedIdentities: w => Identities.Write(w, "x509"u8, new byte[400])).Connect();
         client.Create("/a", new string('d', 900)).SendAll().Expect("create /a");
     }

@@ -43,7 +43,7 @@ public class GreedyConnectionTests
             {
                 greedy.AddWatch("/", Recursive).SendAll();
                 other.Multi([.. Enumerable.Repeat(MultiOperations.Set("/a", ""), 10)]).SendAll();
-                Assert.False(greedy.IsHungUp);
+                Assert.False(greedy.IsClosedByServer);
                 other.Multi([.. Enumerable.Repeat(MultiOperations.Set("/a", ""), 11)]).SendAll();
             }),
         ["bytes of notifications"] = new(
@@ -53,7 +53,7 @@ public class GreedyConnectionTests
             {
                 greedy.AddWatch("/", Recursive).SendAll();
                 other.Multi([.. Enumerable.Repeat(MultiOperations.Set("/a", ""), 5)]).SendAll();
-                Assert.False(greedy.IsHungUp);
+                Assert.False(greedy.IsClosedByServer);
                 other.Multi([.. Enumerable.Repeat(MultiOperations.Set("/a", ""), 20)]).SendAll();
             }),
         ["entries of ACLs for notifications"] = new(
@@ -67,7 +67,7 @@ public class GreedyConnectionTests
                 foreach (var (path, users) in new[] { ("/a", 99), ("/b", 98) })
                     other.Request("setACL", OpCode.SetAcl, MultiOperations.SetAcl(path, users, anyone: 31)).SendAll();
                 other.Set("/a", "").SendAll();
-                Assert.False(greedy.IsHungUp);
+                Assert.False(greedy.IsClosedByServer);
                 other.Multi(MultiOperations.Set("/b", ""), MultiOperations.Set("/a", "")).SendAll();
             }),
     };
@@ -84,8 +84,8 @@ public class GreedyConnectionTests
         other.Create("/a").Create("/b").Create("/kept", "data").SendAll().Take();
         limit.Exceed(greedy, other);
         other.Take();
-        greedy.ExpectHangUp();
-        Assert.False(other.IsHungUp);
+        greedy.ExpectClose();
+        Assert.False(other.IsClosedByServer);
         var line = Assert.Single(world.Notes, static note => note.Contains("Closed the connection", StringComparison.Ordinal));
         Assert.Contains(limit.Key, line, StringComparison.Ordinal);
         other.Get("/kept").Ping().Delete("/a").SendAll().Expect("pong", "get data", "delete");

@@ -1,7 +1,7 @@
 using CsCheck;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.StateMachine;
 using Quorate.Tests.Machines;
 using Quorate.Tests.Servers;
 
@@ -128,7 +128,7 @@ public class HeldMemoryTests(ITestOutputHelper output)
             world.Deliver(InputKind.ClientStalled, client.Id.Value, default);
             client.Exists(client == modest ? "/" : "/" + new string('x', 90_000)).SendAll();
         }
-        Assert.InRange(greedy.Count(static client => !client.IsHungUp), 3, 4);
+        Assert.InRange(greedy.Count(static client => !client.IsClosedByServer), 3, 4);
         Assert.Contains(world.Notes, static note => note.Contains("quorate.maxClientBytes", StringComparison.Ordinal));
         world.Deliver(InputKind.ClientDrained, modest.Id.Value, default);
         world.Settle();

@@ -65,7 +65,7 @@ public class LoggedLimitTests
     {
         var world = World.Serving(limits: Base with { Connections = 1 });
         world.Client();
-        world.Open().ExpectHangUp();
+        world.Open().ExpectClose();
         Assert.Equal(1, Lines(world, "(maxCnxns)"));
     }
 

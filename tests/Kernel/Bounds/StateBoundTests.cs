@@ -17,7 +17,7 @@ public class StateBoundTests
         var (first, _) = (world.Client(), world.Client());
         var third = world.Open().Handshake(0, new byte[16], 8000).SendAll();
         third.Expect("refused");
-        third.ExpectHangUp();
+        third.ExpectClose();
         first.CloseSession().SendAll().Expect("close");
         world.Open().Handshake(0, new byte[16], 8000).SendAll().Expect("granted");
     }
@@ -184,7 +184,7 @@ public class StateBoundTests
         foreach (var watcher in watchers)
             watcher.IgnoresReplies = true;
         writer.Multi([.. Enumerable.Repeat(MultiOperations.Set("/a", ""), 10_000)]).SendAll().Expect("multi");
-        Assert.InRange(watchers.Count(static watcher => watcher.IsHungUp), 1, 105);
+        Assert.InRange(watchers.Count(static watcher => watcher.IsClosedByServer), 1, 105);
         Assert.Equal(106, world.Server.SessionCount);   // they resume their sessions
     }
 

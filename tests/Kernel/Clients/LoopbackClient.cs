@@ -151,7 +151,7 @@ internal sealed class LoopbackClient : IDisposable
             case ClientEffectKind.Send:
                 _connection?.Send(bytes);
                 break;
-            case ClientEffectKind.HangUp:
+            case ClientEffectKind.Close:
                 _connection?.Close();
                 _connection = null;
                 break;

@@ -12,7 +12,7 @@ public class LostHistoryTests
         var client = new ScriptedClient(new() { Servers = servers }).Attached();
         client.Ask(1, OpCode.GetData).Reply(1, 100).Closed();
         for (var until = client.Now + TimeSpan.FromSeconds(seconds); client.Now < until;)
-            HangUp(client);
+            Close(client);
         client.TakeEffects();
         return client;
     }
@@ -28,7 +28,7 @@ public class LostHistoryTests
         }
     }
 
-    private static void HangUp(ScriptedClient client) => client.Advance(client.Client.NextDeadline - client.Now).Opened().Closed();
+    private static void Close(ScriptedClient client) => client.Advance(client.Client.NextDeadline - client.Now).Opened().Closed();
 
     [Fact]
     public void The_session_has_expired_when_a_server_opens_another_and_then_refuses_it_again()
@@ -62,7 +62,7 @@ public class LostHistoryTests
         var client = new ScriptedClient().Attached();
         client.Ask(1, OpCode.GetData).Reply(1, 100).Closed();
         for (var until = client.Now + TimeSpan.FromSeconds(8); client.Now < until;)
-            HangUp(client);
+            Close(client);
         Assert.DoesNotContain(client.TakeEffects(), said => said.Contains(NewSession, StringComparison.Ordinal));
     }
 

@@ -121,7 +121,7 @@ public class CatchUpTests
         world.Heal();
         for (var i = 0; i < 5; i++)
         {
-            // Leaders that commit nothing add one opening entry each.
+            // Leaders that commit nothing add one no-op entry each.
             world[2].IsDiskSlow = world[3].IsDiskSlow = true;
             var id = 2 + i % 2;
             world.StartElection(id);

@@ -259,10 +259,10 @@ public class DamagedLogTests
     {
         var world = new RaftWorld(3);
         world.Elect(1);
-        foreach (var kind in (PeerKind[])[PeerKind.VoteAnswer, PeerKind.PreVoteAnswer])
+        foreach (var kind in (PeerKind[])[PeerKind.VoteResponse, PeerKind.PreVoteResponse])
         {
-            var body = new byte[VoteAnswer.Bytes];
-            new VoteAnswer(new(uint.MaxValue - 1), Granted: false).Write(body);
+            var body = new byte[VoteResponse.Bytes];
+            new VoteResponse(new(uint.MaxValue - 1), Granted: false).Write(body);
             world[2].Receive(new(3), RaftWorld.Frame(kind, new(3), new(uint.MaxValue - 1), body));
         }
         world.Run(world.ElectionTimeout * 4);
@@ -297,7 +297,7 @@ public class DamagedLogTests
         world.Elect(1).Propose("a");
         world.Run(world.Settings.HeartbeatInterval);
         world.Stop(2);
-        world.Start(3, new SavedDisk(), world.Founding, birth: 77);
+        world.Start(3, new SavedDisk(), world.Founding, diskId: 77);
         world[1].Propose("b");
         world.Run(world.Settings.HeartbeatInterval * 2);
         Assert.DoesNotContain("b", world[1].Applied);
@@ -316,7 +316,7 @@ public class DamagedLogTests
         new VoteRequest(new(9), new(9), new(9), Forced: true).Write(body);
         for (var i = 0; i < 3; i++)
         {
-            var frame = PeerCodec.Write(effects, PeerKind.Vote, new(RaftWorld.Ensemble + 1, RaftWorld.BirthOf(new(2))), new(9), body);
+            var frame = PeerCodec.Write(effects, PeerKind.Vote, new(RaftWorld.Ensemble + 1, RaftWorld.DiskIdOf(new(2))), new(9), body);
             world[1].Receive(new(2), effects.Arena[frame].ToArray());
         }
         Assert.Equal(Role.Leader, world[1].Raft.Role);
@@ -407,6 +407,6 @@ public class DamagedLogTests
         world.Frames.Clear();
         world[voter].Receive(new((byte)candidate), RaftWorld.Frame(PeerKind.PreVote, new((byte)candidate), new(8), body));
         Assert.True(PeerCodec.TryRead(Assert.Single(world.Frames).Frame, out var message));
-        return VoteAnswer.Read(message.Body).Granted;
+        return VoteResponse.Read(message.Body).Granted;
     }
 }

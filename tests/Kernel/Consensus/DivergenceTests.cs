@@ -1,5 +1,6 @@
 using Quorate.Kernel;
 using Quorate.Kernel.Consensus;
+using Quorate.Kernel.Members;
 
 namespace Quorate.Tests.Consensus;
 

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using Quorate.Kernel.Consensus;
-using Quorate.Kernel.Fronts;
+using Quorate.Kernel.Frontend;
 using Quorate.Kernel.Storage;
 
 namespace Quorate.Tests.Consensus;
@@ -20,20 +20,21 @@ internal static class FrameText
         var text = message.Kind switch
         {
             PeerKind.PreVote or PeerKind.Vote => Of(VoteRequest.Read(message.Body)),
-            PeerKind.PreVoteAnswer or PeerKind.VoteAnswer => VoteAnswer.Read(message.Body) is { Granted: true } ? " granted" : " refused",
+            PeerKind.PreVoteResponse or PeerKind.VoteResponse =>
+                VoteResponse.Read(message.Body) is { Granted: true } ? " granted" : " refused",
             PeerKind.Append or PeerKind.RepairEntries => OfAppend(message.Body, entry),
             PeerKind.Heartbeat =>
                 Heartbeat.Read(message.Body) is var heartbeat
                     ? $"{(heartbeat.WantsAnswer ? "" : " only")} "
                         + $"commit={heartbeat.Commit}{Round(heartbeat.Round)}{(heartbeat.RepairedToken != 0 ? " whole" : "")}"
                     : "",
-            PeerKind.AppendAnswer or PeerKind.HeartbeatAnswer => Of(FollowerAnswer.Read(message.Body)),
+            PeerKind.AppendResponse or PeerKind.HeartbeatResponse => Of(AppendResponse.Read(message.Body)),
             PeerKind.RepairRequest => RepairRequest.Read(message.Body) is var request
                 ? $" last={request.Last.Term}/{request.Last.Index} mark={request.Target.Term}/{request.Target.Index}"
                 : "",
             PeerKind.Forward => OfForward(message.Body, entry),
             PeerKind.SnapshotChunk => OfPortion(message.Body),
-            PeerKind.SnapshotAnswer => OfPortionAnswer(message.Body),
+            PeerKind.SnapshotResponse => OfPortionResponse(message.Body),
             PeerKind.Confirmed => OfConfirmed(message.Body),
             _ => "",
         };
@@ -55,16 +56,16 @@ internal static class FrameText
         return $" prev={head.Previous.Term}/{head.Previous.Index} [{string.Join(' ', entries)}] commit={head.Commit}{Round(head.Round)}";
     }
 
-    private static string Of(in FollowerAnswer answer)
+    private static string Of(in AppendResponse answer)
     {
         var text = $" matched={answer.Matched}";
         if (answer.Received != answer.Matched)
             text += $" received={answer.Received}";
-        if ((answer.Flags & AnswerFlags.Rejected) != 0)
+        if ((answer.Flags & ResponseFlags.Rejected) != 0)
             text += $" rejected={answer.Rejected} hint={answer.Hint.Term}/{answer.Hint.Index}";
-        if ((answer.Flags & AnswerFlags.Full) != 0)
+        if ((answer.Flags & ResponseFlags.Full) != 0)
             text += " full";
-        if ((answer.Flags & AnswerFlags.Contradicts) != 0)
+        if ((answer.Flags & ResponseFlags.Contradicts) != 0)
             text += $" contradicts={answer.Hint.Term}/{answer.Hint.Index}";
         if (answer.RepairToken != 0)
             text += " convalescent";
@@ -89,7 +90,7 @@ internal static class FrameText
         return $" snapshot={number} upto={position.Term}/{position.Index} from={offset} of={bytes}";
     }
 
-    private static string OfPortionAnswer(ReadOnlySpan<byte> body)
+    private static string OfPortionResponse(ReadOnlySpan<byte> body)
     {
         var fields = new FieldReader(body);
         var (number, wanted, _) = (fields.ULong(), fields.ULong(), fields.ULong());

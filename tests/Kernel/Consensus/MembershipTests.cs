@@ -8,7 +8,7 @@ public class MembershipTests
 {
     private static readonly Gen<Member> Anyone =
         Gen.Select(Gen.Byte[1, 255], Gen.String[Gen.Char['!', 'z'], 0, 20], Gen.String[Gen.Char['à', 'ö'], 0, 10], Gen.ULong)
-            .Select((id, peer, client, birth) => new Member(new(id), peer, client, birth));
+            .Select((id, peer, client, diskId) => new Member(new(id), peer, client, diskId));
 
     private static readonly Gen<(Member[] Voters, Member[] Observers)> Everyone =
         Gen.Select(Anyone.Array[0, 12], Gen.Int[0, 12]).Select((all, voters) =>
@@ -58,23 +58,23 @@ public class MembershipTests
     [Fact]
     public void An_ensemble_of_one_has_a_sole_voter()
     {
-        var alone = Membership.Of(new(4), birth: 9);
-        Assert.True(alone.IsSoleVoter(new(4), birth: 9));
-        Assert.False(alone.IsSoleVoter(new(5), birth: 9));
-        Assert.False(new Membership([NewMember(4), NewMember(5)], []).IsSoleVoter(new(4), NewMember(4).Birth));
-        Assert.False(new Membership([NewMember(4)], [NewMember(5)]).IsSoleVoter(new(5), NewMember(5).Birth));
-        Assert.False(Membership.Empty.IsSoleVoter(new(4), birth: 0));
+        var alone = Membership.Of(new(4), diskId: 9);
+        Assert.True(alone.IsSoleVoter(new(4), diskId: 9));
+        Assert.False(alone.IsSoleVoter(new(5), diskId: 9));
+        Assert.False(new Membership([NewMember(4), NewMember(5)], []).IsSoleVoter(new(4), NewMember(4).DiskId));
+        Assert.False(new Membership([NewMember(4)], [NewMember(5)]).IsSoleVoter(new(5), NewMember(5).DiskId));
+        Assert.False(Membership.Empty.IsSoleVoter(new(4), diskId: 0));
         Assert.Equal("4", alone.ToString());
     }
 
     [Fact]
     public void A_member_is_identified_by_its_id_and_its_disk()
     {
-        var alone = Membership.Of(new(4), birth: 9);
-        Assert.False(alone.IsSoleVoter(new(4), birth: 8));
-        Assert.False(alone.IsAlone(new(4), birth: 8));
-        Assert.False(alone.Includes(new(4), birth: 8));
-        Assert.True(alone.Includes(new(4), birth: 9));
+        var alone = Membership.Of(new(4), diskId: 9);
+        Assert.False(alone.IsSoleVoter(new(4), diskId: 8));
+        Assert.False(alone.IsAlone(new(4), diskId: 8));
+        Assert.False(alone.Includes(new(4), diskId: 8));
+        Assert.True(alone.Includes(new(4), diskId: 9));
     }
 
     /// <summary>
@@ -93,13 +93,13 @@ public class MembershipTests
             }
         foreach (var before in all)
             foreach (var disk in (ulong[])[1, 2])
-                Assert.True(AlwaysMeet(before, before.WithBirths(_ => disk)), Text(before));
+                Assert.True(AlwaysMeet(before, before.WithDiskIds(_ => disk)), Text(before));
     }
 
     /// <summary>Returns a membership by a number with two binary digits for each id: 0 for absent, 3 for a member without a disk.</summary>
     private static Membership Numbered(int number) => new(
         [.. Enumerable.Range(0, 3).Select(place => (Id: place + 1, Disk: number >> (2 * place) & 3)).Where(member => member.Disk != 0)
-            .Select(member => new Member(new((byte)member.Id), Birth: member.Disk == 3 ? 0 : (ulong)member.Disk))], []);
+            .Select(member => new Member(new((byte)member.Id), DiskId: member.Disk == 3 ? 0 : (ulong)member.Disk))], []);
 
     /// <summary>Whether no two groups of disks without a common one are majorities, one of each membership.</summary>
     private static bool AlwaysMeet(Membership one, Membership other) =>
@@ -107,13 +107,13 @@ public class MembershipTests
 
     private static bool IsMajority(Membership membership, int disks)
     {
-        bool Has(Member voter) => voter.Birth != 0 && (disks >> (2 * (voter.Id.Value - 1) + (int)voter.Birth - 1) & 1) != 0;
+        bool Has(Member voter) => voter.DiskId != 0 && (disks >> (2 * (voter.Id.Value - 1) + (int)voter.DiskId - 1) & 1) != 0;
         return membership.Voters.Count(Has) >= Quorum.Majority(membership.Voters.Count)
             && (!membership.IsJoint || membership.Outgoing.Count(Has) >= Quorum.Majority(membership.Outgoing.Count));
     }
 
     private static string Text(Membership membership) =>
-        string.Join(' ', membership.Members.Select(member => $"{member.Id}:{member.Birth}"));
+        string.Join(' ', membership.Members.Select(member => $"{member.Id}:{member.DiskId}"));
 
     [Fact]
     public void Observers_are_members_without_a_vote()

@@ -9,10 +9,10 @@ public class OutdatedTests
 {
     private static HeldEntry Proved(RaftMember member, LogIndex index, Term term) => HeldEntry.Prove(index, term, member.ProofKey);
 
-    private static void Tell(RaftMember member, HeldEntry held, ulong birth = 0)
+    private static void Tell(RaftMember member, HeldEntry held, ulong diskId = 0)
     {
         var body = new byte[OutdatedNotice.Bytes];
-        new OutdatedNotice(birth == 0 ? member.Birth : birth, held).Write(body);
+        new OutdatedNotice(diskId == 0 ? member.DiskId : diskId, held).Write(body);
         member.Receive(new(1), RaftWorld.Frame(PeerKind.Outdated, new(1), member.Raft.Term, body));
     }
 
@@ -30,7 +30,7 @@ public class OutdatedTests
     private static LogPosition Append(RaftMember member, uint term, LogPosition at, params ReadOnlySpan<uint> entryTerms)
     {
         var effects = new Effects();
-        var writer = new AppendWriter(effects, PeerKind.Append, new(RaftWorld.Ensemble, RaftWorld.BirthOf(new(1))), new(term), at, 1000);
+        var writer = new AppendWriter(effects, PeerKind.Append, new(RaftWorld.Ensemble, RaftWorld.DiskIdOf(new(1))), new(term), at, 1000);
         foreach (var of in entryTerms)
         {
             at = new(at.Index.Next, new(of), Chain.Next(at.Chain, at.Index.Next, new(of), new(5), "x"u8));
@@ -105,7 +105,7 @@ public class OutdatedTests
         var world = Written();
         var end = world[2].Raft.Log.LastPosition;
         Tell(world[2], Proved(world[2], end.Index, end.Term));
-        Tell(world[2], Proved(world[2], end.Index.Next, end.Term), world[2].Birth + 1);
+        Tell(world[2], Proved(world[2], end.Index.Next, end.Term), world[2].DiskId + 1);
         Assert.Null(world[2].Raft.Failure);
     }
 

@@ -18,19 +18,19 @@ public class PeerCodecTests
         ballot.Write(body);
         Assert.Equal(ballot, VoteRequest.Read(Body(PeerKind.Vote, body)));
 
-        var answer = new VoteAnswer(new(b), flag);
-        body = new byte[VoteAnswer.Bytes];
+        var answer = new VoteResponse(new(b), flag);
+        body = new byte[VoteResponse.Bytes];
         answer.Write(body);
-        Assert.Equal(answer, VoteAnswer.Read(Body(PeerKind.VoteAnswer, body)));
+        Assert.Equal(answer, VoteResponse.Read(Body(PeerKind.VoteResponse, body)));
 
         var heartbeat = new Heartbeat(new(a), c, flag, a ^ c) { LeaderFlushed = new(new(c), new(b), a) };
         body = new byte[Heartbeat.Bytes];
         heartbeat.Write(body);
         Assert.Equal(heartbeat, Heartbeat.Read(Body(PeerKind.Heartbeat, body)));
 
-        var follower = new FollowerAnswer
+        var follower = new AppendResponse
         {
-            Flags = AnswerFlags.Full,
+            Flags = ResponseFlags.Full,
             Held = new(new(a), new(b), c),
             Received = new(c),
             Round = a ^ c,
@@ -40,9 +40,9 @@ public class PeerCodecTests
             Digest = new(new UInt128(a, c)),
             RepairToken = c,
         };
-        body = new byte[FollowerAnswer.Bytes];
+        body = new byte[AppendResponse.Bytes];
         follower.Write(body);
-        Assert.Equal(follower, FollowerAnswer.Read(Body(PeerKind.AppendAnswer, body)));
+        Assert.Equal(follower, AppendResponse.Read(Body(PeerKind.AppendResponse, body)));
 
         var notice = new OutdatedNotice(c, new(new(a), new(b), a ^ c));
         body = new byte[OutdatedNotice.Bytes];
@@ -106,7 +106,7 @@ public class PeerCodecTests
             world.StartElection(1);
             world.Settle();
             var effects = new Effects();
-            var frame = effects.Arena[PeerCodec.Write(effects, (PeerKind)kind, new(RaftWorld.Ensemble, RaftWorld.BirthOf(new(2))),
+            var frame = effects.Arena[PeerCodec.Write(effects, (PeerKind)kind, new(RaftWorld.Ensemble, RaftWorld.DiskIdOf(new(2))),
                 new(term % 5), body)].ToArray();
             world[1].Receive(new(2), frame);
             world[3].Receive(new(2), frame);
@@ -122,7 +122,7 @@ public class PeerCodecTests
             world.Settle();
             if (flag)
                 (a, b) = (a % 5, b % 5);
-            Span<byte> body = stackalloc byte[FollowerAnswer.Bytes];
+            Span<byte> body = stackalloc byte[AppendResponse.Bytes];
             var kind = PeerKind.TimeoutNow;
             var length = 0;
             switch (which)
@@ -132,13 +132,13 @@ public class PeerCodecTests
                     (kind, length) = (which == 0 ? PeerKind.Vote : PeerKind.PreVote, VoteRequest.Bytes);
                     break;
                 case 2 or 3:
-                    new VoteAnswer(new(term), flag).Write(body);
-                    (kind, length) = (which == 2 ? PeerKind.VoteAnswer : PeerKind.PreVoteAnswer, VoteAnswer.Bytes);
+                    new VoteResponse(new(term), flag).Write(body);
+                    (kind, length) = (which == 2 ? PeerKind.VoteResponse : PeerKind.PreVoteResponse, VoteResponse.Bytes);
                     break;
                 case 4 or 5:
-                    new FollowerAnswer
+                    new AppendResponse
                     {
-                        Flags = (AnswerFlags)(a % 16),
+                        Flags = (ResponseFlags)(a % 16),
                         Held = new(new(a), new(other), b),
                         Received = new(b),
                         Round = a,
@@ -147,7 +147,7 @@ public class PeerCodecTests
                         Applied = new(b),
                         RepairToken = a,
                     }.Write(body);
-                    (kind, length) = (which == 4 ? PeerKind.AppendAnswer : PeerKind.HeartbeatAnswer, FollowerAnswer.Bytes);
+                    (kind, length) = (which == 4 ? PeerKind.AppendResponse : PeerKind.HeartbeatResponse, AppendResponse.Bytes);
                     break;
                 case 6:
                     new Heartbeat(new(a), b, flag, a ^ b).Write(body);

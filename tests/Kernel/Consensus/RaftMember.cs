@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Text;
 using Quorate.Kernel;
 using Quorate.Kernel.Consensus;
-using Quorate.Kernel.Ground;
+using Quorate.Kernel.Primitives;
 using Quorate.Kernel.Storage;
 
 namespace Quorate.Tests.Consensus;
@@ -49,10 +49,10 @@ internal sealed class RaftMember : IReplica, ITrace
     private LogIndex _journaled;
 
     public RaftMember(
-        RaftWorld world, ServerId id, Membership founding, SavedDisk? disk = null, ulong birth = 0, RepairTarget repairTarget = default)
+        RaftWorld world, ServerId id, Membership founding, SavedDisk? disk = null, ulong diskId = 0, RepairTarget repairTarget = default)
     {
         (_world, Id, Founding, _effects) = (world, id, founding, world.Effects);
-        Birth = birth == 0 ? RaftWorld.BirthOf(id) : birth;
+        DiskId = diskId == 0 ? RaftWorld.DiskIdOf(id) : diskId;
         Saved = disk ?? new();
         var settings = world.Settings with { Id = id };
         Raft = new(settings, world.Limits, new SeededRandom(id.Value + 1000 * world.NextStart() + world.Seed), this, this);
@@ -60,8 +60,8 @@ internal sealed class RaftMember : IReplica, ITrace
     }
 
     public ServerId Id { get; }
-    public ulong Birth { get; }
-    public UInt128 ProofKey => Birth * 31;
+    public ulong DiskId { get; }
+    public UInt128 ProofKey => DiskId * 31;
     public Membership Founding { get; }
     public SavedDisk Saved { get; }
     public Raft Raft { get; }
@@ -139,7 +139,7 @@ internal sealed class RaftMember : IReplica, ITrace
     {
         var end = new byte[sizeof(ulong)];
         BinaryPrimitives.WriteUInt64LittleEndian(end, Raft.AnnouncedEnd.Value);
-        _world.Sent(Id, to, RaftWorld.Frame(PeerKind.Hello, Id, Raft.Term, end, Birth));
+        _world.Sent(Id, to, RaftWorld.Frame(PeerKind.Hello, Id, Raft.Term, end, DiskId));
     }
 
     /// <summary>Completes the oldest disk request.</summary>
@@ -238,7 +238,7 @@ internal sealed class RaftMember : IReplica, ITrace
 
     void IReplica.SendSnapshot(ServerId to) => SnapshotsAsked.Add(to);
 
-    void ITrace.Note(NoteLevel level, ulong subject, string text)
+    void ITrace.Log(LogSeverity level, ulong subject, string text)
     {
         Notes.Add(text);
         _world.Noted(Id, text);
@@ -277,7 +277,7 @@ internal sealed class RaftMember : IReplica, ITrace
         Raft.Restore(
             new()
             {
-                Identity = new(RaftWorld.Ensemble, Birth),
+                Identity = new(RaftWorld.Ensemble, DiskId),
                 ProofKey = ProofKey,
                 Membership = membership,
                 Term = Saved.Term,

@@ -62,20 +62,20 @@ internal sealed class RaftWorld
 
     public ulong NextStart() => _starts++;
 
-    public static ulong BirthOf(ServerId id) => 1000ul + id.Value;
+    public static ulong DiskIdOf(ServerId id) => 1000ul + id.Value;
 
-    public static Member NewMember(int id) => new(new((byte)id), Birth: BirthOf(new((byte)id)));
+    public static Member NewMember(int id) => new(new((byte)id), DiskId: DiskIdOf(new((byte)id)));
 
     public static Member[] Members(int first, int count) => Enumerable.Range(first, count).Select(NewMember).ToArray();
 
     /// <summary>Starts a member for the first time, or restarts it from its disk. Data in memory are lost.</summary>
     public RaftMember Start(
-        int id, SavedDisk? disk = null, Membership? founding = null, ulong birth = 0, RepairTarget repairTarget = default)
+        int id, SavedDisk? disk = null, Membership? founding = null, ulong diskId = 0, RepairTarget repairTarget = default)
     {
         var before = _members.GetValueOrDefault((byte)id);
         Frames.RemoveAll(flight => flight.To.Value == id);
         var member = new RaftMember(this, new((byte)id), founding ?? before?.Founding ?? Membership.Empty, disk ?? before?.Saved,
-            birth != 0 ? birth : before?.Birth ?? 0, repairTarget)
+            diskId != 0 ? diskId : before?.DiskId ?? 0, repairTarget)
         {
             IsDiskSlow = before?.IsDiskSlow ?? false,
         };
@@ -180,10 +180,10 @@ internal sealed class RaftWorld
     }
 
     /// <summary>Encodes a frame as a member does.</summary>
-    public static byte[] Frame(PeerKind kind, ServerId from, Term term, ReadOnlySpan<byte> body, ulong birth = 0)
+    public static byte[] Frame(PeerKind kind, ServerId from, Term term, ReadOnlySpan<byte> body, ulong diskId = 0)
     {
         var effects = new Effects();
-        var frame = PeerCodec.Write(effects, kind, new(Ensemble, birth == 0 ? BirthOf(from) : birth), term, body);
+        var frame = PeerCodec.Write(effects, kind, new(Ensemble, diskId == 0 ? DiskIdOf(from) : diskId), term, body);
         return effects.Arena[frame].ToArray();
     }
 

@@ -1,6 +1,6 @@
 using Quorate.Kernel;
 using Quorate.Kernel.Consensus;
-using Quorate.Kernel.Ground;
+using Quorate.Kernel.Primitives;
 
 namespace Quorate.Tests.Consensus;
 

@@ -1,5 +1,6 @@
 using System.Text;
 using Quorate.Kernel.Consensus;
+using Quorate.Kernel.Members;
 using Quorate.Kernel.Wire;
 using Quorate.Tests.Transcripts;
 
@@ -9,8 +10,8 @@ public class ReconfigurationTests
 {
     private static readonly Membership Three = new([At(1), At(2), At(3)], []);
 
-    private static Member At(byte id, ulong birth = 0) =>
-        new(new(id), $"host{id}:2888:3888", "0.0.0.0:2181", birth == 0 ? 100ul + id : birth);
+    private static Member At(byte id, ulong diskId = 0) =>
+        new(new(id), $"host{id}:2888:3888", "0.0.0.0:2181", diskId == 0 ? 100ul + id : diskId);
 
     private static ErrorCode Read(
         Reconfiguration wanted, string? joining = null, string? leaving = null, string? members = null, int votersMin = 2)
@@ -26,7 +27,7 @@ public class ReconfigurationTests
     {
         var wanted = new Reconfiguration();
         var error = Read(wanted, joining, leaving, members, votersMin);
-        return error == ErrorCode.Ok ? wanted.With(server => server.Member.Birth).ToString() : error.ToString();
+        return error == ErrorCode.Ok ? wanted.With(server => server.Member.DiskId).ToString() : error.ToString();
     }
 
     private static string Line(int id, string role = "participant") => $"server.{id}=host{id}:2888:3888:{role};2181";
@@ -36,12 +37,12 @@ public class ReconfigurationTests
         Assert.Equal("1 2 4", Outcome(joining: $"{Line(4)},{Line(1)}", leaving: "3, 1"));
 
     [Fact]
-    public void Remaining_members_keep_their_birth_ids_and_new_ones_have_none()
+    public void Remaining_members_keep_their_disk_ids_and_new_ones_have_none()
     {
         var wanted = new Reconfiguration();
         Assert.Equal(ErrorCode.Ok, Read(wanted, joining: $"{Line(2, "observer")},{Line(4)}", leaving: "2"));
-        var next = wanted.With(server => server.Member.Birth == 0 ? 77 : server.Member.Birth);
-        Assert.Equal([101ul, 102, 103, 77], next.Members.Select(member => member.Birth));
+        var next = wanted.With(server => server.Member.DiskId == 0 ? 77 : server.Member.DiskId);
+        Assert.Equal([101ul, 102, 103, 77], next.Members.Select(member => member.DiskId));
         Assert.True(next.IsObserver(new(2)));
     }
 

@@ -1,6 +1,6 @@
 using Quorate.Kernel;
 using Quorate.Kernel.Consensus;
-using Quorate.Kernel.Ground;
+using Quorate.Kernel.Primitives;
 using Quorate.Kernel.Storage;
 
 namespace Quorate.Tests.Consensus;
@@ -72,7 +72,7 @@ public class ReplicationAllocationTests
             Raft.Restore(
                 new()
                 {
-                    Identity = new(RaftWorld.Ensemble, RaftWorld.BirthOf(id)),
+                    Identity = new(RaftWorld.Ensemble, RaftWorld.DiskIdOf(id)),
                     ProofKey = id.Value,
                     Membership = new(RaftWorld.Members(1, 3), []),
                     Term = default,
@@ -131,7 +131,7 @@ public class ReplicationAllocationTests
         private void Take(ReadOnlySpan<byte> frame, ClockReading now)
         {
             Assert.True(PeerCodec.TryRead(frame, out var message));
-            var id = message.Sender.Birth - RaftWorld.BirthOf(default);
+            var id = message.Sender.DiskId - RaftWorld.DiskIdOf(default);
             Raft.Receive(new((byte)id), message, now, _effects[_writing]);
         }
 

@@ -1,6 +1,6 @@
 using Quorate.Kernel;
 using Quorate.Kernel.Consensus;
-using Quorate.Kernel.Ground;
+using Quorate.Kernel.Primitives;
 using Quorate.Kernel.Storage;
 using Quorate.Tests.Storage;
 
@@ -48,12 +48,12 @@ public class StaleFlushTests
 
         public Follower()
         {
-            _journal = new(1 << 20, _tickets, birth: 3, JournalStart.Empty);
+            _journal = new(1 << 20, _tickets, diskId: 3, JournalStart.Empty);
             _raft = new(new() { Id = new(3) }, Small, new SeededRandom(1), NullTrace.Instance, this);
             _raft.Restore(
                 new()
                 {
-                    Identity = new(RaftWorld.Ensemble, RaftWorld.BirthOf(new(3))),
+                    Identity = new(RaftWorld.Ensemble, RaftWorld.DiskIdOf(new(3))),
                     ProofKey = 3,
                     Membership = Three,
                     Term = default,
@@ -71,7 +71,7 @@ public class StaleFlushTests
             var of = new Term(entryTerm == 0 ? term : entryTerm);
             var place = new LogPosition(at.Index.Next, of, Chain.Next(at.Chain, at.Index.Next, of, new(5), body));
             var writer =
-                new AppendWriter(_effects, PeerKind.Append, new(RaftWorld.Ensemble, RaftWorld.BirthOf(new(leader))), new(term), at, 1000);
+                new AppendWriter(_effects, PeerKind.Append, new(RaftWorld.Ensemble, RaftWorld.DiskIdOf(new(leader))), new(term), at, 1000);
             writer.TryAdd(new() { Index = place.Index, Term = of, Time = new(5), Chain = place.Chain, Body = body });
             var frame = _effects.Arena[writer.Seal(default, 0)].ToArray();
             _effects.Clear();
@@ -112,8 +112,8 @@ public class StaleFlushTests
             for (var i = 0; i < _effects.Count; i++)
                 if (_effects[i].Kind != EffectKind.Send)
                     _disk.Take(_effects[i], _effects.Bytes(_effects[i]));
-                else if (PeerCodec.TryRead(_effects.Bytes(_effects[i]), out var message) && message.Kind is PeerKind.AppendAnswer)
-                    _answers.Add(FollowerAnswer.Read(message.Body).Matched.ToString());
+                else if (PeerCodec.TryRead(_effects.Bytes(_effects[i]), out var message) && message.Kind is PeerKind.AppendResponse)
+                    _answers.Add(AppendResponse.Read(message.Body).Matched.ToString());
             _effects.Clear();
         }
 

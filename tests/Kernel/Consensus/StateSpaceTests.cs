@@ -2,7 +2,7 @@ using System.Collections;
 using System.Reflection;
 using Quorate.Kernel;
 using Quorate.Kernel.Consensus;
-using Quorate.Kernel.Ground;
+using Quorate.Kernel.Primitives;
 
 namespace Quorate.Tests.Consensus;
 

@@ -1,6 +1,6 @@
 using Quorate.Kernel;
 using Quorate.Kernel.Consensus;
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.StateMachine;
 using Quorate.Kernel.Trees;
 using Quorate.Tests.Machines;
 
@@ -371,7 +371,7 @@ public class ThesisTests
         Assert.Equal(Role.Follower, leader.Raft.Role);
     }
 
-    /// <summary>§6.4: a read waits for the opening entry and for a confirmation that started after the request.</summary>
+    /// <summary>§6.4: a read waits for the no-op entry and for a confirmation that started after the request.</summary>
     [Fact]
     public void No_round_is_confirmed_before_the_opening_entry_is_applied()
     {
@@ -388,7 +388,7 @@ public class ThesisTests
         ulong round = 0;
         leader.Step(() => round = leader.Raft.RequestReadIndex());
         world.Settle();
-        Assert.True(leader.Raft.ConfirmedRound < round);   // all members have replied, but the opening entry is only on one disk
+        Assert.True(leader.Raft.ConfirmedRound < round);   // all members have replied, but the no-op entry is only on one disk
         world[3].FinishDisk();
         world.Settle();
         Assert.Equal(round, leader.Raft.ConfirmedRound);
@@ -460,8 +460,8 @@ public class ThesisTests
         var answer = Assert.Single(world.Frames, flight => flight.From.Value == voter && flight.To.Value == candidate);
         world.Frames.Remove(answer);
         Assert.True(PeerCodec.TryRead(answer.Frame, out var message));
-        Assert.Equal(PeerKind.VoteAnswer, message.Kind);
-        return VoteAnswer.Read(message.Body).Granted;
+        Assert.Equal(PeerKind.VoteResponse, message.Kind);
+        return VoteResponse.Read(message.Body).Granted;
     }
 
     private static void Save(RaftMember member, uint term, string text)

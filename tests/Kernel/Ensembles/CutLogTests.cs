@@ -1,5 +1,5 @@
 using Quorate.Kernel;
-using Quorate.Kernel.Fronts;
+using Quorate.Kernel.Frontend;
 using Quorate.Tests.Scripts;
 
 namespace Quorate.Tests.Ensembles;

@@ -102,8 +102,8 @@ public class FarZoneTests
     [Theory]
     [InlineData(PeerKind.SnapshotChunk, null)]
     [InlineData(PeerKind.SnapshotChunk, 60)]
-    [InlineData(PeerKind.SnapshotAnswer, null)]
-    [InlineData(PeerKind.SnapshotAnswer, 200)]
+    [InlineData(PeerKind.SnapshotResponse, null)]
+    [InlineData(PeerKind.SnapshotResponse, 200)]
     internal void A_snapshot_arrives_although_frames_are_lost_or_overtaken(PeerKind affected, int? milliseconds)
     {
         var (zones, frames, bytes) = (WithFarMemberBehind(megabytes: 4), 0, 0);

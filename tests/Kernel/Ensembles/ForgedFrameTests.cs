@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using Quorate.Kernel;
 using Quorate.Kernel.Consensus;
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Tests.Ensembles;
 
@@ -40,7 +40,7 @@ public class ForgedFrameTests
             Session = new(client.Session),
             Attachment = attachment,
             Sequence = 1,
-            Incarnation = new(forger.Server.Identity.Birth, 1),
+            Incarnation = new(forger.Server.Identity.DiskId, 1),
             Body = new byte[body],
         };
         var forwarded = new byte[sizeof(int) + CommandCodec.Length(command)];
@@ -95,12 +95,12 @@ public class ForgedFrameTests
     {
         [PeerKind.PreVote] = VoteRequest.Bytes,
         [PeerKind.Vote] = VoteRequest.Bytes,
-        [PeerKind.PreVoteAnswer] = VoteAnswer.Bytes,
-        [PeerKind.VoteAnswer] = VoteAnswer.Bytes,
+        [PeerKind.PreVoteResponse] = VoteResponse.Bytes,
+        [PeerKind.VoteResponse] = VoteResponse.Bytes,
         [PeerKind.Append] = AppendHeader.Bytes,
-        [PeerKind.AppendAnswer] = FollowerAnswer.Bytes,
+        [PeerKind.AppendResponse] = AppendResponse.Bytes,
         [PeerKind.Heartbeat] = Heartbeat.Bytes,
-        [PeerKind.HeartbeatAnswer] = FollowerAnswer.Bytes,
+        [PeerKind.HeartbeatResponse] = AppendResponse.Bytes,
         [PeerKind.TimeoutNow] = 0,
         [PeerKind.StateComparison] = StateComparison.Bytes,
         [PeerKind.RepairRequest] = RepairRequest.Bytes,

@@ -188,7 +188,7 @@ public class FormatUpgradeTests
     public void A_frame_of_another_ensemble_or_of_an_unknown_version_changes_nothing(ulong otherEnsemble, uint format)
     {
         var (effects, sender) = (new Effects(), _world[2].Server.Identity);
-        var frame = PeerCodec.Write(effects, PeerKind.StateQuery, new(sender.Ensemble + otherEnsemble, sender.Birth, format), default, []);
+        var frame = PeerCodec.Write(effects, PeerKind.StateQuery, new(sender.Ensemble + otherEnsemble, sender.DiskId, format), default, []);
         _world[1].Step(InputKind.PeerFrame, 2, effects.Arena[frame]);
         _world.Settle();
         Assert.Equal([Old, Old, Old, Old], Formats());

@@ -50,7 +50,7 @@ public class OutdatedDiskTests
         var newest = leader.Server.Machine;
         Assert.True(behind.Server.Machine.AppliedIndex < newest.AppliedIndex);
         var body = new byte[OutdatedNotice.Bytes];
-        new OutdatedNotice(behind.Server.Identity.Birth, new(newest.AppliedIndex, newest.AppliedTerm, Tag: 1)).Write(body);
+        new OutdatedNotice(behind.Server.Identity.DiskId, new(newest.AppliedIndex, newest.AppliedTerm, Tag: 1)).Write(body);
         var effects = new Effects();
         var frame = PeerCodec.Write(effects, PeerKind.Outdated, forger.Server.Identity, leader.Server.Term, body);
         behind.Deliver(InputKind.PeerFrame, forger.Id.Value, effects.Arena[frame]);

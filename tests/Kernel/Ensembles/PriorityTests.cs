@@ -195,7 +195,7 @@ public class PriorityTests
         var zones = new Zones([2, priority, 0]);
         zones.Until(() => zones.Leader == 1);
         zones.Run(Second);
-        zones.Fate = static (_, kind) => kind is PeerKind.PreVote or PeerKind.PreVoteAnswer ? Second / 20 : TimeSpan.Zero;   // they cross
+        zones.Fate = static (_, kind) => kind is PeerKind.PreVote or PeerKind.PreVoteResponse ? Second / 20 : TimeSpan.Zero;   // they cross
         zones.World.End(1, keeps: null);
         zones.Until(() => zones.Leader != 0);
         Assert.Equal(winner, zones.Leader);

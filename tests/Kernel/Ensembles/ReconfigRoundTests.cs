@@ -39,7 +39,7 @@ public class ReconfigRoundTests
     public void The_disk_of_the_failed_member_is_given_up()
     {
         Reconfig("server.3=", leaving: null, ErrorCode.Ok);
-        Assert.Equal(0ul, _world[1].Server.Membership.Find(new(3))!.Birth);
+        Assert.Equal(0ul, _world[1].Server.Membership.Find(new(3))!.DiskId);
     }
 
     [Theory]

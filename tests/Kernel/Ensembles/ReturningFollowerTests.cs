@@ -4,7 +4,7 @@ using Quorate.Tests.Storage;
 
 namespace Quorate.Tests.Ensembles;
 
-/// <summary>Member 3 returns within one term. It holds the opening entry of its leader, and lacks later ones.</summary>
+/// <summary>Member 3 returns within one term. It holds the no-op entry of its leader, and lacks later ones.</summary>
 public class ReturningFollowerTests
 {
     private readonly ServerWorld _world = new(3, 0, ReconfigHelpers.Settings, new(), static (_, _) => { }, static _ => { });

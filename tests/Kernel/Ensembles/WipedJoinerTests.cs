@@ -19,7 +19,7 @@ public class WipedJoinerTests
     [InlineData("participant", 0)]
     [InlineData("participant", 1)]
     [InlineData("observer", 1)]
-    [InlineData("observer", 10)]   // it is added without a birth id, which a local operator cannot do with a voter
+    [InlineData("observer", 10)]   // it is added without a disk id, which a local operator cannot do with a voter
     public void The_new_disk_becomes_the_member(string role, int electionTimeoutsOfLateFrames)
     {
         _world.Wait(_world.Settings.HeartbeatInterval);
@@ -39,7 +39,7 @@ public class WipedJoinerTests
         }
         _world.Restart(3);
 
-        _world.Run(3 * _world.Settings.ElectionTimeout);   // one hello supplies the birth id, and the next one finds it in the membership
+        _world.Run(3 * _world.Settings.ElectionTimeout);   // one hello supplies the disk id, and the next one finds it in the membership
         AssertMemberServes();
     }
 
@@ -57,7 +57,7 @@ public class WipedJoinerTests
         _world.End(3, keeps: null);
         _world.Client("operator").Reconfig(ReconfigHelpers.Line(3, "observer"), null);
         _world.Run(5 * _world.Settings.ElectionTimeout);
-        Assert.Equal(0ul, _world[1].Server.Membership.Find(new(3))!.Birth);
+        Assert.Equal(0ul, _world[1].Server.Membership.Find(new(3))!.DiskId);
 
         _world.Restart(3);
 
@@ -67,7 +67,7 @@ public class WipedJoinerTests
 
     private void AssertMemberServes()
     {
-        Assert.Equal(_world[3].Server.Identity.Birth, _world[1].Server.Membership.Find(new(3))!.Birth);
+        Assert.Equal(_world[3].Server.Identity.DiskId, _world[1].Server.Membership.Find(new(3))!.DiskId);
         _world.Connect("client", 3);
     }
 }

@@ -1,6 +1,6 @@
 using Quorate.Kernel;
-using Quorate.Kernel.Fronts;
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.Frontend;
+using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Tests.Fronts;
 
@@ -51,7 +51,7 @@ public class AllocationTests
         private readonly Arena _reply = new();
         private readonly Arena _log = new(1 << 20);
         private readonly List<Slice> _entries = new(4096);
-        private readonly Kernel.Fronts.Front _front;
+        private readonly Kernel.Frontend.Front _front;
         private ClockReading _now = new(new(0), new(1_700_000_000_000));
         private ulong _index, _round;
         private int _applied;
@@ -62,7 +62,7 @@ public class AllocationTests
             _front = new(new(new(), new(), _machine, this, new(5, 1), new(), new(NullTrace.Instance)), new(7), NullTrace.Instance);
             Span<byte> level = stackalloc byte[ReplicatedLimits.Length];
             ReplicatedLimits.Of(new()).Write(level);
-            Propose(new() { Kind = CommandKind.Open });
+            Propose(new() { Kind = CommandKind.NoOp });
             Propose(new() { Kind = CommandKind.Limits, Body = level });
             _front.Expiry.Begin(_machine.Sessions, _now);
             for (ulong client = 1; client <= Clients; client++)

@@ -61,7 +61,7 @@ public sealed class AuthPacketsTests
         client.Send(RequestFrames.Path(3, OpCode.GetAcl, "/a"));
         world.Settle();
         client.TakeGrant();
-        var result = client.IsHungUp ? "closed" : "open";
+        var result = client.IsClosedByServer ? "closed" : "open";
         while (client.HasReceived)
             result += $" {Convert.ToHexString(client.TakeRaw())}";
         return result;

@@ -27,7 +27,7 @@ public class AuthenticationTests
         client.Send(RequestFrames.Auth(scheme, "x"));
         var reply = client.Take();
         Assert.Equal((-4, 0L, ErrorCode.AuthFailed), (reply.Xid, reply.Zxid, reply.Error));
-        Assert.True(client.IsHungUp);
+        Assert.True(client.IsClosedByServer);
         Assert.Equal(1, _world.Machine.Sessions.Count);
     }
 
@@ -38,7 +38,7 @@ public class AuthenticationTests
     {
         var client = _world.Client();
         client.Send(RequestFrames.Request(1, op, w => w.Int(5)));
-        Assert.True(client.IsHungUp);
+        Assert.True(client.IsClosedByServer);
         Assert.False(client.HasReceived);
     }
 
@@ -61,7 +61,7 @@ public class AuthenticationTests
         client.Send(RequestFrames.Request(1, OpCode.Sasl, w => w.Buffer([])), RequestFrames.Request(2, OpCode.Sasl, w => w.Buffer([])));
         Assert.Equal((1, ErrorCode.Ok), (client.Take() is var first ? first.Xid : 0, first.Error));
         Assert.Equal((2, ErrorCode.AuthFailed), (client.Take() is var second ? second.Xid : 0, second.Error));
-        Assert.True(client.IsHungUp);
+        Assert.True(client.IsClosedByServer);
     }
 
     [Fact]
@@ -85,7 +85,7 @@ public class AuthenticationTests
         var (unauthenticated, authenticated) = (world.Client(), world.Client());
         unauthenticated.Send(RequestFrames.Ping);
         Assert.Equal(ErrorCode.SessionClosedRequireSaslAuth, unauthenticated.Take().Error);
-        Assert.True(unauthenticated.IsHungUp);
+        Assert.True(unauthenticated.IsClosedByServer);
         authenticated.Send(RequestFrames.Auth("digest", "bob:pw"));
         Assert.Equal(ErrorCode.Ok, authenticated.Take().Error);
         Assert.Equal(ErrorCode.Ok, authenticated.Call(RequestFrames.Read(1, OpCode.Exists, "/")).Error);
@@ -101,7 +101,7 @@ public class AuthenticationTests
         var world = new FrontWorld(new() { EnsembleNames = ["shop", "store"] });
         var client = world.Client();
         client.Send(RequestFrames.Auth("ensemble", name));
-        Assert.Equal((isServed, !isServed), (client.HasReceived, client.IsHungUp));
+        Assert.Equal((isServed, !isServed), (client.HasReceived, client.IsClosedByServer));
         if (isServed)
             Assert.Equal(ErrorCode.Ok, client.Take().Error);
     }

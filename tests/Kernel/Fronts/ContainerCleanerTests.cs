@@ -1,8 +1,9 @@
 using System.Text;
 using CsCheck;
 using Quorate.Kernel;
-using Quorate.Kernel.Fronts;
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.Frontend;
+using Quorate.Kernel.Members;
+using Quorate.Kernel.StateMachine;
 using Quorate.Kernel.Trees;
 
 namespace Quorate.Tests.Fronts;

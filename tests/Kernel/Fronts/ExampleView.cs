@@ -1,8 +1,8 @@
 using System.Text;
 using Quorate.Kernel;
-using Quorate.Kernel.Fronts;
-using Quorate.Kernel.Ground;
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.Frontend;
+using Quorate.Kernel.Primitives;
+using Quorate.Kernel.StateMachine;
 using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Fronts;

@@ -1,7 +1,7 @@
 using CsCheck;
 using Quorate.Kernel;
-using Quorate.Kernel.Fronts;
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.Frontend;
+using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Tests.Fronts;
 
@@ -310,7 +310,7 @@ public class ExpiryTests
     public void A_session_expires_only_after_a_whole_pass_through_the_backlog()
     {
         var world = new World();
-        var backlog = new Backlog();
+        var backlog = new InputPasses();
         var row = world.Open(1, 4000);
         world.Open(2, 4000);
         world.Milliseconds += 4000;

@@ -1,5 +1,6 @@
 using Quorate.Kernel;
-using Quorate.Kernel.Fronts;
+using Quorate.Kernel.Frontend;
+using Quorate.Kernel.Members;
 
 namespace Quorate.Tests.Fronts;
 

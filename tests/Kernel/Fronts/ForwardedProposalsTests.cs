@@ -1,6 +1,7 @@
 using Quorate.Kernel;
-using Quorate.Kernel.Fronts;
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.Frontend;
+using Quorate.Kernel.Members;
+using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Tests.Fronts;
 

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 using Quorate.Kernel;
-using Quorate.Kernel.Fronts;
+using Quorate.Kernel.Frontend;
 
 namespace Quorate.Tests.Fronts;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using Quorate.Kernel;
-using Quorate.Kernel.Fronts;
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.Frontend;
+using Quorate.Kernel.StateMachine;
 using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Fronts;
@@ -28,7 +28,7 @@ internal sealed class FrontWorld : IProposer
             ? ReplicatedSettings.Reconfig
             : 0) | (Settings.SkipAcl ? ReplicatedSettings.SkipAcl : 0);
         Front = new(new(Settings, Limits, Machine, this, Incarnation, new(), new(NullTrace.Instance)), new(7), NullTrace.Instance);
-        Log(new() { Kind = CommandKind.Open, Origin = Settings.Id });
+        Log(new() { Kind = CommandKind.NoOp, Origin = Settings.Id });
         Span<byte> level = stackalloc byte[ReplicatedLimits.Length];
         ReplicatedLimits.Of(Limits).Write(level);
         Log(new() { Kind = CommandKind.Limits, Origin = Settings.Id, Body = level });
@@ -40,7 +40,7 @@ internal sealed class FrontWorld : IProposer
     public Limits Limits { get; }
     public Incarnation Incarnation { get; } = new(5, 1);
     public Machine Machine { get; } = new(hashKey: 3);
-    public Kernel.Fronts.Front Front { get; }
+    public Kernel.Frontend.Front Front { get; }
     public ClockReading Now { get; private set; } = new(new(0), new(1_700_000_000_000));
     public bool MayPropose { get; set; } = true;
     public bool Leads { get; set; } = true;
@@ -188,9 +188,9 @@ internal sealed class FrontWorld : IProposer
         Perform();
     }
 
-    public void HangUpAll()
+    public void CloseAll()
     {
-        Front.HangUpAll(_effects);
+        Front.CloseAll(_effects);
         Perform();
     }
 
@@ -223,9 +223,9 @@ internal sealed class FrontWorld : IProposer
             switch (effect.Kind)
             {
                 case EffectKind.Reply: client.Receive(_effects.Bytes(effect)); break;
-                case EffectKind.HangUp: client.IsHungUp = true; break;
-                case EffectKind.Hold: Assert.False(client.IsHeld); client.IsHeld = true; break;
-                case EffectKind.Release: Assert.True(client.IsHeld); client.IsHeld = false; break;
+                case EffectKind.Close: client.IsClosedByServer = true; break;
+                case EffectKind.Throttle: Assert.False(client.IsHeld); client.IsHeld = true; break;
+                case EffectKind.Unthrottle: Assert.True(client.IsHeld); client.IsHeld = false; break;
                 default: Assert.Fail($"unexpected {effect.Kind}"); break;
             }
         }
@@ -267,7 +267,7 @@ internal sealed class TestClient(FrontWorld world, ConnectionId id)
     private readonly Queue<byte[]> _frames = [];
 
     public ConnectionId Id { get; } = id;
-    public bool IsHungUp { get; set; }
+    public bool IsClosedByServer { get; set; }
     public bool IsHeld { get; set; }
     public long Session { get; private set; }
     public byte[] Password { get; private set; } = [];
@@ -281,7 +281,7 @@ internal sealed class TestClient(FrontWorld world, ConnectionId id)
 
     public void Receive(ReadOnlySpan<byte> bytes)
     {
-        Assert.False(IsHungUp, "something was sent after the hang-up");
+        Assert.False(IsClosedByServer, "something was sent after the hang-up");
         var reader = new JuteReader(bytes);
         while (!reader.Rest.IsEmpty)
             _frames.Enqueue(reader.Buffer(out _).ToArray());

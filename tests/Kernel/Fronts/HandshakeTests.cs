@@ -1,5 +1,5 @@
 using Quorate.Kernel;
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.StateMachine;
 using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Fronts;
@@ -50,7 +50,7 @@ public class HandshakeTests
         {
             var client = _world.Open();
             client.Send(whole[..length]);
-            Assert.True(client.IsHungUp);
+            Assert.True(client.IsClosedByServer);
             Assert.False(client.HasReceived);
         }
         Assert.Equal(0, _world.Pending);
@@ -61,10 +61,10 @@ public class HandshakeTests
     {
         var (ahead, equal) = (_world.Open(), _world.Open());
         ahead.Send(RequestFrames.Connect(lastZxid: _world.Machine.Zxid.Value + 1));
-        Assert.True(ahead.IsHungUp);
+        Assert.True(ahead.IsClosedByServer);
         Assert.Equal(0, _world.Pending);
         equal.Send(RequestFrames.Connect(lastZxid: _world.Machine.Zxid.Value));
-        Assert.False(equal.IsHungUp);
+        Assert.False(equal.IsClosedByServer);
         Assert.Equal(1, _world.Pending);
     }
 
@@ -101,7 +101,7 @@ public class HandshakeTests
         old.Call(RequestFrames.Read(1, OpCode.Exists, "/a", watch: true));
         old.Call(RequestFrames.Auth("digest", "bob:pw"));
         var client = Reattach(old);
-        Assert.True(old.IsHungUp);
+        Assert.True(old.IsClosedByServer);
         Assert.Equal(0, _world.Front.WatchCount);
         Assert.Equal(1, Identities(client.Call(RequestFrames.Request(1, OpCode.WhoAmI, _ => { }))));
     }
@@ -129,7 +129,7 @@ public class HandshakeTests
         attacker.Send(RequestFrames.Connect(old.Session, new byte[length]));
         _world.Settle();
         Refused(attacker);
-        Assert.False(old.IsHungUp);
+        Assert.False(old.IsClosedByServer);
         Assert.Equal(ErrorCode.Ok, old.Call(RequestFrames.Create(1, "/a")).Error);
         Assert.Equal(old.Session, Reattach(old).Session);
     }
@@ -161,7 +161,7 @@ public class HandshakeTests
         _world.Settle();
         a.TakeGrant();
         b.TakeGrant();
-        Assert.True(a.IsHungUp);
+        Assert.True(a.IsClosedByServer);
         Assert.Equal(ErrorCode.Ok, b.Call(RequestFrames.Create(1, "/a")).Error);
     }
 
@@ -182,7 +182,7 @@ public class HandshakeTests
             Body = body,
         });
         _world.Settle();
-        Assert.True(client.IsHungUp);
+        Assert.True(client.IsClosedByServer);
         Assert.False(client.HasReceived);
         Assert.NotEqual(Sessions.None, _world.Machine.Sessions.Find(new(client.Session)));
     }
@@ -217,10 +217,10 @@ public class HandshakeTests
         var (silent, speaking) = (_world.Open(), _world.Client());
         Assert.Equal(_world.Now.Instant + _world.Settings.HandshakeTimeout, _world.Front.NextDeadline);
         _world.Wait(9_999);
-        Assert.False(silent.IsHungUp);
+        Assert.False(silent.IsClosedByServer);
         _world.Wait(1);
-        Assert.True(silent.IsHungUp);
-        Assert.False(speaking.IsHungUp);
+        Assert.True(silent.IsClosedByServer);
+        Assert.False(speaking.IsClosedByServer);
         Assert.Equal(1, _world.Front.ConnectionCount);
     }
 
@@ -229,12 +229,12 @@ public class HandshakeTests
     {
         var world = new FrontWorld(limits: new() { Connections = 1 });
         var (first, second) = (world.Open(), world.Open());
-        Assert.True(second.IsHungUp);
+        Assert.True(second.IsClosedByServer);
         second.Send(RequestFrames.Connect());
         Assert.Equal(0, world.Pending);
         world.Close(second);
         world.Close(first);
-        Assert.False(world.Open().IsHungUp);
+        Assert.False(world.Open().IsClosedByServer);
     }
 
     [Fact]
@@ -279,7 +279,7 @@ public class HandshakeTests
         client.TakeGrant();
         Assert.Equal((0, 0L), (client.Timeout, client.Session));
         Assert.Equal(new byte[16], client.Password);
-        Assert.True(client.IsHungUp);
+        Assert.True(client.IsClosedByServer);
         Assert.False(client.HasReceived);
     }
 

@@ -164,7 +164,7 @@ public class HeldEventTests
     public void A_server_that_closes_connections_sends_their_held_events_first()
     {
         var registry = new Registry().Holding();
-        registry.World.HangUpAll();
+        registry.World.CloseAll();
         Assert.All(registry.Watchers, static watcher => Assert.Equal([Changed], watcher.TakeAll()));
         Assert.Equal(Instant.Never, registry.World.Front.NextDeadline);
     }

@@ -4,7 +4,7 @@ using CsCheck;
 using Quorate.Kernel;
 using Quorate.Kernel.Wire;
 using Quorate.Tests.Machines;
-using Identity = Quorate.Kernel.Fronts.AuthenticationProviders;
+using Identity = Quorate.Kernel.Frontend.AuthenticationProviders;
 
 namespace Quorate.Tests.Fronts;
 

@@ -1,5 +1,5 @@
 using CsCheck;
-using Quorate.Kernel.Fronts;
+using Quorate.Kernel.Frontend;
 
 namespace Quorate.Tests.Fronts;
 

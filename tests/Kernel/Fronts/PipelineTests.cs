@@ -1,5 +1,5 @@
 using CsCheck;
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Tests.Fronts;
 
@@ -129,7 +129,7 @@ public class PipelineTests
         Assert.Equal(ErrorCode.Ok, client.Take().Error);
         var refusal = client.Take();
         Assert.Equal((2, -1L, ErrorCode.Unimplemented, 0), (refusal.Xid, refusal.Zxid, refusal.Error, refusal.Body.Length));
-        Assert.True(client.IsHungUp);
+        Assert.True(client.IsClosedByServer);
         Assert.False(client.HasReceived);
         Assert.NotEqual(Sessions.None, _world.Machine.Sessions.Find(new(client.Session)));
     }
@@ -156,7 +156,7 @@ public class PipelineTests
         var zxid = _world.Machine.Zxid;
         var reply = client.Call(RequestFrames.Request(1, op, w => w.Byte(0)));
         Assert.Equal((ErrorCode.MarshallingError, zxid.Value), (reply.Error, reply.Zxid));
-        Assert.False(client.IsHungUp);
+        Assert.False(client.IsClosedByServer);
     }
 
     [Theory]
@@ -201,7 +201,7 @@ public class PipelineTests
     {
         var client = _world.Client();
         client.Send([0, 0, 0, 1, 0]);
-        Assert.True(client.IsHungUp);
+        Assert.True(client.IsClosedByServer);
         Assert.False(client.HasReceived);
     }
 
@@ -212,7 +212,7 @@ public class PipelineTests
         client.Send(RequestFrames.Create(1, "/a"), RequestFrames.Close(2), RequestFrames.Create(3, "/b"));
         _world.Settle();
         Assert.Equal(["1 Ok", "2 Ok"], client.TakeAll());
-        Assert.True(client.IsHungUp);
+        Assert.True(client.IsClosedByServer);
         Assert.Equal(-1, _world.Machine.Tree.Find("/b"u8));
         Assert.Equal(0, _world.Machine.Sessions.Count);
     }
@@ -349,7 +349,7 @@ public class PipelineTests
         Assert.False(client.HasReceived);
         _world.Log(new() { Kind = CommandKind.ExpireSession, Session = session });
         _world.Settle();
-        Assert.True(client.IsHungUp);
+        Assert.True(client.IsClosedByServer);
         Assert.False(client.HasReceived);
     }
 
@@ -360,8 +360,8 @@ public class PipelineTests
         a.Send(RequestFrames.Create(1, "/a"), RequestFrames.Read(2, OpCode.Exists, "/a"));
         b.Send(RequestFrames.Read(1, OpCode.Exists, "/", watch: true), RequestFrames.Ping, RequestFrames.Path(2, OpCode.Sync, "/"));
         c.Send(RequestFrames.Connect());
-        _world.HangUpAll();
-        Assert.True(a.IsHungUp && b.IsHungUp && c.IsHungUp);
+        _world.CloseAll();
+        Assert.True(a.IsClosedByServer && b.IsClosedByServer && c.IsClosedByServer);
         var front = _world.Front;
         Assert.Equal((0, 0, 0, 0), (front.ReadyReads, front.ConnectionCount, front.OutstandingRequests, front.WatchCount));
         _world.Settle();

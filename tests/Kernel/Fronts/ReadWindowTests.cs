@@ -138,7 +138,7 @@ public class ReadWindowTests
         Gets(client, 20, "/big");
         _world.AnswerReads();
         Assert.True(_world.Front.AnyReadWaits);
-        _world.HangUpAll();
+        _world.CloseAll();
         Assert.False(_world.Front.AnyReadWaits);
         _world.Settle();
     }

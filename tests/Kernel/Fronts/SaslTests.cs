@@ -33,7 +33,7 @@ public class SaslTests
         Assert.Equal(["ip:10.0.0.1", "sasl:bob@EXAMPLE.COM"], WhoAmI(client));
         world.Sasl(client, 2, "", "eve@EXAMPLE.COM");
         Assert.Equal((ErrorCode.AuthFailed, NullToken), Outcome(client));
-        Assert.True(client.IsHungUp);
+        Assert.True(client.IsClosedByServer);
     }
 
     [Fact]
@@ -60,13 +60,13 @@ public class SaslTests
         var client = world.Client();
         world.Sasl(client, 7, "", null);
         Assert.Equal((error, NullToken), Outcome(client));
-        Assert.Equal(error != ErrorCode.Ok, client.IsHungUp);
+        Assert.Equal(error != ErrorCode.Ok, client.IsClosedByServer);
         Assert.Equal(1, world.Machine.Sessions.Count);
-        if (client.IsHungUp)
+        if (client.IsClosedByServer)
             return;
         world.Sasl(client, 8, "", null);
         Assert.Equal((ErrorCode.AuthFailed, NullToken), Outcome(client));
-        Assert.True(client.IsHungUp);
+        Assert.True(client.IsClosedByServer);
     }
 
     [Fact]
@@ -86,7 +86,7 @@ public class SaslTests
         var client = world.Client();
         world.Sasl(client, 1, "proof", new string('b', 200));
         Assert.Equal((ErrorCode.AuthFailed, NullToken), Outcome(client));
-        Assert.True(client.IsHungUp);
+        Assert.True(client.IsClosedByServer);
     }
 
     [Fact]
@@ -104,7 +104,7 @@ public class SaslTests
     {
         var world = new FrontWorld();
         var client = world.Client();
-        world.HangUpAll();
+        world.CloseAll();
         world.Sasl(client, 1, "proof", "bob");
         Assert.False(client.HasReceived);
     }

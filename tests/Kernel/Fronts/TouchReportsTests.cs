@@ -1,5 +1,5 @@
 using Quorate.Kernel;
-using Quorate.Kernel.Fronts;
+using Quorate.Kernel.Frontend;
 
 namespace Quorate.Tests.Fronts;
 
@@ -43,10 +43,10 @@ public class TouchReportsTests
     [Theory]
     [InlineData(1, 2)]
     [InlineData(2, 1)]
-    public void Two_runs_of_a_member_never_use_the_same_number_for_a_report(ulong birth, uint starts)
+    public void Two_runs_of_a_member_never_use_the_same_number_for_a_report(ulong diskId, uint starts)
     {
         var former = new TouchReports(new(1, 1));
-        var present = new TouchReports(new(birth, starts));
+        var present = new TouchReports(new(diskId, starts));
         former.Write(_bytes, round: 1, atMost: 10, Instant.Origin);
         present.Write(_bytes, round: 1, atMost: 10, Instant.Origin);
         Assert.NotEqual(former.Number, present.Number);

@@ -1,6 +1,6 @@
 using CsCheck;
 using Quorate.Kernel;
-using Quorate.Kernel.Fronts;
+using Quorate.Kernel.Frontend;
 
 namespace Quorate.Tests.Fronts;
 
@@ -49,7 +49,7 @@ public sealed class VerifiedIdentityTests
             var isAdmitted = (first == "super:secret" || (first == "bob:pw" && isHashed))
                 && packets.All(static packet => packet.Scheme != "x509");
             Assert.Equal(isAdmitted, world.Machine.Tree.Find("/a"u8) != Kernel.Trees.Tree.None);
-            Assert.Equal(!isAdmitted, client.IsHungUp);
+            Assert.Equal(!isAdmitted, client.IsClosedByServer);
         });
 
     [Theory]
@@ -66,6 +66,6 @@ public sealed class VerifiedIdentityTests
             client.Send(RequestFrames.Auth("digest", "super:secret"));
         client.Send(RequestFrames.Auth("ip", ""));
         world.Settle();
-        Assert.Equal(!logsIn, client.IsHungUp);
+        Assert.Equal(!logsIn, client.IsClosedByServer);
     }
 }

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Text;
 using CsCheck;
-using Quorate.Kernel.Fronts;
+using Quorate.Kernel.Frontend;
 
 namespace Quorate.Tests.Fronts;
 

@@ -268,10 +268,10 @@ public class WatchTests
         var client = world.Client();
         foreach (var path in (string[])["/x", "/y", "/x"])
             client.Call(RequestFrames.Read(1, OpCode.Exists, path, watch: true));
-        Assert.False(client.IsHungUp);
+        Assert.False(client.IsClosedByServer);
         client.Send(RequestFrames.Read(1, OpCode.Exists, "/z", watch: true));
         world.Settle();
-        Assert.True(client.IsHungUp);
+        Assert.True(client.IsClosedByServer);
         Assert.Equal(0, world.Front.WatchCount);
     }
 

@@ -111,7 +111,7 @@ public class TakeoverIdentityTests
         Follower[] members = [.. Ensemble(world, 'A', epoch: 3, ids), .. Ensemble(world, 'B', epoch: 3, ids)];
         var identities = Array.ConvertAll(members, static member => member.Server.Identity);
         Assert.Equal(2, identities.DistinctBy(static identity => identity.Ensemble).Count());
-        Assert.Equal(members.Length, identities.DistinctBy(static identity => identity.Birth).Count());
+        Assert.Equal(members.Length, identities.DistinctBy(static identity => identity.DiskId).Count());
 
         Array.ForEach(members, static member => member.Stop());
         Array.ForEach(members, static member => member.Start());
@@ -155,7 +155,7 @@ public class TakeoverIdentityTests
         return member;
     }
 
-    /// <summary>Lets members take over. The last of several comes late, so the first leader does not know its birth id.</summary>
+    /// <summary>Lets members take over. The last of several comes late, so the first leader does not know its disk id.</summary>
     private static Follower[] Ensemble(TakeoverWorld world, char site, uint epoch, params int[] ids)
     {
         var early = ids.Length < 3 ? ids.Length : ids.Length - 1;

@@ -174,9 +174,9 @@ internal sealed class TakeoverWorld(int size, ulong seed, Limits limits, int obs
             Post(InputKind.PeerConnected, other._settings.Id.Value, []);
         }
 
-        void ITrace.Note(NoteLevel level, ulong subject, string text)
+        void ITrace.Log(LogSeverity level, ulong subject, string text)
         {
-            if (level is NoteLevel.Warning or NoteLevel.Error)
+            if (level is LogSeverity.Warning or LogSeverity.Error)
                 Warnings.Add(text);
         }
 
@@ -247,9 +247,9 @@ internal sealed class TakeoverWorld(int size, ulong seed, Limits limits, int obs
 
             public void Reply(ConnectionId to, ReadOnlySpan<byte> frames) => Assert.Fail("There is no client.");
 
-            public void HangUp(ConnectionId connection) => Assert.Fail("There is no client.");
+            public void Close(ConnectionId connection) => Assert.Fail("There is no client.");
 
-            public void Throttle(ConnectionId connection, bool hold) => Assert.Fail("There is no client.");
+            public void Throttle(ConnectionId connection, bool isThrottled) => Assert.Fail("There is no client.");
         }
     }
 }

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Quorate.Kernel.Importing;
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.StateMachine;
 using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Import;

@@ -1,7 +1,7 @@
 using System.Text;
 using CsCheck;
 using Quorate.Kernel;
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.StateMachine;
 using Quorate.Kernel.Trees;
 using Quorate.Kernel.Wire;
 

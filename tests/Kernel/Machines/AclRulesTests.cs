@@ -1,6 +1,6 @@
 using CsCheck;
 using Quorate.Kernel;
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.StateMachine;
 using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Machines;

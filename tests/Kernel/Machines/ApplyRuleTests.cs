@@ -1,5 +1,5 @@
 using Quorate.Kernel;
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.StateMachine;
 using Quorate.Kernel.Trees;
 
 namespace Quorate.Tests.Machines;
@@ -102,7 +102,7 @@ public class ApplyRuleTests
     public void An_opening_entry_restarts_the_counter_in_its_epoch()
     {
         _driver.OpenSession();
-        _driver.Apply(new() { Kind = CommandKind.Open }, new Term(7));
+        _driver.Apply(new() { Kind = CommandKind.NoOp }, new Term(7));
         Assert.Equal(new Zxid(new Term(7), 0), _driver.Machine.Zxid);
     }
 

@@ -1,6 +1,6 @@
 using System.Text;
 using Quorate.Kernel;
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.StateMachine;
 using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Machines;
@@ -10,14 +10,14 @@ internal sealed class MachineDriver
 {
     private readonly Arena _reply = new();
     private readonly Arena _record = new();
-    private readonly Incarnation _incarnation = new(Birth: 77, Starts: 1);
+    private readonly Incarnation _incarnation = new(DiskId: 77, Starts: 1);
     private ulong _lastProposal;
     private LogIndex _index;
     private WallTime _time = new(1_000_000);
 
     public MachineDriver(Limits? limits = null)
     {
-        Apply(new() { Kind = CommandKind.Open });
+        Apply(new() { Kind = CommandKind.NoOp });
         var encoded = new byte[ReplicatedLimits.Length];
         ReplicatedLimits.Of(limits ?? new()).Write(encoded);
         Apply(new() { Kind = CommandKind.Limits, Body = encoded });

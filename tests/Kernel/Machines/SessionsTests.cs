@@ -1,5 +1,5 @@
 using CsCheck;
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Tests.Machines;
 

@@ -1,4 +1,4 @@
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Tests.Machines;
 

@@ -8,7 +8,7 @@ public sealed class HostLayerTests
     /// <summary>The folders from the bottom to the top, as hosts/README.md draws them.</summary>
     private static readonly string[] Layers =
     [
-        "shared", "tcp/ground", "tcp/telemetry", "tcp/sockets", "tcp/admission", "tcp/queue", "tcp/disk", "tcp/options", "tcp/tls",
+        "shared", "tcp/primitives", "tcp/telemetry", "tcp/sockets", "tcp/admission", "tcp/queue", "tcp/disk", "tcp/options", "tcp/tls",
         "tcp/sasl", "tcp/clients", "tcp/peers", "tcp/loop",
         "server/config", "server/ports", "server/health", "server/admin", "server",
     ];

@@ -44,9 +44,9 @@ public sealed class PurityTests
     [Theory, MemberData(nameof(Assemblies))]
     public void The_shipped_kernel_has_no_planted_bugs(string name) =>
         Assert.DoesNotContain(Assembly.Load(name).GetTypes(), static type =>
-            type.Name.StartsWith("Mutant", StringComparison.Ordinal) || type.Name.StartsWith("Planted", StringComparison.Ordinal));
+            type.Name.StartsWith("Bug", StringComparison.Ordinal) || type.Name.StartsWith("Planted", StringComparison.Ordinal));
 
-    /// <summary>The sources show nothing of the planted bugs either: those are in tests/mutants/patches.</summary>
+    /// <summary>The sources show nothing of the planted bugs either: those are in tests/planted-bugs/patches.</summary>
     [Fact]
     public void Shipped_sources_have_no_conditional_code()
     {
@@ -63,7 +63,25 @@ public sealed class PurityTests
     {
         using var core = Compiled("Quorate.Core");
         using var server = Compiled("Quorate.Kernel");
-        Assert.Empty(FolderDependencies.Violations(core, server));
+        var violations = FolderDependencies.Violations(core, server);
+        Assert.True(violations.Count == 0, string.Join('\n', violations));
+    }
+
+    [Theory]
+    [InlineData("server/frontend/watches", "server/frontend/connections")]
+    [InlineData("server/frontend", "server/frontend/admin")]
+    [InlineData("server/frontend/sessions", "server/storage/journal")]
+    public void A_folder_may_refer_downwards_and_not_upwards(string upper, string lower)
+    {
+        Assert.True(FolderDependencies.MayRefer(upper, lower));
+        Assert.False(FolderDependencies.MayRefer(lower, upper));
+    }
+
+    [Fact]
+    public void A_folder_without_a_place_among_the_layers_is_found()
+    {
+        Assert.False(FolderDependencies.MayRefer("server/frontend", "server/frontend/new"));
+        Assert.False(FolderDependencies.MayRefer("server/frontend/new", "server/frontend/connections"));
     }
 
     [Fact]
@@ -111,7 +129,7 @@ public sealed class PurityTests
         Assert.Contains(core.TypeReferences(), static pair => pair is { From.Name: nameof(Stat), To.Name: nameof(Zxid) });
         Assert.Contains(server.TypeReferences(), static pair => pair is { From.Name: nameof(Tree), To.Name: nameof(Zxid) });
         var folders = FolderDependencies.Folders(core, server).Values;
-        Assert.All(["core/ground", "core/wire", "server/tree", "server"], folder => Assert.Contains(folder, folders));
+        Assert.All(["core/primitives", "core/wire", "server/tree", "server"], folder => Assert.Contains(folder, folders));
         Assert.Contains(core.ReferencedMembers, static member => member.StartsWith("System.Span`1::", StringComparison.Ordinal));
     }
 

@@ -1,7 +1,7 @@
 using System.Text;
 using Quorate.Kernel;
 using Quorate.Kernel.Clients;
-using Quorate.Kernel.Ground;
+using Quorate.Kernel.Primitives;
 using Quorate.Kernel.Recipes;
 using Quorate.Kernel.Wire;
 

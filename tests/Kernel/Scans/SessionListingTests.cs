@@ -1,6 +1,6 @@
 using System.Text;
 using Quorate.Kernel;
-using Quorate.Kernel.Fronts;
+using Quorate.Kernel.Frontend;
 using Quorate.Kernel.Scans;
 using Quorate.Tests.Fronts;
 using Quorate.Tests.Servers;
@@ -56,7 +56,7 @@ public sealed class SessionListingTests
     {
         var world = new FrontWorld();
         for (var id = 1; id <= SessionScan.RowsPerPortion + 1; id++)
-            world.Machine.Sessions.Open(Kernel.Machines.Session.New(new(id), 8000, 0));
+            world.Machine.Sessions.Open(Kernel.StateMachine.Session.New(new(id), 8000, 0));
         var scan = new SessionScan(SessionOrder.Watches, 1, "");
         Assert.False(scan.Advance(world.Machine, world.Front));
         Assert.True(scan.Advance(world.Machine, world.Front));

@@ -1,5 +1,5 @@
 using CsCheck;
-using Quorate.Kernel.Ground;
+using Quorate.Kernel.Primitives;
 using Quorate.Kernel.Scans;
 using Quorate.Kernel.Trees;
 using Quorate.Tests.Trees;

@@ -1,5 +1,5 @@
 using Quorate.Kernel.Consensus;
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.StateMachine;
 using Quorate.Simulation.Histories;
 
 namespace Quorate.Tests.Scripts;
@@ -14,7 +14,7 @@ internal static class CommandText
         {
             CommandKind.Write => $"{Lower(RequestReader.Read(command.Op, command.Body))}({nameOf(command.Session)}#{command.Sequence})",
             CommandKind.Membership => $"members({Membership.Decode(ReconfigDecision.Read(command.ReconfigDecision).Membership)})",
-            CommandKind.Open or CommandKind.Limits => Lower(command.Kind),
+            CommandKind.NoOp or CommandKind.Limits => Lower(command.Kind),
             _ => $"{Lower(command.Kind)}({nameOf(command.Session)})",
         };
     }

@@ -73,7 +73,7 @@ internal sealed class ServerClient
         Assert.False(reader.Failed, "the reply is no whole frame");
     }
 
-    public void HungUp() => _output($"{Name} is hung up");
+    public void ClosedByServer() => _output($"{Name} is hung up");
 
     private void Send(string verb, string path, Func<int, byte[]> frame)
     {

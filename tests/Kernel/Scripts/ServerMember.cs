@@ -22,8 +22,8 @@ internal sealed class ServerMember : ITrace
     {
         public void Send(ServerId to, ReadOnlySpan<byte> frame) => member._world.Sent(member.Id, to, frame.ToArray());
         public void Reply(ConnectionId to, ReadOnlySpan<byte> frames) => member._clients.GetValueOrDefault(to.Value)?.Receive(frames);
-        public void HangUp(ConnectionId connection) => member.HungUp(connection);
-        public void Throttle(ConnectionId connection, bool hold) { }   // frames that a host received before are still processed
+        public void Close(ConnectionId connection) => member.ClosedByServer(connection);
+        public void Throttle(ConnectionId connection, bool isThrottled) { }   // frames that a host received before are still processed
         public void Disk(in Effect request, ReadOnlySpan<byte> bytes) => member.Take(request, bytes);
     }
 
@@ -146,7 +146,7 @@ internal sealed class ServerMember : ITrace
         return id;
     }
 
-    void ITrace.Note(NoteLevel level, ulong subject, string text) => _world.Report(Id, "notes: " + text);
+    void ITrace.Log(LogSeverity level, ulong subject, string text) => _world.Report(Id, "notes: " + text);
 
     void ITrace.RoleChanged(Role role, Term term, ServerId leader)
     {
@@ -170,11 +170,11 @@ internal sealed class ServerMember : ITrace
             Disk.Take(request, bytes);
     }
 
-    private void HungUp(ConnectionId connection)
+    private void ClosedByServer(ConnectionId connection)
     {
         if (!_clients.Remove(connection.Value, out var client))
             return;
-        client.HungUp();
+        client.ClosedByServer();
         _gone.Enqueue(client);
     }
 }

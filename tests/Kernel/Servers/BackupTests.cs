@@ -197,7 +197,7 @@ public class BackupTests
         Assert.Throws<InvalidOperationException>(() => Start([new(), disks[1], new()]));
         Assert.True(_notes.Contains("none of them holds"), _notes.ToString());
         var old = Disks(3);
-        MemoryEnsemble.Start(Options() with { Disk = old[0], Disks = old, Seed = 100 }, old.Length).Dispose();   // with other birth ids
+        MemoryEnsemble.Start(Options() with { Disk = old[0], Disks = old, Seed = 100 }, old.Length).Dispose();   // with other disk ids
         Assert.Throws<InvalidOperationException>(() => Start([old[0], disks[1], new()]));
         Assert.True(_notes.Contains("this member waits for a state for a new ensemble"), _notes.ToString());
     }

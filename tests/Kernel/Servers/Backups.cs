@@ -84,7 +84,7 @@ internal sealed class RecordedNotes : ITrace
 
     public override string ToString() => string.Join('\n', _notes);
 
-    public void Note(NoteLevel level, ulong subject, string text) => _notes.Enqueue(text);
+    public void Log(LogSeverity level, ulong subject, string text) => _notes.Enqueue(text);
 
     public void RoleChanged(Role role, Term term, ServerId leader) => RoleChange?.Invoke(role, leader);
 

@@ -10,7 +10,7 @@ public sealed class ClientSchedulerTests
 {
     private const int FrameBytes = 12, QueuedBytesMax = 100 * FrameBytes;
 
-    private enum Step { Send, Batch, Reply, Congest, Drain, Hold, Release, HangUp, End }
+    private enum Step { Send, Batch, Reply, Congest, Drain, Hold, Release, Close, End }
 
     [Fact]
     public void Frames_arrive_in_order_and_only_when_they_may_and_none_is_left_behind() =>
@@ -53,14 +53,14 @@ public sealed class ClientSchedulerTests
         Assert.Equal([.. Enumerable.Repeat(33, 16), 1, 1, 1, 1], host.Connections.Select(static connection => connection.Delivered));
         host.Batch();
         Assert.All(host.Connections, static connection => Assert.InRange(connection.Delivered, 33, 65));
-        Assert.Equal([BacklogState.NewPass, BacklogState.SamePass, BacklogState.NewPass], host.Backlog);
+        Assert.Equal([QueuedInputs.NewPass, QueuedInputs.SamePass, QueuedInputs.NewPass], host.Backlog);
     }
 
     [Fact]
     public void The_end_of_a_held_connection_is_delivered_when_the_server_closes_it()
     {
         var host = new Host(1);
-        foreach (var step in (Step[])[Step.Send, Step.Batch, Step.Reply, Step.Hold, Step.End, Step.Batch, Step.HangUp, Step.Batch])
+        foreach (var step in (Step[])[Step.Send, Step.Batch, Step.Reply, Step.Hold, Step.End, Step.Batch, Step.Close, Step.Batch])
             host.Do(host.Connections[0], step);
         Assert.True(host.Connections[0].IsEndKnown);
     }
@@ -158,14 +158,14 @@ public sealed class ClientSchedulerTests
     private sealed class Connection(Host host, int number) : ScheduledConnection(new((ulong)number + 1))
     {
         public int Sent, Delivered, InThisBatch;
-        public bool IsPaused, IsThrottled, IsAnswered, HasUnread, IsHungUp, HasEnded, MayLoseFrames, IsEndKnown, IsStallKnown;
+        public bool IsPaused, IsThrottled, IsAnswered, HasUnread, IsClosedByServer, HasEnded, MayLoseFrames, IsEndKnown, IsStallKnown;
         public bool HasUnreadEnd;
 
         public List<int> DeliveredAtReports { get; } = [];
 
         public override bool IsCongested => HasUnread;
 
-        public override bool IsClosing => IsHungUp;
+        public override bool IsClosing => IsClosedByServer;
 
         public override bool IsOutputOver => false;
 
@@ -182,7 +182,7 @@ public sealed class ClientSchedulerTests
         {
             if (connection is not Connection to)
             {
-                host.Backlog.Add((BacklogState)input.Subject);
+                host.Backlog.Add((QueuedInputs)input.Subject);
                 return;
             }
             Assert.False(to.IsEndKnown);
@@ -191,7 +191,7 @@ public sealed class ClientSchedulerTests
                 to.IsStallKnown = input.Kind == InputKind.ClientStalled;
             if (input.Kind != InputKind.ClientFrame)
                 return;
-            Assert.False(to.IsThrottled || to.IsHungUp);
+            Assert.False(to.IsThrottled || to.IsClosedByServer);
             Assert.True(to.Delivered == 0 || to.IsAnswered || to.HasEnded);
             Assert.Equal(to.Delivered++, BinaryPrimitives.ReadInt32BigEndian(input.Bytes));
             Assert.InRange(++to.InThisBatch, 1, 32);
@@ -218,7 +218,7 @@ public sealed class ClientSchedulerTests
 
         public Connection[] Connections { get; }
 
-        public List<BacklogState> Backlog { get; } = [];
+        public List<QueuedInputs> Backlog { get; } = [];
 
         public int QueuedBytes { get; set; }
 
@@ -245,16 +245,16 @@ public sealed class ClientSchedulerTests
                     Scheduler.Throttle(connection, connection.IsThrottled = step == Step.Hold);
                     Assert.True(connection.IsPaused || !connection.IsThrottled);
                     break;
-                case Step.HangUp:
-                    connection.IsHungUp = true;
-                    Scheduler.HungUp(connection);
+                case Step.Close:
+                    connection.IsClosedByServer = true;
+                    Scheduler.ClosedByServer(connection);
                     break;
                 case Step.End when !connection.HasEnded:
                     connection.HasEnded = true;
                     Scheduler.Received(connection, InputKind.ClientClosed, null, 0);
                     break;
             }
-            connection.MayLoseFrames |= connection.IsHungUp || (connection.HasEnded && connection.HasUnread);
+            connection.MayLoseFrames |= connection.IsClosedByServer || (connection.HasEnded && connection.HasUnread);
         }
 
         public void Batch()
@@ -276,7 +276,7 @@ public sealed class ClientSchedulerTests
             }
             QueuedBytes += buffer.Length;
             Scheduler.Received(connection, InputKind.ClientFrame, buffer, buffer.Length);
-            Assert.True(connection.IsPaused || connection.IsHungUp || QueuedBytes <= QueuedBytesMax);
+            Assert.True(connection.IsPaused || connection.IsClosedByServer || QueuedBytes <= QueuedBytesMax);
         }
     }
 }

@@ -23,7 +23,7 @@ public sealed class ClockTests
         world.SetWallClock(-2 * Year);
         client.Create("/back").SendAll().Expect("create /back");
         world.Wait(7.9);
-        Assert.False(client.IsHungUp);
+        Assert.False(client.IsClosedByServer);
         world.Client().Exists("/mine").SendAll().Expect("exists v0");
         Assert.Equal(
             ["was set forward by 365 days", "was set back by 730 days"],

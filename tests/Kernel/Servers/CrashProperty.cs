@@ -1,6 +1,6 @@
 using CsCheck;
 using Quorate.Kernel;
-using Quorate.Kernel.Ground;
+using Quorate.Kernel.Primitives;
 using static Quorate.Tests.Servers.SessionModel;
 
 namespace Quorate.Tests.Servers;
@@ -151,7 +151,7 @@ public class CrashProperty
             foreach (var session in _sessions)
                 session.Reattach();
             Do(Event.FinishAll, 0);
-            Assert.DoesNotContain(_sessions, session => session.IsUp && session.Client.IsHungUp);
+            Assert.DoesNotContain(_sessions, session => session.IsUp && session.Client.IsClosedByServer);
         }
 
         private void End(Event how, int size)
@@ -171,7 +171,7 @@ public class CrashProperty
         private void CheckEphemerals()
         {
             foreach (var owner in _world.Server.Machine.Tree.EphemeralOwners())
-                Assert.NotEqual(Kernel.Machines.Sessions.None, _world.Server.Machine.Sessions.Find(owner));
+                Assert.NotEqual(Kernel.StateMachine.Sessions.None, _world.Server.Machine.Sessions.Find(owner));
         }
     }
 }

@@ -1,5 +1,5 @@
 using CsCheck;
-using Quorate.Kernel.Ground;
+using Quorate.Kernel.Primitives;
 
 namespace Quorate.Tests.Servers;
 

@@ -1,5 +1,5 @@
 using Quorate.Kernel;
-using Quorate.Kernel.Ground;
+using Quorate.Kernel.Primitives;
 using Quorate.Kernel.Storage;
 
 namespace Quorate.Tests.Servers;
@@ -122,7 +122,7 @@ public class DiskFaultTests
         world.Disk.PostponeOldest(2);
         world.Finish();
         Assert.Equal(ServerState.Failed, world.Server.State);
-        client.ExpectHangUp();
+        client.ExpectClose();
     }
 
     [Fact]

@@ -103,7 +103,7 @@ public class FuzzTests
         Assert.Equal(3, heard.Length);
         Assert.Contains("pong", heard);
         Assert.StartsWith("set ", heard.First(h => h != "pong"), StringComparison.Ordinal);
-        Assert.False(healthy.IsHeld || healthy.IsHungUp);
+        Assert.False(healthy.IsHeld || healthy.IsClosedByServer);
         world.CheckInvariants();
         var digest = world.Server.Machine.Digest;
         var index = world.Server.Machine.AppliedIndex;

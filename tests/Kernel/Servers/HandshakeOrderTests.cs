@@ -1,4 +1,4 @@
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.StateMachine;
 using Quorate.Tests.Machines;
 
 namespace Quorate.Tests.Servers;
@@ -11,14 +11,14 @@ public class HandshakeOrderTests
     {
         var world = World.Serving();
         var client = world.Open().Handshake(0, new byte[16], 8000, lastZxid: world.Server.Machine.Zxid.Value + 1).SendAll();
-        client.ExpectHangUp();
+        client.ExpectClose();
         client.Expect();
         Assert.Equal(0, world.Server.SessionCount);
 
         // Nor does such a connection affect the owner of the session that it names.
         var owner = world.Client();
-        world.Open().Handshake(owner.Session, owner.Password, 8000, lastZxid: long.MaxValue).SendAll().ExpectHangUp();
-        Assert.False(owner.IsHungUp);
+        world.Open().Handshake(owner.Session, owner.Password, 8000, lastZxid: long.MaxValue).SendAll().ExpectClose();
+        Assert.False(owner.IsClosedByServer);
     }
 
     /// <summary>A server that restarts quickly has more terms than the clock gives to the next ensemble at its address.</summary>
@@ -33,7 +33,7 @@ public class HandshakeOrderTests
         var world = World.Serving();
         var other = world.Client();
         Assert.True(world.Server.Machine.Zxid < seen);
-        world.Open().Handshake(0, new byte[16], 8000, seen.Value).SendAll().ExpectHangUp();
+        world.Open().Handshake(0, new byte[16], 8000, seen.Value).SendAll().ExpectClose();
         world.Settle();
         Assert.True(world.Server.Machine.Zxid > seen);
         world.Open().Handshake(0, new byte[16], 8000, seen.Value).SendAll().Expect("granted");
@@ -46,13 +46,13 @@ public class HandshakeOrderTests
         var world = World.Serving();
         var term = world.Server.Term;
         foreach (var epoch in (uint[])[1 << 13, 0x6100_0000, int.MaxValue])
-            world.Open().Handshake(0, new byte[16], 8000, new Zxid(new(epoch), 1).Value).SendAll().ExpectHangUp();
+            world.Open().Handshake(0, new byte[16], 8000, new Zxid(new(epoch), 1).Value).SendAll().ExpectClose();
         Assert.Equal(term, world.Server.Term);
 
         // Nor does any zxid move the term of a server that has its data.
         world.KillAndRestart();
         term = world.Server.Term;
-        world.Open().Handshake(0, new byte[16], 8000, new Zxid(term.Next, 1).Value).SendAll().ExpectHangUp();
+        world.Open().Handshake(0, new byte[16], 8000, new Zxid(term.Next, 1).Value).SendAll().ExpectClose();
         Assert.Equal(term, world.Server.Term);
     }
 
@@ -65,7 +65,7 @@ public class HandshakeOrderTests
         stranger.Expect("refused");
         owner.Create("/a").SendAll().Expect("create /a");
         owner.Reattach().Expect("granted");
-        owner.ExpectHangUp();
+        owner.ExpectClose();
     }
 
     [Fact]
@@ -93,7 +93,7 @@ public class HandshakeOrderTests
         again.Get("/a").Set("/a", "2").SendAll();
         world.SlowDisk = false;
         world.Settle();
-        owner.ExpectHangUp();
+        owner.ExpectClose();
         owner.Expect();
         again.Expect("granted", "get 1", "set v2");
     }
@@ -110,7 +110,7 @@ public class HandshakeOrderTests
         world.SlowDisk = false;
         world.Settle();
         second.Expect("granted", "create /second");
-        first.ExpectHangUp();
+        first.ExpectClose();
         second.Exists("/first").SendAll().Expect("exists NoNode");
     }
 
@@ -126,7 +126,7 @@ public class HandshakeOrderTests
         world.SlowDisk = false;
         world.Settle();
         again.Expect("refused");
-        again.ExpectHangUp();
+        again.ExpectClose();
         world.Client().Exists("/a").SendAll().Expect("exists NoNode");
     }
 
@@ -146,7 +146,7 @@ public class HandshakeOrderTests
         driver.MemberProposal(CommandKind.Attach, session, password: default);
         var close = driver.Apply(new() { Kind = CommandKind.CloseSession, Session = session, Attachment = 1, Sequence = 1 });
         Assert.Equal((ApplyStatus.Applied, ErrorCode.SessionMoved), (close.Status, close.Error));
-        Assert.NotEqual(Kernel.Machines.Sessions.None, driver.Machine.Sessions.Find(session));
+        Assert.NotEqual(Kernel.StateMachine.Sessions.None, driver.Machine.Sessions.Find(session));
         var write = driver.Create(session, number: 1, "/a", attachment: 1);
         Assert.Equal(ErrorCode.SessionMoved, write.Error);
         Assert.Equal(ErrorCode.Ok, driver.Create(session, number: 1, "/a", attachment: 2).Error);

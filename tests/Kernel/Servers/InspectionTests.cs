@@ -1,6 +1,6 @@
 using CsCheck;
 using Quorate.Kernel;
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.StateMachine;
 using Quorate.Kernel.Storage;
 using Quorate.Kernel.Wire;
 using Quorate.Tests.Storage;
@@ -177,7 +177,7 @@ public class InspectionTests
     }
 
     private static JournalSegmentReport Segment(MemoryDisk disk, ulong number) => DataFolderReport.Segment(
-        number, DataFolderReport.Superblock(disk[DiskFileKind.Superblock])[0].State.Birth, disk[DiskFileKind.Journal, number]);
+        number, DataFolderReport.Superblock(disk[DiskFileKind.Superblock])[0].State.DiskId, disk[DiskFileKind.Journal, number]);
 
     private static JournalClassifier Worth(MemoryDisk disk, FolderInspection inspection) => new(
         [.. disk.Files.Where(file => file.Kind == DiskFileKind.Journal).Select(file => Segment(disk, file.Number))],

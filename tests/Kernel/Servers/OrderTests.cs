@@ -53,7 +53,7 @@ public class OrderTests
         var client = world.Client();
         client.Create("/a", "0").Ephemeral("/e").Get("/a").Exists("/e").CloseSession().Get("/a").SendAll();
         client.Expect("create /a", "create /e", "get 0", "exists v0", "close");
-        client.ExpectHangUp();
+        client.ExpectClose();
         world.Client().Exists("/e").SendAll().Expect("exists NoNode");
     }
 
@@ -72,7 +72,7 @@ public class OrderTests
             world.Finish();
         });
         Assert.Equal("exists v0", Assert.Single(client.Take()));
-        client.ExpectHangUp();
+        client.ExpectClose();
     }
 
     [Fact]
@@ -166,7 +166,7 @@ public class OrderTests
         client = attached;
         Assert.Equal(1, Taken(() => client.Set("/a", "1")));
         Assert.Equal(0, Taken(() => client.Request("unknown", (OpCode)999, _ => { })));
-        client.ExpectHangUp();
+        client.ExpectClose();
     }
 
     [Fact]

@@ -75,9 +75,9 @@ public class RolloverTests
             busy.Set("/a", $"{i}").SendAll();
         // Half of the session timeout, two seconds, is in the log. The third second is lost, because only the former leader knew it.
         world.Wait(1.9);
-        Assert.False(silent.IsHungUp);
+        Assert.False(silent.IsClosedByServer);
         world.Wait(0.2);
-        silent.ExpectHangUp();
+        silent.ExpectClose();
     }
 
     /// <summary>Returns the kinds of the replies, pongs first, because their order is not defined.</summary>

@@ -1,4 +1,4 @@
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.StateMachine;
 using Quorate.Kernel.Trees;
 
 namespace Quorate.Tests.Servers;
@@ -88,7 +88,7 @@ internal sealed class SessionModel
     /// <summary>Forgets the requests without replies, and continues from the actual state.</summary>
     private void ContinueFrom(Machine machine)
     {
-        _closed = machine.Sessions.Find(new(Client.Session)) == Kernel.Machines.Sessions.None;
+        _closed = machine.Sessions.Find(new(Client.Session)) == Kernel.StateMachine.Sessions.None;
         _nodes = Read(machine);
         _history.Clear();
         _answered = 0;
@@ -162,7 +162,7 @@ internal sealed class SessionModel
     }
 
     private string StateIn(Machine machine) =>
-        Describe(Read(machine), machine.Sessions.Find(new(Client.Session)) == Kernel.Machines.Sessions.None);
+        Describe(Read(machine), machine.Sessions.Find(new(Client.Session)) == Kernel.StateMachine.Sessions.None);
 
     private Dictionary<string, (string Data, int Version, bool Ephemeral)> Read(Machine machine)
     {

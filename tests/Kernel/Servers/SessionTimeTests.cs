@@ -1,6 +1,6 @@
 using CsCheck;
 using Quorate.Kernel;
-using Quorate.Kernel.Ground;
+using Quorate.Kernel.Primitives;
 
 namespace Quorate.Tests.Servers;
 
@@ -16,10 +16,10 @@ public class SessionTimeTests
         other.Exists("/e", watch: true).SendAll().Expect("exists v0");
         world.Wait(3.999);
         other.Expect();
-        Assert.False(silent.IsHungUp);
+        Assert.False(silent.IsClosedByServer);
         world.Wait(0.002);
         other.Expect("! NodeDeleted /e");
-        silent.ExpectHangUp();
+        silent.ExpectClose();
         silent.Reattach().Expect("refused");
     }
 
@@ -37,10 +37,10 @@ public class SessionTimeTests
                 client.Ping().SendAll().Expect("pong");
             }
             world.Wait(TimeSpan.FromMilliseconds(timeout) - TimeSpan.FromTicks(1));
-            Assert.False(client.IsHungUp);
+            Assert.False(client.IsClosedByServer);
             Assert.Equal(1, world.Server.SessionCount);
             world.Wait(TimeSpan.FromTicks(1));
-            client.ExpectHangUp();
+            client.ExpectClose();
             Assert.Equal(0, world.Server.SessionCount);
         });
     }
@@ -150,7 +150,7 @@ public class SessionTimeTests
         world.SlowDisk = false;
         world.Settle();
         client.Expect();
-        client.ExpectHangUp();
+        client.ExpectClose();
         Assert.Equal(0, world.Server.SessionCount);
     }
 

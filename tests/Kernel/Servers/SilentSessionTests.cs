@@ -29,9 +29,9 @@ public class SilentSessionTests
         world.Finish();
         silent.Expect("create /x");       // the client relies on the session for 4 s from now on
         world.Wait(3.9);
-        Assert.False(silent.IsHungUp);
+        Assert.False(silent.IsClosedByServer);
         world.Wait(0.2);
-        silent.ExpectHangUp();
+        silent.ExpectClose();
     }
 
     [Theory]

@@ -101,7 +101,7 @@ public class SnapshotTests
         world.Execute(OperatorRequest.Stop);
         world.Wait(1);
         Assert.Equal(ServerState.Stopped, world.Server.State);
-        client.ExpectHangUp();
+        client.ExpectClose();
         Assert.True(world.Disk.Has(DiskFileKind.Snapshot, 1));
         world.KillAndRestart();
         client.Reattach().Exists("/last").SendAll().Expect("granted", "exists v0");

@@ -1,5 +1,5 @@
 using Quorate.Kernel;
-using Quorate.Kernel.Fronts;
+using Quorate.Kernel.Frontend;
 
 namespace Quorate.Tests.Servers;
 
@@ -15,7 +15,7 @@ public class StatisticsTests
         var (client, silent) = (world.Client(timeout: 40_000), world.Client(timeout: 4000));
         client.Create("/a").Set("/a", "x").Get("/a").SendAll();
         world.Wait(5);
-        Assert.True(silent.IsHungUp);
+        Assert.True(silent.IsClosedByServer);
         // Two sessions, two writes, one silence and one expiry; a read is no proposal.
         Assert.Equal((6, 6, 1), (statistics.Proposals - proposals, statistics.Commits - commits, statistics.SessionsExpired));
         var sizes = statistics.ProposalSize;

@@ -1,6 +1,6 @@
 using CsCheck;
 using Quorate.Kernel;
-using Quorate.Kernel.Ground;
+using Quorate.Kernel.Primitives;
 using Quorate.Kernel.Storage;
 using Quorate.Tests.Storage;
 
@@ -106,7 +106,7 @@ public sealed class UndoTests
     }
 
     [Theory]
-    [InlineData(Kernel.Machines.CommandCodec.HeaderLength)]
+    [InlineData(Kernel.StateMachine.CommandCodec.HeaderLength)]
     [InlineData(3)]
     public void An_entry_that_crashes_the_server_is_named_and_the_state_before_it_can_be_saved(int length)
     {
@@ -126,15 +126,15 @@ public sealed class UndoTests
     /// <summary>Returns a segment with one more entry, which has valid checksums, and a command that no server can apply.</summary>
     internal static byte[] WithFatalEntry(byte[] superblock, ulong number, byte[] segment, int length)
     {
-        var birth = DataFolderReport.Superblock(superblock)[0].State.Birth;
-        var last = DataFolderReport.Segment(number, birth, segment).Records[^1];
+        var diskId = DataFolderReport.Superblock(superblock)[0].State.DiskId;
+        var last = DataFolderReport.Segment(number, diskId, segment).Records[^1];
         var (index, term, previous) = last.Position;
         var body = new byte[length];
         body[0] = byte.MaxValue;
         var chain = Chain.Next(previous, index.Next, term, last.Time, body);
         var record = new byte[JournalRecord.SizeOf(length)];
         JournalRecord.Write(record, new(index.Next, term, last.Time, index, chain, length, Crc32C.Of(body), index), body);
-        JournalRecord.Seal(record, number, index, JournalRecord.SaltOf(birth));
+        JournalRecord.Seal(record, number, index, JournalRecord.SaltOf(diskId));
         return [.. segment.AsSpan(0, (int)(last.Offset + last.Bytes)), .. record];
     }
 

@@ -61,7 +61,7 @@ public class UnflushedTests
         world.Disk.OutcomeOf = effect => effect.Kind == EffectKind.DiskFlush ? DiskOutcome.Full : DiskOutcome.Done;
         client.Create("/a").SendAll();
         Assert.Equal(ServerState.Failed, world.Server.State);
-        client.ExpectHangUp();
+        client.ExpectClose();
     }
 
     /// <summary>

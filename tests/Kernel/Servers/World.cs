@@ -22,8 +22,8 @@ internal sealed class World : ITrace
     {
         public void Send(ServerId to, ReadOnlySpan<byte> frame) => Assert.Fail("an ensemble of one has no peers");
         public void Reply(ConnectionId to, ReadOnlySpan<byte> frames) => world.Reply(to, frames);
-        public void HangUp(ConnectionId connection) => world.HangUp(connection);
-        public void Throttle(ConnectionId connection, bool hold) => world.Throttle(connection, hold);
+        public void Close(ConnectionId connection) => world.ClosedByServer(connection);
+        public void Throttle(ConnectionId connection, bool isThrottled) => world.Throttle(connection, isThrottled);
         public void Disk(in Effect request, ReadOnlySpan<byte> bytes) => world.Take(request, bytes);
     }
 
@@ -67,7 +67,7 @@ internal sealed class World : ITrace
 
     bool ITrace.SeesEntries => true;
 
-    void ITrace.Note(NoteLevel level, ulong subject, string text) => Notes.Add($"{level}: {text}");
+    void ITrace.Log(LogSeverity level, ulong subject, string text) => Notes.Add($"{level}: {text}");
 
     bool ITrace.SeesCommits => false;
 
@@ -262,22 +262,22 @@ internal sealed class World : ITrace
             client.Receive(frames);
     }
 
-    private void HangUp(ConnectionId id)
+    private void ClosedByServer(ConnectionId id)
     {
         Record('H', id.Value, default);
         if (_clients.TryGetValue(id.Value, out var client))
-            client.IsHungUp = true;
+            client.IsClosedByServer = true;
         _gone.Enqueue(id);
     }
 
-    private void Throttle(ConnectionId id, bool hold)
+    private void Throttle(ConnectionId id, bool isThrottled)
     {
-        Record(hold ? 'h' : 'r', id.Value, default);
-        Holds += hold ? 1 : 0;
+        Record(isThrottled ? 'h' : 'r', id.Value, default);
+        Holds += isThrottled ? 1 : 0;
         if (!_clients.TryGetValue(id.Value, out var client))
             return;
-        Assert.NotEqual(hold, client.IsHeld);
-        client.IsHeld = hold;
+        Assert.NotEqual(isThrottled, client.IsHeld);
+        client.IsHeld = isThrottled;
     }
 
     private void Take(in Effect request, ReadOnlySpan<byte> bytes)

@@ -22,7 +22,7 @@ internal sealed class WorldClient(World world, ConnectionId id)
     public long Session { get; private set; }
     public byte[] Password { get; private set; } = [];
     public int Timeout { get; private set; }
-    public bool IsHungUp { get; set; }
+    public bool IsClosedByServer { get; set; }
     public bool IsGone { get; set; }
     public bool IsHeld { get; set; }
 
@@ -164,11 +164,11 @@ internal sealed class WorldClient(World world, ConnectionId id)
         return Assert.Single(Take());
     }
 
-    public void ExpectHangUp() => Assert.True(IsHungUp, "the server should have hung up");
+    public void ExpectClose() => Assert.True(IsClosedByServer, "the server should have hung up");
 
     public void Receive(ReadOnlySpan<byte> frames)
     {
-        Assert.False(IsHungUp, "something was sent after the hang-up");
+        Assert.False(IsClosedByServer, "something was sent after the hang-up");
         if (IgnoresReplies)
             return;
         var reader = new JuteReader(frames);

@@ -1,6 +1,6 @@
 using CsCheck;
 using Quorate.Kernel;
-using Quorate.Kernel.Ground;
+using Quorate.Kernel.Primitives;
 using Quorate.Kernel.Storage;
 
 namespace Quorate.Tests.Storage;
@@ -14,15 +14,15 @@ public class CodecProperties
     public void A_journal_record_is_read_back_as_written()
     {
         Gen.Select(GenPosition, Gen.Long, Gen.ULong, Gen.ULong, Gen.UInt, Gen.ULong, Gen.Byte.Array[0, 300]).Sample(
-            (position, time, commit, flushed, segment, birth, body) =>
+            (position, time, commit, flushed, segment, diskId, body) =>
             {
                 var entry = new JournalEntry(position.Index, position.Term, new(time), new(commit), position.Chain, body.Length,
                     Crc32C.Of(body), new(flushed));
                 var record = new byte[JournalRecord.SizeOf(body.Length)];
                 record.AsSpan().Fill(0xcc);
                 JournalRecord.Write(record, entry, body);
-                JournalRecord.Seal(record, segment, new(flushed), JournalRecord.SaltOf(birth));
-                Assert.True(JournalRecord.TryRead(record, segment, JournalRecord.SaltOf(birth), out var read));
+                JournalRecord.Seal(record, segment, new(flushed), JournalRecord.SaltOf(diskId));
+                Assert.True(JournalRecord.TryRead(record, segment, JournalRecord.SaltOf(diskId), out var read));
                 Assert.Equal(entry, read);
                 Assert.True(body.AsSpan().SequenceEqual(JournalRecord.Body(record, read)));
                 Assert.Equal(0, record.Length % JournalRecord.Alignment);
@@ -46,16 +46,16 @@ public class CodecProperties
     [Fact]
     public void A_segment_header_and_a_tail_mark_are_read_back_as_written()
     {
-        Gen.Select(GenPosition, Gen.ULong[1, ulong.MaxValue], Gen.ULong, Gen.ULong).Sample((position, number, birth, flushed) =>
+        Gen.Select(GenPosition, Gen.ULong[1, ulong.MaxValue], Gen.ULong, Gen.ULong).Sample((position, number, diskId, flushed) =>
         {
             var sector = new byte[SegmentHeader.Bytes];
-            var header = new SegmentHeader(number, birth, position, new(flushed));
+            var header = new SegmentHeader(number, diskId, position, new(flushed));
             header.Write(sector);
             Assert.Equal(BlockCondition.Valid, SegmentHeader.Read(sector, number, out var read));
             Assert.Equal(header, read);
             Assert.Equal(BlockCondition.Damaged, SegmentHeader.Read(sector, number - 1, out _));
 
-            var mark = new TailMarkState(number, position, birth);
+            var mark = new TailMarkState(number, position, diskId);
             mark.Write(sector);
             Assert.Equal(BlockCondition.Valid, TailMarkState.Read(sector, out var readMark));
             Assert.Equal(mark, readMark);

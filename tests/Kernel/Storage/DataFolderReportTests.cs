@@ -20,7 +20,7 @@ public class DataFolderReportTests
         var slots = DataFolderReport.Superblock(folder.Disk[DiskFileKind.Superblock]);
         Assert.Equal([BlockCondition.Valid, BlockCondition.Damaged], slots.Select(slot => slot.Condition));
         var state = slots[0].State;
-        Assert.Equal((7UL, StorageHarness.Birth, 1U, 2UL), (state.Ensemble, state.Birth, state.Starts, slots[0].Generation));
+        Assert.Equal((7UL, StorageHarness.DiskId, 1U, 2UL), (state.Ensemble, state.DiskId, state.Starts, slots[0].Generation));
         Assert.Equal(new(2), Assert.Single(slots[0].Snapshots).Position.Index);
 
         var marks = DataFolderReport.TailMark(folder.Disk[DiskFileKind.TailMark]);
@@ -32,7 +32,7 @@ public class DataFolderReportTests
     {
         var folder = Filled();
         var file = folder.Disk[DiskFileKind.Journal, 1];
-        var report = DataFolderReport.Segment(1, StorageHarness.Birth, file);
+        var report = DataFolderReport.Segment(1, StorageHarness.DiskId, file);
         Assert.Equal(BlockCondition.Valid, report.Condition);
         Assert.Equal([(4096L, 1UL), (4168L, 2UL), (4240L, 3UL)],
             report.Records.Select(record => (record.Offset, record.Position.Index.Value)));
@@ -40,11 +40,11 @@ public class DataFolderReportTests
         Assert.Equal("ccc"u8, DataFolderReport.Body(file, report.Records[2]));
 
         file[4174] ^= 1;
-        report = DataFolderReport.Segment(1, StorageHarness.Birth, file);
+        report = DataFolderReport.Segment(1, StorageHarness.DiskId, file);
         Assert.Equal([BlockCondition.Valid, BlockCondition.Damaged, BlockCondition.Valid],
             report.Records.Select(record => record.Condition));
         Assert.Equal((4168L, 72L), (report.Records[1].Offset, report.Records[1].Bytes));
-        Assert.Empty(DataFolderReport.Segment(1, StorageHarness.Birth, []).Records);
+        Assert.Empty(DataFolderReport.Segment(1, StorageHarness.DiskId, []).Records);
     }
 
     [Fact]

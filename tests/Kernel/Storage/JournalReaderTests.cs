@@ -1,7 +1,7 @@
 using System.Text;
 using CsCheck;
 using Quorate.Kernel;
-using Quorate.Kernel.Ground;
+using Quorate.Kernel.Primitives;
 using Quorate.Kernel.Storage;
 
 namespace Quorate.Tests.Storage;

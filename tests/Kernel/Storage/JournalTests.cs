@@ -156,7 +156,7 @@ public class JournalTests
         Assert.Equal(10, folder.Disk.Log.Count(line => line.StartsWith("DiskFlush", StringComparison.Ordinal)));
         var marks = folder.Disk.Log.Where(line => line.EndsWith("+512", StringComparison.Ordinal)).ToArray();
         Assert.Equal(["@1536", "@1024", "@1536", "@1024", "@1536"], marks.Select(mark => mark.Split(' ')[3].Split('+')[0]));
-        Assert.Equal(new(10), DataFolderReport.Segment(1, StorageHarness.Birth, folder.Disk[DiskFileKind.Journal, 1]).Marked);
+        Assert.Equal(new(10), DataFolderReport.Segment(1, StorageHarness.DiskId, folder.Disk[DiskFileKind.Journal, 1]).Marked);
     }
 
     [Fact]

@@ -1,5 +1,5 @@
 using Quorate.Kernel;
-using Quorate.Kernel.Ground;
+using Quorate.Kernel.Primitives;
 using Quorate.Kernel.Storage;
 
 namespace Quorate.Tests.Storage;
@@ -119,7 +119,7 @@ public class RecoveryTests
     {
         var folder = StorageHarness.Founded().Append(1, "a").Rest();
         var sector = new byte[SegmentHeader.Bytes];
-        new SegmentHeader(1, StorageHarness.Birth + 1, LogPosition.Start, LogIndex.Zero).Write(sector);
+        new SegmentHeader(1, StorageHarness.DiskId + 1, LogPosition.Start, LogIndex.Zero).Write(sector);
         sector.CopyTo(folder.Disk[DiskFileKind.Journal, 1], 0);
         var next = new StorageHarness(folder.Disk);
         Assert.Equal(RecoveryResult.Refused, next.Recover());
@@ -439,12 +439,12 @@ public class RecoveryTests
     [Fact]
     public void An_entry_that_contains_the_bytes_of_a_record_is_not_taken_for_one()
     {
-        // With a forged record, a client could make an incomplete write look like damage. This requires the birth id, which clients do not
+        // With a forged record, a client could make an incomplete write look like damage. This requires the disk id, which clients do not
         // know.
         var forged = new byte[JournalRecord.HeaderBytes];
         JournalRecord.Write(forged, new(new(9), new(1), default, default, 1, 0, 0, default), []);
         JournalRecord.Seal(forged, 1, new(8), JournalRecord.SaltOf(0));
-        Assert.False(JournalRecord.TryRead(forged, 1, JournalRecord.SaltOf(StorageHarness.Birth), out _));
+        Assert.False(JournalRecord.TryRead(forged, 1, JournalRecord.SaltOf(StorageHarness.DiskId), out _));
         Assert.True(JournalRecord.TryRead(forged, 1, JournalRecord.SaltOf(0), out _));
         Assert.False(JournalRecord.TryRead(forged, 2, JournalRecord.SaltOf(0), out _));
     }

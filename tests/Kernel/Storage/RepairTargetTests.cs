@@ -263,7 +263,7 @@ public class RepairTargetTests
         Assert.Empty(next.Bodies);
         Assert.Empty(next.Sink.Snapshot);
         Assert.Equal(RepairTarget.Until(mark), Of(next));
-        Assert.Equal((StorageHarness.Birth, 0UL), (next.Superblock.State.Birth, next.Superblock.State.Snapshot.Number));
+        Assert.Equal((StorageHarness.DiskId, 0UL), (next.Superblock.State.DiskId, next.Superblock.State.Snapshot.Number));
         Assert.Equal(LogPosition.Start, next.Journal.Flushed);
         Assert.Equal(LogIndex.Zero, next.Recovery.Folder!.Commit);
         Assert.DoesNotContain(next.Disk.Files, file => file.Kind is DiskFileKind.Journal or DiskFileKind.Snapshot);
@@ -353,12 +353,12 @@ public class RepairTargetTests
     }
 
     [Fact]
-    public void A_member_with_a_birth_id_and_without_an_ensemble_is_recovered_as_such()
+    public void A_member_with_a_disk_id_and_without_an_ensemble_is_recovered_as_such()
     {
         var folder = new StorageHarness { IsAlone = false };
         Assert.Equal(RecoveryResult.Empty, folder.Recover());
         var superblock = new Superblock(folder.Tickets, null);
-        superblock.Write(new() { Birth = StorageHarness.Birth, Starts = 1 }, folder.Effects);
+        superblock.Write(new() { DiskId = StorageHarness.DiskId, Starts = 1 }, folder.Effects);
         folder.Disk.Take(folder.Effects);
         while (folder.Disk.Waiting > 0)
         {
@@ -368,7 +368,7 @@ public class RepairTargetTests
         }
         folder.Disk.Crash(() => false);
         var next = Started(folder, RecoveryResult.Recovered);
-        Assert.Equal((0UL, StorageHarness.Birth), (next.Superblock.State.Ensemble, next.Superblock.State.Birth));
+        Assert.Equal((0UL, StorageHarness.DiskId), (next.Superblock.State.Ensemble, next.Superblock.State.DiskId));
         Assert.Equal(LogPosition.Start, next.Last);
     }
 

@@ -42,7 +42,7 @@ internal sealed class RecordingSink : IRecoverySink
 /// <summary>The storage components of a member with a disk in memory, without the rest of the server.</summary>
 internal sealed class StorageHarness
 {
-    public const ulong Birth = 0xB1B2_B3B4_B5B6_B7B8;
+    public const ulong DiskId = 0xB1B2_B3B4_B5B6_B7B8;
 
     private readonly Effects _effects = new();
     private Instant _now = Instant.Origin;
@@ -77,7 +77,7 @@ internal sealed class StorageHarness
         var folder = new StorageHarness(segmentBytes: segmentBytes) { IsAlone = isAlone };
         Assert.Equal(RecoveryResult.Empty, folder.Recover());
         folder.Superblock = new(folder.Tickets, null);
-        folder.Superblock.Write(new() { Ensemble = 7, Birth = Birth, Starts = 1 }, folder.Effects);
+        folder.Superblock.Write(new() { Ensemble = 7, DiskId = DiskId, Starts = 1 }, folder.Effects);
         folder.Settle();
         folder.OpenStorage(JournalStart.Empty, [], 1);
         return folder;
@@ -134,7 +134,7 @@ internal sealed class StorageHarness
 
     private void OpenStorage(JournalStart start, IEnumerable<SnapshotSpan> snapshots, ulong nextSnapshot)
     {
-        Journal = new(SegmentBytes, Tickets, Birth, start);
+        Journal = new(SegmentBytes, Tickets, DiskId, start);
         Snapshots = new(4 << 20, Tickets);
         SnapshotFiles = new(Tickets, snapshots, nextSnapshot);
     }

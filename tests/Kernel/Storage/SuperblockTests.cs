@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using Quorate.Kernel;
-using Quorate.Kernel.Ground;
+using Quorate.Kernel.Primitives;
 using Quorate.Kernel.Storage;
 
 namespace Quorate.Tests.Storage;
@@ -126,7 +126,7 @@ public class SuperblockTests
             var folder = new StorageHarness();
             Assert.Equal(RecoveryResult.Empty, folder.Recover());
             var superblock = new Superblock(folder.Tickets, null);
-            superblock.Write(new() { Birth = StorageHarness.Birth }, folder.Effects);
+            superblock.Write(new() { DiskId = StorageHarness.DiskId }, folder.Effects);
             folder.Disk.Take(folder.Effects);
             for (var i = 0; i < crashAt; i++)
             {
@@ -163,7 +163,7 @@ public class SuperblockTests
         var state = new SuperblockState
         {
             Ensemble = ulong.MaxValue,
-            Birth = 2,
+            DiskId = 2,
             ProofKey = new(10, 11),
             Starts = 3,
             Term = new(4),
@@ -181,7 +181,7 @@ public class SuperblockTests
         var again = new byte[2 * SuperblockImage.SlotBytes];
         image.Write(again.AsSpan(SuperblockImage.SlotBytes));
         Assert.Equal(file, again);
-        Assert.Equal((state.Birth, state.ProofKey), (image.State.Birth, image.State.ProofKey));
+        Assert.Equal((state.DiskId, state.ProofKey), (image.State.DiskId, image.State.ProofKey));
         Assert.Equal(state.Membership, image.State.Membership);
         Assert.Equal(state.OlderSnapshots, image.State.OlderSnapshots);
         Assert.Equal(new(20), state.OldestSnapshotIndex);

@@ -1,5 +1,5 @@
 using CsCheck;
-using Quorate.Kernel.Ground;
+using Quorate.Kernel.Primitives;
 using Quorate.Kernel.Trees;
 
 namespace Quorate.Tests.Trees;

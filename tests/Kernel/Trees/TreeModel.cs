@@ -137,10 +137,10 @@ internal sealed class TreeModel
             Assert.Equal(session.Count(), tree.EphemeralCountOf(new(session.Key)));
             Assert.Equal([.. session], tree.Ephemerals(session.Key));
         }
-        var upkeep = new List<string>();
+        var housekeeping = new List<string>();
         for (var slot = tree.ContainersAndTtls.Next(Tree.None); slot != Tree.None; slot = tree.ContainersAndTtls.Next(slot))
-            upkeep.Add(tree.Text(slot));
-        Assert.Equal(_order.Where(p => EphemeralType.IsDeletedByServer(_nodes[p].Owner)).Order(), upkeep.Order());
+            housekeeping.Add(tree.Text(slot));
+        Assert.Equal(_order.Where(p => EphemeralType.IsDeletedByServer(_nodes[p].Owner)).Order(), housekeeping.Order());
     }
 
     private string? Nearest(string path)

@@ -1,7 +1,7 @@
 using System.Text;
 using CsCheck;
 using Quorate.Kernel;
-using Quorate.Kernel.Fronts;
+using Quorate.Kernel.Frontend;
 using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Wire;

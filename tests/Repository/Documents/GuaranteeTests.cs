@@ -26,7 +26,7 @@ public sealed partial class GuaranteeTests
     [Fact]
     public void Each_exception_of_a_checker_names_a_planted_bug_that_is_found()
     {
-        var record = Read("tests/mutants/catches.txt");
+        var record = Read("tests/planted-bugs/catches.txt");
         var rows = Read("simulation/docs/liveness.md").Split("\n\n")
             .Select(static paragraph => paragraph.Trim().Split('\n'))
             .Where(static lines => lines[0].EndsWith("| planted bug |", StringComparison.Ordinal))
@@ -55,7 +55,7 @@ public sealed partial class GuaranteeTests
 
     private static bool IsProperty(string name) =>
         (FilesOf(name, "simulation/").Length > 0
-            || Read("simulation/checking/Liveness.cs").Contains($"\"{name}\"", StringComparison.Ordinal))
+            || Read("simulation/checking/progress/Liveness.cs").Contains($"\"{name}\"", StringComparison.Ordinal))
         && Read("simulation/README.md").Contains($"`{name}`", StringComparison.Ordinal);
 
     private static string[] FilesOf(string name, string folder) =>

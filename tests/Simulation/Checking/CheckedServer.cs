@@ -183,7 +183,7 @@ internal sealed class CheckedServer : ITrace
             checker.Applied(new(1), entry);
     }
 
-    void ITrace.Note(NoteLevel level, ulong subject, string text) { }
+    void ITrace.Log(LogSeverity level, ulong subject, string text) { }
 
     void ITrace.RoleChanged(Role role, Term term, ServerId leader) { }
 

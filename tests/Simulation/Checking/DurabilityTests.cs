@@ -1,5 +1,5 @@
 using Quorate.Kernel;
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.StateMachine;
 using Quorate.Simulation.Checking;
 using static Quorate.Tests.Simulation.Checking.Requests;
 
@@ -79,7 +79,7 @@ public class DurabilityTests
             Index = new(index),
             Term = new(term),
             Time = default,
-            Command = new() { Kind = CommandKind.Open },
+            Command = new() { Kind = CommandKind.NoOp },
             Answer = ErrorCode.Ok,
             Zxid = new(new Term(term), 0),
             Digest = default,

@@ -1,5 +1,5 @@
 using Quorate.Kernel;
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.StateMachine;
 using Quorate.Simulation.Checking;
 using Quorate.Simulation.Histories;
 using Quorate.Simulation.Times;
@@ -69,7 +69,7 @@ internal sealed class HistoryBuilder
     public void OpenTerm()
     {
         _term++;
-        Append(CommandKind.Open);
+        Append(CommandKind.NoOp);
     }
 
     /// <summary>Creates a client with its own session.</summary>

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Quorate.Kernel.Ground;
+using Quorate.Kernel.Primitives;
 using Quorate.Simulation.Histories;
 
 namespace Quorate.Tests.Simulation.Checking;

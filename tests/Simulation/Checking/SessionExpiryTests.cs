@@ -1,4 +1,4 @@
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.StateMachine;
 using Quorate.Simulation.Checking;
 using Quorate.Simulation.Histories;
 using static Quorate.Tests.Simulation.Checking.Requests;

@@ -77,7 +77,7 @@ public class SessionOrderTests
             a.Dial(server: 2);
         var late = a.Ask(Create("/x"));
         a.Reconnect(3, late).Write(Create("/y"));
-        _builder.Append(Kernel.Machines.CommandKind.Attach, a.Session);
+        _builder.Append(Kernel.StateMachine.CommandKind.Attach, a.Session);
         a.Apply(late, attachment: 3, sequence: 1);
         _builder.Close();
         Assert.Equal(hasResponse, _builder.Finding<SessionOrder>() is not null);
@@ -88,7 +88,7 @@ public class SessionOrderTests
     {
         var a = _builder.AddClient(1);
         a.Write(Create("/x"));
-        _builder.Append(Kernel.Machines.CommandKind.Write, a.Session, 1, 2, Create("/z"));
+        _builder.Append(Kernel.StateMachine.CommandKind.Write, a.Session, 1, 2, Create("/z"));
         _builder.Close();
         Assert.NotNull(_builder.Finding<SessionOrder>());
     }

@@ -1,5 +1,5 @@
 using CsCheck;
-using Quorate.Kernel.Ground;
+using Quorate.Kernel.Primitives;
 using Quorate.Simulation.Checking;
 using Quorate.Simulation.Histories;
 using Quorate.Simulation.Times;

@@ -6,7 +6,7 @@ namespace Quorate.Tests.Specs;
 internal enum SpecFault { Wipe, Damage, LoseTarget }
 
 /// <summary>
-/// Joint consensus, birth ids and repair (simulation/docs/specification.md). A step is a whole exchange of frames, so the model can predict
+/// Joint consensus, disk ids and repair (simulation/docs/specification.md). A step is a whole exchange of frames, so the model can predict
 /// the exact state of the shipped code after it. Requests that must be refused are steps too.
 /// </summary>
 /// <param name="Founders">The first voters. Server 1 leads them in term 1.</param>
@@ -69,12 +69,12 @@ internal sealed record ConsensusSpec(ServerSet Founders, int Terms)
     {
         if (state[id] is not { IsEstablished: true, HasCommittedMembership: true, Membership: var present })
             return null;
-        var wiped = present.Incoming.Ids.FirstOrDefault(voter => present.Births[voter] != state[voter].Birth);
+        var wiped = present.Incoming.Ids.FirstOrDefault(voter => present.DiskIds[voter] != state[voter].DiskId);
         if (wiped == 0)
             return present.Incoming == Goal ? null : present with { Incoming = Goal, Outgoing = present.Incoming };
-        return present.Births[wiped] == 0
-            ? present with { Births = present.Births.With(wiped, state[wiped].Birth) }
-            : present with { Births = present.Births.With(wiped, 0), Outgoing = present.Incoming };
+        return present.DiskIds[wiped] == 0
+            ? present with { DiskIds = present.DiskIds.With(wiped, state[wiped].DiskId) }
+            : present with { DiskIds = present.DiskIds.With(wiped, 0), Outgoing = present.Incoming };
     }
 
     private ConsensusState Start()
@@ -93,7 +93,7 @@ internal sealed record ConsensusSpec(ServerSet Founders, int Terms)
     {
         var (id, candidate) = (ballot.Candidate, state[ballot.Candidate]);
         var mayBeNeeded = Enumerable.Range(candidate.Commit, candidate.Log.Length - candidate.Commit + 1)
-            .Any(index => candidate.Log.Through(index).Membership.Includes(id, candidate.Birth));
+            .Any(index => candidate.Log.Through(index).Membership.Includes(id, candidate.DiskId));
         if (!candidate.IsIntact || !mayBeNeeded)
             return state;
         candidate = candidate.Learn(candidate.Term + 1) with { HasVoted = true };
@@ -105,7 +105,7 @@ internal sealed record ConsensusSpec(ServerSet Founders, int Terms)
                 (voter, granted) = (voter with { HasVoted = true }, granted.With(other));
             state = state.With(other, voter);
         }
-        var counted = ServerSet.Of(granted.Ids.Where(voter => candidate.Membership.Includes(voter, state[voter].Birth)));
+        var counted = ServerSet.Of(granted.Ids.Where(voter => candidate.Membership.Includes(voter, state[voter].DiskId)));
         return candidate.Membership.IsQuorum(counted)
             ? Append(state.With(id, candidate with { Leadership = new() }), id, candidate.Membership)
             : state.With(id, candidate);
@@ -115,7 +115,7 @@ internal sealed record ConsensusSpec(ServerSet Founders, int Terms)
     {
         var leader = state[id];
         var match = leader.Leadership!.Match.With(id, leader.Log.Length + 1);
-        foreach (var voter in membership.Incoming.Ids.Where(voter => membership.Births[voter] != leader.Membership.Births[voter]))
+        foreach (var voter in membership.Incoming.Ids.Where(voter => membership.DiskIds[voter] != leader.Membership.DiskIds[voter]))
             match = match.With(voter, 0);
         leader = leader with { Log = leader.Log.Append(leader.Term, membership), Leadership = leader.Leadership with { Match = match } };
         return Commit(state.With(id, leader), id);
@@ -138,12 +138,12 @@ internal sealed record ConsensusSpec(ServerSet Founders, int Terms)
     }
 
     /// <summary>
-    /// Returns whether a leader can contact a server. What a server under another birth id takes from a probe depends on where the leader
+    /// Returns whether a leader can contact a server. What a server under another disk id takes from a probe depends on where the leader
     /// probes, which is not modelled. With an empty log it takes nothing.
     /// </summary>
     private static bool MayReplicate(ConsensusState state, (int From, int To) pair) =>
         state[pair.From] is { Leads: true, Membership: var membership } && membership.Has(pair.To)
-        && (membership.Includes(pair.To, state[pair.To].Birth) || state[pair.To].Log.Length == 0);
+        && (membership.Includes(pair.To, state[pair.To].DiskId) || state[pair.To].Log.Length == 0);
 
     private static ConsensusState Replicate(ConsensusState state, (int From, int To) pair)
     {
@@ -152,7 +152,7 @@ internal sealed record ConsensusSpec(ServerSet Founders, int Terms)
         if (state[to].Term > leader.Term)
             return state.With(from, leader.Learn(state[to].Term));
         var follower = state[to].Learn(leader.Term) with { KnowsLeader = true };
-        if (!leader.Membership.Includes(to, follower.Birth))
+        if (!leader.Membership.Includes(to, follower.DiskId))
             return state.With(to, follower);
 
         var known = leader.Leadership!;
@@ -184,7 +184,7 @@ internal sealed record ConsensusSpec(ServerSet Founders, int Terms)
         var shorter = server.StepDown() with { Log = server.Log.Before!, Commit = Math.Min(server.Commit, server.Log.Length - 1) };
         return (state with { Faults = state.Faults - 1 }).With(id, Fault switch
         {
-            SpecFault.Wipe => new(EmptyLog, server.Birth + 1),
+            SpecFault.Wipe => new(EmptyLog, server.DiskId + 1),
             SpecFault.Damage => shorter with { Target = server.Target ?? server.Log },
             _ => shorter with { HasLostTarget = true },
         });
@@ -195,7 +195,7 @@ internal sealed record ConsensusSpec(ServerSet Founders, int Terms)
     {
         var (source, damaged) = (state[pair.From], state[pair.To]);
         var target = damaged.Target!;
-        var answers = damaged.Membership.Has(pair.From) && !source.Leads && source.Membership.Includes(pair.To, damaged.Birth)
+        var answers = damaged.Membership.Has(pair.From) && !source.Leads && source.Membership.Includes(pair.To, damaged.DiskId)
             && source.Log.Contains(damaged.Log) && (source.Log.Contains(target) || source.Commit >= target.Length);
         var log = source.Log.Through(Math.Max(source.Commit, target.Length));
         return answers ? state.With(pair.To, damaged.Learn(source.Term).Store(log, source.Commit)) : state;

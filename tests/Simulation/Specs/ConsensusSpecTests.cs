@@ -18,9 +18,9 @@ public class ConsensusSpecTests(ITestOutputHelper output)
         "The leader steps down.", state => state[1] is { Term: 1, Leads: false });
 
     [Fact]
-    public void A_wiped_server_gets_a_new_birth_id() => Conform(
+    public void A_wiped_server_gets_a_new_disk_id() => Conform(
         new(Three, Terms: 2) { Fault = SpecFault.Wipe, Faults = 1 },
-        "The new disk leads.", state => state[3] is { Birth: 2, IsEstablished: true });
+        "The new disk leads.", state => state[3] is { DiskId: 2, IsEstablished: true });
 
     [Fact]
     public void A_member_loses_an_entry() => Conform(

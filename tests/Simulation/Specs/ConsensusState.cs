@@ -32,14 +32,14 @@ internal readonly record struct ByServer<T>(T First, T Second, T Third, T Fourth
     public override string ToString() => $"[{First}; {Second}; {Third}; {Fourth}]";
 }
 
-/// <summary>A membership. Birth ids count the disks of a server from 1, and 0 stands for none.</summary>
-internal readonly record struct SpecMembership(ServerSet Incoming, ServerSet Outgoing, ByServer<int> Births)
+/// <summary>A membership. Disk ids count the disks of a server from 1, and 0 stands for none.</summary>
+internal readonly record struct SpecMembership(ServerSet Incoming, ServerSet Outgoing, ByServer<int> DiskIds)
 {
     public bool IsJoint => !Outgoing.IsEmpty;
 
     public bool Has(int id) => Incoming.Has(id) || Outgoing.Has(id);
 
-    public bool Includes(int id, int birth) => Has(id) && Births[id] == birth;
+    public bool Includes(int id, int diskId) => Has(id) && DiskIds[id] == diskId;
 
     public bool IsQuorum(ServerSet group) => group.IsMajorityOf(Incoming) && group.IsMajorityOf(Outgoing);
 
@@ -68,7 +68,7 @@ internal sealed record SpecLog(int Length, int Term, SpecMembership Membership, 
 internal sealed record SpecLeadership(ByServer<int> Match = default, int UnderRepair = 0, ServerSet Confirmers = default);
 
 /// <summary>The state of a server.</summary>
-internal sealed record SpecServer(SpecLog Log, int Birth = 1)
+internal sealed record SpecServer(SpecLog Log, int DiskId = 1)
 {
     public int Term { get; init; }
     public int Commit { get; init; }

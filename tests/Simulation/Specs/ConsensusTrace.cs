@@ -9,11 +9,11 @@ namespace Quorate.Tests.Specs;
 internal sealed class ConsensusTrace(string scenario) : ModelTrace(scenario)
 {
     private readonly record struct Seen(
-        Raft? Raft, ulong Birth, Term Term, ServerId Vote, Role Role, ServerId Leader, LogPosition Last, LogIndex Commit,
+        Raft? Raft, ulong DiskId, Term Term, ServerId Vote, Role Role, ServerId Leader, LogPosition Last, LogIndex Commit,
         Membership? Membership, bool IsDamaged, bool HasLostTarget);
 
     private readonly Dictionary<ServerId, Seen> _seen = [];
-    private readonly List<(ServerId Id, ulong Birth)> _births = [];
+    private readonly List<(ServerId Id, ulong DiskId)> _diskIds = [];
     private string? _described;
     private ulong _entries;
     private uint _terms;
@@ -21,7 +21,7 @@ internal sealed class ConsensusTrace(string scenario) : ModelTrace(scenario)
 
     /// <summary>The size of a world that holds the run.</summary>
     public string Constants => $"Servers={World.Members.Length} Founders={World.Scenario.Members} Terms={_terms} Entries={_entries} "
-        + $"Wipes={_births.Count - _seen.Count}";
+        + $"Wipes={_diskIds.Count - _seen.Count}";
 
     protected override void Observe()
     {
@@ -29,7 +29,7 @@ internal sealed class ConsensusTrace(string scenario) : ModelTrace(scenario)
             if (member.Server is { } server && ContextOf(server) is { IsRecovered: true, IsInEnsemble: true, Raft: var raft } context)
             {
                 var before = _seen.GetValueOrDefault(member.Id);
-                var now = new Seen(raft, raft.Identity.Birth, raft.Term, raft.VotedFor, raft.Role, raft.Leader, raft.Log.LastPosition,
+                var now = new Seen(raft, raft.Identity.DiskId, raft.Term, raft.VotedFor, raft.Role, raft.Leader, raft.Log.LastPosition,
                     raft.Committed, raft.Membership, !raft.IsIntact, !raft.IsIntact && context.HardState.State.RepairTarget.IsUnknown);
                 if (now == before)
                     continue;
@@ -66,10 +66,10 @@ internal sealed class ConsensusTrace(string scenario) : ModelTrace(scenario)
 
     private void Started(ServerId id, Seen before, Seen now)
     {
-        Number(id, now.Birth);
+        Number(id, now.DiskId);
         if (before.Raft is null)
             return;
-        if (now.Birth != before.Birth)
+        if (now.DiskId != before.DiskId)
             Do($"Wipe({id})");
         else if (now.IsDamaged)
             Do($"{(now.HasLostTarget ? "LoseTarget" : "Damage")}({id}, {now.Last.Index})");
@@ -132,18 +132,18 @@ internal sealed class ConsensusTrace(string scenario) : ModelTrace(scenario)
             + string.Concat(membership.Voters.Select(static voter => $"; observed.incoming[{voter.Id}] := true"))
             + string.Concat(membership.Outgoing.Select(static voter => $"; observed.outgoing[{voter.Id}] := true"))
             + string.Concat(membership.Voters.Union(membership.Outgoing)
-                .Select(voter => $"; observed.birth[{voter.Id}] := {Number(voter.Id, voter.Birth)}"));
+                .Select(voter => $"; observed.diskId[{voter.Id}] := {Number(voter.Id, voter.DiskId)}"));
         if (text != _described)
             Do(_described = text);
     }
 
     private uint Number(Term term) => Math.Max(term.Value, _termBase) - _termBase;
 
-    /// <summary>Numbers the birth ids of a server in the order of their appearance.</summary>
-    private int Number(ServerId id, ulong birth)
+    /// <summary>Numbers the disk ids of a server in the order of their appearance.</summary>
+    private int Number(ServerId id, ulong diskId)
     {
-        if (birth != 0 && !_births.Contains((id, birth)))
-            _births.Add((id, birth));
-        return _births.FindAll(known => known.Id == id).IndexOf((id, birth)) + 1;
+        if (diskId != 0 && !_diskIds.Contains((id, diskId)))
+            _diskIds.Add((id, diskId));
+        return _diskIds.FindAll(known => known.Id == id).IndexOf((id, diskId)) + 1;
     }
 }

@@ -1,8 +1,8 @@
 using CsCheck;
 using Quorate.Kernel;
 using Quorate.Kernel.Clients;
-using Quorate.Kernel.Fronts;
-using Quorate.Kernel.Machines;
+using Quorate.Kernel.Frontend;
+using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Tests.Specs;
 

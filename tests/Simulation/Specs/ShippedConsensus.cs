@@ -40,7 +40,7 @@ internal sealed class ShippedConsensus
             case "Campaign":
                 var (candidate, reached) = _spec.Ballots[argument];
                 _world.StartElection(candidate);
-                Exchange((flight, kind) => kind == PeerKind.VoteAnswer || (kind == PeerKind.Vote && reached.Has(flight.To.Value)));
+                Exchange((flight, kind) => kind == PeerKind.VoteResponse || (kind == PeerKind.Vote && reached.Has(flight.To.Value)));
                 break;
             case "Replicate":
                 Replicate(_world[_spec.Pairs[argument].From], _world[_spec.Pairs[argument].To]);
@@ -72,13 +72,13 @@ internal sealed class ShippedConsensus
 
     private static void Change(RaftMember leader, SpecMembership next) => leader.Propose(next.IsJoint
         ? leader.Raft.Membership.EnterJoint(new([.. Members(next.Incoming, next)], []))
-        : leader.Raft.Membership.WithBirths(id => BirthOf(id.Value, next.Births[id.Value])));
+        : leader.Raft.Membership.WithDiskIds(id => DiskIdOf(id.Value, next.DiskIds[id.Value])));
 
     private void Fail(int id, ConsensusState before)
     {
         if (_spec.Fault == SpecFault.Wipe)
         {
-            _world.Start(id, new(), birth: BirthOf(id, before[id].Birth + 1));
+            _world.Start(id, new(), diskId: DiskIdOf(id, before[id].DiskId + 1));
             return;
         }
         var (raft, disk) = (_world[id].Raft, _world[id].Saved);
@@ -138,7 +138,7 @@ internal sealed class ShippedConsensus
     }
 
     private static IEnumerable<Member> Members(ServerSet voters, SpecMembership membership) =>
-        voters.Ids.Select(id => new Member(new((byte)id), Birth: BirthOf(id, membership.Births[id])));
+        voters.Ids.Select(id => new Member(new((byte)id), DiskId: DiskIdOf(id, membership.DiskIds[id])));
 
-    private static ulong BirthOf(int id, int birth) => (ulong)birth * RaftWorld.BirthOf(new((byte)id));
+    private static ulong DiskIdOf(int id, int diskId) => (ulong)diskId * RaftWorld.DiskIdOf(new((byte)id));
 }

@@ -32,7 +32,7 @@ internal static class SilenceSpec
     public const char Close = 'x';
 
     public static Spec<SilenceState> Make() => Spec.From(new SilenceState(RequestStage.None, 0, Timeout, 0, "", 0, false))
-        .Action("Second", state => Upkeep(state with
+        .Action("Second", state => Housekeeping(state with
         {
             Age = state.Stage == RequestStage.None ? 0 : Math.Min(Timeout, state.Age + 1),
             Fence = Math.Max(0, state.Fence - 1),
@@ -69,7 +69,7 @@ internal static class SilenceSpec
     private static SilenceState Pong(SilenceState state) =>
         state with { Stage = RequestStage.None, Age = 0, Fence = Math.Max(state.Fence, Timeout - state.Age) };
 
-    private static SilenceState Upkeep(SilenceState state) => state switch
+    private static SilenceState Housekeeping(SilenceState state) => state switch
     {
         { IsClosing: true } or { HasRoom: false } => state,
         { Idle: Timeout } => state with { Tail = state.Tail + Close },

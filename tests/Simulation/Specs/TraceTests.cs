@@ -53,7 +53,7 @@ public class TraceTests
     [Fact]
     public Task The_consensus_model_allows_a_run_with_reconfigs_and_a_new_disk()
     {
-        var trace = Record(new ConsensusTrace(Changes), "Wipe(", "outgoing[4]", "birth[4] := 0", "birth[4] := 2");
+        var trace = Record(new ConsensusTrace(Changes), "Wipe(", "outgoing[4]", "diskId[4] := 0", "diskId[4] := 2");
         return Murphi.AssertHolds("consensus", trace.Constants, trace.Steps);
     }
 

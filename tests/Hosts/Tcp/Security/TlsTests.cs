@@ -157,7 +157,7 @@ public sealed class TlsTests : IDisposable
     {
         var acceptor = Acceptor(asked, timeout);
         var gate = ClientServices.CreateGate(new() { HandshakeTimeout = timeout }, new(), new(1, 1));
-        var applicant = new SocketApplicant(gate, socket, IPAddress.Loopback, timeout);
+        var applicant = new PendingSocket(gate, socket, IPAddress.Loopback, timeout);
         Assert.True(applicant.TryEnter(room: null));
         var result = await acceptor.Handshake(applicant, (IPEndPoint)socket.RemoteEndPoint!);
         applicant.Leave();

@@ -1,0 +1,30 @@
+namespace Quorate.Kernel.Primitives;
+
+/// <summary>Searches in lists. They take no other sequence, because the order of a hash table is undefined.</summary>
+internal static class Searches
+{
+    public static bool Exists<T>(this IReadOnlyList<T> items, Predicate<T> matches)
+    {
+        for (var i = 0; i < items.Count; i++)
+            if (matches(items[i]))
+                return true;
+        return false;
+    }
+
+    public static T? Find<T>(this IReadOnlyList<T> items, Predicate<T> matches) where T : class
+    {
+        for (var i = 0; i < items.Count; i++)
+            if (matches(items[i]))
+                return items[i];
+        return null;
+    }
+
+    public static List<T> FindAll<T>(this IReadOnlyList<T> items, Predicate<T> matches)
+    {
+        var found = new List<T>();
+        for (var i = 0; i < items.Count; i++)
+            if (matches(items[i]))
+                found.Add(items[i]);
+        return found;
+    }
+}

@@ -1,0 +1,17 @@
+namespace Quorate.Kernel.Primitives;
+
+/// <summary>A count of work in bytes touched: copied, hashed, compared or parsed (docs/design.md#work).</summary>
+/// <remarks>The count is local to a member. It may delay work or close a connection, but decides no outcome of an entry.</remarks>
+internal sealed class WorkMeter
+{
+    /// <summary>The bytes that a visit to an item counts: a cache line.</summary>
+    public const int ItemBytes = 64;
+
+    /// <summary>The work so far.</summary>
+    public long Bytes { get; private set; }
+
+    public void Touch(long bytes) => Bytes += bytes;
+
+    /// <summary>Counts a visit to an item, and the bytes of it that were touched.</summary>
+    public void Visit(long bytes = 0) => Bytes += ItemBytes + bytes;
+}

@@ -1,0 +1,83 @@
+using Quorate.Kernel.Storage;
+
+namespace Quorate.Kernel.Consensus;
+
+/// <summary>The kind of a frame between members. The numbers are part of the protocol.</summary>
+internal enum PeerKind : byte
+{
+    /// <summary>Asks whether the receiver would vote for the sender. Changes no state (thesis §9.6).</summary>
+    PreVote = 1,
+    PreVoteResponse = 2,
+    /// <summary>Requests a vote.</summary>
+    Vote = 3,
+    VoteResponse = 4,
+    /// <summary>Entries of the leader's log. Without entries, it only asks whether the logs agree at a position.</summary>
+    Append = 5,
+    AppendResponse = 6,
+    /// <summary>Reports that the leader is alive, its commit index, and the present confirmation round.</summary>
+    Heartbeat = 7,
+    HeartbeatResponse = 8,
+    /// <summary>Tells the receiver to start an election at once, without waiting for the timeout (thesis §3.10).</summary>
+    TimeoutNow = 9,
+    /// <summary>
+    /// Compares what members have at an index when their logs or states contradict each other (docs/design.md#contradicting-members).
+    /// </summary>
+    StateComparison = 10,
+    /// <summary>Requests entries that a damaged member has lost (docs/design.md#damaged-members).</summary>
+    RepairRequest = 11,
+    RepairEntries = 12,
+    /// <summary>Tells the receiver that its log lacks a committed entry that its disk held, so it must stop.</summary>
+    Outdated = 13,
+
+    /// <summary>A portion of a snapshot, and its answer. Consensus does not read the kinds from here on.</summary>
+    SnapshotChunk = 32,
+    SnapshotResponse = 33,
+    /// <summary>A command forwarded to the leader, and the leader's refusal.</summary>
+    Forward = 34,
+    Refused = 35,
+    /// <summary>A report of touches and syncs to confirm, and the confirmation.</summary>
+    TouchReport = 36,
+    Confirmed = 37,
+    /// <summary>The identity of the sender; the first frame on a link.</summary>
+    Hello = 38,
+    /// <summary>Invites a server with an empty disk to take this disk id and receive the log, until a reconfig adds it.</summary>
+    JoinOffer = 39,
+    /// <summary>Asks for the sender's addresses in the receiver's configuration.</summary>
+    AddressQuery = 40,
+    /// <summary>The answer: a membership with only the member that asked.</summary>
+    Address = 41,
+    /// <summary>Asks the leader to transfer leadership to this id; 0 for any. The leader sends it on to that member.</summary>
+    MoveLeadership = 42,
+    /// <summary>Asks the receiver for its state, for an operator, and the answer.</summary>
+    StateQuery = 43,
+    State = 44,
+    /// <summary>Asks the leader to stop all writes, for an operator.</summary>
+    StopWrites = 45,
+    /// <summary>Tells the first leader after a takeover the digest of the sender's imported state.</summary>
+    ImportedState = 46,
+    /// <summary>Reports that the sender keeps clients waiting (docs/design.md#postponed-expiry). It has no body.</summary>
+    ClientsWait = 47,
+    /// <summary>Asks the receiver for its links and its wanted members (docs/design.md#autopilot), and the answer.</summary>
+    SurveyQuery = 48,
+    SurveyResponse = 49,
+    /// <summary>Asks the receiver to show that its disks work (docs/design.md#leaders-that-cannot-apply), and the answer.</summary>
+    DiskQuery = 50,
+    DiskResponse = 51,
+}
+
+/// <summary>The identity of a member in its frames.</summary>
+/// <param name="Ensemble">The ensemble id, computed at bootstrap; 0 before that.</param>
+/// <param name="DiskId">The disk id of the member (docs/design.md#disk-ids).</param>
+/// <param name="Format">The format version of its frames (docs/design.md#format-versions).</param>
+internal readonly record struct PeerIdentity(ulong Ensemble, ulong DiskId, uint Format = FormatVersion.First);
+
+/// <summary>One frame between members, as a view over its bytes. <see cref="PeerCodec.TryRead"/> has checked it.</summary>
+internal readonly ref struct PeerMessage
+{
+    public required PeerKind Kind { get; init; }
+    public required PeerIdentity Sender { get; init; }
+    /// <summary>The sender's term when it sent the frame.</summary>
+    public required Term Term { get; init; }
+    /// <summary>The bytes after the header. The layout has been checked for the kinds that consensus reads.</summary>
+    public required ReadOnlySpan<byte> Body { get; init; }
+}

@@ -1,0 +1,131 @@
+using Quorate.Kernel.StateMachine;
+
+namespace Quorate.Kernel.Frontend;
+
+/// <summary>The state of a server that the four-letter words show, and the few things that they can reset.</summary>
+internal interface IAdminView
+{
+    /// <summary>The time of the current step.</summary>
+    ClockReading Now { get; }
+    /// <summary>The time since the server started.</summary>
+    TimeSpan Uptime { get; }
+    /// <summary>Whether clients are served. If not, most four-letter words only say so.</summary>
+    bool IsServing { get; }
+    /// <summary>Whether this member has no leader and serves reads to clients that accept a read-only server.</summary>
+    bool IsReadOnly { get; }
+    /// <summary>The members that are missing for a majority, as a sentence; null if that is not why the server serves no clients.</summary>
+    string? Missing { get; }
+    /// <summary>The server's mode: standalone, leader, follower, observer or read-only.</summary>
+    string Mode { get; }
+    /// <summary>The status of this member in its ensemble; null in an ensemble of one member.</summary>
+    EnsembleStatus? Ensemble { get; }
+    /// <summary>The disks of the present members that the autopilot has replaced; null without an autopilot.</summary>
+    long? ReplacedDisks { get; }
+    /// <summary>The servers that are only in the file of wanted members, or only in the ensemble; null without a usable file.</summary>
+    long? PendingMembers { get; }
+
+    /// <summary>The zxid of the last applied transaction.</summary>
+    Zxid Zxid { get; }
+    /// <summary>The number of znodes, including the root (once) and the system nodes.</summary>
+    int ZnodeCount { get; }
+    int EphemeralCount { get; }
+    /// <summary>The size of all paths and data, in bytes.</summary>
+    long ApproximateDataSize { get; }
+    int SessionCount { get; }
+    /// <summary>The size of the state.</summary>
+    StateSize StateSize { get; }
+    /// <summary>The limits on it, which the leader has set.</summary>
+    StateSize StateLimits { get; }
+    int ConnectionCount { get; }
+    int OutstandingRequests { get; }
+    /// <summary>The number of data watches and child watches.</summary>
+    int WatchCount { get; }
+    ClientMemoryUsage ClientMemory { get; }
+    /// <summary>The number of connections with data watches, of paths with data watches, and of data watches.</summary>
+    (int Connections, int Paths, int Watches) DataWatches { get; }
+    /// <summary>The sizes on disk of the snapshots and of the journal.</summary>
+    (long Snapshots, long Journal) DiskBytes { get; }
+    ServerStatistics Statistics { get; }
+    /// <summary>The digests of some earlier states.</summary>
+    DigestLog Digests { get; }
+
+    /// <summary>The value that stmk sets and gtmk returns. It has no other effect. ZooKeeper's initial value is 306.</summary>
+    long TraceMask { get; set; }
+    void ResetConnectionStatistics();
+
+    // The receiver sorts what is listed. The order of these calls is free, but must be deterministic.
+
+    /// <summary>Lists every connection, including the one that sent the four-letter word.</summary>
+    void ListConnections(IAdminListing to);
+    /// <summary>Lists every session with its expiry time; lists none on a member that has no session timers.</summary>
+    void ListSessions(IAdminListing to);
+    /// <summary>Lists every ephemeral znode with its session.</summary>
+    void ListEphemerals(IAdminListing to);
+    /// <summary>Lists every watch on data, including persistent ones, with its session.</summary>
+    void ListDataWatches(IAdminListing to);
+}
+
+/// <summary>The status of a member in its ensemble.</summary>
+/// <param name="Term">The newest term that the member knows.</param>
+/// <param name="Lag">
+/// The number of committed entries that the member has not applied. On a leader, the number of entries that the slowest linked member
+/// lacks, if that is greater.
+/// </param>
+/// <param name="Rounds">The number of confirmation rounds completed for the member's clients.</param>
+/// <param name="Followers">On a leader, the number of linked members, voters and observers.</param>
+/// <param name="SyncedFollowers">On a leader, the number of other voters that keep up with the commits.</param>
+/// <param name="ElectionTimeout">The current time that the member waits for a leader, or as leader for a majority.</param>
+internal readonly record struct EnsembleStatus(
+    Term Term, ulong Lag, ulong Rounds, int Followers, int SyncedFollowers, TimeSpan ElectionTimeout)
+{
+    /// <summary>On a leader, the number of observers that keep up with the commits.</summary>
+    public int SyncedObservers { get; init; }
+    /// <summary>On a leader, the number of servers that keep up with the commits and are not members.</summary>
+    public int SyncedNonMembers { get; init; }
+    /// <summary>How often a follower has caught up with this member by entries alone, and with a snapshot.</summary>
+    public (long Diff, long Snapshot) Syncs { get; init; }
+    /// <summary>The number of members that elect and commit.</summary>
+    public int Voters { get; init; }
+    /// <summary>The leader that the member knows, possibly the member itself; 0 without a leader.</summary>
+    public ServerId Leader { get; init; }
+    /// <summary>On a leader, the number of confirmations for which syncs and pings of clients wait.</summary>
+    public int PendingSyncs { get; init; }
+    /// <summary>On a leader, the time since it was elected.</summary>
+    public TimeSpan LeaderUptime { get; init; }
+}
+
+/// <summary>The receiver of the lists of an <see cref="IAdminView"/>. It implements what the lists that it asks for contain.</summary>
+internal interface IAdminListing
+{
+    /// <summary>Whether nothing more is wanted.</summary>
+    bool IsFull { get; }
+    void Connection(in ConnectionView connection) { }
+    /// <summary>Adds a session with its expiry time.</summary>
+    void Session(SessionId session, Instant deadline) { }
+    /// <summary>Adds a path that a session owns or watches.</summary>
+    void Path(SessionId session, ReadOnlySpan<byte> path) { }
+    /// <summary>Counts what was not listed, because <see cref="IsFull"/> was true.</summary>
+    void LeaveOut(int count) { }
+}
+
+/// <summary>The data of a connection that cons shows. Latencies are in milliseconds.</summary>
+internal readonly ref struct ConnectionView
+{
+    public required ConnectionId Id { get; init; }
+    /// <summary>Address and port.</summary>
+    public required ReadOnlySpan<byte> Endpoint { get; init; }
+    /// <summary>Whether the server has stopped reading from the connection.</summary>
+    public required bool IsHeld { get; init; }
+    /// <summary>The number of unanswered requests.</summary>
+    public required int Outstanding { get; init; }
+    public required ConnectionStatistics Statistics { get; init; }
+    /// <summary>
+    /// The deadline of the handshake, or the expiry time of the session; <see cref="Instant.Never"/> on a member that has no session
+    /// timers.
+    /// </summary>
+    public required Instant Deadline { get; init; }
+    /// <summary>The session; none before the handshake is complete. Then the following properties have no meaning.</summary>
+    public required SessionId Session { get; init; }
+    public int TimeoutMilliseconds { get; init; }
+    public WallTime Established { get; init; }
+}

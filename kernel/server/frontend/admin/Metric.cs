@@ -1,0 +1,59 @@
+using Quorate.Kernel.Frontend;
+
+namespace Quorate.Kernel;
+
+/// <summary>The form of a metric's value.</summary>
+internal enum MetricKind
+{
+    /// <summary>A number that only grows, until srst, a restart or a snapshot received from the leader.</summary>
+    Counter,
+    /// <summary>A number that grows and shrinks.</summary>
+    Gauge,
+    /// <summary>A gauge in ten-thousandths.</summary>
+    Ratio,
+    /// <summary>The last, smallest and largest of a series of sizes.</summary>
+    Sizes,
+    /// <summary>A summary of latencies, of which ZooKeeper shows only average, minimum and maximum.</summary>
+    Latency,
+    /// <summary>A summary of latencies, all of which ZooKeeper shows.</summary>
+    Summary,
+}
+
+/// <summary>A row of the table <see cref="Metrics"/>.</summary>
+internal sealed class Metric(
+    MetricKind kind, string name, string? instrument, string description, string? unit,
+    Func<IAdminView, MetricValue?> read, Action<ServerStatistics>? reset = null)
+{
+    /// <summary>The form of the value.</summary>
+    public MetricKind Kind { get; } = kind;
+
+    /// <summary>
+    /// The name in ZooKeeper's Prometheus output. In mntr it follows zk_. Each part of a <see cref="MetricKind.Sizes"/> or
+    /// <see cref="MetricKind.Latency"/> has a line of its own in both, such as min_ and the name.
+    /// </summary>
+    public string Name { get; } = name;
+
+    /// <summary>The name of the OpenTelemetry instrument; null if the value is always zero, or another instrument has it.</summary>
+    public string? Instrument { get; } = instrument;
+
+    /// <summary>Whether ZooKeeper has no such metric. Its name in Prometheus then begins with quorate_.</summary>
+    internal bool IsOwn { get; init; }
+
+    /// <summary>What is measured.</summary>
+    public string Description { get; } = description;
+
+    /// <summary>The unit, in the notation of OpenTelemetry: ms, By for bytes, or null for the number of something.</summary>
+    public string? Unit { get; } = unit;
+
+    /// <summary>Returns the current value; null if the metric does not apply to the server, such as a leader's to a follower.</summary>
+    internal MetricValue? Read(IAdminView view) => read(view);
+
+    /// <summary>Sets the value to zero, if srst does that.</summary>
+    internal void Reset(ServerStatistics statistics) => reset?.Invoke(statistics);
+}
+
+/// <summary>The value of a metric at one moment. Hosts may publish it from any thread.</summary>
+/// <param name="Number">The value of a counter, gauge or ratio.</param>
+/// <param name="Sizes">The value of <see cref="MetricKind.Sizes"/>.</param>
+/// <param name="Latency">The value of <see cref="MetricKind.Latency"/> and <see cref="MetricKind.Summary"/>.</param>
+internal sealed record MetricValue(long Number = 0, SizeStatistics Sizes = default, LatencySummary Latency = default);

@@ -1,0 +1,195 @@
+using Quorate.Kernel.StateMachine;
+
+namespace Quorate.Kernel.Frontend;
+
+/// <summary>Reports to the trace what clients have changed or tried to change, and what they were not permitted to read.</summary>
+/// <remarks>
+/// The member that proposed an entry reports it when it is applied, whether the client is still there or not. Each change has a report, and
+/// a refused request has a single one, so that a client without permissions cannot multiply its bytes.
+/// </remarks>
+internal sealed class AuditTrail(ITrace trace)
+{
+    /// <summary>The error code of a reply lies behind the length of the frame, the xid and the zxid.</summary>
+    private const int ErrorAt = sizeof(int) + sizeof(int) + sizeof(long);
+
+    /// <summary>The length beyond which the names in a report are cut. Every client can choose the unverified ones.</summary>
+    private const int VerifiedLength = 256, UnverifiedLength = 64;
+
+    /// <summary>The connections, open or closed, whose writes are not all applied.</summary>
+    private readonly Dictionary<SessionId, Connection> _writers = [];
+
+    /// <summary>What the reports of a request have in common.</summary>
+    private readonly record struct Author(string User, byte[]? Endpoint, SessionId Session, Zxid Zxid = default);
+
+    /// <summary>Keeps a connection that has proposed a write, until its writes are applied or its session has left it.</summary>
+    public void Proposed(Connection connection)
+    {
+        if (trace.SeesRequests)
+            _writers[connection.Session] = connection;
+    }
+
+    /// <summary>Reports an applied entry if this member has proposed it, under its id and disk id.</summary>
+    public void Applied(
+        ServerId self, ulong diskId, Machine machine, in Command command, in Outcome outcome, Changes changes, ReadOnlySpan<byte> reply)
+    {
+        if (!trace.SeesRequests)
+            return;
+        var isOwn = command.Origin == self;
+        var server = new Author("server", null, command.Session, outcome.Zxid);
+        // The entries of a former disk of this member were reported when that disk applied them.
+        if (isOwn && command.Kind is CommandKind.Write or CommandKind.CloseSession && command.Incarnation.DiskId == diskId)
+            Written(command, outcome, reply);
+        else if (isOwn && command.Kind == CommandKind.ExpireSession)
+            Report(server, OpCode.CloseSession, default, outcome.Error);
+        var isCleaning = command.Kind == CommandKind.DeleteUnused;
+        if (isOwn && (isCleaning || command.Kind is CommandKind.CloseSession or CommandKind.ExpireSession))
+            for (var i = 0; i < changes.Count; i++)
+                Report(server, OpCode.Delete, machine.Tree.PathAt(changes[i].Path), ErrorCode.Ok);
+        if (outcome.Error == ErrorCode.Ok && command.Kind is CommandKind.Attach or CommandKind.CloseSession or CommandKind.ExpireSession)
+            _writers.Remove(command.Session);
+    }
+
+    /// <summary>Reports a write that was refused at once, or a read without permission; of a multiRead, the first one.</summary>
+    public void Read(Connection connection, OpCode op, ReadOnlySpan<byte> record, ReadOnlySpan<byte> answer)
+    {
+        if (!trace.SeesRequests)
+            return;
+        var reader = new JuteReader(answer[ErrorAt..]);
+        var error = (ErrorCode)reader.Int();
+        if (error == ErrorCode.NoAuth || (error != ErrorCode.Ok && Operations.Changes(op)))
+            Refused(connection, op, record, error);
+        else if (op == OpCode.MultiRead && error == ErrorCode.Ok)
+            Reads(connection, record, new(reader.Rest));
+    }
+
+    /// <summary>Reports a request that was refused without an entry.</summary>
+    public void Refused(Connection connection, OpCode op, ReadOnlySpan<byte> record, ErrorCode error)
+    {
+        if (trace.SeesRequests)
+            Report(AuthorOf(connection, connection.Identities), op, PathOf(op, record), error);
+    }
+
+    /// <summary>Reports an auth packet that has failed or added an identity. The path is its scheme.</summary>
+    /// <remarks>A client may swap scheme and credentials, so the scheme ends before a password.</remarks>
+    public void Authenticated(Connection connection, ReadOnlySpan<byte> identities, ReadOnlySpan<byte> scheme, ErrorCode error)
+    {
+        if (trace.SeesRequests)
+            Report(AuthorOf(connection, identities), OpCode.Auth, scheme.IndexOf(":"u8) is > 0 and var at ? scheme[..at] : scheme, error);
+    }
+
+    /// <summary>Reports a SASL exchange that has failed, with the user that it has named, if any.</summary>
+    public void SaslFailed(Connection connection, ReadOnlySpan<byte> claimed)
+    {
+        if (!trace.SeesRequests)
+            return;
+        var author = AuthorOf(connection, connection.Identities);
+        var user = new StringBuilder(author.User);
+        if (!claimed.IsEmpty)
+            Append(user, "unverified"u8, claimed, UnverifiedLength);
+        Report(author with { User = user.ToString().TrimStart(',') }, OpCode.Auth, Schemes.Sasl, ErrorCode.AuthFailed);
+    }
+
+    private void Written(in Command command, in Outcome outcome, ReadOnlySpan<byte> reply)
+    {
+        // An entry from before a restart has no connection.
+        if (_writers.TryGetValue(command.Session, out var connection) && connection.Attachment != command.Attachment)
+            connection = null;
+        if (connection?.LastSequence == command.Sequence)
+            _writers.Remove(command.Session);
+        var user = Describe(new(command.Identities), new(connection?.ListedDigests));
+        var author = new Author(user, connection?.Endpoint, command.Session, outcome.Zxid);
+        var isDone = outcome.Error == ErrorCode.Ok;
+        // Only the reply has the number of a sequential znode.
+        var hasCreated = isDone && command.Op is OpCode.Create or OpCode.Create2 or OpCode.CreateContainer or OpCode.CreateTtl;
+        if (command.Op == OpCode.Multi && isDone)
+            Writes(author, command.Body, new(reply));
+        else
+            Report(author, command.Op, PathOf(command.Op, hasCreated ? reply : command.Body), outcome.Error);
+    }
+
+    /// <summary>Reports each change of a multi, or the operation because of which it has failed.</summary>
+    private void Writes(in Author author, ReadOnlySpan<byte> record, MultiReply results)
+    {
+        var reader = new JuteReader(record);
+        foreach (var result in results)
+        {
+            var op = MultiHeader.Read(ref reader).Op;
+            var path = FirstPath(reader.Rest);   // the first field of every operation
+            WriteRecords.Skip(op, ref reader);
+            if (result.Op is OpCode.Error or OpCode.Check && result.Error == ErrorCode.Ok)
+                continue;
+            Report(author, op, result.Path.IsEmpty ? path : result.Path, result.Error);
+            if (result.Op == OpCode.Error)
+                return;
+        }
+    }
+
+    private void Reads(Connection connection, ReadOnlySpan<byte> record, MultiReply results)
+    {
+        var reader = new JuteReader(record);
+        foreach (var result in results)
+        {
+            var op = MultiHeader.Read(ref reader).Op;
+            var path = ReadRequest.Read(ref reader).Path;
+            if (result is not { Op: OpCode.Error, Error: ErrorCode.NoAuth })
+                continue;
+            Report(AuthorOf(connection, connection.Identities), op, path, result.Error);
+            return;
+        }
+    }
+
+    private void Report(in Author author, OpCode op, ReadOnlySpan<byte> path, ErrorCode error) => trace.Requested(new()
+    {
+        Endpoint = author.Endpoint,
+        User = author.User,
+        Session = author.Session,
+        Zxid = author.Zxid,
+        Operation = op,
+        Path = path,
+        Error = error,
+    });
+
+    private static Author AuthorOf(Connection connection, ReadOnlySpan<byte> identities) =>
+        new(Describe(new(identities), new(connection.ListedDigests)), connection.Endpoint, connection.Session);
+
+    private static string Describe(Identities identities, Identities listed)
+    {
+        var (verified, unverified) = (new StringBuilder(), new StringBuilder());
+        var isSuper = false;
+        foreach (var identity in identities)
+        {
+            var isDigest = identity.Scheme.SequenceEqual(Schemes.Digest);
+            var name = isDigest ? identity.Id[..Math.Max(0, identity.Id.IndexOf((byte)':'))] : identity.Id;
+            if (isDigest && !listed.Contains(identity.Scheme, identity.Id))
+            {
+                // The older names give way, so that the report of each auth packet has the name that it adds.
+                if (unverified.Length > UnverifiedLength)
+                    unverified.Clear().Append(",…");
+                Append(unverified, "unverified"u8, name, UnverifiedLength);
+            }
+            else if (!identity.Scheme.SequenceEqual(Schemes.Ip))
+            {
+                if (verified.Length > 2 * VerifiedLength)
+                    verified.Clear().Append(isSuper ? ",super,…" : ",…");
+                Append(verified, identity.Scheme, name, VerifiedLength);
+                isSuper |= identity.Scheme.SequenceEqual("super"u8);
+            }
+        }
+        return verified.Append(unverified).ToString().TrimStart(',');
+    }
+
+    private static void Append(StringBuilder text, ReadOnlySpan<byte> kind, ReadOnlySpan<byte> name, int lengthMax)
+    {
+        // The cut may divide a character.
+        var shown = name.Length > lengthMax
+            ? Encoding.UTF8.GetString(name[..lengthMax]).TrimEnd('\ufffd') + "…" : Encoding.UTF8.GetString(name);
+        text.Append(',').Append(Encoding.UTF8.GetString(kind)).Append(name.IsEmpty ? "" : ":")
+            .Append(shown.Replace("%", "%25", StringComparison.Ordinal).Replace(",", "%2C", StringComparison.Ordinal));
+    }
+
+    private static ReadOnlySpan<byte> PathOf(OpCode op, ReadOnlySpan<byte> record) => Operations.IsInternal(op)
+        || op is OpCode.Multi or OpCode.MultiRead or OpCode.CloseSession or OpCode.Reconfig or OpCode.SetWatches
+            ? default : FirstPath(record);
+
+    private static ReadOnlySpan<byte> FirstPath(ReadOnlySpan<byte> record) => new JuteReader(record).Buffer(out _);
+}

@@ -1,0 +1,71 @@
+using Quorate.Kernel.Frontend;
+
+namespace Quorate.Kernel;
+
+/// <summary>Auth and sasl packets without their passwords: the content of <see cref="InputKind.ClientAuth"/>.</summary>
+/// <remarks>
+/// The server answers such a packet like the original. <see cref="ClientScheduler{TPorts}"/> delivers them, which keeps passwords out of
+/// the inputs and the state of the server.
+/// </remarks>
+internal static class AuthPackets
+{
+    /// <summary>The type of an auth packet whose digest is listed, or the super user's. The type that the client sent is dropped.</summary>
+    private const int ListedType = 1;
+
+    /// <summary>Whether the record of an auth packet from <see cref="TryRemovePassword"/> has a digest that the operator listed.</summary>
+    public static bool IsListed(ReadOnlySpan<byte> record) => new JuteReader(record).Int() == ListedType;
+
+    /// <summary>Whether a first frame is an auth or sasl packet in the place of a ConnectRequest. It is refused in any case.</summary>
+    public static bool IsPremature(ReadOnlySpan<byte> frame) =>
+        RequestHeader.TryRead(frame, out var header, out _) && header.Op is OpCode.Auth or OpCode.Sasl
+        && !ConnectRequest.TryRead(frame, out _);
+
+    /// <summary>Encodes what the server needs of a request, if it is an auth or sasl packet.</summary>
+    /// <param name="frame">A frame of a client other than its first, without the length prefix.</param>
+    /// <param name="settings">The settings of the server.</param>
+    /// <param name="into">Receives the packet.</param>
+    /// <param name="isListed">Returns whether the operator has listed a digest id; null if there is no list.</param>
+    /// <returns>False for all other requests; then nothing is written.</returns>
+    public static bool TryRemovePassword(ReadOnlySpan<byte> frame, Settings settings, Arena into, Func<string, bool>? isListed = null)
+    {
+        if (!RequestHeader.TryRead(frame, out var header, out var record) || header.Op is not (OpCode.Auth or OpCode.Sasl))
+            return false;
+        // Of a packet that cannot be read, only the header remains. That cannot be read either.
+        header.Write(new(into));
+        if (header.Op == OpCode.Auth)
+            WriteAuth(record, settings, isListed, new(into));
+        else
+            WriteSasl(record, new(into));
+        return true;
+    }
+
+    private static void WriteAuth(ReadOnlySpan<byte> record, Settings settings, Func<string, bool>? isListed, JuteWriter writer)
+    {
+        var reader = new JuteReader(record);
+        var request = AuthRequest.Read(ref reader);
+        if (reader.Failed)
+            return;
+        var type = writer.Gap();
+        writer.Patch(type, 0);
+        // No scheme has a colon. A password follows it if a client has put digest:user:password there.
+        writer.Buffer(request.Scheme.IndexOf((byte)':') is >= 0 and var colon ? request.Scheme[..(colon + 1)] : request.Scheme);
+        if (!request.Scheme.SequenceEqual(Schemes.Digest))
+        {
+            writer.Buffer(request.Scheme.SequenceEqual(Schemes.Ensemble) ? request.Credentials : []);
+            return;
+        }
+        var start = writer.Position + sizeof(int);
+        AuthenticationProviders.WriteDigestId(request.Credentials, settings.DigestAlgorithm, writer);
+        var id = Encoding.UTF8.GetString(writer.Arena.Written[start..]);
+        if (id == settings.SuperDigest || isListed?.Invoke(id) == true)
+            writer.Patch(type, ListedType);
+    }
+
+    private static void WriteSasl(ReadOnlySpan<byte> record, JuteWriter writer)
+    {
+        var reader = new JuteReader(record);
+        reader.Buffer(out _);
+        if (!reader.Failed)
+            writer.Buffer([]);
+    }
+}

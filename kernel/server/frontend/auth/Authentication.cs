@@ -1,0 +1,221 @@
+namespace Quorate.Kernel.Frontend;
+
+/// <summary>The handling of auth and sasl packets, and the check for required schemes (docs/protocol.md#authentication).</summary>
+/// <remarks>Packets are handled when read, outside the order of requests. Their replies may overtake others, and carry zxid 0.</remarks>
+internal sealed class Authentication(
+    Settings settings, Limits limits, Connections connections, ServerStatistics statistics, AuditTrail audit)
+{
+    /// <summary>The packets that a connection may send without being admitted. Its socket takes all their replies, read or not.</summary>
+    public const int LoginPacketsMax = 64;
+
+    private readonly AuthenticationProviders _providers = new(settings);
+    private readonly byte[][] _required = AuthenticationProviders.Encode(settings.RequiredSchemes);
+    private readonly bool _requiresSasl = settings.RequiredSchemes.Exists(IsSasl);
+    private readonly bool _toleratesFailedSasl = settings.ServesAfterFailedSasl && !settings.RequiredSchemes.Exists(IsSasl);
+    private readonly byte[][]? _ensembleNames = settings.EnsembleNames is { } names ? AuthenticationProviders.Encode(names) : null;
+    private readonly Arena _proven = new(256, 64 << 10);
+
+    /// <summary>Sets the initial identities of a connection: its address and the identities that the host has verified.</summary>
+    /// <returns>False if they exceed <see cref="Limits.IdentityBytes"/>.</returns>
+    public bool Opened(Connection connection, ClientOrigin origin)
+    {
+        _proven.Clear();
+        _providers.AddVerified(origin.VerifiedIdentities, default, new(_proven));
+        Identities.Write(new(_proven), Schemes.Ip, origin.Address);
+        if (_proven.Length > limits.IdentityBytes)
+            return false;
+        connection.SetIdentities(_proven.Written);
+        return true;
+    }
+
+    /// <summary>Handles an auth packet.</summary>
+    public void Authenticate(Connection connection, int xid, ReadOnlySpan<byte> record, bool isHashed, Effects effects)
+    {
+        var reader = new JuteReader(record);
+        var request = AuthRequest.Read(ref reader);
+        if (reader.Failed)
+        {
+            connections.Refuse(connection, "an auth packet that cannot be read", effects);
+            return;
+        }
+        if (request.Scheme.SequenceEqual(Schemes.Ensemble) && _ensembleNames is not null)
+        {
+            // After an error reply the client would give up. If the connection closes without a reply, the client tries its next server.
+            if (IsThisEnsemble(request.Credentials))
+                Reply(connection, xid, ErrorCode.Ok, effects);
+            else
+            {
+                audit.Authenticated(connection, connection.Identities, request.Scheme, ErrorCode.AuthFailed);
+                connections.Refuse(connection, "it asked for another ensemble", effects);
+            }
+            return;
+        }
+        _proven.Clear();
+        _proven.Append(connection.Identities);
+        var succeeded = _providers.TryAuthenticate(request.Scheme, request.Credentials, connection.Identities, new(_proven), isHashed);
+        var isListed = isHashed && AuthPackets.IsListed(record);
+        var fault = !succeeded ? "its auth packet failed"
+            : _proven.Length > limits.IdentityBytes ? TooManyIdentities
+            : request.Scheme.SequenceEqual(Schemes.Digest) && !isListed && LacksVerifiedIdentity(connection, new(_proven.Written))
+                ? "its digest has a wrong password, or a user that is not in quorate.digestFile (quorate.closed)"
+                : null;
+        if (fault is not null)
+        {
+            statistics.AuthFailures++;
+            audit.Authenticated(connection, _proven.Written, request.Scheme, ErrorCode.AuthFailed);
+            Refuse(connection, xid, ErrorCode.AuthFailed, fault, effects);
+            return;
+        }
+        var isNewlyListed = isListed && TryAddListed(connection, request.Credentials);
+        if (isNewlyListed || _proven.Length > connection.Identities.Length)
+        {
+            connection.SetIdentities(_proven.Written);
+            audit.Authenticated(connection, connection.Identities, request.Scheme, ErrorCode.Ok);
+        }
+        Reply(connection, xid, ErrorCode.Ok, effects);
+    }
+
+    /// <summary>Handles a sasl packet that the host has not evaluated. Like ZooKeeper without SASL, it answers with a null token.</summary>
+    /// <remarks>kazoo then sends its token again, without end. So the second packet is refused.</remarks>
+    public void Sasl(Connection connection, int xid, ReadOnlySpan<byte> record, Effects effects)
+    {
+        var reader = new JuteReader(record);
+        reader.Buffer(out _);
+        if (reader.Failed)
+            connections.Refuse(connection, "a sasl packet that cannot be read", effects);
+        else if (connection.IsSaslOver)
+            RefuseSasl(connection, xid, "it insists on SASL, which is not configured (java.security.auth.login.config)", effects);
+        else
+            ReplyToken(connection, xid, ErrorCode.Ok, default, effects);
+    }
+
+    /// <summary>Handles a sasl packet that the host has evaluated.</summary>
+    public void Sasl(Connection connection, in SaslStep step, Effects effects)
+    {
+        if (!step.Fault.IsEmpty || connection.IsSaslOver)
+            SaslFailed(connection, step, effects);
+        else if (step.Identity.IsEmpty || TryAddSasl(connection, step.Identity))
+            ReplyToken(connection, step.Xid, ErrorCode.Ok, step.Token, effects);
+        else
+            RefuseSasl(connection, step.Xid, TooManyIdentities, effects);
+    }
+
+    /// <summary>Whether a connection may send requests: it has the identities that the settings require.</summary>
+    public bool IsAdmitted(Connection connection) =>
+        HasRequiredScheme(connection) && !LacksVerifiedIdentity(connection, new(connection.Identities));
+
+    /// <summary>Refuses a request of a connection that is not admitted.</summary>
+    public void RefuseRequest(Connection connection, RequestHeader header, ReadOnlySpan<byte> record, Effects effects)
+    {
+        audit.Refused(connection, header.Op, record, ErrorCode.SessionClosedRequireSaslAuth);
+        var fault = $"a request before authentication ({(settings.RequiresVerifiedIdentity ? "quorate.closed" : "enforce.auth.schemes")})";
+        Refuse(connection, header.Xid, ErrorCode.SessionClosedRequireSaslAuth, fault, effects);
+    }
+
+    private bool LacksVerifiedIdentity(Connection connection, Identities identities) =>
+        settings.RequiresVerifiedIdentity && connection.ListedDigests.Length == 0
+        && !identities.HasScheme(Schemes.X509) && !identities.HasScheme(Schemes.Sasl) && !identities.HasScheme(Schemes.Super);
+
+    private static bool TryAddListed(Connection connection, ReadOnlySpan<byte> id)
+    {
+        if (new Identities(connection.ListedDigests).Contains(Schemes.Digest, id))
+            return false;
+        var identity = new Arena(256);
+        Identities.Write(new(identity), Schemes.Digest, id);
+        connection.ListedDigests = [.. connection.ListedDigests, .. identity.Written];
+        return true;
+    }
+
+    /// <summary>Whether a connection has authenticated with a required scheme (enforce.auth). The local operator needs none.</summary>
+    private bool HasRequiredScheme(Connection connection)
+    {
+        if (_required.Length == 0 || new Identities(connection.Identities).IsLocalOperator)
+            return true;
+        foreach (var scheme in _required)
+            if (new Identities(connection.Identities).HasScheme(scheme))
+                return true;
+        return false;
+    }
+
+    private string TooManyIdentities => $"its identities take more than {limits.IdentityBytes} bytes (quorate.maxIdentityBytes)";
+
+    private bool IsThisEnsemble(ReadOnlySpan<byte> name)
+    {
+        var isNamed = name.IsEmpty || _ensembleNames!.Length == 0;
+        foreach (var own in _ensembleNames!)
+            isNamed |= name.SequenceEqual(own);
+        return isNamed;
+    }
+
+    /// <summary>Replies with an error and closes the connection.</summary>
+    private void Refuse(Connection connection, int xid, ErrorCode error, string fault, Effects effects)
+    {
+        Reply(connection, xid, error, effects);
+        connections.Refuse(connection, fault, effects);
+    }
+
+    private void Reply(Connection connection, int xid, ErrorCode error, Effects effects)
+    {
+        var start = effects.Arena.Length;
+        ReplyHeader.WriteFrame(effects.Writer, xid, Zxid.Zero, error);
+        Send(connection, start, effects);
+    }
+
+    /// <summary>Sends the reply that begins at a position of the arena, and closes a connection whose login does not end.</summary>
+    private void Send(Connection connection, int start, Effects effects)
+    {
+        connections.Reply(connection, start, effects);
+        if (IsAdmitted(connection))
+            return;
+        connection.LoginPackets++;
+        if (connection.LoginPackets > LoginPacketsMax)
+            connections.Refuse(connection, $"it has not authenticated after {LoginPacketsMax} auth and sasl packets", effects);
+    }
+
+    private bool TryAddSasl(Connection connection, ReadOnlySpan<byte> identity)
+    {
+        _proven.Clear();
+        _proven.Append(connection.Identities);
+        _providers.AddSasl(identity, connection.Identities, new(_proven));
+        if (_proven.Length > limits.IdentityBytes)
+            return false;
+        connection.SetIdentities(_proven.Written);
+        audit.Authenticated(connection, connection.Identities, Schemes.Sasl, ErrorCode.Ok);
+        return true;
+    }
+
+    private void SaslFailed(Connection connection, in SaslStep step, Effects effects)
+    {
+        statistics.AuthFailures++;
+        var fault = step.Fault.IsEmpty ? "the client has begun another exchange" : Encoding.UTF8.GetString(step.Fault);
+        if (!_toleratesFailedSasl || connection.IsSaslOver)   // a second failure is not tolerated: kazoo would go on without end
+        {
+            RefuseSasl(connection, step.Xid, $"SASL failed: {fault}", effects, step.Identity);
+            return;
+        }
+        audit.SaslFailed(connection, step.Identity);
+        var client = Encoding.UTF8.GetString(connection.Endpoint);
+        connections.Report(connection, $"SASL failed for {client}, which is served all the same (allowSaslFailedClients): {fault}.");
+        ReplyToken(connection, step.Xid, ErrorCode.Ok, default, effects);
+    }
+
+    /// <summary>Replies to a sasl packet. An empty token is sent as a null token, which ends the exchange.</summary>
+    private void ReplyToken(Connection connection, int xid, ErrorCode error, ReadOnlySpan<byte> token, Effects effects)
+    {
+        connection.IsSaslOver |= token.IsEmpty;
+        var start = effects.Writer.BeginFrame();
+        ReplyHeader.Write(effects.Writer, xid, Zxid.Zero, error);
+        effects.Writer.Buffer(token, isNull: token.IsEmpty);
+        effects.Writer.EndFrame(start);
+        Send(connection, start, effects);
+    }
+
+    private void RefuseSasl(Connection connection, int xid, string fault, Effects effects, ReadOnlySpan<byte> claimed = default)
+    {
+        audit.SaslFailed(connection, claimed);
+        ReplyToken(connection, xid, _requiresSasl ? ErrorCode.SessionClosedRequireSaslAuth : ErrorCode.AuthFailed, default, effects);
+        connections.Refuse(connection, fault, effects);
+    }
+
+    private static bool IsSasl(string scheme) => scheme == "sasl";
+}

@@ -1,0 +1,32 @@
+using Quorate.Kernel.StateMachine;
+using Quorate.Kernel.Trees;
+
+namespace Quorate.Kernel.Frontend;
+
+/// <summary>What a caller without a session may see of the tree, by a four-letter word or over HTTP: no more than with requests.</summary>
+/// <param name="tree">The tree.</param>
+/// <param name="identities">The identities of the caller, encoded.</param>
+/// <param name="skipAcl">Whether access control lists are ignored.</param>
+internal sealed class CallerAccess(Tree tree, byte[] identities, bool skipAcl)
+{
+    private readonly Access _access = new();
+
+    /// <summary>The work of the decisions so far, in bytes touched.</summary>
+    public long Work => _access.Work.Bytes;
+
+    /// <summary>Returns whether a znode may be read.</summary>
+    public bool MayRead(int slot) => _access.Allows(tree.Acls, tree.AclOf(slot), Permissions.Read, identities, skipAcl);
+
+    /// <summary>Returns whether a znode may be shown: it may be read, and so may its parent.</summary>
+    public bool MayShow(int slot) => MayRead(slot) && (slot == Tree.Root || MayRead(tree.ParentOf(slot)));
+
+    /// <summary>Returns whether a path may be shown: its parent exists and may be read, and so may its znode if there is one.</summary>
+    public bool MaySee(ReadOnlySpan<byte> path)
+    {
+        // A client can watch any text, also one that controls a terminal.
+        if (!Paths.IsValid(path))
+            return false;
+        var (parent, slot) = (tree.Find(Paths.Parent(path)), tree.Find(path));
+        return parent != Tree.None && MayRead(parent) && (slot == Tree.None || MayRead(slot));
+    }
+}

@@ -1,0 +1,347 @@
+using Quorate.Kernel.StateMachine;
+
+namespace Quorate.Kernel.Frontend;
+
+/// <summary>The client connections of this server, by id, by slot, and by session.</summary>
+internal sealed class Connections(Settings settings, Limits limits, WatchTable watches, ServerStatistics statistics, ITrace trace)
+{
+    /// <summary>
+    /// The number of watches of closed connections that are removed per batch, so that the end of a connection with a million watches does
+    /// not hold up the others.
+    /// </summary>
+    private const int WatchesPerBatch = 1 << 14;
+
+    /// <summary>The memory that a held event takes besides its frame, in bytes.</summary>
+    private const int HeldEventOverhead = 128;
+
+    private readonly Dictionary<ConnectionId, Connection> _byId = [];
+    private readonly Dictionary<SessionId, Connection> _bySession = [];
+    private readonly Deadlines _handshakes = new(), _heldEvents = new();
+    private readonly List<Connection?> _slots = [];
+    private readonly List<int> _freeSlots = [];
+    private readonly Queue<int> _closedWithWatches = new();   // their slots are free when their watches are removed
+    private int _watchesToRemove = WatchesPerBatch;
+
+    /// <summary>The time of the current step.</summary>
+    public ClockReading Now { get; set; }
+
+    /// <summary>The work for the frames that were received and sent.</summary>
+    public WorkMeter Work { get; } = new();
+
+    public int Count => _slots.Count - _freeSlots.Count - _closedWithWatches.Count;
+
+    /// <summary>The number of unanswered requests, without those of clients that do not read their replies.</summary>
+    public int Unanswered { get; private set; }
+
+    /// <summary>The memory for the requests and identities of all connections, in bytes, as last counted.</summary>
+    public long BufferBytes { get; private set; }
+
+    /// <summary>The memory of connections and watches, in bytes.</summary>
+    public long LastingBytes => (long)Count * limits.ConnectionBytes + watches.Bytes;
+
+    /// <summary>The limit of <see cref="BufferBytes"/>: what connections and watches leave, less an eighth for replies.</summary>
+    private long BufferBytesMax => Math.Max(
+        (limits.ClientBytes / 8 * 7 - LastingBytes - watches.FreeBytes) / HostBuffers.RequestWeight, limits.ClientBytes / 32);
+
+    /// <summary>The highest slot ever used, plus 1.</summary>
+    public int Slots => _slots.Count;
+
+    /// <summary>The connection in a slot; null if the slot is free.</summary>
+    public Connection? this[int slot] => _slots[slot];
+
+    /// <summary>The earliest <see cref="Connection.HandshakeDeadline"/>, or the time at which a held event is due.</summary>
+    public Instant NextDeadline => Instant.Earlier(_handshakes.Earliest, _heldEvents.Earliest);
+
+    /// <summary>The memory of all held events, in bytes.</summary>
+    public long HeldEventBytes { get; private set; }
+
+    /// <summary>Whether there is room for another held event. One step can send them all, so the limit of a transaction applies.</summary>
+    public bool MayHoldEvent => HeldEventBytes < limits.NotificationBytesPerTransaction;
+
+    /// <summary>Finds a connection by id; null if it was refused or is closed.</summary>
+    public Connection? Find(ConnectionId id) => _byId.GetValueOrDefault(id);
+
+    /// <summary>Finds the connection of a session on this server; null if there is none.</summary>
+    public Connection? FindBySession(SessionId session) => _bySession.GetValueOrDefault(session);
+
+    /// <summary>Adds a connection; returns null if there are too many.</summary>
+    public Connection? Open(ConnectionId id, ReadOnlySpan<byte> endpoint, Instant handshakeDeadline)
+    {
+        if (Count == limits.Connections)
+        {
+            statistics.ConnectionsRejected++;
+            trace.Log(LogSeverity.Warning, id.Value, $"Refused a connection: the limit of {Count} connections is reached (maxCnxns).");
+            return null;
+        }
+        if (_freeSlots.Count == 0)
+        {
+            _freeSlots.Add(_slots.Count);
+            _slots.Add(null);
+        }
+        var slot = _freeSlots[^1];
+        _freeSlots.RemoveAt(_freeSlots.Count - 1);
+        var connection = new Connection(id, slot, endpoint.ToArray(), Now.Wall);
+        Invariant.Holds(_slots[slot] is null);
+        _slots[slot] = connection;
+        _byId.Add(id, connection);
+        _handshakes.Set(slot, handshakeDeadline);
+        connection.HandshakeDeadline = handshakeDeadline;
+        return connection;
+    }
+
+    /// <summary>Keeps the connection of a read-only client open for another session timeout.</summary>
+    public void Renew(Connection connection) => _handshakes.Set(
+        connection.Slot, connection.HandshakeDeadline = Now.Instant + TimeSpan.FromMilliseconds(connection.TimeoutMilliseconds));
+
+    /// <summary>Clears the deadline of a connection that has sent its ConnectRequest.</summary>
+    public void HandshakeReceived(Connection connection) => _handshakes.Clear(connection.Slot);
+
+    /// <summary>Sends the held events that are due, and closes the connections whose deadline has passed.</summary>
+    public void Tick(Effects effects)
+    {
+        while (_heldEvents.TryTake(Now.Instant, out var due))
+            SendHeldEvents(_slots[due]!, effects);
+        while (_handshakes.TryTake(Now.Instant, out var slot))
+        {
+            if (_slots[slot]!.State == ConnectionState.ReadOnly)
+            {
+                Refuse(_slots[slot]!, "it sent nothing for its session timeout", effects);
+                continue;
+            }
+            statistics.HandshakesExpired++;
+            Refuse(_slots[slot]!, $"it did not request a session within {settings.HandshakeTimeout.TotalSeconds} s", effects);
+        }
+    }
+
+    /// <summary>Records the session of a connection.</summary>
+    public void Bind(Connection connection)
+    {
+        _bySession[connection.Session] = connection;
+        trace.SessionConnected(connection.Session, connection.Endpoint, connection.TimeoutMilliseconds);
+    }
+
+    /// <summary>Closes a connection after its pending output.</summary>
+    public void Close(Connection connection, Effects effects)
+    {
+        if (connection.IsGone)
+            return;
+        SendHeldEvents(connection, effects);
+        effects.Close(connection.Id);
+        Remove(connection);
+    }
+
+    /// <summary>Closes a connection because of a client error and logs the reason.</summary>
+    public void Refuse(Connection connection, string fault, Effects effects)
+    {
+        if (connection.IsGone)
+            return;
+        Report(connection, $"Closed the connection of {Encoding.UTF8.GetString(connection.Endpoint)}: {fault}.");
+        Close(connection, effects);
+    }
+
+    /// <summary>Logs a text about a connection.</summary>
+    public void Report(Connection connection, string text) => trace.Log(LogSeverity.Information, connection.Id.Value, text);
+
+    /// <summary>Logs the limit that has refused a request, if any. A client that repeats the request causes no further line.</summary>
+    public void Report(Connection connection, ExceededLimit limit)
+    {
+        if (limit == default || limit == connection.ReportedLimit)
+            return;
+        connection.ReportedLimit = limit;
+        trace.Log(LogSeverity.Warning, connection.Id.Value,
+            $"A request of {Encoding.UTF8.GetString(connection.Endpoint)} exceeds {limit.Name} ({limit.Value}), and is refused "
+            + "in whole or in part (hosts/docs/reference/limits.md).");
+    }
+
+    /// <summary>Removes a connection that is closed, by the client or by the server.</summary>
+    public void Closed(ConnectionId id)
+    {
+        if (_byId.Remove(id, out var connection) && !connection.IsGone)
+            Remove(connection);
+    }
+
+    /// <summary>Counts the buffers of a connection again, and enforces <see cref="BufferBytesMax"/>.</summary>
+    public void CountBuffers(Connection connection, Effects effects)
+    {
+        if (connection.IsGone)
+            return;
+        Recount(connection);
+        if (BufferBytes > BufferBytesMax)
+            ShrinkBuffers(effects);
+    }
+
+    /// <summary>Whether watches of closed connections are left.</summary>
+    public bool HasUnusedWatches => _closedWithWatches.Count > 0;
+
+    /// <summary>Begins a batch, and removes a portion of the watches of closed connections.</summary>
+    public void BeginBatch() => _watchesToRemove = WatchesPerBatch - RemoveUnusedWatches(WatchesPerBatch);
+
+    /// <summary>Removes watches of closed connections, up to a number.</summary>
+    /// <returns>How many were removed.</returns>
+    public int RemoveUnusedWatches(int max)
+    {
+        var removed = 0;
+        while (removed < max && _closedWithWatches.TryPeek(out var slot))
+        {
+            removed += watches.RemoveAll(slot, max - removed);
+            if (watches.CountOf(slot) == 0)
+                _freeSlots.Add(_closedWithWatches.Dequeue());
+        }
+        return removed;
+    }
+
+    /// <summary>Closes every connection, in slot order.</summary>
+    /// <param name="effects">Receives the effects.</param>
+    /// <param name="exceptLeaderless">
+    /// Whether to keep connections that need no leader: read-only connections, and new ones that may still send a four-letter word.
+    /// </param>
+    public void CloseAll(Effects effects, bool exceptLeaderless)
+    {
+        for (var slot = 0; slot < _slots.Count; slot++)
+            if (_slots[slot] is { } connection
+                && !(exceptLeaderless && connection.State is ConnectionState.Fresh or ConnectionState.ReadOnly))
+                Close(connection, effects);
+    }
+
+    /// <summary>Adds to the numbers of unanswered requests and bytes; negative numbers are for answered requests.</summary>
+    public void CountUnanswered(Connection connection, int requests, int bytes)
+    {
+        connection.Unanswered += requests;
+        connection.UnansweredBytes += bytes;
+        if (!connection.IsStalled)
+            Unanswered += requests;
+    }
+
+    /// <summary>
+    /// Records whether the client of a connection does not read its replies. The requests of such a client may stay unanswered for any
+    /// time, so they do not count towards <see cref="Unanswered"/>.
+    /// </summary>
+    public void SetStalled(Connection connection, bool stalled)
+    {
+        if (connection.IsStalled == stalled || connection.IsGone)
+            return;
+        connection.IsStalled = stalled;
+        Unanswered += stalled ? -connection.Unanswered : connection.Unanswered;
+    }
+
+    /// <summary>Keeps an event until a time, or until anything else is sent on its connection.</summary>
+    public void HoldEvent(Connection connection, byte[] frame, Instant until)
+    {
+        var (frames, due) = connection.HeldEvents ?? ([], until);
+        frames.Add(frame);
+        due = Instant.Earlier(due, until);
+        connection.HeldEvents = (frames, due);
+        _heldEvents.Set(connection.Slot, due);
+        HeldEventBytes += frame.Length + HeldEventOverhead;
+    }
+
+    /// <summary>Appends frames to a connection's output, behind its held events. Every frame of a session passes here.</summary>
+    public void Reply(Connection connection, Slice frame, Effects effects, CachedBody body = default)
+    {
+        SendHeldEvents(connection, effects);
+        connection.LastReply = effects.Reply(connection.Id, frame, connection.LastReply, body);
+        connection.Statistics.Sent++;
+        statistics.PacketsSent++;
+        statistics.BytesSent += frame.Length + body.Length;
+        Work.Visit(frame.Length);
+    }
+
+    /// <summary>Appends the frame written since the arena's end was at <paramref name="start"/> to a connection's output.</summary>
+    public void Reply(Connection connection, int start, Effects effects) =>
+        Reply(connection, new Slice(start, effects.Arena.Length - start), effects);
+
+    public void CountReceived(Connection connection, int bytes)
+    {
+        connection.Statistics.Received++;
+        statistics.PacketsReceived++;
+        statistics.BytesReceived += bytes;
+        Work.Visit(bytes);
+    }
+
+    /// <summary>Counts an answered request.</summary>
+    public void CountServed(Connection connection, OpCode op, int xid, Zxid zxid, Instant received)
+    {
+        var latency = Now.Instant - received;
+        connection.Statistics.Count(op, xid, zxid, Now.Instant, latency.Ticks / TimeSpan.TicksPerMillisecond);
+        statistics.Requests.Add(latency);
+    }
+
+    /// <summary>Appends the held events of a connection to its output, if it has any.</summary>
+    public void SendHeldEvents(Connection connection, Effects effects)
+    {
+        if (TakeHeldEvents(connection) is { } frames)
+            foreach (var frame in frames)
+                Reply(connection, effects.Arena.Append(frame), effects);
+    }
+
+    private List<byte[]>? TakeHeldEvents(Connection connection)
+    {
+        if (connection.HeldEvents is not var (frames, _))
+            return null;
+        connection.HeldEvents = null;
+        _heldEvents.Clear(connection.Slot);
+        foreach (var frame in frames)
+            HeldEventBytes -= frame.Length + HeldEventOverhead;
+        return frames;
+    }
+
+    private void Recount(Connection connection)
+    {
+        var bytes = connection.BufferBytes;
+        BufferBytes += bytes - connection.CountedBufferBytes;
+        connection.CountedBufferBytes = bytes;
+    }
+
+    // It frees a quarter of the limit, so that the connections are not visited again for each request.
+    private void ShrinkBuffers(Effects effects)
+    {
+        var largest = 0L;
+        for (var slot = 0; slot < _slots.Count; slot++)
+            if (_slots[slot] is { } connection)
+            {
+                connection.Records.Trim();
+                connection.Requests.Trim();
+                Recount(connection);
+                largest = Math.Max(largest, connection.CountedBufferBytes);
+            }
+        var wanted = BufferBytesMax / 4 * 3;
+        for (var least = largest; BufferBytes > wanted; least /= 2)
+            for (var slot = 0; slot < _slots.Count && BufferBytes > wanted; slot++)
+                if (_slots[slot] is { } connection && connection.CountedBufferBytes >= least)
+                    Refuse(connection, $"the unanswered requests of all clients take more than {wanted} bytes, "
+                        + "and it has the most (quorate.maxClientBytes)", effects);
+    }
+
+    /// <summary>Names the address of a session again, because the log may have omitted or rotated away the first line.</summary>
+    private void ReportEnd(Connection connection)
+    {
+        var hasClosedSession = connection.Statistics.LastOp == OpCode.CloseSession;
+        var ownClose = hasClosedSession ? 1UL : 0;   // it has a sequence number, too
+        var hasWritten = connection.LastSequence > ownClose;
+        if (connection.Row != Sessions.None && (hasWritten || !hasClosedSession))
+            trace.SessionDisconnected(connection.Session, connection.Endpoint, hasWritten);
+    }
+
+    private void Remove(Connection connection)
+    {
+        ReportEnd(connection);
+        Invariant.Holds(_slots[connection.Slot] == connection && BufferBytes >= connection.CountedBufferBytes);
+        BufferBytes -= connection.CountedBufferBytes;
+        connection.State = ConnectionState.Gone;
+        connection.DropRecords();
+        TakeHeldEvents(connection);   // the client has seen no later zxid, so its setWatches gets them
+        if (!connection.IsStalled)
+            Unanswered -= connection.Unanswered;
+        _handshakes.Clear(connection.Slot);
+        if (FindBySession(connection.Session) == connection)
+            _bySession.Remove(connection.Session);
+        _slots[connection.Slot] = null;
+        if (watches.CountOf(connection.Slot) == 0)
+        {
+            _freeSlots.Add(connection.Slot);
+            return;
+        }
+        _closedWithWatches.Enqueue(connection.Slot);
+        _watchesToRemove -= RemoveUnusedWatches(_watchesToRemove);
+    }
+}

@@ -1,0 +1,141 @@
+using Quorate.Kernel.Trees;
+
+namespace Quorate.Kernel.Frontend;
+
+/// <summary>The watched paths, each stored once. Only <see cref="Shrink"/> changes the number of a path.</summary>
+/// <remarks>The key is the path and not the znode, since a watch may be set before its znode exists.</remarks>
+internal sealed class WatchPaths : IBlobOwners
+{
+    public const int None = Tree.None;
+
+    /// <summary>The size of a path's slot and hash bucket, in bytes.</summary>
+    public const int SlotBytes = 44;
+
+    /// <summary>The most that the block of a short path adds to its length, in bytes.</summary>
+    private const int BlockBytes = 11;
+
+    private readonly ShrinkingSlab<WatchedPath> _paths = new();
+    private readonly HashChains<WatchedPath> _chains;
+    private readonly Blobs _blobs = new();
+    private readonly ulong _hashKey;
+
+    public WatchPaths(ulong hashKey) => (_hashKey, _chains) = (hashKey, new(_paths.Slots));
+
+    public WorkMeter Work { get; } = new();
+
+    /// <summary>The hash of the paths, before its first byte.</summary>
+    public Hash64.Prefixes Hash => new(_hashKey);
+
+    public int Count => _chains.Count;
+
+    /// <summary>The memory of the watched paths, in bytes, without free slots and <see cref="Blobs.SpareBytes"/>.</summary>
+    public long UsedBytes => (long)Count * SlotBytes + Math.Min(_blobs.HeldBytes, (_blobs.Bytes + (long)Count * BlockBytes) * 6 / 5);
+
+    /// <summary>The memory of the free slots, in bytes.</summary>
+    public long FreeBytes => (long)_paths.Free * SlotBytes;
+
+    public bool CanShrink => _paths.CanShrink;
+
+    /// <summary>The memory of the paths, in bytes, with free slots and free blocks.</summary>
+    public long HeldBytes => _paths.Slots.HeldBytes + _chains.HeldBytes + _blobs.HeldBytes;
+
+    public ref WatchedPath this[int path] => ref _paths[path];
+
+    /// <summary>Returns the bytes of a path, valid until the next <see cref="Free"/>.</summary>
+    public ReadOnlySpan<byte> Bytes(int path) => _blobs[_paths[path].Bytes];
+
+    /// <summary>Finds the number of a path, or <see cref="None"/>.</summary>
+    public int Find(ReadOnlySpan<byte> bytes) => Count == 0 ? None : Find(bytes, HashOf(bytes));
+
+    /// <summary>Finds a path that has recursive watches, or <see cref="None"/>. Continues the hash of a shorter prefix.</summary>
+    public int FindRecursive(ReadOnlySpan<byte> bytes, ref Hash64.Prefixes hash) =>
+        Find(bytes, HashOf(bytes, ref hash), onlyRecursive: true);
+
+    /// <summary>Returns the number of a path, and adds the path if it is new.</summary>
+    public int Intern(ReadOnlySpan<byte> bytes)
+    {
+        var hash = HashOf(bytes);
+        var path = Find(bytes, hash);
+        if (path != None)
+            return path;
+        path = _paths.Take();
+        _paths[path] = new()
+        {
+            Hash = hash,
+            Bytes = _blobs.Store(path, bytes),
+            First = WatchTable.None,
+            Last = WatchTable.None,
+        };
+        _chains.Add(path);
+        return path;
+    }
+
+    /// <summary>Frees the number of a path that is no longer watched.</summary>
+    public void Free(int path)
+    {
+        Invariant.Holds(_paths[path].First == WatchTable.None && _paths[path].DataWatches == 0);
+        _chains.Remove(path);
+        _blobs.Free(_paths[path].Bytes);
+        _paths.Return(path);
+        _blobs.Compact(this);
+    }
+
+    /// <summary>Releases some free slots.</summary>
+    /// <param name="renumbered">Gets the new number of each path that has moved.</param>
+    public void Shrink(Action<int> renumbered)
+    {
+        _paths.Shrink((from, to) =>
+        {
+            _chains.Remove(from);
+            _paths[to] = _paths[from] with { Bytes = _blobs.Store(to, Bytes(from)) };   // a blob knows the number of its owner
+            _blobs.Free(_paths[from].Bytes);
+            _chains.Add(to);
+            Work.Visit(_paths[to].Bytes.Length);
+            renumbered(to);
+        });
+        _chains.Shrink(_paths.Slots.HighWater);
+    }
+
+    ref Blob IBlobOwners.ReferenceTo(uint place, int owner) => ref _paths[owner].Bytes;
+
+    private int Find(ReadOnlySpan<byte> bytes, uint hash, bool onlyRecursive = false)
+    {
+        for (var path = _chains.First(hash); path != None; path = _paths[path].Next)
+        {
+            ref readonly var found = ref _paths[path];
+            if (found.Hash != hash || found.Bytes.Length != bytes.Length || (onlyRecursive && found.RecursiveWatches == 0))
+                continue;
+            Work.Touch(bytes.Length);
+            if (Bytes(path).SequenceEqual(bytes))
+                return path;
+        }
+        return None;
+    }
+
+    private uint HashOf(ReadOnlySpan<byte> bytes)
+    {
+        var hash = Hash;
+        return HashOf(bytes, ref hash);
+    }
+
+    private uint HashOf(ReadOnlySpan<byte> bytes, ref Hash64.Prefixes hash)
+    {
+        Work.Visit(bytes.Length - hash.Consumed);
+        return hash.Of(bytes);
+    }
+}
+
+/// <summary>A watched path and the ends of its list of watches.</summary>
+internal struct WatchedPath : IHashed
+{
+    public uint Hash;
+    public Blob Bytes;
+    public int First, Last;
+    public int DataWatches, RecursiveWatches, OneShotChildWatches;
+    public int Next;
+    public WatchKinds OneShots;   // the kinds of one-shot watches that may be in the list; there are none of other kinds
+
+    readonly uint IHashed.Hash => Hash;
+
+    int ISlot.Next { readonly get => Next; set => Next = value; }
+}

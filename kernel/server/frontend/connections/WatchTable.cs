@@ -1,0 +1,360 @@
+using Quorate.Kernel.Trees;
+
+namespace Quorate.Kernel.Frontend;
+
+/// <summary>The kinds of watches that a connection may have on a path. They coexist, as since ZooKeeper 3.9.</summary>
+[Flags]
+internal enum WatchKinds : byte
+{
+    None = 0,
+    /// <summary>One-shot, set by getData and exists.</summary>
+    Data = 1,
+    /// <summary>One-shot, set by getChildren.</summary>
+    Child = 2,
+    /// <summary>addWatch mode 0: a persistent watch on the data and children of the path.</summary>
+    Persistent = 4,
+    /// <summary>addWatch mode 1: a persistent watch on the path and everything below it.</summary>
+    Recursive = 8,
+    OneShot = Data | Child,
+    Lasting = Persistent | Recursive,
+    All = Data | Child | Persistent | Recursive,
+}
+
+/// <summary>The watches: an entry for each pair of path and connection, with the kinds of its watches as bits.</summary>
+/// <remarks>
+/// An entry is in three lists at once: the watches of its path (persistent ones first), those of its connection, and a hash bucket of the
+/// pair. So closing a connection costs only its own watches, and no watch is an object. All tables grow in small steps.
+/// </remarks>
+internal sealed class WatchTable
+{
+    public const int None = Tree.None;
+
+    /// <summary>The size of a watch's slot and hash bucket, in bytes.</summary>
+    public const int WatchBytes = 36;
+
+    private struct ConnectionWatches
+    {
+        public int First;
+        public int Count;
+        public int DataCount;
+        public long Bytes;
+    }
+
+    private readonly WatchPaths _paths;
+    private readonly ShrinkingSlab<Watch> _watches = new();
+    private readonly HashChains<Watch> _chains;
+    private ConnectionWatches[] _connections = [];
+
+    public WatchTable(ulong hashKey) => (_paths, _chains) = (new(hashKey), new(_watches.Slots));
+
+    /// <summary>The number of pairs of path and connection that have a watch.</summary>
+    public int Count => _chains.Count;
+
+    /// <summary>The number of pairs that have a watch for data events: all kinds except one-shot child watches.</summary>
+    public int DataCount { get; private set; }
+
+    /// <summary>The number of connections that have a watch for data events.</summary>
+    public int ConnectionsWithData { get; private set; }
+
+    /// <summary>The number of paths that have a watch for data events.</summary>
+    public int PathsWithData { get; private set; }
+
+    /// <summary>The number of pairs that have a watch for child events.</summary>
+    public int ChildCount { get; private set; }
+
+    /// <summary>The number of pairs that have a recursive watch. While it is 0, events need not visit the parents.</summary>
+    public int RecursiveCount { get; private set; }
+
+    public WorkMeter Work => _paths.Work;
+
+    /// <summary>The hash for <see cref="FirstAbove"/>, before its first byte.</summary>
+    public Hash64.Prefixes PathHash => _paths.Hash;
+
+    public int PathCount => _paths.Count;
+
+    /// <summary>What the watches count in the budget: each watched path once, and <see cref="WatchBytes"/> for each watch.</summary>
+    public long Bytes => _paths.UsedBytes + (long)Count * WatchBytes;
+
+    /// <summary>The memory of the free slots, in bytes.</summary>
+    public long FreeBytes => _paths.FreeBytes + (long)_watches.Free * WatchBytes;
+
+    /// <summary>Whether <see cref="Shrink"/> can release free slots.</summary>
+    public bool CanShrink => _watches.CanShrink || _paths.CanShrink;
+
+    /// <summary>The memory of the watches, in bytes, with free slots and free blocks.</summary>
+    public long HeldBytes => _paths.HeldBytes + _watches.Slots.HeldBytes + _chains.HeldBytes;
+
+    /// <summary>Returns the number of paths that a connection watches.</summary>
+    public int CountOf(int connection) => connection < _connections.Length ? _connections[connection].Count : 0;
+
+    /// <summary>Adds kinds to the watches of a connection on a path.</summary>
+    public void Set(int connection, ReadOnlySpan<byte> path, WatchKinds kinds)
+    {
+        var number = _paths.Intern(path);
+        var watch = Find(number, connection);
+        if (watch == None)
+            watch = Add(number, connection);
+        SetKinds(watch, _watches[watch].Kinds | kinds);
+        _paths[number].OneShots |= kinds & WatchKinds.OneShot;
+    }
+
+    /// <summary>Returns the kinds of watches that a connection has on exactly this path.</summary>
+    public WatchKinds KindsOf(int connection, ReadOnlySpan<byte> path)
+    {
+        var watch = Find(_paths.Find(path), connection);
+        return watch == None ? WatchKinds.None : _watches[watch].Kinds;
+    }
+
+    /// <summary>Returns the number of connections that have a one-shot child watch on a path.</summary>
+    public int OneShotChildWatchesOn(ReadOnlySpan<byte> path) =>
+        _paths.Find(path) is var number and not WatchPaths.None ? _paths[number].OneShotChildWatches : 0;
+
+    /// <summary>Removes kinds from the watches of a connection on a path; returns false if it had none of them.</summary>
+    public bool TryRemove(int connection, ReadOnlySpan<byte> path, WatchKinds kinds)
+    {
+        var watch = Find(_paths.Find(path), connection);
+        if (watch == None || (_watches[watch].Kinds & kinds) == 0)
+            return false;
+        RemoveKinds(watch, kinds);
+        return true;
+    }
+
+    /// <summary>Removes watches of a connection, up to a number.</summary>
+    /// <returns>How many were removed.</returns>
+    public int RemoveAll(int connection, int max)
+    {
+        var count = Math.Min(CountOf(connection), max);
+        for (var i = 0; i < count; i++)
+            RemoveKinds(_connections[connection].First, WatchKinds.All);
+        return count;
+    }
+
+    /// <summary>Finds the first watch on a path, for an event that removes all one-shot watches of some kinds there.</summary>
+    /// <param name="path">The path.</param>
+    /// <param name="kinds">The kinds that the event matches.</param>
+    /// <param name="onlyLasting">
+    /// Whether no one-shot watch can match. Then only the persistent watches, which come first, need to be visited. So the cost of an event
+    /// depends on the watches that it triggers, not on other watches of the path.
+    /// </param>
+    public int FirstFor(ReadOnlySpan<byte> path, WatchKinds kinds, out bool onlyLasting)
+    {
+        var number = _paths.Find(path);
+        onlyLasting = true;
+        if (number == WatchPaths.None)
+            return None;
+        ref var watched = ref _paths[number];
+        onlyLasting = (kinds & watched.OneShots) == 0;
+        watched.OneShots &= ~kinds;
+        return watched.First;
+    }
+
+    /// <summary>Finds the first watch on a level that has recursive watches. Continues the hash of the level above.</summary>
+    public int FirstAbove(ReadOnlySpan<byte> level, ref Hash64.Prefixes hash) =>
+        _paths.FindRecursive(level, ref hash) is var number && number == WatchPaths.None ? None : _paths[number].First;
+
+    /// <summary>Returns the bytes of a watch on a path of this length that no other connection watches.</summary>
+    public static long BytesFor(int pathLength) => pathLength + WatchPaths.SlotBytes + WatchBytes;
+
+    /// <summary>Returns the bytes of the watches of a connection, as if it shared no path.</summary>
+    public long BytesOf(int connection) => connection < _connections.Length ? _connections[connection].Bytes : 0;
+
+    /// <summary>Releases about a thousand free slots. Watches get new numbers, and keep their order.</summary>
+    public void Shrink()
+    {
+        if (!_watches.CanShrink)
+        {
+            _paths.Shrink(RenumberPath);
+            return;
+        }
+        _watches.Shrink(RenumberWatch);
+        _chains.Shrink(_watches.Slots.HighWater);
+    }
+
+    /// <summary>Returns the first watch of a connection, or <see cref="None"/>.</summary>
+    public int FirstOf(int connection) => CountOf(connection) == 0 ? None : _connections[connection].First;
+
+    /// <summary>A watch, valid until it is removed or the table shrinks.</summary>
+    public ref readonly Watch this[int watch] => ref _watches[watch];
+
+    public ReadOnlySpan<byte> PathOf(int watch) => _paths.Bytes(_watches[watch].Path);
+
+    /// <summary>Removes kinds from a watch, and the watch itself if no kind is left.</summary>
+    public void RemoveKinds(int watch, WatchKinds kinds)
+    {
+        SetKinds(watch, _watches[watch].Kinds & ~kinds);
+        if (_watches[watch].Kinds == WatchKinds.None)
+            Remove(watch);
+    }
+
+    private void SetKinds(int watch, WatchKinds kinds)
+    {
+        const WatchKinds data = WatchKinds.All & ~WatchKinds.Child;
+        const WatchKinds child = WatchKinds.Child | WatchKinds.Persistent;
+        var old = _watches[watch].Kinds;
+        if (Has(kinds, data) != Has(old, data))
+            CountData(_watches[watch], Has(kinds, data) - Has(old, data));
+        ChildCount += Has(kinds, child) - Has(old, child);
+        var recursive = Has(kinds, WatchKinds.Recursive) - Has(old, WatchKinds.Recursive);
+        RecursiveCount += recursive;
+        _paths[_watches[watch].Path].RecursiveWatches += recursive;
+        _paths[_watches[watch].Path].OneShotChildWatches += Has(kinds, WatchKinds.Child) - Has(old, WatchKinds.Child);
+        Work.Visit();
+        _watches[watch].Kinds = kinds;
+        if (Has(kinds, WatchKinds.Lasting) != Has(old, WatchKinds.Lasting))
+            Move(watch, toFront: Has(kinds, WatchKinds.Lasting) == 1);
+    }
+
+    private void CountData(in Watch watch, int change)
+    {
+        ref var ofConnection = ref _connections[watch.Connection].DataCount;
+        ref var ofPath = ref _paths[watch.Path].DataWatches;
+        (DataCount, ofConnection, ofPath) = (DataCount + change, ofConnection + change, ofPath + change);
+        if (ofConnection == Math.Max(change, 0))   // the first is new, or the last is gone
+            ConnectionsWithData += change;
+        if (ofPath == Math.Max(change, 0))
+            PathsWithData += change;
+    }
+
+    private static int Has(WatchKinds kinds, WatchKinds any) => (kinds & any) != 0 ? 1 : 0;
+
+    private int Find(int path, int connection)
+    {
+        if (path == WatchPaths.None || _paths[path].First == None)
+            return None;
+        var watch = _chains.First(Watch.HashOf(path, connection));
+        while (watch != None && !(_watches[watch].Path == path && _watches[watch].Connection == connection))
+            watch = _watches[watch].Next;
+        return watch;
+    }
+
+    private int Add(int path, int connection)
+    {
+        if (connection >= _connections.Length)
+            Array.Resize(ref _connections, Math.Max(16, Math.Max(connection + 1, _connections.Length * 2)));
+        var watch = _watches.Take();
+        ref var ofConnection = ref _connections[connection];
+        _watches[watch] = new()
+        {
+            Path = path,
+            Connection = connection,
+            PreviousOfConnection = None,
+            NextOfConnection = ofConnection.Count == 0 ? None : ofConnection.First,
+        };
+        JoinPath(watch, atFront: false);
+        if (ofConnection.Count > 0)
+            _watches[ofConnection.First].PreviousOfConnection = watch;
+        (ofConnection.First, ofConnection.Count, ofConnection.Bytes) = (watch, ofConnection.Count + 1, ofConnection.Bytes + WeightOf(path));
+        _chains.Add(watch);
+        return watch;
+    }
+
+    private void Remove(int watch)
+    {
+        ref readonly var gone = ref _watches[watch];
+        _chains.Remove(watch);
+        LeavePath(gone);
+        LeaveConnection(gone);
+        if (_paths[gone.Path].First == None)
+            _paths.Free(gone.Path);
+        _watches.Return(watch);
+    }
+
+    private void Move(int watch, bool toFront)
+    {
+        LeavePath(_watches[watch]);
+        JoinPath(watch, toFront);
+    }
+
+    private void JoinPath(int watch, bool atFront)
+    {
+        ref var joining = ref _watches[watch];
+        ref var path = ref _paths[joining.Path];
+        (joining.PreviousOfPath, joining.NextOfPath) = atFront ? (None, path.First) : (path.Last, None);
+        LinkIntoPath(watch);
+    }
+
+    private void LinkIntoPath(int watch)
+    {
+        ref readonly var joining = ref _watches[watch];
+        ref var path = ref _paths[joining.Path];
+        if (joining.PreviousOfPath == None)
+            path.First = watch;
+        else
+            _watches[joining.PreviousOfPath].NextOfPath = watch;
+        if (joining.NextOfPath == None)
+            path.Last = watch;
+        else
+            _watches[joining.NextOfPath].PreviousOfPath = watch;
+    }
+
+    private void LeavePath(in Watch leaving)
+    {
+        ref var path = ref _paths[leaving.Path];
+        if (leaving.PreviousOfPath == None)
+            path.First = leaving.NextOfPath;
+        else
+            _watches[leaving.PreviousOfPath].NextOfPath = leaving.NextOfPath;
+        if (leaving.NextOfPath == None)
+            path.Last = leaving.PreviousOfPath;
+        else
+            _watches[leaving.NextOfPath].PreviousOfPath = leaving.PreviousOfPath;
+    }
+
+    private void LeaveConnection(in Watch gone)
+    {
+        ref var connection = ref _connections[gone.Connection];
+        connection.Count--;
+        connection.Bytes -= WeightOf(gone.Path);
+        if (gone.PreviousOfConnection == None)
+            connection.First = gone.NextOfConnection;
+        else
+            _watches[gone.PreviousOfConnection].NextOfConnection = gone.NextOfConnection;
+        if (gone.NextOfConnection != None)
+            _watches[gone.NextOfConnection].PreviousOfConnection = gone.PreviousOfConnection;
+    }
+
+    private void RenumberPath(int path)
+    {
+        for (var watch = _paths[path].First; watch != None; watch = _watches[watch].NextOfPath)
+        {
+            _chains.Remove(watch);
+            _watches[watch].Path = path;
+            _chains.Add(watch);
+            Work.Visit();
+        }
+    }
+
+    private void RenumberWatch(int from, int to)
+    {
+        _chains.Remove(from);
+        var moved = _watches[to] = _watches[from];
+        _chains.Add(to);
+        LinkIntoPath(to);
+        if (moved.PreviousOfConnection == None)
+            _connections[moved.Connection].First = to;
+        else
+            _watches[moved.PreviousOfConnection].NextOfConnection = to;
+        if (moved.NextOfConnection != None)
+            _watches[moved.NextOfConnection].PreviousOfConnection = to;
+        Work.Visit();
+    }
+
+    private long WeightOf(int path) => BytesFor(_paths[path].Bytes.Length);
+}
+
+/// <summary>The watches of a connection on a path.</summary>
+internal struct Watch : IHashed
+{
+    public int Path;
+    public int Connection;
+    public int NextOfPath, PreviousOfPath;
+    public int NextOfConnection, PreviousOfConnection;
+    public int Next;
+    public WatchKinds Kinds;
+
+    readonly uint IHashed.Hash => HashOf(Path, Connection);
+
+    int ISlot.Next { readonly get => Next; set => Next = value; }
+
+    public static uint HashOf(int path, int connection) => (uint)Hash64.Bits(((ulong)(uint)path << 32) | (uint)connection);
+}

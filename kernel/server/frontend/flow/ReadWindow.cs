@@ -1,0 +1,80 @@
+namespace Quorate.Kernel.Frontend;
+
+/// <summary>Flow control for reads: a window per connection that grows while replies are small.</summary>
+/// <remarks>
+/// A request of a few bytes can have a reply of a megabyte, thousands of such reads can wait behind a write, and a client need not read its
+/// replies. So a read is served only after it is admitted. The window doubles while replies are small, and shrinks to one read after large
+/// replies. No read is admitted while the connection has used its read bytes of the batch, or while its client does not read.
+/// <para>
+/// An admitted read is always answered if a write behind it has been proposed, since the entries of all clients wait for a read that
+/// precedes a committed entry (docs/design.md#reads-before-later-writes).
+/// </para>
+/// </remarks>
+internal sealed class ReadWindow(Limits limits)
+{
+    /// <summary>The window of a new connection.</summary>
+    public const int InitialWindow = 2;
+
+    /// <summary>The bytes touched that count as a byte of an answer.</summary>
+    public const int WorkPerByte = 8;
+
+    private readonly Ring<Connection> _exhausted = new(int.MaxValue);
+    private ulong _batch;
+    private long _syncBytes;
+
+    /// <summary>Whether connections wait for the next batch.</summary>
+    public bool AnyWaits => _exhausted.Count > 0;
+
+    /// <summary>Whether the next read of a connection may be admitted.</summary>
+    public bool MayAdmit(Connection connection) =>
+        connection.AdmittedReads < connection.Window && !connection.HasUsedReadBatch && !connection.IsStalled && !connection.AwaitsMemory;
+
+    /// <summary>Counts an answer by its bytes, or by its work if that is more than such an answer usually takes.</summary>
+    public void Answered(Connection connection, int bytes, long work)
+    {
+        if (connection.ReadBatch != _batch)
+            (connection.ReadBatch, connection.ReadBatchBytes) = (_batch, 0);
+        connection.ReadBatchBytes += (int)Math.Max(bytes, work / WorkPerByte);
+        if (connection.ReadBatchBytes < limits.AnswerBytesPerBatch || connection.HasUsedReadBatch)
+            return;
+        connection.HasUsedReadBatch = true;
+        connection.Window = 1;
+        _exhausted.Enqueue(connection);
+    }
+
+    /// <summary>Doubles the window after all admitted reads are answered, if their replies were small.</summary>
+    public void Grow(Connection connection)
+    {
+        if (connection.ReadBatchBytes <= limits.AnswerBytesPerBatch / 4)
+            connection.Window = Math.Min(connection.Window * 2, limits.ReadWindowMax);
+    }
+
+    /// <summary>
+    /// Counts a confirmed sync that is to be answered at once. Returns false if such syncs would exceed the read bytes of one connection
+    /// in this batch: a single step can release all waiting syncs, and each reply repeats a path of any length.
+    /// </summary>
+    public bool TryChargeSync(int bytes)
+    {
+        if (_syncBytes + bytes > limits.AnswerBytesPerBatch)
+            return false;
+        _syncBytes += bytes;
+        return true;
+    }
+
+    public void BeginBatch() => (_batch, _syncBytes) = (_batch + 1, 0);
+
+    /// <summary>Takes a connection that had used its read bytes of an earlier batch.</summary>
+    public bool TryTake(out Connection connection)
+    {
+        connection = null!;
+        if (_exhausted.Count == 0)
+            return false;
+        connection = _exhausted.Dequeue();
+        Invariant.Holds(connection.HasUsedReadBatch);
+        connection.HasUsedReadBatch = false;
+        return true;
+    }
+
+    /// <summary>Clears the waiting connections, because all connections were closed.</summary>
+    public void Clear() => _exhausted.Clear();
+}

@@ -1,0 +1,96 @@
+using Quorate.Kernel.Trees;
+
+namespace Quorate.Kernel.Frontend;
+
+/// <summary>
+/// The encoded bodies of large replies: each version of a list of children or of data once (docs/design.md#large-replies). It knows nothing
+/// of permissions, so the caller checks them first.
+/// </summary>
+internal sealed class ReplyCache(Tree tree, Limits limits)
+{
+    /// <summary>Copying is so much faster than a walk through the children that data must be this much larger to be worth it.</summary>
+    private const int DataFactor = 16;
+
+    private const int BytesMax = 16 << 20;
+
+    /// <summary>The size up to which the cache stays however little memory is free.</summary>
+    private const int BytesMin = 2 << 20;
+
+    private readonly Dictionary<int, (Zxid Version, Slice Place)> _bodies = [];   // by slot; that of a list is inverted
+    private Arena _arena = NewArena(limits);
+
+    /// <summary>The memory of the cache, in bytes.</summary>
+    public long HeldBytes => _arena.Capacity + (long)_bodies.Capacity * WorkMeter.ItemBytes;
+
+    /// <summary>Returns the cached list of children. A short list is written to <paramref name="reply"/> instead.</summary>
+    public CachedBody Children(int slot, JuteWriter reply, WorkMeter work)
+    {
+        var (length, body) = ((int)tree.ListBytesOf(slot), default(CachedBody));
+        if (length >= limits.CachedListBytes && FindOrBegin(~slot, tree.PzxidOf(slot), length, out body))
+            return body;
+        var writer = body.IsEmpty ? reply : new(_arena);
+        writer.Int(tree.ChildCountOf(slot));
+        for (var child = tree.FirstChild(slot); child != Tree.None; child = tree.NextSibling(child))
+        {
+            work.Visit();
+            writer.Buffer(tree.NameOf(child));
+        }
+        return End(body);
+    }
+
+    /// <summary>Returns the cached data. Short data are written to <paramref name="reply"/> instead.</summary>
+    /// <remarks>So are those of system znodes, which the server changes without a new mzxid.</remarks>
+    public CachedBody Data(int slot, JuteWriter reply)
+    {
+        var data = tree.DataOf(slot, out var isNull);
+        var body = default(CachedBody);
+        if (data.Length >= DataFactor * limits.CachedListBytes && !SystemNodes.Contains(tree.PathOf(slot))
+            && FindOrBegin(slot, tree.MzxidOf(slot), sizeof(int) + data.Length, out body))
+            return body;
+        (body.IsEmpty ? reply : new(_arena)).Buffer(data, isNull);
+        return End(body);
+    }
+
+    /// <summary>Empties the cache if it is over its limit. Call this only while no effect refers to it.</summary>
+    /// <param name="free">The bytes of the budget for clients that nothing uses. The cache gives its array back if that is larger.</param>
+    public void Trim(long free)
+    {
+        if (_arena.Capacity > Math.Clamp(free, BytesMin, 2 * BytesMax))
+        {
+            _bodies.Clear();
+            _arena = NewArena(limits);
+        }
+        if (_arena.Length <= Math.Min(limits.ListBytes, BytesMax))
+            return;
+        _bodies.Clear();
+        _arena.Clear();
+    }
+
+    private static Arena NewArena(Limits limits) => new(initial: 0, kept: 2 * Math.Min(limits.ListBytes, BytesMax));
+
+    /// <summary>Makes room for a whole body at once, since doubling would take up to three times the size of a long list.</summary>
+    private Slice Begin(int length)
+    {
+        var start = _arena.Reserve(CachedBody.HeadBytes + length + CachedBody.TailBytes).Offset + CachedBody.HeadBytes;
+        _arena.CutTo(start);
+        return new(start, length);
+    }
+
+    /// <summary>Finds a version, or returns false and the place at the end of the arena to which the caller must write it.</summary>
+    /// <remarks>The length counts too: a delete keeps a pzxid that is ahead, as an imported one can be.</remarks>
+    private bool FindOrBegin(int key, Zxid version, int length, out CachedBody body)
+    {
+        var isCached = _bodies.TryGetValue(key, out var found) && found.Version == version && found.Place.Length == length;
+        if (!isCached)
+            _bodies[key] = found = (version, Begin(length));
+        body = new(_arena, found.Place);
+        return isCached;
+    }
+
+    private CachedBody End(CachedBody body)
+    {
+        if (!body.IsEmpty)
+            _arena.Reserve(CachedBody.TailBytes);
+        return body;
+    }
+}

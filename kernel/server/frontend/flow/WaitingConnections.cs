@@ -1,0 +1,83 @@
+namespace Quorate.Kernel.Frontend;
+
+/// <summary>The connections that wait to propose, in arrival order. Each can make one proposal before the next one follows.</summary>
+/// <remarks>
+/// While a connection waits, every other connection with a proposal joins the queue behind it. So free space goes to the connection that
+/// has waited longest, not to the one whose request was just answered. While the <see cref="WriteWindow"/> is full, bulk writers keep their
+/// places, and all others pass them.
+/// </remarks>
+internal sealed class WaitingConnections(IProposer proposer, Throttle throttle, WriteWindow window)
+{
+    private readonly Ring<(Connection Connection, ulong Arrival)> _light = new(int.MaxValue), _bulk = new(int.MaxValue);
+    private ulong _arrivals;
+
+    /// <summary>Whether no connection waits for anything but the write window.</summary>
+    public bool IsEmpty => _light.Count == 0 && !HasAdmittedBulk;
+
+    /// <summary>Whether a connection may propose at once: none waits, and consensus accepts proposals.</summary>
+    public bool MayProposeAtOnce => IsEmpty && proposer.MayPropose;
+
+    /// <summary>Whether bulk writers wait.</summary>
+    public bool HasBulk => _bulk.Count > 0;
+
+    private bool HasAdmittedBulk => HasBulk && window.HasRoom;
+
+    /// <summary>Returns whether a connection may propose a write at once. That of a bulk writer must also fit into the window.</summary>
+    public bool MayWriteAtOnce(Connection connection) => (window.HasRoom || window.IsLight(connection)) && MayProposeAtOnce;
+
+    /// <summary>Queues a connection.</summary>
+    public void Enqueue(Connection connection, Effects effects)
+    {
+        if (connection.AwaitsRoom)
+            return;
+        var queue = window.IsLight(connection) ? _light : _bulk;
+        while (queue.Count > 0 && (queue[0].Connection.IsGone || !queue[0].Connection.AwaitsRoom))
+            queue.Dequeue();   // without a leader they are not removed elsewhere
+        connection.AwaitsRoom = true;
+        queue.Enqueue((connection, ++_arrivals));
+        HoldIfNecessary(connection, effects);
+    }
+
+    /// <summary>Stops reading from a waiting connection until it has proposed. A light session is read on, to get its pongs.</summary>
+    public void HoldIfNecessary(Connection connection, Effects effects)
+    {
+        if (connection.State != ConnectionState.Established || !window.IsLight(connection))
+            throttle.Hold(connection, ThrottleReasons.CannotPropose, effects);
+    }
+
+    /// <summary>Takes the connection that has waited longest; returns false if none waits.</summary>
+    public bool TryTake(out Connection connection)
+    {
+        while (!IsEmpty)
+        {
+            var isBulkNext = HasAdmittedBulk && (_light.Count == 0 || _bulk[0].Arrival < _light[0].Arrival);
+            (connection, _) = isBulkNext ? _bulk.Dequeue() : _light.Dequeue();
+            connection.AwaitsRoom = false;
+            if (!connection.IsGone)
+                return true;
+        }
+        connection = null!;
+        return false;
+    }
+
+    /// <summary>Releases a connection that has nothing to propose any more.</summary>
+    public void Leave(Connection connection, Effects effects)
+    {
+        connection.AwaitsRoom = false;
+        throttle.Release(connection, ThrottleReasons.CannotPropose, effects);
+    }
+
+    /// <summary>Resumes reading from a connection that has made its proposals, unless it waits again.</summary>
+    public void Served(Connection connection, Effects effects)
+    {
+        if (!connection.AwaitsRoom)
+            throttle.Release(connection, ThrottleReasons.CannotPropose, effects);
+    }
+
+    /// <summary>Clears the queue, because all connections were closed.</summary>
+    public void Clear()
+    {
+        _light.Clear();
+        _bulk.Clear();
+    }
+}

@@ -1,0 +1,84 @@
+namespace Quorate.Kernel.Frontend;
+
+/// <summary>The connections whose next read waits, in arrival order, until there is memory for its large reply.</summary>
+/// <remarks>
+/// A new read passes a queue only if it leaves room for the first in it. Replies that are longer than any request have their own queue:
+/// one of them can need most of the budget, and would stop all reads of data while it waits.
+/// </remarks>
+internal sealed class WaitingReads(Limits limits, ClientBudget budget, Connections connections)
+{
+    /// <summary>The bytes of a reply that never waits. Sockets take it at once, unless their client has stopped reading.</summary>
+    private const int SmallBytes = 16 << 10;
+
+    /// <summary>The bytes of the reads that continue in one batch: no more than that batch answers.</summary>
+    private const int ResumedBytesMax = 2 << 20;
+
+    private readonly Ring<(Connection Connection, long Bytes)> _usual = new(int.MaxValue), _long = new(int.MaxValue);
+    private long _resumedBytes;
+    private long _unreadAtBegin;
+
+    public bool IsEmpty => _usual.Count == 0 && _long.Count == 0;
+
+    /// <summary>Whether the next batch may find room although the host reports nothing new, since sockets took all replies.</summary>
+    public bool NeedsBatch => !IsEmpty && (_resumedBytes > 0 || budget.UnreadBytes != _unreadAtBegin);
+
+    /// <summary>Whether so much is unread that waiting can free memory. Until then, nobody needs the size of a reply beforehand.</summary>
+    public bool IsWaitingUseful => budget.Host.Replies > Math.Min(limits.ClientBytes / 64, 4 << 20);
+
+    /// <summary>Returns whether the next read of a connection must wait with a reply of this size, and queues it then.</summary>
+    public bool MustWait(Connection connection, long bytes)
+    {
+        if (bytes <= SmallBytes)
+            return false;
+        if (connection.IsStalled)
+            return true;   // it continues when its client has read
+        var queue = bytes > limits.FrameBytes ? _long : _usual;
+        var isFirst = queue.Count == 0 || connection.HasAwaitedMemory;
+        var promised = isFirst ? 0 : queue[0].Bytes;
+        if (HasRoomFor(bytes + promised))
+            return false;
+        if (queue.Count > 2 * connections.Count)
+            RemoveClosed(queue);
+        connection.AwaitsMemory = true;
+        queue.Enqueue((connection, bytes));
+        return true;
+    }
+
+    public void BeginBatch()
+    {
+        _resumedBytes = 0;
+        _unreadAtBegin = budget.UnreadBytes;
+    }
+
+    /// <summary>Takes the connection that has waited longest, if its reply has room now.</summary>
+    public bool TryTake(out Connection connection) => TryTake(_long, out connection) || TryTake(_usual, out connection);
+
+    private bool TryTake(Ring<(Connection Connection, long Bytes)> queue, out Connection connection)
+    {
+        connection = null!;
+        while (queue.Count > 0 && queue[0].Connection.IsGone)
+            queue.Dequeue();
+        if (queue.Count == 0 || _resumedBytes >= ResumedBytesMax)
+            return false;
+        if (IsWaitingUseful && !HasRoomFor(_resumedBytes + queue[0].Bytes))
+            return false;
+        (connection, var bytes) = queue.Dequeue();
+        _resumedBytes += bytes;
+        connection.AwaitsMemory = false;
+        connection.HasAwaitedMemory = true;
+        return true;
+    }
+
+    /// <summary>A sixteenth of the budget stays free for what cannot wait: pongs, events, small replies and requests.</summary>
+    private bool HasRoomFor(long bytes) => bytes <= budget.Free - limits.ClientBytes / 16;
+
+    private static void RemoveClosed(Ring<(Connection Connection, long Bytes)> queue)
+    {
+        for (var left = queue.Count; left > 0; left--)
+        {
+            var waiting = queue.Dequeue();
+            if (!waiting.Connection.IsGone)
+                queue.Enqueue(waiting);
+        }
+    }
+}

@@ -1,0 +1,191 @@
+using System.Security.Cryptography;
+using Quorate.Kernel.StateMachine;
+
+namespace Quorate.Kernel.Frontend;
+
+/// <summary>Handles ConnectRequests: a log entry creates a session or attaches an existing one (docs/protocol.md#handshake).</summary>
+/// <remarks>
+/// These proposals are numbered per incarnation of the member, so that a proposal that reaches the log twice is applied once
+/// (docs/design.md#member-proposals). This class decides nothing about a session: a member that lags may not know the session yet, so even
+/// "no such session" is decided when the entry is applied (docs/design.md#handshake-order).
+/// </remarks>
+internal sealed class Handshake(
+    FrontContext context, SeededRandom random, Connections connections, Touches touches, WaitingConnections waiting,
+    WriteWindow writeWindow, ClientBudget budget)
+{
+    private const int PasswordKeyLength = 32;
+
+    private readonly byte[] _passwordKey = PasswordKey(random);   // followed by space for a number
+    private ulong _passwords;
+    private readonly Ring<(ulong Number, Connection Connection)> _proposed = new(int.MaxValue);
+    private ulong _lastNumber;
+
+    /// <summary>Handles a connection's first frame.</summary>
+    public void Begin(Connection connection, ReadOnlySpan<byte> frame, Effects effects)
+    {
+        if (!ConnectRequest.TryRead(frame, out var request))
+        {
+            connections.Refuse(connection, "its first frame is not a ConnectRequest", effects);
+            return;
+        }
+        if (request.LastZxidSeen > context.Machine.Zxid)
+        {
+            context.Proposer.ClientIsAhead(request.LastZxidSeen);
+            // No reply: the client tries another server, or this one again.
+            connections.Refuse(
+                connection, $"it has seen zxid {request.LastZxidSeen}, this server has only {context.Machine.Zxid}", effects);
+            return;
+        }
+        context.Statistics.ConnectRequests++;
+        connections.HandshakeReceived(connection);
+        connection.State = ConnectionState.Connecting;
+        (connection.HasReadOnly, connection.AsksForConfirmedPongs) = (request.HasReadOnly, request.AsksForConfirmedPongs);
+        connection.AcceptsReadOnly = request.ReadOnly;
+        connection.Session = request.Session;
+        connection.TimeoutMilliseconds = Negotiate(request.TimeoutMilliseconds);
+        connection.Password = request.Session == SessionId.None ? NewPassword() : PasswordOf(request);
+        if (request.Session != SessionId.None)
+        {
+            context.Statistics.ResumeRequests++;
+            if (request.Password.Length != ConnectResponse.PasswordLength)
+            {
+                Refuse(connection, effects);
+                return;
+            }
+            // The former connection is closed first. A client without the password must not be able to close it.
+            if (connections.FindBySession(request.Session) is { } former && IsPassword(request.Session, connection.Password))
+                connections.Close(former, effects);
+        }
+        if (!budget.AdmitSession(connection, effects))
+        {
+            context.Statistics.ConnectionsRejected++;
+            return;
+        }
+        if (waiting.MayProposeAtOnce)
+        {
+            Propose(connection);
+            return;
+        }
+        touches.TouchReported(connection.Session, connection.Password, connections.Now);
+        waiting.Enqueue(connection, effects);
+    }
+
+    /// <summary>Proposes to create or to attach the session of a connection.</summary>
+    public void Propose(Connection connection)
+    {
+        Span<byte> body = stackalloc byte[SessionCommand.Length];
+        new SessionCommand(connection.Password, connection.TimeoutMilliseconds).Write(body);
+        _proposed.Enqueue((++_lastNumber, connection));
+        writeWindow.Proposed(connection, body.Length, connections.Now.Instant);
+        context.Proposer.Propose(new()
+        {
+            Kind = connection.Session == SessionId.None ? CommandKind.CreateSession : CommandKind.Attach,
+            Origin = context.Settings.Id,
+            Session = connection.Session,
+            Sequence = _lastNumber,
+            Incarnation = context.Incarnation,
+            Body = body,
+        });
+    }
+
+    /// <summary>Answers the connection whose session was created, attached or refused, if it is still open at this server.</summary>
+    /// <returns>The connection whose session is established; null if there is none.</returns>
+    public Connection? Applied(in Command command, in Outcome outcome, Effects effects)
+    {
+        if (outcome.Error == ErrorCode.Ok && connections.FindBySession(outcome.Session) is { } former)
+            connections.Close(former, effects);
+        if (!TryTake(command, out var connection) || connection.IsGone)
+            return null;
+        if (outcome.Error != ErrorCode.Ok)
+        {
+            if (command.Kind == CommandKind.CreateSession)
+                context.Statistics.ConnectionsRejected++;
+            connections.Report(connection, context.Machine.Exceeded);
+            Refuse(connection, effects);
+            return null;
+        }
+        Establish(connection, command, outcome);
+        Grant(connection, effects);
+        return connection;
+    }
+
+    /// <summary>Clears the pending handshakes, because all connections were closed.</summary>
+    public void Clear() => _proposed.Clear();
+
+    private bool TryTake(in Command command, out Connection connection)
+    {
+        connection = null!;
+        if (command.Origin != context.Settings.Id || command.Incarnation != context.Incarnation)
+            return false;
+        // Proposals are applied in the order of their numbers. Those before this one were dropped when all connections were closed.
+        while (_proposed.Count > 0 && _proposed[0].Number < command.Sequence)
+            _proposed.Dequeue();
+        if (_proposed.Count == 0 || _proposed[0].Number != command.Sequence)
+            return false;
+        connection = _proposed.Dequeue().Connection;
+        return true;
+    }
+
+    private void Establish(Connection connection, in Command command, in Outcome outcome)
+    {
+        connection.State = ConnectionState.Established;
+        connection.Session = outcome.Session;
+        connection.Row = context.Machine.Sessions.Find(outcome.Session);
+        connection.Attachment = outcome.Attachment;
+        connection.TimeoutMilliseconds = context.Machine.Sessions[connection.Row].TimeoutMilliseconds;
+        connection.Password = context.Machine.Sessions[connection.Row].Password;   // during a probation not the proposed one
+        connection.AwaitsFirstRequest = command.Kind == CommandKind.Attach;
+        connections.Bind(connection);
+    }
+
+    private void Grant(Connection connection, Effects effects)
+    {
+        Span<byte> password = stackalloc byte[ConnectResponse.PasswordLength];
+        BinaryPrimitives.WriteUInt128BigEndian(password, connection.Password);
+        var start = effects.Arena.Length;
+        // Pongs of this server are confirmed. Clients that do not ask for that get ZooKeeper's version.
+        var version = connection.AsksForConfirmedPongs ? ProtocolVersion.ConfirmedPongs : ProtocolVersion.ZooKeeper;
+        ConnectResponse.WriteGranted(
+            effects.Writer, version, connection.TimeoutMilliseconds, connection.Session, password, connection.HasReadOnly);
+        connections.Reply(connection, start, effects);
+    }
+
+    private void Refuse(Connection connection, Effects effects)
+    {
+        var start = effects.Arena.Length;
+        ConnectResponse.WriteRefused(effects.Writer, connection.HasReadOnly);
+        connections.Reply(connection, start, effects);
+        connections.Close(connection, effects);
+    }
+
+    private int Negotiate(int milliseconds) => Math.Clamp(
+        milliseconds,
+        (int)context.Settings.MinSessionTimeout.TotalMilliseconds,
+        (int)context.Settings.MaxSessionTimeout.TotalMilliseconds);
+
+    /// <summary>
+    /// Creates a password. Plain random numbers would reveal the generator's state to a client that opens a few sessions, and so the
+    /// passwords of other sessions. A hash with a secret key reveals nothing.
+    /// </summary>
+    private UInt128 NewPassword()
+    {
+        Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
+        BinaryPrimitives.WriteUInt64LittleEndian(_passwordKey.AsSpan(PasswordKeyLength), ++_passwords);
+        SHA256.HashData(_passwordKey, hash);
+        return BinaryPrimitives.ReadUInt128BigEndian(hash);
+    }
+
+    private static byte[] PasswordKey(SeededRandom random)
+    {
+        var key = new byte[PasswordKeyLength + sizeof(ulong)];
+        random.Fill(key.AsSpan(0, PasswordKeyLength));
+        return key;
+    }
+
+    private bool IsPassword(SessionId session, UInt128 password) =>
+        context.Machine.Sessions.Find(session) is var row && row != Sessions.None && context.Machine.Sessions[row].Password == password;
+
+    private static UInt128 PasswordOf(in ConnectRequest request) => request.Password.Length == ConnectResponse.PasswordLength
+        ? BinaryPrimitives.ReadUInt128BigEndian(request.Password)
+        : UInt128.Zero;
+}

@@ -1,0 +1,40 @@
+using Quorate.Kernel.StateMachine;
+
+namespace Quorate.Kernel.Frontend;
+
+/// <summary>The kinds of multiRead records.</summary>
+internal enum MultiReadKind : byte
+{
+    /// <summary>The record cannot be decoded, or it mixes reads and writes.</summary>
+    Malformed,
+    /// <summary>Only reads, or no operations: the request is answered.</summary>
+    Reads,
+    /// <summary>Only writes: the request is refused with a special reply.</summary>
+    Writes,
+}
+
+/// <summary>The check of a multiRead's whole record, before any of its operations is answered (docs/protocol.md#multiread).</summary>
+internal static class MultiReads
+{
+    public static MultiReadKind Classify(ReadOnlySpan<byte> record)
+    {
+        var reader = new JuteReader(record);
+        var (reads, writes) = (0, 0);
+        while (MultiHeader.Read(ref reader) is { Done: false } header && !reader.Failed)
+        {
+            if (header.Op is OpCode.GetData or OpCode.GetChildren)
+            {
+                if (ReadRequest.Read(ref reader).PathIsNull)
+                    return MultiReadKind.Malformed;
+                reads++;
+            }
+            else if (WriteRecords.Skip(header.Op, ref reader) is OperationFault.Malformed or OperationFault.NullAcl)
+                return MultiReadKind.Malformed;
+            else
+                writes++;
+        }
+        if (reader.Failed || (reads > 0 && writes > 0))
+            return MultiReadKind.Malformed;
+        return writes > 0 ? MultiReadKind.Writes : MultiReadKind.Reads;
+    }
+}

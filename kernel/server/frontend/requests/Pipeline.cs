@@ -1,0 +1,496 @@
+using Quorate.Kernel.StateMachine;
+
+namespace Quorate.Kernel.Frontend;
+
+/// <summary>The order of requests on a connection. Each request enters the connection's queue, and replies leave in that order.</summary>
+/// <remarks>
+/// A write is proposed at once and answered when it is applied. A read is ready when it is admitted (<see cref="ReadWindow"/>) and every
+/// earlier request is answered or is itself a ready read. Requests behind a read that is not admitted are not proposed.
+/// <para>
+/// Two rules prevent a read from seeing later writes, and a reply from showing an older zxid than the last one. An entry of a session is
+/// not applied while an earlier read is ready and unanswered (docs/design.md#reads-before-later-writes). A write behind an unanswered sync
+/// is not proposed until the sync is answered (docs/design.md#writes-behind-a-sync). Together they ensure that a write is the oldest
+/// unanswered request when it is applied.
+/// </para>
+/// <para>
+/// Requests that cannot be decoded are refused where ZooKeeper refuses them. A malformed multi is refused when it is applied, since it
+/// takes a zxid. All other requests are refused here, like reads.
+/// </para>
+/// </remarks>
+internal sealed class Pipeline(
+    FrontContext context, Connections connections, Touches touches, Throttle throttle, WaitingConnections waiting, Reads reads,
+    WatchRequests watchRequests, WriteWindow writeWindow, ClientBudget budget)
+{
+    /// <summary>The bytes of <see cref="_records"/>. Further records stay with their connections, whose buffers have a limit.</summary>
+    private const int RecordBytesMax = 1 << 20;
+
+    private readonly ReadWindow _readWindow = new(context.Limits);
+    private readonly WaitingReads _waitingReads = new(context.Limits, budget, connections);
+    private readonly Ring<Connection> _ready = new(int.MaxValue);   // each connection once for each of its ready reads
+    private readonly ByteQueue _records = new(4 << 20);             // of the reads that were ready at once, in the same order
+
+    public int ReadyReads => _ready.Count;
+
+    /// <summary>Whether reads wait for the next batch.</summary>
+    public bool AnyReadWaits => _readWindow.AnyWaits || _waitingReads.NeedsBatch;
+
+    /// <summary>Whether reads wait until clients have read other replies.</summary>
+    public bool ReadsAwaitMemory => !_waitingReads.IsEmpty;
+
+    /// <summary>The work of the answered reads, in bytes touched.</summary>
+    public long ReadWork => reads.Work;
+
+    /// <summary>Forgets the reads that are ready or wait, because all connections are closed.</summary>
+    public void ClearReads()
+    {
+        _ready.Clear();
+        _readWindow.Clear();
+    }
+
+    private const int PingXid = -2;
+
+    // applied, but the membership change is not complete yet
+    private (Connection Connection, ulong Sequence, byte[] Reply)? _reconfigured;
+
+    /// <summary>Handles a request of a connection whose session is established, or of a read-only client.</summary>
+    public void HandleRequest(Connection connection, RequestHeader header, ReadOnlySpan<byte> record, Effects effects)
+    {
+        var last = connection.Requests.Count;
+        ref var request = ref connection.Requests.Enqueue(new()
+        {
+            Kind = connection.IsReadOnly ? RequestKind.Read : KindOf(connection, header.Op, record),
+            Xid = header.Xid,
+            Op = header.Op,
+            Length = record.Length,
+            Position = Request.Nowhere,
+            Received = connections.Now.Instant,
+        });
+        throttle.RequestReceived(connection, RequestHeader.Length + record.Length, effects);
+        switch (request.Kind)
+        {
+            case RequestKind.Read:
+                TakeRead(connection, ref request, last, record);
+                break;
+            case RequestKind.Write:
+                TakeWrite(connection, ref request, last, record, effects);
+                break;
+            default:
+                request.Position = connection.Records.Append(record);
+                request.Number = touches.Synced(connection);
+                break;
+        }
+        if (connection.AwaitsRoom)
+            waiting.HoldIfNecessary(connection, effects);
+    }
+
+    /// <summary>Whether an entry may be applied now: no earlier read of its session is unanswered.</summary>
+    public bool MayApply(in Command command) => connections.FindBySession(command.Session) is not { Ready: > 0 };
+
+    /// <summary>Replies to a write or close that was applied, and continues with the requests behind it.</summary>
+    public void Applied(Connection connection, in Command command, in Outcome outcome, ReadOnlySpan<byte> body, Effects effects)
+    {
+        connection.AppliedSequence = command.Sequence;
+        connections.Report(connection, context.Machine.Exceeded);
+        Invariant.Holds(connection.Ready == 0);
+        ref readonly var request = ref connection.Requests[0];
+        Invariant.Holds(request.Kind == RequestKind.Write && request.Number == command.Sequence);
+        if (outcome.Error is ErrorCode.SessionMoved or ErrorCode.SessionExpired)
+        {
+            connections.Close(connection, effects);   // no reply for these errors; the client learns it when it connects again
+            return;
+        }
+        if (command.Op == OpCode.Reconfig && outcome.Error == ErrorCode.Ok)
+        {
+            _reconfigured = (connection, command.Sequence, body.ToArray());
+            return;
+        }
+        Reply(connection, request.Xid, outcome.Zxid, outcome.Error, body, effects);
+        if (command.Kind == CommandKind.CloseSession)
+            connections.Close(connection, effects);
+        else
+            Advance(connection, effects);
+    }
+
+    /// <summary>
+    /// Sends the reply to a reconfig when the change of membership is complete (docs/design.md#reconfigurations). The header has the
+    /// current zxid, because events and pongs on this connection may have shown zxids greater than that of the reconfig. The version and
+    /// the Stat in the reply are those of the reconfig.
+    /// </summary>
+    public void MembershipChanged(Effects effects)
+    {
+        if (_reconfigured is not var (connection, sequence, body))
+            return;
+        _reconfigured = null;
+        if (connection.IsGone || connection.Requests.Count == 0
+            || connection.Requests[0] is not { Kind: RequestKind.Write } request || request.Number != sequence)
+            return;
+        Reply(connection, request.Xid, context.Machine.Zxid, ErrorCode.Ok, body, effects);
+        Advance(connection, effects);
+    }
+
+    /// <summary>Sends the pongs and answers the syncs whose rounds are confirmed.</summary>
+    public void AnswerConfirmed(Effects effects)
+    {
+        while (touches.TryTake(out var waiter))
+            if (waiter.Connection.IsGone || waiter.Connection.IsRefused)
+                continue;
+            else if (waiter.IsPong)
+                Pong(waiter, effects);
+            else
+                Advance(waiter.Connection, effects);
+    }
+
+    /// <summary>Answers the reads that are ready now, in order, until their replies or their work reach a limit.</summary>
+    /// <returns>The bytes of the replies, and the work.</returns>
+    public (int Bytes, long Work) AnswerReads(int bytesMax, long workMax, Effects effects)
+    {
+        var (bytes, work) = (0, 0L);
+        for (var left = _ready.Count; left > 0 && bytes < bytesMax && work < workMax; left--)
+            if (_ready.Dequeue() is { IsGone: false } connection)
+            {
+                if (connection.WithdrawnReads > 0)
+                {
+                    connection.WithdrawnReads--;
+                    continue;
+                }
+                if (_waitingReads.IsWaitingUseful && TryPostpone(connection, ref work, effects))
+                    continue;
+                connection.HasAwaitedMemory = false;
+                var request = connection.Requests[0];
+                var cost = Answer(connection, request, effects);
+                (bytes, work) = (bytes + cost.Bytes, work + cost.Work);
+                budget.Answered(cost.Bytes);
+                _readWindow.Answered(connection, cost.Bytes, cost.Work);
+                if (!connection.IsGone)
+                    Finish(connection, request, effects);
+            }
+        if (_ready.Count == 0)
+            _records.DropTo(_records.Append([]));   // those of closed connections are left
+        return (bytes, work);
+    }
+
+    /// <summary>Begins a batch: connections that had used their read bytes of the last one continue.</summary>
+    public void BeginReadBatch(Effects effects)
+    {
+        _readWindow.BeginBatch();
+        _waitingReads.BeginBatch();
+        while (_waitingReads.TryTake(out var resumed))
+            Advance(resumed, effects);
+        while (_readWindow.TryTake(out var connection))
+            if (!connection.IsGone)
+                Advance(connection, effects);
+    }
+
+    /// <summary>Continues with the requests of a client that reads its replies again.</summary>
+    public void Resume(Connection connection, Effects effects) => Advance(connection, effects);
+
+    /// <summary>Proposes the writes and admits the reads of a connection, as far as the limits allow.</summary>
+    /// <param name="connection">The connection.</param>
+    /// <param name="effects">Receives what follows.</param>
+    /// <param name="hasTurn">Whether the connection is the next in the fair queue, and may make one proposal although others wait.</param>
+    public void Propose(Connection connection, Effects effects, bool hasTurn = false)
+    {
+        while (connection.Proposed < connection.Requests.Count && !connection.AwaitsRoom && !IsChangingMembers(connection))
+        {
+            ref var request = ref connection.Requests[connection.Proposed];
+            if (request.Kind == RequestKind.Sync || !IsConfirmed(request))
+                return;
+            if (request.Kind == RequestKind.Write)
+            {
+                if (!hasTurn && !waiting.MayWriteAtOnce(connection))
+                {
+                    waiting.Enqueue(connection, effects);
+                    return;
+                }
+                hasTurn = false;
+                Propose(connection, ref request, connection.Records.Read(request.Position, request.Length));
+            }
+            else if (!_readWindow.MayAdmit(connection))
+                return;
+            else
+                connection.AdmittedReads++;
+            connection.Proposed++;
+        }
+    }
+
+    /// <summary>Proposes the remaining writes of a closed connection. They need not wait for reads any more.</summary>
+    public void ProposeRest(Connection connection)
+    {
+        for (;
+            connection.Proposed < connection.Requests.Count && context.Proposer.MayPropose && !IsChangingMembers(connection);
+            connection.Proposed++)
+        {
+            ref var request = ref connection.Requests[connection.Proposed];
+            if (request.Kind == RequestKind.Write)
+                Propose(connection, ref request, connection.Records.Read(request.Position, request.Length));
+        }
+    }
+
+    private void Reply(Connection connection, int xid, Zxid zxid, ErrorCode error, ReadOnlySpan<byte> body, Effects effects)
+    {
+        var start = effects.Writer.BeginFrame();
+        ReplyHeader.Write(effects.Writer, xid, zxid, error);
+        effects.Writer.Raw(body);
+        effects.Writer.EndFrame(start);
+        context.Statistics.ResponseSize.Add(body.Length);
+        connections.Reply(connection, start, effects);
+        Answered(connection, zxid, effects);
+    }
+
+    private void TakeRead(Connection connection, ref Request request, int last, ReadOnlySpan<byte> record)
+    {
+        if (connection.IsReadOnly)
+            request.Number = 0;   // no leader could confirm it
+        else if (Operations.IsUnknown(request.Op))
+            connection.State = ConnectionState.Closing;
+        else if (context.Settings.LinearizableReads)
+            request.Number = touches.Synced(connection);
+        var isAdmitted = connection.Proposed == last && !IsChangingMembers(connection) && IsConfirmed(request)
+            && _readWindow.MayAdmit(connection);
+        if (isAdmitted)
+        {
+            connection.Proposed++;
+            connection.AdmittedReads++;
+        }
+        if (!isAdmitted || connection.Ready < last)
+        {
+            request.Position = connection.Records.Append(record);
+            return;
+        }
+        request.InBatch = _records.Length + record.Length <= RecordBytesMax;
+        request.Position = RecordsOf(connection, request).Append(record);
+        connection.Ready++;
+        _ready.Enqueue(connection);
+    }
+
+    /// <summary>Takes back the admission of a connection's reads if the first must wait for memory, and no write depends on them.</summary>
+    private bool TryPostpone(Connection connection, ref long work, Effects effects)
+    {
+        if (connection.Proposed > connection.Ready || connection.AwaitsRoom)
+            return false;
+        var first = connection.Requests[0];
+        var workBefore = reads.Work;
+        var bytes = reads.MemoryFor(connection, first.Op, RecordsOf(connection, first).Read(first.Position, first.Length));
+        work += reads.Work - workBefore;
+        if (!_waitingReads.MustWait(connection, bytes))
+            return false;
+        TakeRecordsOutOfBatch(connection);
+        connection.WithdrawnReads = connection.Ready - 1;
+        connection.Ready = connection.Proposed = connection.AdmittedReads = 0;
+        connections.CountBuffers(connection, effects);
+        return true;
+    }
+
+    /// <summary>Gives a connection all its records, in their order. The shared queue drops them as others are answered.</summary>
+    private void TakeRecordsOutOfBatch(Connection connection)
+    {
+        var isAnyInBatch = false;
+        for (var i = 0; i < connection.Ready; i++)
+            isAnyInBatch |= connection.Requests[i].InBatch;
+        if (!isAnyInBatch)
+            return;
+        var records = new ByteQueue();
+        for (var i = 0; i < connection.Requests.Count; i++)
+        {
+            ref var request = ref connection.Requests[i];
+            request.Position = records.Append(RecordsOf(connection, request).Read(request.Position, request.Length));
+            request.InBatch = false;
+            connections.Work.Visit(request.Length);
+        }
+        connection.Records = records;
+    }
+
+    private ByteQueue RecordsOf(Connection connection, in Request request) => request.InBatch ? _records : connection.Records;
+
+    private void TakeWrite(Connection connection, ref Request request, int last, ReadOnlySpan<byte> record, Effects effects)
+    {
+        if (request.Op == OpCode.CloseSession)
+            connection.State = ConnectionState.Closing;
+        var isNext = connection.Proposed == last && !IsChangingMembers(connection);
+        if (isNext && waiting.MayWriteAtOnce(connection))
+        {
+            connection.Proposed++;
+            Propose(connection, ref request, record);
+            return;
+        }
+        request.Position = connection.Records.Append(record);
+        if (isNext)
+            waiting.Enqueue(connection, effects);
+    }
+
+    private void Propose(Connection connection, ref Request request, ReadOnlySpan<byte> record)
+    {
+        Invariant.Holds(request.Kind == RequestKind.Write && !connection.IsReadOnly);
+        request.Number = ++connection.LastSequence;
+        if (request.Op != OpCode.Reconfig)   // it waits at the leader while later writes pass it
+            writeWindow.Proposed(connection, record.Length, connections.Now.Instant);
+        context.Audit.Proposed(connection);
+        context.Proposer.Propose(new()
+        {
+            Kind = request.Op == OpCode.CloseSession ? CommandKind.CloseSession : CommandKind.Write,
+            Op = request.Op,
+            Origin = context.Settings.Id,
+            Incarnation = context.Incarnation,
+            Session = connection.Session,
+            Attachment = connection.Attachment,
+            Sequence = request.Number,
+            Identities = connection.Identities,
+            Body = record,
+        });
+    }
+
+    /// <summary>
+    /// Whether the last proposal is an unanswered reconfig. Nothing is proposed behind it: the leader may keep it for a while, and its
+    /// reply is sent later than its entry is applied.
+    /// </summary>
+    private static bool IsChangingMembers(Connection connection) =>
+        connection.Proposed > 0 && connection.Requests[connection.Proposed - 1] is { Kind: RequestKind.Write, Op: OpCode.Reconfig };
+
+    /// <summary>
+    /// Whether a linearizable read may be answered, because its confirmation round has completed. Writes behind it wait with it, as behind
+    /// a sync.
+    /// </summary>
+    private bool IsConfirmed(in Request request) => request.Kind != RequestKind.Read || touches.IsConfirmed(request.Number);
+
+    /// <summary>Processes every request that can proceed.</summary>
+    private void Advance(Connection connection, Effects effects)
+    {
+        while (true)
+        {
+            Propose(connection, effects);
+            while (connection.Ready < connection.Proposed && connection.Requests[connection.Ready].Kind == RequestKind.Read)
+            {
+                connection.Ready++;
+                _ready.Enqueue(connection);
+            }
+            Invariant.Holds(connection.Ready <= connection.Proposed && connection.Proposed <= connection.Requests.Count);
+            if (connection.Ready > 0 || connection.Requests.Count == 0)
+                return;
+            ref var first = ref connection.Requests[0];
+            if (first.Kind != RequestKind.Sync || !touches.IsConfirmed(first.Number))
+                return;
+            if (_readWindow.TryChargeSync(first.Length))
+                AnswerSync(connection, first, effects);
+            else
+                first.Kind = RequestKind.Read;   // a confirmed read, whose answer is its path
+        }
+    }
+
+    private void AnswerSync(Connection connection, in Request request, Effects effects)
+    {
+        Invariant.Holds(connection.Ready == 0 && touches.IsConfirmed(request.Number));
+        var reader = new JuteReader(connection.Records.Read(request.Position, request.Length));
+        var start = effects.Writer.BeginFrame();
+        ReplyHeader.Write(effects.Writer, request.Xid, context.Machine.Zxid, ErrorCode.Ok);
+        Reads.Sync(ref reader, effects.Writer);
+        effects.Writer.EndFrame(start);
+        connections.Reply(connection, start, effects);
+        Answered(connection, context.Machine.Zxid, effects);
+    }
+
+    private void Pong(in Waiter waiter, Effects effects)
+    {
+        var start = effects.Arena.Length;
+        ReplyHeader.WriteFrame(effects.Writer, PingXid, context.Machine.Zxid, ErrorCode.Ok);
+        connections.Reply(waiter.Connection, start, effects);
+        connections.CountServed(waiter.Connection, OpCode.Ping, PingXid, context.Machine.Zxid, waiter.Received);
+        throttle.Answered(waiter.Connection, waiter.Bytes, effects);
+    }
+
+    /// <summary>Sends the reply to a read, and sets its watch.</summary>
+    private (int Bytes, long Work) Answer(Connection connection, in Request request, Effects effects)
+    {
+        var record = RecordsOf(connection, request).Read(request.Position, request.Length);
+        if (WatchRequests.Covers(request.Op))
+        {
+            watchRequests.Execute(connection, request.Xid, request.Op, record, effects);
+            return (0, (long)record.Length * WatchReplay.EventBytesPerByte * ReadWindow.WorkPerByte);   // the most that it can send
+        }
+        var (start, work) = (effects.Arena.Length, reads.Work);
+        var (watch, body) = reads.Answer(connection, request.Xid, request.Op, record, effects.Writer);
+        var frame = new Slice(start, effects.Arena.Length - start);
+        var reader = new JuteReader(record);
+        var watched = watch == WatchKinds.None ? default : ReadRequest.Read(ref reader).Path;
+        if (watch != WatchKinds.None && !budget.AdmitWatch(connection, watched, effects))
+        {
+            RefuseWatch(connection, request.Xid, effects);
+            return (frame.Length + body.Length, reads.Work - work);
+        }
+        context.Statistics.ResponseSize.Add(frame.Length + body.Length - CachedBody.HeadBytes);
+        context.Audit.Read(connection, request.Op, record, effects.Arena[frame]);
+        connections.Reply(connection, frame, effects, body);
+        if (watch != WatchKinds.None)
+            watchRequests.Watches.Set(connection, watched, watch, effects);
+        return (frame.Length + body.Length, reads.Work - work);
+    }
+
+    /// <summary>Fails a read whose watch has no room. A client registers no watch after an error.</summary>
+    private void RefuseWatch(Connection connection, int xid, Effects effects)
+    {
+        var start = effects.Arena.Length;
+        ReplyHeader.WriteFrame(effects.Writer, xid, context.Machine.Zxid, ErrorCode.SystemError);
+        connections.Reply(connection, start, effects);
+    }
+
+    /// <summary>Continues with the connection of a read that has its reply.</summary>
+    private void Finish(Connection connection, in Request request, Effects effects)
+    {
+        var isUnknown = Operations.IsUnknown(request.Op);
+        Invariant.Holds(connection.Ready > 0);
+        connection.Ready--;
+        Answered(connection, context.Machine.Zxid, effects);
+        if (connection.IsReadOnly)
+            connections.Renew(connection);   // its next request may wait unread for this answer
+        if (isUnknown)
+            connections.Refuse(connection, $"a request of the unknown type {(int)request.Op}", effects);
+        else if (connection.IsReadOnly && request.Op == OpCode.CloseSession)
+            connections.Close(connection, effects);
+        else if (connection.Ready == 0)
+        {
+            _readWindow.Grow(connection);
+            Advance(connection, effects);
+        }
+    }
+
+    /// <summary>Removes the oldest request, which has its reply.</summary>
+    private void Answered(Connection connection, Zxid zxid, Effects effects)
+    {
+        var request = connection.Requests.Dequeue();
+        connection.Proposed = Math.Max(0, connection.Proposed - 1);
+        if (request.Kind == RequestKind.Read)
+            connection.AdmittedReads--;
+        Invariant.Holds(connection.AdmittedReads >= 0);
+        if (request.Position != Request.Nowhere)
+            RecordsOf(connection, request).DropTo(request.Position + request.Length);
+        connections.CountServed(connection, request.Op, request.Xid, zxid, request.Received);
+        (request.Kind == RequestKind.Write ? context.Statistics.Updates : context.Statistics.Reads)
+            .Add(connections.Now.Instant - request.Received);
+        throttle.Answered(connection, RequestHeader.Length + request.Length, effects);
+    }
+
+    /// <summary>Returns how a request is handled. One that cannot be decoded, or is disabled, is refused in order, like a read.</summary>
+    private RequestKind KindOf(Connection connection, OpCode op, ReadOnlySpan<byte> record) => Operations.Of(op).Kind switch
+    {
+        OperationKind.Write when WriteRecords.TakesZxid(op, record) => RequestKind.Write,
+        OperationKind.Membership when MayReconfigure(connection) && IsReconfig(record) => RequestKind.Write,
+        OperationKind.Sync when IsPath(record) => RequestKind.Sync,
+        _ => RequestKind.Read,
+    };
+
+    private bool MayReconfigure(Connection connection) =>
+        context.Settings.ReconfigEnabled || new Identities(connection.Identities).IsLocalOperator;
+
+    private static bool IsReconfig(ReadOnlySpan<byte> record)
+    {
+        var reader = new JuteReader(record);
+        ReconfigRequest.Read(ref reader);
+        return !reader.Failed;
+    }
+
+    private static bool IsPath(ReadOnlySpan<byte> record)
+    {
+        var reader = new JuteReader(record);
+        PathRequest.Read(ref reader);
+        return !reader.Failed;
+    }
+}

@@ -1,0 +1,61 @@
+using Quorate.Kernel.StateMachine;
+
+namespace Quorate.Kernel.Frontend;
+
+/// <summary>The handling of clients in read-only mode (readonlymode.enabled): a member without a leader answers their reads.</summary>
+/// <remarks>
+/// Such a client sees the state that this member has applied, and may set watches. Nothing that it does reaches the log or a leader: the
+/// <see cref="Pipeline"/> handles each of its requests as a read, with the same flow control. When there is a leader again, its connection
+/// is closed, and it connects again (docs/semantics.md#read-only-mode).
+/// </remarks>
+internal sealed class ReadOnlyClients(Incarnation incarnation, Connections connections, Machine machine)
+{
+    private const ulong LocalSession = 1UL << 63, Numbers = uint.MaxValue;
+
+    /// <summary>
+    /// The last session id assigned in read-only mode. Ids of replicated sessions are zxids, which are positive. These ids are negative,
+    /// and differ for each member and each start.
+    /// </summary>
+    private ulong _lastLocal = (Hash64.Bits(incarnation.DiskId + incarnation.Starts) | LocalSession) & ~Numbers;
+
+    /// <summary>Whether this member is in read-only mode.</summary>
+    public bool IsOffered { get; set; }
+
+    /// <summary>Serves a waiting connection whose client accepts a read-only server. Returns whether it was served or refused.</summary>
+    public bool TryServe(Connection connection, Effects effects)
+    {
+        if (!IsOffered || !connection.AcceptsReadOnly || connection.State != ConnectionState.Connecting)
+            return false;
+        if (!MayContinueSession(connection))
+        {
+            // No reply: only a majority can decide that a session has ended.
+            connections.Refuse(connection, $"this server has no leader and does not know its session {connection.Session}", effects);
+            return true;
+        }
+        Invariant.Holds(connection.Session != SessionId.None);
+        connection.State = ConnectionState.ReadOnly;
+        connections.Renew(connection);
+        Span<byte> password = stackalloc byte[ConnectResponse.PasswordLength];
+        BinaryPrimitives.WriteUInt128BigEndian(password, connection.Password);
+        var start = effects.Arena.Length;
+        ConnectResponse.WriteGranted(
+            effects.Writer, ProtocolVersion.ZooKeeper, connection.TimeoutMilliseconds, connection.Session, password,
+            withReadOnly: true, isReadOnly: true);
+        connections.Reply(connection, start, effects);
+        return true;
+    }
+
+    /// <summary>
+    /// Whether a session may continue in read-only mode: a new session, a session that a member in read-only mode created, or a session
+    /// that this member knows, with the right password.
+    /// </summary>
+    private bool MayContinueSession(Connection connection)
+    {
+        if (connection.Session == SessionId.None)
+            connection.Session = new((long)++_lastLocal);
+        if (connection.Session.Value < 0)
+            return true;
+        var row = machine.Sessions.Find(connection.Session);
+        return row != Sessions.None && machine.Sessions[row].Password == connection.Password;
+    }
+}

@@ -1,0 +1,198 @@
+using Quorate.Kernel.StateMachine;
+
+namespace Quorate.Kernel.Frontend;
+
+/// <summary>A touch of a session that a member reports to the leader.</summary>
+/// <param name="Session">The session.</param>
+/// <param name="Attachment">
+/// The session's attachment to that member. A report for an older attachment than the current one is refused.
+/// </param>
+/// <param name="IsFirst">Whether the first request of this attachment was received: then the client knows its timeout.</param>
+internal readonly record struct TouchReport(SessionId Session, uint Attachment, bool IsFirst);
+
+/// <summary>
+/// The touch reports of a member that does not lead: the sessions that it heard from, and a confirmation round for its pongs and syncs
+/// (docs/design.md#confirmed-pongs).
+/// </summary>
+/// <remarks>
+/// Several reports can be outstanding. Each has a number that no other start of this member uses. Only an answer to the oldest one counts,
+/// since the round of a report also covers the touches of all reports before it (docs/design.md#numbered-touch-reports). A report without
+/// an answer is repeated. This is safe, because a late touch only lengthens a session's life.
+/// <para>
+/// The format of a report, little-endian: number (8 bytes), count (4), then for each touch the session (8), the attachment (4), and 1 if it
+/// is the first (1). The format of an answer: number (8), the index that must be applied first (8), the count of refused sessions (4),
+/// their ids (8 each), and up to its end the ids of the sessions whose touches do not count yet (8 each).
+/// </para>
+/// </remarks>
+internal sealed class TouchReports(Incarnation incarnation)
+{
+    public const int HeaderLength = 12, ReportLength = 13, AnswerLength = 20;
+
+    private readonly List<Connection> _heard = [];
+    private readonly List<Connection> _underWay = [];   // of all outstanding reports, in order
+    private readonly Ring<(ulong Number, ulong Round, int Count, Instant SentAt)> _outstanding = new(int.MaxValue);
+    // The number differs from those of all other starts of this member, also with a disk that was wiped.
+    private ulong _lastNumber = ((ulong)incarnation.Starts << 40) + (uint)incarnation.DiskId;
+
+    public int Outstanding => _outstanding.Count;
+
+    /// <summary>The number of the oldest outstanding report; 0 if there is none.</summary>
+    public ulong Number => Outstanding == 0 ? 0 : _outstanding[0].Number;
+
+    /// <summary>The round that the oldest outstanding report confirms.</summary>
+    public ulong Round => _outstanding[0].Round;
+
+    /// <summary>The time at which the oldest outstanding report was last sent.</summary>
+    public Instant SentAt => _outstanding[0].SentAt;
+
+    public bool HasHeard => _heard.Count > 0;
+
+    /// <summary>Records a touch of an established session.</summary>
+    public void Heard(Connection connection)
+    {
+        connection.ReportsFirstRequest |= connection.AwaitsFirstRequest;
+        connection.AwaitsFirstRequest = false;
+        KeepAlive(connection);
+    }
+
+    /// <summary>Records a touch of a session whose connection is not being read.</summary>
+    public void KeepAlive(Connection connection)
+    {
+        if (connection.HasTouchToReport)
+            return;
+        connection.HasTouchToReport = true;
+        _heard.Add(connection);
+    }
+
+    /// <summary>
+    /// Writes the next report, for rounds up to <paramref name="round"/>. Sessions beyond <paramref name="atMost"/> go into the following
+    /// report. Returns whether this one confirms the rounds.
+    /// </summary>
+    public bool Write(Arena to, ulong round, int atMost, Instant now)
+    {
+        Invariant.Holds(Outstanding > 0 || _underWay.Count == 0);
+        RemoveClosed(_heard);
+        var count = Math.Min(_heard.Count, atMost);
+        // Rounds of sessions that wait for the next report cannot be separated from the others. So this report confirms no round.
+        _outstanding.Enqueue((++_lastNumber, count == _heard.Count ? round : 0, count, now));
+        for (var i = 0; i < count; i++)
+        {
+            Invariant.Holds(_heard[i].HasTouchToReport);
+            (_heard[i].HasTouchToReport, _heard[i].FirstReport) = (false, Math.Min(_heard[i].FirstReport, _lastNumber));
+            _underWay.Add(_heard[i]);
+        }
+        _heard.RemoveRange(0, count);
+        Encode(to, _underWay.Count - count, count);
+        return !HasHeard;
+    }
+
+    /// <summary>
+    /// Writes the only outstanding report again, with the same number, so that an answer to any copy counts. Sessions that were heard since
+    /// follow its own, to keep them alive. Their pongs still wait for the next report.
+    /// </summary>
+    public void Repeat(Arena to, int atMost, Instant now)
+    {
+        Invariant.Holds(Outstanding == 1);
+        RemoveClosed(_underWay);
+        RemoveClosed(_heard);
+        _outstanding[0] = (Number, Round, _underWay.Count, now);
+        Encode(to, 0, Math.Min(_underWay.Count + _heard.Count, atMost));
+    }
+
+    // The session may be attached to another connection now. Then the leader would refuse the former attachment, and with it the session.
+    private static void RemoveClosed(List<Connection> connections) => connections.RemoveAll(static connection => connection.IsGone);
+
+    private void Encode(Arena to, int from, int count)
+    {
+        Invariant.Holds(from + count >= _underWay.Count);
+        var header = to[to.Reserve(HeaderLength)];
+        BinaryPrimitives.WriteUInt64LittleEndian(header, _lastNumber);
+        BinaryPrimitives.WriteInt32LittleEndian(header[8..], count);
+        for (var i = from; i < from + count; i++)
+        {
+            var connection = i < _underWay.Count ? _underWay[i] : _heard[i - _underWay.Count];
+            var report = to[to.Reserve(ReportLength)];
+            BinaryPrimitives.WriteInt64LittleEndian(report, connection.Session.Value);
+            BinaryPrimitives.WriteUInt32LittleEndian(report[8..], connection.Attachment);
+            report[12] = connection.ReportsFirstRequest ? (byte)1 : (byte)0;
+        }
+    }
+
+    /// <summary>Returns whether the oldest outstanding report means this connection if it names its session.</summary>
+    public bool IsReported(Connection connection) => connection.FirstReport <= Number;
+
+    /// <summary>Ends the oldest outstanding report, which was answered.</summary>
+    /// <param name="isComplete">Whether the leader has recorded all its touches. Otherwise first requests are reported again.</param>
+    public void Answered(bool isComplete)
+    {
+        var count = _outstanding.Dequeue().Count;
+        for (var i = 0; i < count; i++)
+            _underWay[i].ReportsFirstRequest &= !isComplete;
+        _underWay.RemoveRange(0, count);
+    }
+
+    /// <summary>Ends all outstanding reports, whose answers will not count. Their sessions go into the next report.</summary>
+    public void GiveUp()
+    {
+        _outstanding.Clear();
+        foreach (var connection in _underWay)
+            if (!connection.IsGone)
+                KeepAlive(connection);
+        _underWay.Clear();
+    }
+
+    /// <summary>Decodes a report; returns false if it is malformed. Clears <paramref name="into"/> first.</summary>
+    public static bool TryRead(ReadOnlySpan<byte> bytes, out ulong number, List<TouchReport> into)
+    {
+        number = 0;
+        into.Clear();
+        if (bytes.Length < HeaderLength)
+            return false;
+        number = BinaryPrimitives.ReadUInt64LittleEndian(bytes);
+        var count = BinaryPrimitives.ReadInt32LittleEndian(bytes[8..]);
+        bytes = bytes[HeaderLength..];
+        if (count < 0 || bytes.Length != (long)count * ReportLength)
+            return false;
+        for (; !bytes.IsEmpty; bytes = bytes[ReportLength..])
+            into.Add(new(
+                new(BinaryPrimitives.ReadInt64LittleEndian(bytes)), BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]), bytes[12] == 1));
+        return true;
+    }
+
+    /// <summary>Writes a leader's answer.</summary>
+    public static void WriteAnswer(
+        Arena to, ulong number, LogIndex applied, ReadOnlySpan<SessionId> refused, ReadOnlySpan<SessionId> deferred)
+    {
+        var bytes = to[to.Reserve(AnswerLength)];
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes, number);
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes[8..], applied.Value);
+        BinaryPrimitives.WriteInt32LittleEndian(bytes[16..], refused.Length);
+        foreach (var session in refused)
+            BinaryPrimitives.WriteInt64LittleEndian(to[to.Reserve(sizeof(long))], session.Value);
+        foreach (var session in deferred)
+            BinaryPrimitives.WriteInt64LittleEndian(to[to.Reserve(sizeof(long))], session.Value);
+    }
+
+    /// <summary>Decodes a leader's answer; returns false if it is malformed.</summary>
+    public static bool TryReadAnswer(
+        ReadOnlySpan<byte> bytes, out ulong number, out LogIndex applied, List<SessionId> refused, List<SessionId> deferred)
+    {
+        (number, applied) = (0, LogIndex.Zero);
+        refused.Clear();
+        deferred.Clear();
+        if (bytes.Length < AnswerLength)
+            return false;
+        number = BinaryPrimitives.ReadUInt64LittleEndian(bytes);
+        applied = new(BinaryPrimitives.ReadUInt64LittleEndian(bytes[8..]));
+        var count = BinaryPrimitives.ReadInt32LittleEndian(bytes[16..]);
+        bytes = bytes[AnswerLength..];
+        if (count < 0 || count > bytes.Length / sizeof(long) || bytes.Length % sizeof(long) != 0)
+            return false;
+        for (; !bytes.IsEmpty; bytes = bytes[sizeof(long)..])
+        {
+            var sessions = refused.Count < count ? refused : deferred;
+            sessions.Add(new(BinaryPrimitives.ReadInt64LittleEndian(bytes)));
+        }
+        return true;
+    }
+}

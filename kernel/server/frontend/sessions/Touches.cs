@@ -1,0 +1,327 @@
+using Quorate.Kernel.StateMachine;
+
+namespace Quorate.Kernel.Frontend;
+
+/// <summary>The touches of sessions, and the pongs and syncs that wait until the leader has confirmed them.</summary>
+/// <remarks>
+/// A pong promises the client that its session lives for a timeout from when the ping was sent. So the touch is recorded first. The pong is
+/// sent when a confirmation round that began later has shown that the leader was still the leader (docs/design.md#confirmed-pongs). After a
+/// leader has proposed to close a session, it confirms nothing to it any more (docs/design.md#touches-at-append).
+/// <para>
+/// A touch does not count until the entry that ends its session's silence is applied, or while the session is being closed. Then its pong
+/// or sync is kept and tried again. Other sessions do not wait for it.
+/// </para>
+/// </remarks>
+internal sealed class Touches(IProposer proposer, Machine machine, Expiry expiry, TouchReports reports)
+{
+    /// <summary>The round of a pong or sync whose touch is not recorded yet.</summary>
+    private const ulong Unrecorded = ulong.MaxValue;
+
+    private readonly Ring<Waiter> _pongs = new(int.MaxValue), _syncs = new(int.MaxValue);   // each in the order of rounds
+    private readonly Ring<Waiter> _unrecorded = new(int.MaxValue);
+    private ulong _confirmed, _confirmedForPongs;
+    private int _notedRow = Sessions.None, _notedTimeout;
+
+    /// <summary>Whether pongs or syncs wait for <see cref="RecordRest"/>.</summary>
+    public bool HasUnrecorded => _unrecorded.Count > 0;
+
+    /// <summary>Records a touch of an established session: on the leader at once, on other members for the next report.</summary>
+    public void Heard(Connection connection, ClockReading now)
+    {
+        if (!proposer.Leads)
+            reports.Heard(connection);
+        else if (Touch(connection.Row, connection.Session, connection.AwaitsFirstRequest, now))
+            connection.AwaitsFirstRequest = false;
+    }
+
+    /// <summary>Touches the session of a connection that is not being read.</summary>
+    public void KeepAlive(Connection connection, ClockReading now)
+    {
+        if (connection.Row == Sessions.None)
+            return;
+        if (proposer.Leads)
+            Touch(connection.Row, connection.Session, first: false, now);
+        else
+            reports.KeepAlive(connection);
+    }
+
+    /// <summary>
+    /// Touches a session whose client's request was appended to the log, in the same step, before expiry is checked again
+    /// (docs/design.md#touches-at-append). When the entry is applied, it also ends the session's silence in the log, so this touch never
+    /// needs a second entry.
+    /// </summary>
+    /// <returns>Whether the entry ends such a silence. Then no other touch of the session counts before it is applied.</returns>
+    public bool Appended(SessionId session, ClockReading now)
+    {
+        var row = machine.Sessions.Find(session);
+        var endsSilence = expiry.IsLogged(row) && !expiry.IsClosing(row);
+        if (endsSilence)
+            expiry.SilenceEnded(row);
+        expiry.Touch(row, session, now);
+        return endsSilence;
+    }
+
+    /// <summary>
+    /// Touches the session of an attach that was appended, if the password is right. A client that only knows the session id must not keep
+    /// the session alive.
+    /// </summary>
+    public bool Appended(SessionId session, UInt128 password, ClockReading now) => IsOwner(session, password) && Appended(session, now);
+
+    /// <summary>Keeps the session of an appended attach alive until its entry is applied, if the password is right.</summary>
+    public void AwaitAttach(SessionId session, UInt128 password, LogIndex entry)
+    {
+        if (IsOwner(session, password))
+            expiry.AwaitAttach(machine.Sessions.Find(session), entry);
+    }
+
+    /// <summary>Handles a touch that another member reports for a session attached to it.</summary>
+    public TouchReportResult TouchReported(in TouchReport report, ClockReading now)
+    {
+        var row = machine.Sessions.Find(report.Session);
+        if (row == Sessions.None)   // a session id is the zxid of its creation, which may not be applied here yet
+            return report.Session.Value <= machine.Zxid.Value ? TouchReportResult.Refused : TouchReportResult.NotYet;
+        if (report.Attachment != machine.Sessions[row].Attachment)
+            return report.Attachment < machine.Sessions[row].Attachment ? TouchReportResult.Refused : TouchReportResult.NotYet;
+        if (expiry.IsClosing(row))
+            return TouchReportResult.Refused;
+        var counts = Touch(row, report.Session, report.IsFirst, now) && !expiry.MaySeemSilent(row, machine.AppliedIndex);
+        return counts ? TouchReportResult.Touched : TouchReportResult.NotYet;
+    }
+
+    /// <summary>Handles a change of leader: touches or reports the sessions of all waiting pongs and syncs again.</summary>
+    public void LeaderChanged(ClockReading now)
+    {
+        PostponeUnless(connection =>
+        {
+            Heard(connection, now);
+            return IsRecorded(connection);
+        });
+        RecordRest(now);
+    }
+
+    /// <summary>Takes the pongs and syncs of sessions out of their rounds, because the leader has deferred their touches.</summary>
+    public void Deferred(List<SessionId> sessions)
+    {
+        var deferred = new HashSet<SessionId>(sessions);
+        PostponeUnless(connection => !deferred.Contains(connection.Session));
+    }
+
+    /// <summary>Tries again to record the touches that did not count.</summary>
+    public void RecordRest(ClockReading now)
+    {
+        for (var left = _unrecorded.Count; left > 0; left--)
+        {
+            var waiter = _unrecorded.Dequeue();
+            if (waiter.Connection.IsGone)
+                continue;
+            Heard(waiter.Connection, now);
+            if (Register(waiter) is var round && !waiter.IsPong)
+                Renumber(waiter.Connection, Unrecorded, round);
+        }
+    }
+
+    /// <summary>Touches the session of an attach that waits for space in the log.</summary>
+    public void TouchReported(SessionId session, UInt128 password, ClockReading now)
+    {
+        if (proposer.Leads && IsOwner(session, password))
+            Touch(machine.Sessions.Find(session), session, first: false, now);
+    }
+
+    /// <summary>Starts the timer of a session whose creation was applied.</summary>
+    public void Opened(SessionId session, ClockReading now)
+    {
+        if (proposer.Leads)
+            expiry.Opened(machine.Sessions.Find(session), session, now);
+    }
+
+    /// <summary>Keeps the data that the timer needs, before an entry that attaches or ends a session is applied.</summary>
+    public void BeforeSessionChange(SessionId session)
+    {
+        _notedRow = machine.Sessions.Find(session);
+        _notedTimeout = _notedRow == Sessions.None ? 0 : machine.Sessions[_notedRow].TimeoutMilliseconds;
+    }
+
+    /// <summary>Updates the timer of the session given to <see cref="BeforeSessionChange"/>, which was attached again.</summary>
+    public void Attached(ClockReading now)
+    {
+        ref readonly var session = ref machine.Sessions[_notedRow];
+        if (proposer.Leads)
+            expiry.Attached(_notedRow, session.Id, _notedTimeout, session.TimeoutMilliseconds, now);
+    }
+
+    /// <summary>Removes the timer of the session given to <see cref="BeforeSessionChange"/>, which has ended.</summary>
+    public void Ended()
+    {
+        if (_notedRow != Sessions.None)
+            expiry.Closed(_notedRow);
+    }
+
+    /// <summary>Registers the pong of a ping.</summary>
+    public void Pinged(Connection connection, int bytes, Instant received)
+    {
+        Register(new(connection, Unrecorded, bytes, received));
+    }
+
+    /// <summary>
+    /// Registers a sync and returns its round. The round may change while the sync waits; then <see cref="Request.Number"/> is updated.
+    /// </summary>
+    public ulong Synced(Connection connection) => Register(new(connection, Unrecorded, Waiter.Sync, default));
+
+    /// <summary>Whether a round is confirmed.</summary>
+    public bool IsConfirmed(ulong round) => round <= _confirmed;
+
+    /// <summary>Marks all rounds up to this one as confirmed, and what was committed before them as applied.</summary>
+    public void Confirm(ulong round)
+    {
+        _confirmed = Math.Max(_confirmed, round);
+        ConfirmPongs(round);
+    }
+
+    /// <summary>Marks all rounds up to this one as confirmed. That suffices for pongs, which promise nothing about the tree.</summary>
+    public void ConfirmPongs(ulong round) => _confirmedForPongs = Math.Max(_confirmedForPongs, round);
+
+    /// <summary>Takes the oldest pong or sync whose round is confirmed.</summary>
+    public bool TryTake(out Waiter waiter)
+    {
+        var hasPong = _pongs.Count > 0 && _pongs[0].Round <= _confirmedForPongs;
+        var hasSync = _syncs.Count > 0 && IsConfirmed(_syncs[0].Round);
+        waiter = default;
+        if (!hasPong && !hasSync)
+            return false;
+        var isPongFirst = !hasSync || (hasPong && _pongs[0].Round < _syncs[0].Round);
+        waiter = isPongFirst ? _pongs.Dequeue() : _syncs.Dequeue();
+        return true;
+    }
+
+    /// <summary>
+    /// Returns the deadline of a connection's handshake, or the expiry time of its session; <see cref="Instant.Never"/> if this member has
+    /// no session timers.
+    /// </summary>
+    public Instant DeadlineOf(Connection connection)
+    {
+        if (connection.Row == Sessions.None)
+            return connection.HandshakeDeadline;
+        return proposer.Leads ? expiry.DeadlineOf(connection.Row) : Instant.Never;
+    }
+
+    /// <summary>Lists the sessions whose timers this member has, until the list is full.</summary>
+    public void List(IAdminListing to)
+    {
+        if (!proposer.Leads)
+            return;
+        var left = machine.Sessions.Count;
+        for (var row = 0; left > 0 && !to.IsFull; row++)
+            if (machine.Sessions[row].Id is var id && id != SessionId.None)
+            {
+                to.Session(id, expiry.DeadlineOf(row));
+                left--;
+            }
+        to.LeaveOut(left);
+    }
+
+    /// <summary>Clears the waiting pongs and syncs, because all connections were closed.</summary>
+    public void Clear()
+    {
+        _pongs.Clear();
+        _syncs.Clear();
+        _unrecorded.Clear();
+    }
+
+    private bool IsOwner(SessionId session, UInt128 password) =>
+        machine.Sessions.Find(session) is var row && row != Sessions.None && machine.Sessions[row].Password == password;
+
+    /// <summary>
+    /// Touches a session. If the log says that it is silent, the touch needs an entry that ends the silence
+    /// (docs/design.md#silence-in-the-log).
+    /// </summary>
+    private bool Touch(int row, SessionId session, bool first, ClockReading now)
+    {
+        Invariant.Holds(proposer.Leads);
+        if (expiry.IsLogged(row) && !expiry.IsClosing(row))
+        {
+            if (!proposer.TryEndSilence(session))
+            {
+                expiry.Touch(row, session, now);   // nothing is confirmed, but this leader knows that the client is alive
+                return false;
+            }
+            expiry.SilenceEnded(row);
+        }
+        return first ? expiry.FirstRequest(row, session, now) : expiry.Touch(row, session, now);
+    }
+
+    /// <summary>Whether the last touch of a connection counts: it is recorded, or will be in the next report.</summary>
+    private bool IsRecorded(Connection connection) =>
+        !proposer.Leads || !(expiry.IsClosing(connection.Row) || expiry.MaySeemSilent(connection.Row, machine.AppliedIndex));
+
+    /// <summary>Registers a pong or sync for a confirmation round, or keeps it until its touch is recorded.</summary>
+    private ulong Register(in Waiter waiter)
+    {
+        if (!IsRecorded(waiter.Connection))
+        {
+            _unrecorded.Enqueue(waiter);
+            return Unrecorded;
+        }
+        var round = proposer.RequestReadIndex();
+        Invariant.Holds(round > _confirmedForPongs);
+        var waiters = waiter.IsPong ? _pongs : _syncs;
+        waiters.Enqueue(waiter with { Round = round });
+        return round;
+    }
+
+    private void PostponeUnless(Predicate<Connection> keepsRound)
+    {
+        PostponeUnless(keepsRound, _pongs);
+        PostponeUnless(keepsRound, _syncs);
+    }
+
+    private void PostponeUnless(Predicate<Connection> keepsRound, Ring<Waiter> waiters)
+    {
+        for (var left = waiters.Count; left > 0; left--)
+        {
+            var waiter = waiters.Dequeue();
+            if (waiter.Connection.IsGone)
+                continue;
+            if (keepsRound(waiter.Connection))
+                waiters.Enqueue(waiter);
+            else
+                Postpone(waiter);
+        }
+    }
+
+    /// <summary>Keeps a pong or sync whose touch must be recorded again, until that is possible.</summary>
+    private void Postpone(in Waiter waiter)
+    {
+        if (!waiter.IsPong)
+            Renumber(waiter.Connection, waiter.Round, Unrecorded);
+        _unrecorded.Enqueue(waiter with { Round = Unrecorded });
+    }
+
+    private static void Renumber(Connection connection, ulong from, ulong to)
+    {
+        for (var i = 0; i < connection.Requests.Count; i++)
+        {
+            ref var request = ref connection.Requests[i];
+            if (request.Kind != RequestKind.Write && request.Number == from)
+                request.Number = to;
+        }
+    }
+}
+
+/// <summary>The leader's answer to a reported touch.</summary>
+internal enum TouchReportResult : byte
+{
+    /// <summary>The touch is recorded. It counts when a round that begins now is confirmed.</summary>
+    Touched,
+    /// <summary>The session has ended, is being closed, or has moved to another member.</summary>
+    Refused,
+    /// <summary>The touch does not count yet, and must be reported again.</summary>
+    NotYet,
+}
+
+/// <summary>A pong or a sync that waits for a confirmation round.</summary>
+internal readonly record struct Waiter(Connection Connection, ulong Round, int Bytes, Instant Received)
+{
+    public const int Sync = -1;
+
+    public bool IsPong => Bytes != Sync;
+}

@@ -1,0 +1,270 @@
+using Quorate.Kernel.StateMachine;
+using Quorate.Kernel.Trees;
+
+namespace Quorate.Kernel.Frontend;
+
+/// <summary>
+/// The notifications for the changes of an applied entry. They are appended to the output when the entry is applied, so before any reply
+/// that could reveal the change. Clients rely on this order. It also holds for the events that <see cref="EventPacer"/> delays.
+/// </summary>
+/// <remarks>
+/// As in ZooKeeper 3.9 (docs/protocol.md#watch-events), kinds of watches on one path coexist, and the header has the zxid of the change. A
+/// client that may not read the znode gets no event, but its one-shot watch is removed. A connection gets each event at most once, however
+/// many of its watches match, and a single NodeDeleted for data and child watches together. A frame is written once and shared by all
+/// connections that get it.
+/// </remarks>
+internal sealed class WatchManager(WatchTable table, Connections connections, Machine machine, Settings settings, Limits limits)
+{
+    private const WatchKinds ForData = WatchKinds.Data | WatchKinds.Persistent | WatchKinds.Recursive;
+    private const WatchKinds ForChildren = WatchKinds.Child | WatchKinds.Persistent;
+
+    private const WatchKinds ForDataEvents = WatchKinds.All & ~WatchKinds.Child;
+
+    /// <summary>
+    /// The work for the watches of one transaction. It limits what sends no notification: watches of other kinds, several watches of a
+    /// connection for one event, and clients that may not read the znode. Beyond it, the connections of further watches are closed.
+    /// </summary>
+    internal const long WorkMax = 128 << 20;
+
+    private readonly record struct TriggeredEvent(WatchEvent What, Blob Path, int Acl, Instant? HeldUntil = null);
+
+    private readonly EventPacer _pacer = new(limits);
+    private readonly List<int> _heldDirectories = [];   // whose first contender may have a held event after the present transaction
+    private ulong _event;
+    private long _aclEntriesUntil, _workUntil;
+    private int _notifications;   // of the present transaction
+    private long _notificationBytes;
+    private Slice _frame;
+    private byte[]? _heldFrame;
+
+    private long Work => table.Work.Bytes + machine.Access.Work.Bytes;
+
+    /// <summary>
+    /// Sets a watch that the <see cref="ClientBudget"/> has admitted. The connection is closed if it has too many.
+    /// </summary>
+    public void Set(Connection connection, ReadOnlySpan<byte> path, WatchKinds kinds, Effects effects)
+    {
+        if (connection.IsGone)
+            return;
+        if (table.CountOf(connection.Slot) >= limits.WatchesPerConnection && table.KindsOf(connection.Slot, path) == WatchKinds.None)
+        {
+            connections.Refuse(
+                connection, $"it has {limits.WatchesPerConnection} watches, the limit (quorate.maxWatchesPerConnection)", effects);
+            return;
+        }
+        var bytesBefore = table.Bytes;
+        table.Set(connection.Slot, path, kinds);
+        connection.AddedWatchBytes += table.Bytes - bytesBefore;
+        connection.MostWatchBytes = Math.Max(connection.MostWatchBytes, table.BytesOf(connection.Slot));
+    }
+
+    /// <summary>Returns whether a znode exists that a client may not read. That a znode is missing is no secret: exists tells it.</summary>
+    public bool IsHidden(Connection connection, ReadOnlySpan<byte> path) =>
+        machine.Tree.Find(path) is var slot and not Tree.None
+        && !machine.Access.Allows(machine.Tree.Acls, machine.Tree.AclOf(slot), Permissions.Read, connection.Identities, settings.SkipAcl);
+
+    /// <summary>Lists every watch on data with its session, until the list is full.</summary>
+    /// <remarks>
+    /// The connections with the most watches come first, so that a list that is cut still shows a leak. After half a list, a connection
+    /// yields to all others.
+    /// </remarks>
+    public void ListData(IAdminListing to)
+    {
+        var left = table.DataCount;
+        var watchers = new PriorityQueue<int, int>();
+        for (var slot = 0; slot < connections.Slots; slot++)
+            if (connections[slot] is not null && table.CountOf(slot) > 0)
+                watchers.Enqueue(table.FirstOf(slot), -table.CountOf(slot));
+        while (!to.IsFull && watchers.TryDequeue(out var watch, out _))
+        {
+            for (var share = Math.Max(1, limits.ListingLines / 2); share > 0 && watch != WatchTable.None && !to.IsFull; share--)
+            {
+                if ((table[watch].Kinds & ForDataEvents) != 0)
+                {
+                    to.Path(connections[table[watch].Connection]!.Session, table.PathOf(watch));
+                    left--;
+                }
+                watch = table[watch].NextOfConnection;
+            }
+            if (watch != WatchTable.None)
+                watchers.Enqueue(watch, 0);
+        }
+        to.LeaveOut(to.IsFull ? left : 0);   // some may belong to closed connections
+    }
+
+    /// <summary>Sends the notifications for all changes of an entry.</summary>
+    public void Trigger(Changes changes, Effects effects)
+    {
+        _aclEntriesUntil = machine.Access.EntriesRead + limits.AclEntriesPerTransaction;
+        (_notifications, _notificationBytes, _workUntil) = (0, 0, Work + WorkMax);
+        for (var i = 0; i < changes.Count && (table.Count > 0 || connections.Now.Instant < _pacer.BusyUntil); i++)
+        {
+            ref readonly var change = ref changes[i];
+            switch (change.Kind)
+            {
+                case ChangeKind.Created:
+                    Notify(new(WatchEvent.NodeCreated, change.Path, change.Acl), ForData, changes, effects);
+                    Notify(ChildEventOf(change), ForChildren, changes, effects);
+                    break;
+                case ChangeKind.DataSet:
+                    Notify(new(WatchEvent.NodeDataChanged, change.Path, change.Acl), ForData, changes, effects);
+                    break;
+                case ChangeKind.Deleted:
+                    Notify(new(WatchEvent.NodeDeleted, change.Path, change.Acl), ForData | ForChildren, changes, effects);
+                    Notify(ChildEventOf(change), ForChildren, changes, effects);
+                    break;
+                default:
+                    Invariant.Broken("unknown kind of change");
+                    break;
+            }
+        }
+        if (_heldDirectories.Count > 0)
+            WakeFirstContenders(effects);
+    }
+
+    /// <summary>Sends the held events of the sessions whose turn it is in a lock. An earlier change may have caused these events.</summary>
+    private void WakeFirstContenders(Effects effects)
+    {
+        _heldDirectories.Sort();
+        var previous = Tree.None;
+        foreach (var directory in _heldDirectories)
+        {
+            if (directory != previous && FirstContenderIn(directory) is { } connection)
+                connections.SendHeldEvents(connection, effects);
+            previous = directory;
+        }
+        _heldDirectories.Clear();
+    }
+
+    /// <summary>Returns the connection that owns the oldest ephemeral sequential child, if this member has it.</summary>
+    private Connection? FirstContenderIn(int directory)
+    {
+        var tree = machine.Tree;
+        for (var child = tree.FirstChild(directory); child != Tree.None; child = tree.NextSibling(child))
+        {
+            table.Work.Visit();
+            if (tree.IsContender(child))
+                return connections.FindBySession(EphemeralType.Session(tree.OwnerOf(child)));
+        }
+        return null;
+    }
+
+    /// <summary>Returns the event of the parent of a created or deleted znode, with the time until which it may be held.</summary>
+    private TriggeredEvent ChildEventOf(in Change change)
+    {
+        var (tree, now, parent) = (machine.Tree, connections.Now.Instant, ParentOf(change.Path));
+        var path = tree.PathAt(parent);
+        table.Work.Touch(path.Length);
+        var slot = tree.Find(path);
+        var due = slot != Tree.None && tree.ListBytesOf(slot) >= limits.PacedListBytes
+            ? _pacer.Changed(slot, tree.ListBytesOf(slot), table.OneShotChildWatchesOn(path), now)
+            : now;
+        var holdsNewEvents = due > now && table.OneShotChildWatchesOn(path) > 0;
+        if (holdsNewEvents || (change.WasContender && _pacer.IsHolding(slot, now)))
+            _heldDirectories.Add(slot);
+        return new(WatchEvent.NodeChildrenChanged, parent, change.ParentAcl, due > now ? due : null);
+    }
+
+    private void Notify(in TriggeredEvent triggered, WatchKinds kinds, Changes changes, Effects effects)
+    {
+        _event++;
+        (_frame, _heldFrame) = (default, null);
+        var path = machine.Tree.PathAt(triggered.Path);
+        var first = table.FirstFor(path, kinds, out var onlyLasting);
+        Notify(triggered, first, onlyLasting, kinds, changes, effects);
+        if ((kinds & WatchKinds.Recursive) == 0)
+            return;
+        // From the root down, so that each level hashes only its own name.
+        var hash = table.PathHash;
+        for (var end = 1; end < path.Length && table.RecursiveCount > 0; end = NextLevel(path, end))
+            Notify(triggered, table.FirstAbove(path[..end], ref hash), onlyLasting: true, WatchKinds.Recursive, changes, effects);
+    }
+
+    private static int NextLevel(ReadOnlySpan<byte> path, int end) =>
+        path[(end + 1)..].IndexOf((byte)'/') is var slash and >= 0 ? end + 1 + slash : path.Length;
+
+    private void Notify(in TriggeredEvent triggered, int first, bool onlyLasting, WatchKinds kinds, Changes changes, Effects effects)
+    {
+        for (int watch = first, next; watch != WatchTable.None; watch = next)
+        {
+            next = table[watch].NextOfPath;
+            if (onlyLasting && (table[watch].Kinds & WatchKinds.Lasting) == 0)
+                return;
+            var connection = connections[table[watch].Connection];   // null if it is closed and its watches are not removed yet
+            if (connection is null || Work > _workUntil)
+            {
+                table.RemoveKinds(watch, WatchKinds.All);
+                if (connection is not null)
+                    connections.Refuse(
+                        connection, "one transaction met too many watches; use smaller multis or fewer persistent watches", effects);
+                continue;
+            }
+            var matching = table[watch].Kinds & kinds;
+            if (matching == WatchKinds.None)
+            {
+                table.Work.Visit();
+                continue;
+            }
+            table.RemoveKinds(watch, matching & WatchKinds.OneShot);
+            if (connection.LastEvent == _event)
+                continue;
+            connection.LastEvent = _event;
+            if (!MayRead(connection, triggered.Acl, effects))
+                continue;
+            if (_notifications >= limits.NotificationsPerTransaction)
+                connections.Refuse(
+                    connection,
+                    $"one transaction caused more than {limits.NotificationsPerTransaction} notifications "
+                        + "(quorate.maxNotificationsPerTransaction)",
+                    effects);
+            else if (_notificationBytes > limits.NotificationBytesPerTransaction)
+                connections.Refuse(
+                    connection,
+                    $"one transaction caused more than {limits.NotificationBytesPerTransaction} bytes of notifications "
+                        + "(quorate.maxNotificationBytesPerTransaction)",
+                    effects);
+            else
+            {
+                var frame = Frame(triggered, changes, effects);
+                (_notifications, _notificationBytes) = (_notifications + 1, _notificationBytes + frame.Length);
+                if (triggered.HeldUntil is { } until && matching == WatchKinds.Child && connections.MayHoldEvent)
+                    connections.HoldEvent(connection, _heldFrame ??= effects.Arena[frame].ToArray(), until);
+                else
+                    connections.Reply(connection, frame, effects);
+            }
+        }
+    }
+
+    private Slice Frame(in TriggeredEvent triggered, Changes changes, Effects effects)
+    {
+        if (_frame.Length > 0)
+            return _frame;
+        var start = effects.Arena.Length;
+        Notification.Write(effects.Writer, triggered.What, machine.Tree.PathAt(triggered.Path), changes.Zxid);
+        return _frame = new(start, effects.Arena.Length - start);
+    }
+
+    private bool MayRead(Connection connection, int acl, Effects effects)
+    {
+        var (access, lists) = (machine.Access, machine.Tree.Acls);
+        if (acl == AclTable.OpenToAll)
+            return true;
+        var serial = lists.SerialOf(acl);
+        if (connection.LastAcl.Serial != serial)
+        {
+            if (lists.IsLong(acl) && access.EntriesRead >= _aclEntriesUntil)
+            {
+                connections.Refuse(
+                    connection,
+                    "its watches match a transaction on too many long access control lists (quorate.maxAclEntriesPerTransaction)",
+                    effects);
+                return false;
+            }
+            connection.LastAcl = (serial, access.Allows(lists, acl, Permissions.Read, connection.Identities, settings.SkipAcl));
+        }
+        return connection.LastAcl.MayRead;
+    }
+
+    /// <summary>Returns the parent's path as a part of the path. The parent of a top-level znode is the root, "/".</summary>
+    private Blob ParentOf(Blob path) => path with { Length = Math.Max(1, machine.Tree.PathAt(path).LastIndexOf((byte)'/')) };
+}

@@ -1,0 +1,145 @@
+using Quorate.Kernel.Consensus;
+using Quorate.Kernel.Frontend;
+using Quorate.Kernel.StateMachine;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>The state of the server as four-letter words and metrics show it.</summary>
+internal sealed class AdminView(
+    ServerContext context, OperatorWarnings notes, ReadIndex readIndex, DivergenceCheck divergence, MemberSurvey survey) : IAdminView
+{
+    private readonly Raft _raft = context.Raft;
+
+    /// <summary>When the server was started.</summary>
+    public Instant StartedAt { get; set; }
+
+    /// <inheritdoc/>
+    public ClockReading Now => context.Now;
+
+    /// <inheritdoc/>
+    public TimeSpan Uptime => context.Now.Instant - StartedAt;
+
+    /// <inheritdoc/>
+    public bool IsServing => context.State is ServerState.Serving;
+
+    /// <inheritdoc/>
+    public bool IsReadOnly => context.IsReadOnly;
+
+    /// <inheritdoc/>
+    public string? Missing => notes.Missing;
+
+    /// <inheritdoc/>
+    public string Mode =>
+        context.IsReadOnly ? "read-only"
+        : _raft.IsAlone ? "standalone"
+        : _raft.Role == Role.Leader ? "leader"
+        : _raft.IsVoter ? "follower" : "observer";
+
+    /// <inheritdoc/>
+    public EnsembleStatus? Ensemble => !_raft.IsAlone && _raft.CountFollowers(context.Now.Instant) is var followers
+        ? new(
+            _raft.Term, Math.Max(_raft.Committed.Value - _raft.Applied.Value, _raft.FurthestBehind), readIndex.Confirmed,
+            followers.Linked, followers.Voters, _raft.ElectionTimeout)
+        {
+            SyncedObservers = followers.Observers,
+            SyncedNonMembers = followers.NonMembers,
+            Syncs = _raft.Syncs,
+            Voters = _raft.Membership.Voters.Count,
+            Leader = _raft.Leader,
+            PendingSyncs = readIndex.Pending,
+            LeaderUptime = _raft.IsEstablishedLeader ? context.Now.Instant - context.FollowedSince : TimeSpan.Zero,
+        }
+        : null;
+
+    /// <inheritdoc/>
+    public long? ReplacedDisks
+    {
+        get
+        {
+            if (!context.Settings.Autopilot)
+                return null;
+            var count = 0L;
+            foreach (var member in _raft.AppliedMembership.Members)
+                count += member.Replacements.Count;
+            return count;
+        }
+    }
+
+    /// <inheritdoc/>
+    public long? PendingMembers =>
+        survey.Wanted.Members.Count == 0 ? null : new MembershipDifference(_raft.AppliedMembership, survey.Wanted).Count;
+
+    /// <inheritdoc/>
+    public Zxid Zxid => context.Machine.Zxid;
+
+    /// <inheritdoc/>
+    public int ZnodeCount => context.Machine.Tree.Count;
+
+    /// <inheritdoc/>
+    public int EphemeralCount => context.Machine.Tree.EphemeralCount;
+
+    /// <inheritdoc/>
+    public long ApproximateDataSize => context.Machine.Tree.Bytes;
+
+    /// <inheritdoc/>
+    public int SessionCount => context.Machine.Sessions.Count;
+
+    /// <inheritdoc/>
+    public StateSize StateSize => StateSize.Of(context.Machine);
+
+    /// <inheritdoc/>
+    public StateSize StateLimits => StateSize.Of(context.Machine.Limits);
+
+    /// <inheritdoc/>
+    public int ConnectionCount => context.Front.ConnectionCount;
+
+    /// <inheritdoc/>
+    public int OutstandingRequests => context.Front.OutstandingRequests;
+
+    /// <inheritdoc/>
+    public int WatchCount => context.Front.WatchCount;
+
+    /// <inheritdoc/>
+    public ClientMemoryUsage ClientMemory => context.Front.Budget.Usage;
+
+    /// <inheritdoc/>
+    public (int Connections, int Paths, int Watches) DataWatches => context.Front.DataWatches;
+
+    /// <inheritdoc/>
+    public (long Snapshots, long Journal) DiskBytes => (context.SnapshotFiles.Bytes, context.Journal.Bytes);
+
+    /// <inheritdoc/>
+    public ServerStatistics Statistics => context.Front.Statistics;
+
+    /// <inheritdoc/>
+    public DigestLog Digests => divergence.Log;
+
+    /// <inheritdoc/>
+    public long TraceMask { get; set; } = 306;
+
+    /// <inheritdoc/>
+    public void ResetConnectionStatistics() => context.Front.ResetConnectionStatistics();
+
+    /// <inheritdoc/>
+    public void ListConnections(IAdminListing to) => context.Front.ListConnections(to);
+
+    /// <inheritdoc/>
+    public void ListSessions(IAdminListing to) => context.Front.ListSessions(to);
+
+    /// <inheritdoc/>
+    public void ListDataWatches(IAdminListing to) => context.Front.ListDataWatches(to);
+
+    /// <inheritdoc/>
+    public void ListEphemerals(IAdminListing to)
+    {
+        var tree = context.Machine.Tree;
+        var left = tree.EphemeralCount;
+        foreach (var session in tree.EphemeralOwners())
+            for (var slot = tree.FirstEphemeral(session); slot != Trees.Tree.None && !to.IsFull; slot = tree.NextEphemeral(slot))
+            {
+                to.Path(session, tree.PathOf(slot));
+                left--;
+            }
+        to.LeaveOut(left);
+    }
+}

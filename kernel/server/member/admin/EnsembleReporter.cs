@@ -1,0 +1,208 @@
+using Quorate.Kernel.Consensus;
+using Quorate.Kernel.Storage;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>Reports on the ensemble for operators. The members describe themselves when they are asked.</summary>
+/// <remarks>
+/// A query has no body. An answer has a header of fixed fields, then the mode and two lists of ids, each after its length (1 byte), and
+/// then the report of the host.
+/// </remarks>
+internal sealed class EnsembleReporter(ServerContext context, AdminView admin, NonMembers nonMembers, Bootstrap bootstrap)
+{
+    private const int HeaderBytes = 3 * sizeof(ulong) + 3 * sizeof(uint);
+    public const int HostReportBytesMax = 16 << 10;
+
+    private readonly Raft _raft = context.Raft;
+    private readonly MemberState?[] _answers = new MemberState?[byte.MaxValue + 1];
+    private byte[] _hostReport = [];
+
+    private MemberState OwnState => new(
+        admin.IsServing || admin.IsReadOnly ? admin.Mode : "", _raft.Applied, admin.ConnectionCount,
+        admin.DiskBytes.Journal + context.Journal.ReservedBytes + admin.DiskBytes.Snapshots)
+    {
+        Format = context.HardState.DurableFormat,
+        NewestFormat = context.Settings.NewestFormat,
+        MembersHash = BootstrapAgreement.IdOf(_raft.Membership),
+        Unlinked = OtherMembers(id => !context.IsLinked[id.Value]),
+        Behind = OtherMembers(id => _raft.Role == Role.Leader && !_raft.KeepsUp(id, context.Now.Instant)),
+        HostReport = _hostReport,
+    };
+
+    /// <summary>Keeps what the host says about its machine.</summary>
+    public void DescribeHost(ReadOnlySpan<byte> report) => _hostReport = report.Length <= HostReportBytesMax ? report.ToArray() : [];
+
+    /// <summary>Forgets what a server has said. After a restart it may run another release.</summary>
+    public void LinkChanged(ServerId peer) => _answers[peer.Value] = null;
+
+    /// <summary>Asks the connected members for their state.</summary>
+    public void Ask(Effects effects)
+    {
+        Array.Clear(_answers);
+        foreach (var member in _raft.Membership.Members)
+            Ask(member.Id, effects);
+    }
+
+    /// <summary>Asks a server for its state, if it is connected. It need not be a member.</summary>
+    public void Ask(ServerId id, Effects effects)
+    {
+        _answers[id.Value] = null;
+        if (context.IsLinked[id.Value])
+            context.SendPeer(id, PeerKind.StateQuery, [], effects);
+    }
+
+    /// <summary>Sends the state of this member to another.</summary>
+    public void Answer(ServerId to, Effects effects)
+    {
+        var state = OwnState;
+        Span<byte> header = stackalloc byte[HeaderBytes];
+        var fields = new FieldWriter(header);
+        fields.ULong(state.Applied.Value);
+        fields.ULong((ulong)state.DiskBytes);
+        fields.UInt((uint)state.Connections);
+        fields.UInt(state.Format);
+        fields.UInt(state.NewestFormat);
+        fields.ULong(state.MembersHash);
+        var mode = Encoding.ASCII.GetBytes(state.Mode);
+        byte[] body = [.. header, .. WithLength(mode), .. WithLength(state.Unlinked), .. WithLength(state.Behind), .. state.HostReport];
+        context.SendPeer(to, PeerKind.State, body, effects);
+    }
+
+    /// <summary>Processes the state of another member.</summary>
+    public void AnswerReceived(ServerId from, ReadOnlySpan<byte> body)
+    {
+        if (body.Length < HeaderBytes)
+            return;
+        var fields = new FieldReader(body);
+        var (applied, disk, connections) = (fields.ULong(), fields.ULong(), fields.UInt());
+        var rest = body[HeaderBytes..];
+        var mode = Encoding.ASCII.GetString(TakeWithLength(ref rest));
+        _answers[from.Value] = new(mode, new(applied), (int)connections, (long)disk)
+        {
+            Format = fields.UInt(),
+            NewestFormat = fields.UInt(),
+            MembersHash = fields.ULong(),
+            Unlinked = TakeWithLength(ref rest),
+            Behind = TakeWithLength(ref rest),
+            HostReport = rest.Length <= HostReportBytesMax ? rest.ToArray() : [],
+        };
+    }
+
+    private static byte[] WithLength(byte[] bytes) => [(byte)bytes.Length, .. bytes];
+
+    private static byte[] TakeWithLength(ref ReadOnlySpan<byte> bytes)
+    {
+        var taken = !bytes.IsEmpty && bytes[0] < bytes.Length ? bytes.Slice(1, bytes[0]) : [];
+        bytes = bytes[Math.Min(bytes.Length, 1 + taken.Length)..];
+        return taken.ToArray();
+    }
+
+    private byte[] OtherMembers(Predicate<ServerId> matches) =>
+        [.. _raft.Membership.Members.FindAll(it => it.Id != context.Settings.Id && matches(it.Id)).ConvertAll(static it => it.Id.Value)];
+
+    public EnsembleReport Report()
+    {
+        var members = new List<MemberReport>();
+        var isComplete = true;
+        var newest = context.Settings.NewestFormat;
+        var leader = StateOf(_raft.Leader) is { Mode: "leader" or "standalone" } leading ? leading : null;
+        foreach (var member in _raft.Membership.Members)
+        {
+            members.Add(ReportOn(member, leader));
+            isComplete &= members[^1] is { State: not null } or { IsConnected: false } or { HasOtherDisk: true }
+                or { HasOtherEnsemble: true };
+            newest = Math.Max(newest, members[^1].State?.NewestFormat ?? 0);
+        }
+        var foreign = new List<ServerId>();
+        for (var id = 1; id <= byte.MaxValue; id++)
+            if (members.Count > 0 && context.IsLinked[id] && _raft.Membership.Find(new((byte)id)) is null
+                && context.Senders[id].Ensemble is not 0 and var ensemble && ensemble != _raft.Identity.Ensemble)
+                foreign.Add(new((byte)id));
+        return new()
+        {
+            OfOtherEnsemble = foreign,
+            Id = context.Settings.Id,
+            Leader = _raft.Leader,
+            Term = _raft.Term,
+            Missing = admin.Missing,
+            JoinObstacle = bootstrap.Obstacle,
+            FailuresSurvived = leader is null ? null : FailuresSurvived(members),
+            Used = admin.StateSize,
+            Limits = admin.StateLimits,
+            Members = members,
+            IsComplete = isComplete,
+            Format = context.HardState.DurableFormat,
+            NewestFormat = newest,
+            UpgradeObstacles = UpgradeObstacles(members, newest),
+        };
+    }
+
+    private int? FailuresSurvived(List<MemberReport> members)
+    {
+        var working = members.FindAll(static member =>
+            member is { State.Mode: "leader" or "follower" or "standalone", HasOtherDisk: false, IsBehind: false });
+        if (_raft.Membership.SpareVoters(voter => working.Exists(member => member.Member.Id == voter.Id)) < 0)
+            return null;
+        // Of two voters without a link only one counts: they are no majority together once the leader has failed. Those that lack the
+        // fewest links come first, so that one badly connected voter does not exclude all others.
+        var linked = new List<ServerId>();
+        for (var lacking = 0; lacking < members.Count; lacking++)
+            foreach (var member in working)
+                if (member is { State: { } state } && member.NotConnectedTo.Count == lacking
+                    && !linked.Exists(other => state.Unlinked.AsSpan().Contains(other.Value)))
+                    linked.Add(member.Member.Id);
+        return Math.Max(0, _raft.Membership.SpareVoters(voter => linked.Contains(voter.Id)));
+    }
+
+    private List<string> UpgradeObstacles(List<MemberReport> members, uint format)
+    {
+        var obstacles = new List<string>();
+        if (_raft.Membership.Find(context.Settings.Id) is null)
+            obstacles.Add($"Server {context.Settings.Id} is not a member of an ensemble. Use the machine of a member.");
+        foreach (var member in members)
+            if (UpgradeObstacle(member, format) is { } obstacle)
+                obstacles.Add($"Member {member.Member.Id} {obstacle}");
+        return obstacles;
+    }
+
+    private string? UpgradeObstacle(MemberReport member, uint format) =>
+        !member.IsConnected ? "is not connected. Start it, or remove it."
+        : member.HasOtherDisk ? $"has another data folder. Accept it: quorate members replace {member.Member.Id}"
+        : member.State is not { } state ? "did not answer. See its log."
+        : state.NewestFormat < format ? $"supports only format version {state.NewestFormat}. Restart it with the new release."
+        : state.Mode is "" or "read-only" ? "has no leader, or has to catch up. Wait until it serves clients."
+        // This member may be behind, and not know a member that was added.
+        : state.MembersHash != BootstrapAgreement.IdOf(_raft.Membership) ? "has another member list. Wait until the change is complete."
+        : null;
+
+    public MemberState? StateOf(ServerId id) => id == context.Settings.Id ? OwnState : _answers[id.Value];
+
+    private static bool HaveOneDiskId(Member one, Member other) =>
+        one.Id != other.Id && one.DiskId == other.DiskId && one.DiskId is not (0 or Member.AnyDiskId);
+
+    private MemberReport ReportOn(Member member, MemberState? leader)
+    {
+        var (state, sender) = (StateOf(member.Id), context.Senders[member.Id.Value]);
+        var unlinked = new List<ServerId>();
+        foreach (var id in state?.Unlinked ?? [])
+            if (StateOf(new(id)) is not null)
+                unlinked.Add(new(id));
+        var isSelf = member.Id == context.Settings.Id;
+        var present = isSelf ? _raft.Identity : sender with { DiskId = nonMembers.PresentDiskId(member.Id) };
+        var isConnected = isSelf || context.IsLinked[member.Id.Value];
+        return new()
+        {
+            Member = new(member.Id, member.PeerAddress, member.ClientAddress, _raft.Membership.IsObserver(member.Id)),
+            IsConnected = isConnected,
+            SharesDiskIdWith = _raft.Membership.Members.Find(it => HaveOneDiskId(it, member))?.Id,
+            HasOtherDisk = isConnected && member.HasOtherDisk(present),
+            HasOtherEnsemble = sender.Ensemble != 0 ? !_raft.Recognizes(member.Id, sender)
+                : leader is not null && sender.DiskId != member.DiskId && context.HasInitialState[member.Id.Value],
+            IsBehind = leader is not null && leader.Behind.AsSpan().Contains(member.Id.Value),
+            NotConnectedTo = unlinked,
+            HostReport = state?.HostReport,
+            SendsOlderFormat = state is null && sender != default && sender.Format < context.Format,
+            State = state,
+        };
+    }
+}

@@ -1,0 +1,37 @@
+using Quorate.Kernel.Consensus;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>
+/// The change to a newer format version. An operator commits it on any member, and the others learn it from the frames of that member
+/// (docs/design.md#format-versions).
+/// </summary>
+internal sealed class FormatUpgrade(ServerContext context, EnsembleReporter reporter)
+{
+    /// <summary>Changes to the newest version, if the last answers of all members allow it.</summary>
+    public void Commit(Effects effects)
+    {
+        if (!context.IsRecovered || reporter.Report() is not { UpgradeObstacles.Count: 0 } report || report.NewestFormat <= context.Format)
+            return;
+        Adopt(report.NewestFormat, effects);
+        reporter.Ask(effects);   // any frame tells the others, but an idle member may send none
+    }
+
+    /// <summary>Changes to the version of a frame of this ensemble, if that is newer. Call it before the frame is processed.</summary>
+    public void Follow(ServerId from, in PeerIdentity sender, Effects effects)
+    {
+        if (sender.Format <= context.Format || !context.IsInEnsemble)
+            return;
+        var raft = context.Raft;
+        if (raft.IsProvisional ? raft.Recognizes(from, sender) : sender.Ensemble == raft.Identity.Ensemble)
+            Adopt(sender.Format, effects);
+    }
+
+    private void Adopt(uint format, Effects effects)
+    {
+        context.HardState.WriteFormat(format, effects);
+        context.Raft.UseFormat(format);
+        context.Trace.Log(LogSeverity.Information, 0,
+            $"An operator has committed the upgrade to format version {format}. Releases without it cannot use this data folder any more.");
+    }
+}

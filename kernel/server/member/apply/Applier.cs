@@ -1,0 +1,146 @@
+using Quorate.Kernel.Consensus;
+using Quorate.Kernel.Frontend;
+using Quorate.Kernel.StateMachine;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>Applies committed entries to the machine, and passes the results to the parts that wait for them.</summary>
+internal sealed class Applier(
+    ServerContext context, ProposalForwarder forwarder, Checkpointer checkpointer, NonMembers nonMembers, DivergenceCheck divergence,
+    LeaderHousekeeping housekeeping, IncarnationCheck incarnation)
+{
+    private readonly Raft _raft = context.Raft;
+    private readonly AuditTrail _recovered = new(context.Trace);
+    private readonly ITrace _trace = context.Trace;
+    private readonly Limits _limits = context.Limits;
+    private readonly Changes _changes = new();
+    private readonly Arena _reply = new();
+    private readonly (long Count, Zxid First, Zxid Last)[] _linesDue = new (long, Zxid, Zxid)[byte.MaxValue + 1];   // by member
+    private readonly List<ServerId> _auditors = [];   // the members from which lines are due
+    private int _entriesInBatch;
+    private long _workInBatch;
+    private bool _waitsForSnapshot;
+
+    /// <summary>Whether committed entries wait for earlier reads of their sessions (docs/design.md#reads-before-later-writes).</summary>
+    public bool HasBlockedEntries { get; private set; }
+
+    /// <summary>Whether committed entries are left for the next batch.</summary>
+    public bool HasMore => (IsBatchFull || _waitsForSnapshot) && _raft.Applied < _raft.Committed && !context.Machine.Tree.IsSnapshotBehind;
+
+    private bool IsBatchFull => _entriesInBatch >= _limits.EntriesPerBatch || _workInBatch / WorkMeter.ItemBytes >= _limits.WorkPerBatch
+        || (_entriesInBatch > 0 && _raft.Takes(Failpoint.SlowApply));
+
+    public void BeginBatch() => (_entriesInBatch, _workInBatch) = (0, 0);
+
+    /// <summary>Applies committed entries, up to the bound of a batch.</summary>
+    public void Apply(Effects effects)
+    {
+        HasBlockedEntries = false;
+        if (_auditors.Count > 0 && _raft.IsEstablishedLeader)
+            ReportAbsentAuditors();
+        while (_raft.Applied < _raft.Committed && !IsBatchFull)
+        {
+            _waitsForSnapshot = context.Machine.Tree.IsSnapshotBehind;
+            if (_waitsForSnapshot)
+                return;
+            var entry = _raft.Log[_raft.Applied.Next];
+            var command = CommandCodec.Read(entry.Body);
+            if (context.Machine.IsRejectedBy(command))
+            {
+                _raft.RejectImport("The state that this member has imported from ZooKeeper differs from the ensemble's.", context.Now);
+                return;
+            }
+            incarnation.Review(command, effects);
+            if (!context.Front.MayApply(command))
+            {
+                HasBlockedEntries = true;
+                return;
+            }
+            Apply(entry, command, effects);
+            _entriesInBatch++;
+        }
+    }
+
+    /// <summary>Only the member that proposed a write has its audit line. If that member is lost, the leader says what is due.</summary>
+    private void ReportAbsentAuditors()
+    {
+        for (var i = _auditors.Count - 1; i >= 0; i--)
+            if (_auditors[i] is var id && !_raft.Membership.Includes(id, context.Senders[id.Value].DiskId))
+            {
+                var (count, first, last) = _linesDue[id.Value];
+                _trace.Log(LogSeverity.Warning, 0, $"Member {id} is absent. Its audit log must have {count} successful writes from zxid "
+                    + $"{first} to {last}. If it lacks the last ones, they follow when the member returns with its disk.");
+                _linesDue[id.Value] = default;
+                _auditors.RemoveAt(i);
+            }
+    }
+
+    private void Apply(in Entry entry, in Command command, Effects effects)
+    {
+        Invariant.Holds(entry.Index <= _raft.Committed);
+        var front = context.Front;
+        var work = context.Machine.Work + front.Work;
+        var outcome = Execute(entry, command);
+        divergence.Applied(entry.Index, outcome.Zxid);
+        front.Applied(command, outcome, _changes, _reply[outcome.Body], context.Now, effects);
+        forwarder.Applied(command, outcome);
+        if (_raft.IsEstablishedLeader)
+            context.ContainerCleaner.Applied(command.Kind, outcome.Error, _changes);
+        _raft.AppliedThrough(entry.Index);
+        _workInBatch += context.Machine.Work + front.Work - work;
+        if (command.Kind == CommandKind.Membership)
+            nonMembers.Recheck();
+        if (command.Kind == CommandKind.StopWrites)
+        {
+            context.Trace.Log(LogSeverity.Warning, 0, "An operator has stopped all writes for an export. No client is served any more.");
+            front.CloseAll(effects);
+        }
+        front.Statistics.Commits++;
+        if (command.Kind == CommandKind.NoOp && _raft.IsEstablishedLeader)
+            housekeeping.Begin();
+        Invariant.Holds(context.Machine.AppliedIndex == _raft.Applied);
+    }
+
+    /// <summary>Applies an entry of the journal during recovery. No client waits for its result, but the audit log may lack it.</summary>
+    /// <returns>False if the entry rejects the imported state. The running member then finds that again.</returns>
+    public bool TryApplyRecovered(in Entry entry, ulong diskId)
+    {
+        var command = CommandCodec.Read(entry.Body);
+        if (context.Machine.IsRejectedBy(command))
+            return false;
+        if (Execute(entry, command) is { Status: ApplyStatus.Applied } outcome)
+            _recovered.Applied(context.Settings.Id, diskId, context.Machine, command, outcome, _changes, _reply[outcome.Body]);
+        _raft.Log.DropThrough(entry.Index);
+        return true;
+    }
+
+    private Outcome Execute(in Entry entry, in Command command)
+    {
+        _reply.Clear();
+        var work = context.Machine.Work;
+        var outcome = context.Machine.Apply(new(entry.Index, entry.Term, entry.Time), command, _changes, new(_reply));
+        checkpointer.Applied(entry.Body.Length, context.Machine.Work - work);
+        context.SetAside.Applied(new(entry.Index, entry.Term, entry.Chain));
+        if (_trace.SeesRequests && command.Origin != context.Settings.Id && outcome is { Status: ApplyStatus.Applied, Error: ErrorCode.Ok }
+            && command.Kind is not (CommandKind.Imported or CommandKind.Membership)
+            && (_changes.Count > 0 || command.Op is OpCode.SetAcl or OpCode.Reconfig))
+        {
+            var (count, first, _) = _linesDue[command.Origin.Value];
+            _linesDue[command.Origin.Value] = (count + 1, count == 0 ? outcome.Zxid : first, outcome.Zxid);
+            if (count == 0)
+                _auditors.Add(command.Origin);
+        }
+        if (_trace.SeesEntries)
+            _trace.Applied(new()
+            {
+                Index = entry.Index,
+                Term = entry.Term,
+                Time = entry.Time,
+                Command = command,
+                Answer = outcome.Status == ApplyStatus.Applied ? outcome.Error : null,
+                Zxid = context.Machine.Zxid,
+                Digest = context.Machine.Digest,
+            });
+        return outcome;
+    }
+}

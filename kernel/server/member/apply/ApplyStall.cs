@@ -1,0 +1,33 @@
+using Quorate.Kernel.Consensus;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>
+/// Detects that this member cannot apply committed entries, because they wait for a snapshot whose disk hangs
+/// (docs/design.md#leaders-that-cannot-apply).
+/// </summary>
+internal sealed class ApplyStall(ServerContext context)
+{
+    private readonly Raft _raft = context.Raft;
+    private LogIndex _applied;
+
+    /// <summary>Since when committed entries have waited for a snapshot that makes no progress; never if none waits.</summary>
+    public Instant Since { get; private set; } = Instant.Never;
+
+    /// <summary>Records that the disk has completed a request for the snapshot. A snapshot that works is no stall.</summary>
+    public void SnapshotAdvanced() => Since = Instant.Never;
+
+    /// <summary>Updates the stall after the member has applied what it could, and tells consensus of a long stall.</summary>
+    public void Update()
+    {
+        if (_raft.Applied != _applied)
+            (_applied, Since, _raft.CannotApply) = (_raft.Applied, Instant.Never, false);
+        var waitsForSnapshot = _raft.Applied < _raft.Committed && context.Machine.Tree.IsSnapshotBehind;
+        Since = waitsForSnapshot ? Instant.Earlier(Since, context.Now.Instant) : Instant.Never;
+        if (_raft.CannotApply || context.Now.Instant < Since + _raft.StallTimeout)
+            return;
+        _raft.CannotApply = true;
+        context.Trace.Log(LogSeverity.Warning, 0,
+            "Committed writes wait for a snapshot that has made no progress for two election timeouts. Check the disk of dataDir.");
+    }
+}

@@ -1,0 +1,72 @@
+using Quorate.Kernel.Consensus;
+using Quorate.Kernel.Frontend;
+using Quorate.Kernel.StateMachine;
+using Quorate.Kernel.Storage;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>
+/// Comparison of this member's state with that of the others: after the same entry, all members have the same digest. The side that a
+/// majority contradicts stops (docs/design.md#contradicting-members).
+/// </summary>
+internal sealed class DivergenceCheck(ServerContext context)
+{
+    private readonly DigestRing _digests = new();
+    private readonly Divergence _divergence = new();
+    private readonly List<(ServerId Peer, LogIndex Index)> _diverged = [];
+
+    /// <summary>The newest sampled entry and its digest.</summary>
+    public (LogIndex Applied, Digest Digest) Newest => _digests.Newest;
+
+    /// <summary>The digests that the four-letter word <c>hash</c> lists.</summary>
+    public DigestLog Log { get; } = new();
+
+    /// <summary>Returns the digest after an entry; null if it is not kept.</summary>
+    public Digest? After(LogIndex index) => _digests.TryFind(index, out var digest) ? digest : null;
+
+    /// <summary>Records the digest after an applied entry, if the entry is sampled.</summary>
+    /// <param name="index">The entry.</param>
+    /// <param name="zxid">The zxid that the entry got; zero if none.</param>
+    public void Applied(LogIndex index, Zxid zxid)
+    {
+        if (zxid != Zxid.Zero && zxid.Counter % DigestLog.Interval == 0)
+            Log.Applied(zxid, context.Machine.Digest);
+        // Before the first membership, imported states may still differ (docs/design.md#imports-that-differ).
+        if (DigestRing.IsSampled(index) && context.Machine.HasMembership)
+            _digests.Note(index, context.Machine.Digest);
+    }
+
+    /// <summary>Compares the digest that another member has after an entry.</summary>
+    public void Compare(ServerId peer, LogIndex index, Digest digest)
+    {
+        if (!_digests.TryFind(index, out var own))
+            return;
+        _divergence.Compared(peer, context.Raft.Term, index, own, digest);
+        if (own != digest)
+            _diverged.Add((peer, index));
+    }
+
+    /// <summary>Decides whether this leader or another member has diverged.</summary>
+    public void Judge(Effects effects)
+    {
+        if (_diverged.Count == 0)
+            return;
+        foreach (var (peer, index) in _diverged)
+        {
+            context.Trace.Log(LogSeverity.Error, 0,
+                $"The state of member {peer} differs from this leader's after entry {index}. "
+                + "The one that contradicts a majority will stop.");
+            switch (_divergence.FindDiverged(peer, context.Settings.Id, context.Raft.Membership))
+            {
+                case DivergedSide.Member:
+                    context.Raft.ReportContradiction(peer, index, effects);
+                    break;
+                case DivergedSide.Leader:
+                    context.Fail($"The state of this member differs from a majority's after entry {index}: "
+                        + "its disk or its memory is damaged. " + RecoveryText.Replace, effects);
+                    break;
+            }
+        }
+        _diverged.Clear();
+    }
+}

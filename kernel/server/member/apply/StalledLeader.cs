@@ -1,0 +1,88 @@
+using Quorate.Kernel.Consensus;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>
+/// Transfers the leadership of a member that cannot apply, if other members could do better (docs/design.md#leaders-that-cannot-apply).
+/// </summary>
+/// <remarks>
+/// A transfer that fails costs the leader, and with it all pongs. So the leader first asks the voters for a <see cref="DiskProbe"/>. It
+/// asks in two rounds, two election timeouts apart, because disks that have stalled together do not all resume at once.
+/// </remarks>
+internal sealed class StalledLeader(ServerContext context, ApplyStall stall)
+{
+    private readonly Raft _raft = context.Raft;
+    private readonly List<ServerId> _working = [];   // the voters that have answered the present round
+    private ulong _round;
+    private Instant _askAt = Instant.Never;          // never while no round has begun
+    private bool _isSecondRound;
+
+    private bool IsStalled =>
+        _raft.Role == Role.Leader && !_raft.IsTransferring && context.Now.Instant >= stall.Since + context.Settings.HeartbeatInterval;
+
+    /// <summary>
+    /// Whether a transfer is worth its risk. The leader does not count itself, since its superblock shares the disk of its snapshots. A
+    /// leader that has stopped its pongs has nothing to lose, and one working voter may reach others that the leader does not hear.
+    /// </summary>
+    private bool OthersCouldDoBetter
+    {
+        get
+        {
+            if (_working.Count == 0)
+                return false;
+            var hasStoppedPongs = context.Now.Instant >= stall.Since + Raft.DiskPatience;
+            return hasStoppedPongs || _raft.Membership.SpareVoters(voter => _working.Contains(voter.Id)) >= 0;
+        }
+    }
+
+    /// <summary>Asks the voters while this leader is stalled, and transfers the leadership after the second round.</summary>
+    public void Advance(Effects effects)
+    {
+        if (!IsStalled)
+        {
+            _askAt = Instant.Never;
+            return;
+        }
+        if (_askAt == Instant.Never)
+            BeginRound(context.Now.Instant, isSecond: false);
+        else if (OthersCouldDoBetter && !_isSecondRound)
+            BeginRound(context.Now.Instant + _raft.StallTimeout, isSecond: true);
+        else if (OthersCouldDoBetter)
+            Transfer();
+        if (context.Now.Instant >= _askAt)
+            Ask(effects);
+    }
+
+    /// <summary>Processes the answer of a member to a query of this term.</summary>
+    public void AnswerReceived(ServerId from, in PeerMessage message)
+    {
+        var isOfPresentRound = BinaryPrimitives.TryReadUInt64LittleEndian(message.Body, out var round) && round == _round;
+        var isVoter = _raft.Membership.IsVoter(from) && _raft.Membership.Includes(from, message.Sender.DiskId);
+        if (isOfPresentRound && isVoter && !_working.Contains(from))
+            _working.Add(from);
+    }
+
+    private void BeginRound(Instant at, bool isSecond)
+    {
+        (_askAt, _isSecondRound) = (at, isSecond);
+        _round++;
+        _working.Clear();
+    }
+
+    /// <summary>Sends the query of the present round, again after each election timeout, since frames can be lost.</summary>
+    private void Ask(Effects effects)
+    {
+        _askAt = context.Now.Instant + context.Settings.ElectionTimeout;
+        Span<byte> round = stackalloc byte[sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64LittleEndian(round, _round);
+        foreach (var member in _raft.Membership.Members)
+            if (member.Id != context.Settings.Id && _raft.Membership.IsVoter(member.Id))
+                context.SendPeer(member.Id, PeerKind.DiskQuery, round, effects);
+    }
+
+    private void Transfer()
+    {
+        _raft.Transfer(context.Now, _working.Contains);
+        _askAt = Instant.Never;   // if no voter takes over, both rounds begin again
+    }
+}

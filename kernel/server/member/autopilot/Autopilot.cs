@@ -1,0 +1,132 @@
+using Quorate.Kernel.Consensus;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>The leader's own changes of the membership: for lost disks, and by a file of members (docs/design.md#autopilot).</summary>
+/// <remarks>
+/// The leader surveys all servers regularly, and plans a change from their answers. A joint membership cannot be undone. So it first
+/// appends a barrier, an entry without effect, and begins another survey. The change begins when the same plan follows from those servers
+/// alone that have answered again and have flushed the barrier.
+/// </remarks>
+internal sealed class Autopilot(
+    ServerContext context, MemberSurvey survey, Candidates candidates, Reconfigurer reconfigurer, Contacts contacts)
+{
+    private readonly Raft _raft = context.Raft;
+    private readonly AutopilotRules _rules = new(context, survey, candidates);
+    private readonly bool[] _isRefusalLogged = new bool[byte.MaxValue + 1];
+    private Term _surveyTerm;
+    private Instant _surveyEnd;
+    private Membership? _agreed;
+    private PlannedChange? _planned;
+    private LogIndex _barrier;
+    private bool _hasBegunChange;
+
+    public Instant Deadline => IsActive ? _surveyEnd : Instant.Never;
+
+    /// <summary>Whether a change waits for its confirmation.</summary>
+    public bool HasPlan => _planned is not null;
+
+    /// <summary>The members that the majority wants at other addresses. The autopilot only reports that.</summary>
+    public IReadOnlyList<Member> Moved { get; private set; } = [];
+
+    private bool IsActive => context.Settings.Autopilot && _raft.IsEstablishedLeader && context.State is ServerState.Serving;
+
+    /// <summary>The next step then follows at once. A server that is to be a voter serves clients before it has its vote.</summary>
+    private bool HasCompletedChange => _hasBegunChange && reconfigurer.IsIdle;
+
+    /// <summary>Continues the survey and the change. Call it once in each batch.</summary>
+    public void Advance(Effects effects)
+    {
+        if (!IsActive)
+            Forget();
+        else if (_surveyTerm != _raft.Term)
+        {
+            Forget();
+            BeginSurvey(effects);
+        }
+        else if (context.Now.Instant >= _surveyEnd || HasCompletedChange)
+        {
+            Evaluate();
+            BeginSurvey(effects);
+        }
+        else if (_planned is not null && reconfigurer.IsIdle && _planned == _rules.Plan(HasConfirmed))
+            Begin(_planned);
+
+        // The leader must reach the servers that the majority wants, whatever its own file says.
+        contacts.Wanted = _agreed ?? survey.Wanted;
+    }
+
+    private void Forget()
+    {
+        _agreed = null;
+        _planned = null;
+        _hasBegunChange = false;
+        Moved = [];
+    }
+
+    private void BeginSurvey(Effects effects)
+    {
+        _surveyTerm = _raft.Term;
+        // Voters that need longer could not commit a change before this leader steps down for lack of progress.
+        _surveyEnd = context.Now.Instant + _raft.StallTimeout;
+        survey.Begin(effects);
+    }
+
+    /// <summary>Gives up a plan that was not confirmed in time, and makes the next one.</summary>
+    private void Evaluate()
+    {
+        _planned = null;
+        _hasBegunChange &= !reconfigurer.IsIdle;
+        _agreed = survey.FindAgreed();
+        if (_agreed is not null)
+            ReviewAddresses(_agreed);
+        foreach (var member in _raft.Membership.Members)
+            ReviewDisk(member);
+        if (!reconfigurer.IsIdle || _rules.Plan(KeepsUp) is not { } change || !reconfigurer.TryAppendBarrier())
+            return;
+        _planned = change;
+        _barrier = _raft.Log.Last;
+    }
+
+    private void ReviewAddresses(Membership wanted)
+    {
+        var moved = new MembershipDifference(_raft.Membership, wanted).Moved;
+        foreach (var member in moved.FindAll(member => !Moved.Exists(reported => reported.Id == member.Id)))
+            context.Trace.Log(LogSeverity.Warning, 0,
+                $"{context.Settings.MembersFile} has other addresses for member {member.Id} than the member list, and is not followed: "
+                + "the autopilot changes no addresses. Take the change back, or move the member and run: quorate members add");
+        Moved = moved;
+    }
+
+    private void ReviewDisk(Member member)
+    {
+        if (_rules.IsHeardByAny(member))
+            candidates.Restart(member.Id);
+        var isRefused = member.DiskId != 0 && candidates.HasStableNewDisk(member) && _rules.IsRateLimited(member);
+        if (isRefused && !_isRefusalLogged[member.Id.Value])
+            context.Trace.Log(LogSeverity.Warning, 0,
+                $"Member {member.Id} has lost its data again within {(int)context.Settings.ReplacementInterval.TotalMinutes} minutes, "
+                + "so the autopilot waits for the rest of that time. Check that its data folder is on a volume that lasts. "
+                + $"To accept it now: quorate members replace {member.Id}");
+        _isRefusalLogged[member.Id.Value] = isRefused;
+    }
+
+    private void Begin(PlannedChange change)
+    {
+        var present = _raft.Membership;
+        if (!reconfigurer.TryBegin(change.Next.WithReplacementTime(change.Replaced, context.Now.Wall)))
+            return;
+        _planned = null;
+        _hasBegunChange = true;
+        if (change.Replaced == default)
+            context.Trace.Log(LogSeverity.Information, 0, $"The autopilot changes the ensemble from {present} to {change.Next}.");
+        else
+            context.Trace.Log(LogSeverity.Warning, 0,
+                $"Member {change.Replaced} has lost its data. The autopilot accepts its new disk. Find out what became of the former one.");
+    }
+
+    private bool KeepsUp(Member server) =>
+        survey.AnswerOf(server) is not null && (server.Id == context.Settings.Id || _raft.KeepsUp(server.Id, context.Now.Instant));
+
+    private bool HasConfirmed(Member server) => KeepsUp(server) && _raft.HasFlushed(server, _barrier);
+}

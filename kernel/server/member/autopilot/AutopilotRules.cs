@@ -1,0 +1,103 @@
+using Quorate.Kernel.Consensus;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>A change that the autopilot wants to make.</summary>
+/// <param name="Next">The membership after it.</param>
+/// <param name="Replaced">The member whose new disk it accepts; default if it changes members or roles.</param>
+internal sealed record PlannedChange(Membership Next, ServerId Replaced = default);
+
+/// <summary>The conditions under which the autopilot accepts a new disk, and changes members and roles. They change nothing.</summary>
+internal sealed class AutopilotRules(ServerContext context, MemberSurvey survey, Candidates candidates)
+{
+    private readonly Raft _raft = context.Raft;
+
+    private Membership Present => _raft.Membership;
+
+    /// <summary>Returns the change that the answers to the survey allow; null if there is none. No change may be under way.</summary>
+    /// <param name="works">Tells whether a member or non-member may be counted on.</param>
+    public PlannedChange? Plan(Predicate<Member> works)
+    {
+        if (survey.FindAgreed() is not { } wanted)
+            return PlanReplacement(Present, works);
+        return PlanReduction(wanted, works) ?? PlanReplacement(wanted, works)
+            ?? PlanAddition(wanted, works) ?? PlanPromotion(wanted, works);
+    }
+
+    /// <summary>Returns whether the disk of a member was replaced too recently for another replacement.</summary>
+    public bool IsRateLimited(Member member)
+    {
+        // A time far ahead stems from a wrong clock, and must not block replacements until then.
+        var passed = Math.Abs((double)context.Now.Wall.Milliseconds - member.Replacements.Last.Milliseconds);
+        return member.Replacements.Count > 0 && passed < context.Settings.ReplacementInterval.TotalMilliseconds;
+    }
+
+    /// <summary>Returns whether a member says that it has a link with the accepted disk of another.</summary>
+    public bool IsHeardByAny(Member member) => Present.Members.Exists(other => survey.AnswerOf(other)?.IsLinkedWith(member.Id) == true);
+
+    private PlannedChange? PlanReplacement(Membership wanted, Predicate<Member> works)
+    {
+        // An empty server without a line cannot start, so an unwanted member may never get its disk id.
+        var awaitsDiskId = Present.Members.Exists(member => member.DiskId == 0 && wanted.Find(member.Id) is not null);
+        if (awaitsDiskId || Present.Members.Find(IsReplaceable) is not { } lost)
+            return null;
+        var renewed = lost with { DiskId = 0, Replacements = lost.Replacements with { Count = lost.Replacements.Count + 1 } };
+        var next = Reconfiguration.Apply(Present, joining: [new(renewed, Present.IsObserver(lost.Id))], leaving: []);
+        return next is not null && HasBothMajorities(next, works) ? new(next, lost.Id) : null;
+    }
+
+    private bool IsReplaceable(Member member) => candidates.HasStableNewDisk(member) && !IsHeardByAny(member) && !IsRateLimited(member);
+
+    /// <summary>Adds servers as observers. The folder of a voter must name it, because its line may leave the file at any time.</summary>
+    private PlannedChange? PlanAddition(Membership wanted, Predicate<Member> works)
+    {
+        var joining = new List<ServerSpec>();
+        foreach (var line in wanted.Members)
+        {
+            if (_raft.FindNonMember(line.Id) is not { } server || !candidates.IsAtAddress(line.Id))
+                continue;
+            if (works(server) && survey.Wants(server, wanted))
+                joining.Add(new(line with { DiskId = server.DiskId }, IsObserver: true));
+        }
+        return PlanGrowth(joining, works);
+    }
+
+    private PlannedChange? PlanPromotion(Membership wanted, Predicate<Member> works)
+    {
+        var ready = new MembershipDifference(Present, wanted).Promoted.FindAll(member => works(member) && survey.Wants(member, wanted));
+        return PlanGrowth(ready.ConvertAll(static member => new ServerSpec(member, IsObserver: false)), works);
+    }
+
+    private PlannedChange? PlanGrowth(List<ServerSpec> joining, Predicate<Member> works)
+    {
+        if (joining.Count == 0 || Reconfiguration.Apply(Present, joining, leaving: []) is not { } next)
+            return null;
+        return HasBothMajorities(next, works) ? new(next) : null;
+    }
+
+    /// <summary>Demotes and removes members in one change, which leaves exactly the wanted voters.</summary>
+    private PlannedChange? PlanReduction(Membership wanted, Predicate<Member> works)
+    {
+        // Successors join and get their votes first, so that the voters are never fewer than in both lists.
+        var difference = new MembershipDifference(Present, wanted);
+        var awaitsSuccessors = difference.Joining.Count > 0 || difference.Promoted.Count > 0;
+        var demoted = difference.Demoted.ConvertAll(static member => new ServerSpec(member, IsObserver: true));
+        var leaving = difference.Leaving;
+        if (awaitsSuccessors || demoted.Count + leaving.Count == 0 || Reconfiguration.Apply(Present, demoted, leaving) is not { } next)
+            return null;
+
+        // Remaining voters that still have the former list would add the others again.
+        var isLasting = next.SpareVoters(voter => survey.Wants(voter, wanted)) >= 0;
+        var keepsLeader = next.IsVoter(context.Settings.Id) || next.Voters.Exists(voter => CanBeElected(voter, next, works));
+        return isLasting && keepsLeader && HasBothMajorities(next, works) ? new(next) : null;
+    }
+
+    private bool CanBeElected(Member candidate, Membership next, Predicate<Member> works)
+    {
+        if (!works(candidate) || survey.AnswerOf(candidate) is not { } answer)
+            return false;
+        return next.SpareVoters(voter => works(voter) && (voter.Id == candidate.Id || answer.IsLinkedWith(voter.Id))) >= 0;
+    }
+
+    private bool HasBothMajorities(Membership next, Predicate<Member> works) => Present.EnterJoint(next).SpareVoters(works) >= 0;
+}

@@ -1,0 +1,165 @@
+using Quorate.Kernel.StateMachine;
+using Quorate.Kernel.Trees;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>The leader's choice of empty containers and expired TTL znodes to delete (docs/design.md#the-container-cleaner).</summary>
+/// <remarks>
+/// The caller proposes a deletion for each znode of <see cref="TryTake"/>, and reports every applied entry. A znode may be taken again
+/// while its deletion is under way. This is harmless, because the deletion is checked again when it is applied.
+/// </remarks>
+internal sealed class ContainerCleaner(Settings settings, Limits limits, Tree tree)
+{
+    /// <summary>The number of znodes visited in a batch. It exceeds what a batch of client requests creates.</summary>
+    public const int Portion = 1 << 15;
+
+    /// <summary>The number of deletions that may wait in the log while clients create nothing.</summary>
+    public const int Window = 256;
+
+    /// <summary>The number of emptied znodes that do not wait for the next round, however much room there is.</summary>
+    public const int EmptiedMax = 10_000;
+
+    /// <summary>Emptied znodes may take one part in this many of the free room. With less of the whole room free, room is short.</summary>
+    private const int RoomParts = 8;
+
+    private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan ShortInterval = TimeSpan.FromSeconds(1);
+
+    // A slot in these sets may have become free, or another znode.
+    private readonly SlotSet _emptied = new(), _toVisit = new();
+    private long _emptiedBytes;
+    private int _cursor = Tree.None;
+    private int _visitedInBatch, _takenInMinute, _unapplied;
+    private int _credit;   // deletions that may exceed the window
+    private Instant _minuteEnds, _roundBegan;
+
+    /// <summary>The time of the next call of <see cref="TryTake"/>. It is in the past while znodes can be taken.</summary>
+    public Instant NextDeadline
+    {
+        get
+        {
+            if (_unapplied >= Window && _credit == 0)
+                return Instant.Never;
+            var due = _toVisit.Count > 0 ? _roundBegan : NextRound;
+            return _takenInMinute < settings.ContainerDeletesPerMinute ? due : Instant.Later(due, _minuteEnds);
+        }
+    }
+
+    private Instant NextRound
+    {
+        get
+        {
+            var bytes = Math.Min(limits.DataBytes, limits.StateBytes);
+            var isRoomShort = FreeZnodes < limits.Znodes / RoomParts || FreeBytes < bytes / RoomParts;
+            var regular = _roundBegan + settings.ContainerCheckInterval;
+            return isRoomShort ? Instant.Earlier(regular, _roundBegan + ShortInterval) : regular;
+        }
+    }
+
+    private long FreeZnodes => StateBudget.Usable(limits.Znodes) - tree.Count;
+
+    private long FreeStateBytes => StateBudget.Usable(limits.StateBytes) - StateBudget.BytesOf(tree);
+
+    private long FreeBytes => Math.Min(StateBudget.Usable(limits.DataBytes) - tree.Bytes, FreeStateBytes);
+
+    private bool AreManyEmptied => _emptied.Count >= Math.Min(EmptiedMax, FreeZnodes / RoomParts) || _emptiedBytes >= FreeBytes / RoomParts
+        || StateBudget.BytesOf(_emptied.Count, _emptiedBytes, aclBytes: 0) >= FreeStateBytes / RoomParts;
+
+    /// <summary>Starts when this member is elected. The first round begins one interval later.</summary>
+    public void Begin(ClockReading now)
+    {
+        _unapplied = _credit = 0;
+        _roundBegan = now.Instant;
+    }
+
+    public void BeginBatch() => _visitedInBatch = 0;
+
+    /// <summary>Takes the next znode to delete; returns false if there is none for now.</summary>
+    public bool TryTake(ClockReading now, out int slot)
+    {
+        while (NextDeadline <= now.Instant && _visitedInBatch < Portion)
+        {
+            if (NextRound <= now.Instant)
+                BeginRound(now.Instant);
+            if (_toVisit.Count == 0)
+                break;
+            slot = Visit();
+            if (tree.ContainersAndTtls.Contains(slot) && ContainerRules.IsDue(tree, slot, now.Wall, settings.ContainerNeverUsed))
+                return true;
+        }
+        slot = Tree.None;
+        return false;
+    }
+
+    /// <summary>Counts a deletion that the caller has appended to the log.</summary>
+    public void Proposed(ClockReading now)
+    {
+        if (now.Instant >= _minuteEnds)
+        {
+            _minuteEnds = now.Instant + Minute;
+            _takenInMinute = 0;
+        }
+        _takenInMinute++;
+        Invariant.Holds(_takenInMinute <= settings.ContainerDeletesPerMinute);
+        if (_unapplied >= Window)
+            _credit--;
+        _unapplied++;
+    }
+
+    /// <summary>Learns from an entry that this leader has applied.</summary>
+    public void Applied(CommandKind kind, ErrorCode error, Changes changes)
+    {
+        if (kind == CommandKind.DeleteUnused)
+            DeletionApplied(changes);
+        else
+            WriteApplied(error, changes);
+        _credit = Math.Min(_credit, _toVisit.Count);
+    }
+
+    /// <summary>Lets an emptied parent take the place of its child, so that a nested path needs no round for each level.</summary>
+    private void DeletionApplied(Changes changes)
+    {
+        _unapplied--;
+        foreach (var parent in changes.Emptied)
+            if (_toVisit.Add(parent))
+                _credit++;
+    }
+
+    private void WriteApplied(ErrorCode error, Changes changes)
+    {
+        foreach (var slot in changes.Emptied)
+            if (tree.ContainersAndTtls.Contains(slot) && _emptied.Add(slot))
+                _emptiedBytes += tree.PathOf(slot).Length + tree.DataOf(slot, out _).Length;
+        if (_emptied.Count > 0 && (AreManyEmptied || error == ErrorCode.QuotaExceeded))
+            VisitEmptied();
+        _credit += changes.CreatedCount;
+    }
+
+    private void BeginRound(Instant now)
+    {
+        _roundBegan = now;
+        VisitEmptied();
+        _toVisit.UnionWith(tree.ContainersAndTtls);
+    }
+
+    private void VisitEmptied()
+    {
+        for (var slot = _emptied.Next(Tree.None); slot != Tree.None; slot = _emptied.Next(slot))
+        {
+            _emptied.Remove(slot);
+            _toVisit.Add(slot);
+        }
+        _emptiedBytes = 0;
+    }
+
+    /// <summary>Removes the next slot to visit. The cursor goes round, so that new znodes in low slots do not starve the others.</summary>
+    private int Visit()
+    {
+        _cursor = _toVisit.Next(_cursor);
+        if (_cursor == Tree.None)
+            _cursor = _toVisit.Next(Tree.None);
+        _toVisit.Remove(_cursor);
+        _visitedInBatch++;
+        return _cursor;
+    }
+}

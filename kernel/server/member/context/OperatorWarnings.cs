@@ -1,0 +1,116 @@
+using Quorate.Kernel.Consensus;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>Log messages for operators about conditions that last. Each condition is logged once, or at a limited rate.</summary>
+/// <remarks>The messages have no other effect: the server does not depend on them.</remarks>
+internal sealed class OperatorWarnings(ServerContext context)
+{
+    /// <summary>The number of election timeouts without a majority before the first warning. It doubles for each further one.</summary>
+    private const int WarningElectionTimeouts = 20;
+
+    /// <summary>The smallest step of the wall clock that is logged; time services make smaller corrections regularly.</summary>
+    private static readonly TimeSpan SmallestClockStep = TimeSpan.FromMinutes(1);
+
+    private static readonly TimeSpan RefusalInterval = TimeSpan.FromMinutes(1);
+
+    private readonly Raft _raft = context.Raft;
+    private readonly bool[] _hasSentUnreadable = new bool[byte.MaxValue + 1];
+    private Instant _refusalAt = Instant.Origin;   // the earliest time of the next warning
+    private Instant _majorityLostAt = Instant.Never;
+    private TimeSpan _missingFor;
+
+    /// <summary>Which members are missing for a majority; null if there is one.</summary>
+    public string? Missing => IsMajorityMissing ? $"A majority is missing: {MissingMembers()}" : null;
+
+    private bool IsMajorityMissing =>
+        context.IsInEnsemble && context.State is ServerState.Looking && _raft.Leader == default
+        && _raft.Membership.SpareVoters(voter => IsLinked(voter) && !HasOtherData(voter)) < 0;
+
+    /// <summary>
+    /// Logs which members are missing, and what to do if they are lost for good. No leader can be elected without a majority, and the
+    /// operator must decide how to recover. The election timeouts of a member without a leader call this regularly, so it needs no deadline
+    /// of its own.
+    /// </summary>
+    public void MissingMajority()
+    {
+        if (!IsMajorityMissing)
+        {
+            _majorityLostAt = Instant.Never;
+            return;
+        }
+        if (_majorityLostAt == Instant.Never)
+            (_majorityLostAt, _missingFor) = (context.Now.Instant, WarningElectionTimeouts * context.Settings.ElectionTimeout);
+        if (context.Now.Instant - _majorityLostAt < _missingFor)
+            return;
+        _missingFor *= 2;
+        context.Trace.Log(LogSeverity.Warning, 0,
+            $"A majority is missing: {MissingMembers()} Writes and elections are impossible until enough of them are back. "
+            + "Run quorate status: the members may have changed while this one was down. If they have not, and those disks are lost for "
+            + "good: hosts/docs/operating/recovery.md, Lost majority.");
+    }
+
+    private string MissingMembers()
+    {
+        var (unlinked, others) = ("", "");
+        foreach (var member in _raft.Membership.Members)
+            if (_raft.Membership.IsVoter(member.Id) && !IsLinked(member))
+                unlinked += (unlinked.Length > 0 ? ", " : " is not connected to ") + member.Id;
+            else if (_raft.Membership.IsVoter(member.Id) && HasOtherData(member))
+                others += (others.Length > 0 ? ", " : " finds other data folders at ") + member.Id;
+        return $"member {context.Settings.Id} of {_raft.Membership}{unlinked}{(unlinked == "" || others == "" ? "" : " and")}{others}.";
+    }
+
+    private bool IsLinked(Member member) => member.Id == context.Settings.Id || context.IsLinked[member.Id.Value];
+
+    private bool HasOtherData(Member member) => member.HasOtherDisk(context.Senders[member.Id.Value]);
+
+    /// <summary>
+    /// Logs a step of the wall clock between the last input and the next. Correctness does not depend on the wall clock, but an operator
+    /// should know of a step. Slow drift never adds up to a step.
+    /// </summary>
+    public void ClockStep(ClockReading last, ClockReading next)
+    {
+        var step = TimeSpan.FromMilliseconds(next.Wall.Milliseconds - last.Wall.Milliseconds) - (next.Instant - last.Instant);
+        if (step >= SmallestClockStep)
+            context.Trace.Log(LogSeverity.Warning, 0,
+                $"The computer's clock was set forward by {InWords(step)}. Sessions and elections do not depend on it; "
+                + "while this member leads, the times of znodes follow the clock, and TTL znodes may expire early or late.");
+        else if (step <= -SmallestClockStep)
+            context.Trace.Log(LogSeverity.Warning, 0,
+                $"The computer's clock was set back by {InWords(-step)}. Sessions and elections do not depend on it; "
+                + "while this member leads, the times of znodes stop or go back, and existing TTL znodes expire later.");
+    }
+
+    private static string InWords(TimeSpan span) =>
+        span.TotalDays >= 2 ? $"{(int)span.TotalDays} days"
+        : span.TotalHours >= 2 ? $"{(int)span.TotalHours} hours" : $"{(int)span.TotalMinutes} minutes";
+
+    /// <summary>Logs that this leader has refused a request forwarded by another member because of its size.</summary>
+    public void ForwardedRequestTooLarge(ServerId from, int length) => Refusal(
+        $"Refused a request of {length} bytes from member {from}: jute.maxbuffer is {context.Limits.FrameBytes} on this member. "
+            + "Set the same value on all members.");
+
+    /// <summary>Logs that the leader has refused a request of this member's client because of its size.</summary>
+    public void RequestTooLarge(SessionId session) => Refusal(
+        $"The leader refused a request of session {session} as too large: its jute.maxbuffer is smaller than {context.Limits.FrameBytes}. "
+            + "Set the same value on all members.");
+
+    private void Refusal(string text)
+    {
+        if (context.Now.Instant < _refusalAt)
+            return;
+        _refusalAt = context.Now.Instant + RefusalInterval;
+        context.Trace.Log(LogSeverity.Warning, 0, text);
+    }
+
+    /// <summary>Logs that another member sends frames that this version cannot read.</summary>
+    public void UnreadableFrame(ServerId from)
+    {
+        if (!_hasSentUnreadable[from.Value])
+            context.Trace.Log(LogSeverity.Warning, 0,
+                $"Member {from} sent a frame that this version cannot read. Run the same version on all members. "
+                + "After quorate upgrade commit, an older version cannot take part.");
+        _hasSentUnreadable[from.Value] = true;
+    }
+}

@@ -1,0 +1,257 @@
+using Quorate.Kernel.Consensus;
+using Quorate.Kernel.StateMachine;
+using Quorate.Kernel.Storage;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>Recovery from the disk: loads the newest snapshot into the machine and the journal after it into the log.</summary>
+internal sealed class ServerRecovery : IRecoverySink
+{
+    private readonly ServerContext _context;
+    private readonly Settings _settings;
+    private readonly Raft _raft;
+    private readonly ITrace _trace;
+    private readonly SeededRandom _random;
+    private readonly Applier _applier;
+    private readonly LogWriter _logWriter;
+    private readonly Proposer _proposer;
+    private readonly Bootstrap _bootstrap;
+    private readonly Recovery _recovery;
+    private ulong _snapshotChain;
+    private ulong _diskId, _ensemble;
+    private bool _isAlone;   // as of the entries delivered so far
+    private bool _bootstrapsAlone;
+    private NewestMembership _newestMembership = null!;
+    private LogIndex _recoveredCommit;
+    private bool _ringIsTooSmall;
+    private bool _isUnderRepair;
+
+    public ServerRecovery(ServerContext context, Applier applier, LogWriter logWriter, Proposer proposer, Bootstrap bootstrap)
+    {
+        _context = context;
+        (_settings, _raft, _trace, _random) = (context.Settings, context.Raft, context.Trace, context.Random);
+        (_applier, _logWriter, _proposer, _bootstrap) = (applier, logWriter, proposer, bootstrap);
+        _recovery = new(context.Tickets, this, _settings.NewestFormat);
+        context.SetAside = _recovery.SetAside;
+    }
+
+    void IRecoverySink.Superblock(SuperblockState state)
+    {
+        (_diskId, _ensemble, _isAlone) = (state.DiskId, state.Ensemble, BootstrapsAlone(state)
+            || (Membership.TryDecode(state.Membership, out var membership) && membership.IsSoleVoter(_settings.Id, state.DiskId)));
+        _isUnderRepair = !state.RepairTarget.IsNone;
+        (_bootstrapsAlone, _newestMembership) = (BootstrapsAlone(state), new(state));
+    }
+
+    /// <summary>Whether this member elects itself at once, so that no entry of it is replaced (docs/design.md#the-only-voter).</summary>
+    private bool ElectsItself => _isAlone && !_isUnderRepair;
+
+    /// <summary>Whether the folder belongs to no ensemble and no other members are configured.</summary>
+    private bool BootstrapsAlone(SuperblockState state) =>
+        state.Ensemble == 0 && _settings.Ensemble.Count <= 1 && _settings.MayFoundEnsemble;
+
+    bool IRecoverySink.IsAlone => _bootstrapsAlone || _newestMembership.IsSoleVoter;
+
+    void IRecoverySink.Record(in JournalEntry entry, ReadOnlySpan<byte> body) => _newestMembership.Consider(entry, body);
+
+    void ISnapshotContent.SnapshotHeader(ReadOnlySpan<byte> header) => _snapshotChain = SnapshotFraming.ReadHeader(header);
+
+    void ISnapshotContent.SnapshotRecord(ReadOnlySpan<byte> record) => _context.Machine.Load(record);
+
+    /// <summary>Verifies the loaded state: it must have the digest recorded when the snapshot started.</summary>
+    bool ISnapshotContent.SnapshotTrailer(ReadOnlySpan<byte> trailer)
+    {
+        _context.Machine.FinishLoad();
+        if (_context.Machine.MembershipIn(_ensemble) is { IsEmpty: false } kept)
+            _isAlone = Membership.Decode(kept).IsSoleVoter(_settings.Id, _diskId);
+        _raft.Log.Reset(_context.Machine.AppliedIndex, _context.Machine.AppliedTerm, _snapshotChain, _context.Machine.AppliedTime);
+        return _context.Machine.Digest == SnapshotFraming.ReadTrailer(trailer);
+    }
+
+    void IRecoverySink.SnapshotLost()
+    {
+        _context.Machine = new(_random.Next());
+        _raft.Log.Reset(LogIndex.Zero, default, Chain.Start, default);
+        _recoveredCommit = LogIndex.Zero;
+    }
+
+    /// <summary>
+    /// Restores a journal entry. The journal of a single member is its own quorum, so all its entries are committed. Otherwise only entries
+    /// recorded as committed are applied. The others stay in memory, which has room for them if it had when they were written. Applied
+    /// entries need not stay.
+    /// </summary>
+    void IRecoverySink.Entry(in JournalEntry entry, ReadOnlySpan<byte> body)
+    {
+        var log = _raft.Log;
+        if (!log.Fits(body.Length))
+            log.Repack(larger: body.Length > _proposer.LargestEntry ? body.Length : 0);
+        _ringIsTooSmall |= !log.Fits(body.Length);
+        if (_ringIsTooSmall)
+            return;
+        Invariant.Holds(entry.Index == log.Last.Next);
+        body.CopyTo(log.Append(entry.Term, entry.Time, body.Length));
+        log.Seal();
+        Invariant.Holds(log.LastChain == entry.Chain);
+        // An entry that adds voters ends the single-member rule: later entries are not committed by this journal alone. An entry that
+        // leaves a single voter starts the rule again.
+        if (Reconfigurer.MembershipIn(body) is { } membership)
+            _isAlone = membership.IsSoleVoter(_settings.Id, _diskId);
+        var committed = ElectsItself ? entry.Index : entry.Commit;
+        if (committed > _recoveredCommit)
+            _recoveredCommit = committed;
+        while (log.Base < log.Last && log.Base < _recoveredCommit && _applier.TryApplyRecovered(log[log.Base.Next], _diskId)) ;
+    }
+
+    /// <summary>Begins to read the disk.</summary>
+    public void Begin(Effects effects) => _recovery.Begin(effects);
+
+    /// <summary>Processes a completion of the disk. The last one starts the server.</summary>
+    public void Completed(DiskTicket ticket, DiskOutcome outcome, ReadOnlySpan<byte> bytes, Effects effects)
+    {
+        if (_context.State is ServerState.Stopped)
+            return;   // an operator stopped the server while it read the disk
+        _recovery.Completed(ticket, outcome, bytes, effects);
+        switch (_recovery.Result)
+        {
+            case RecoveryResult.Refused:
+                _context.Fail(_recovery.Refusal!, effects);
+                break;
+            case RecoveryResult.Empty when _settings.Ensemble.Count > 1 || !_settings.MayFoundEnsemble:
+                BeginOnEmptyDisk(effects);
+                break;
+            case RecoveryResult.Empty:
+                Found(effects);
+                break;
+            case RecoveryResult.Recovered or RecoveryResult.Damaged when _ringIsTooSmall:
+                _context.Fail(RecoveryText.RingTooSmall(_recoveredCommit, _recovery.Folder!.Last.Index), effects);
+                break;
+            case RecoveryResult.Recovered or RecoveryResult.Damaged:
+                Continue(_recovery.Folder!, effects);
+                break;
+        }
+    }
+
+    /// <summary>Bootstraps an ensemble of one. No other member can have data.</summary>
+    private void Found(Effects effects)
+    {
+        _trace.Log(LogSeverity.Information, 0, "The data folder is empty. Starting a new ensemble of one member.");
+        var (ensemble, born) = (_random.Next(), SuperblockState.ForNewDisk(_random));
+        var state = born with
+        {
+            Ensemble = ensemble,
+            Format = _settings.NewestFormat,
+            Starts = 1,
+            Term = BootstrapTerm.Choose(_context.Now.Wall, default, hasInitialState: false),
+            Membership = Alone(born.DiskId).Encode(),
+        };
+        _isAlone = _context.IsFounder = true;
+        Begin(state, found: null, JournalStart.Empty, snapshots: [], nextSnapshot: 1, effects);
+    }
+
+    /// <summary>Bootstraps an ensemble of one from an initial state, restored or imported.</summary>
+    private bool TryBootstrapOn(ref SuperblockState state, Effects effects)
+    {
+        if (!state.RepairTarget.IsNone)
+        {
+            _context.Fail("This data folder was started with other members and waits for the initial state of one of them. "
+                + "Start that member instead, or start this one on an empty folder.", effects);
+            return false;
+        }
+        _trace.Log(LogSeverity.Information, 0, state.Snapshot.Number == 0
+            ? "The data folder is empty. Starting a new ensemble of one member."
+            : $"The data folder holds an initial state, of term {_context.Machine.AppliedTerm}. "
+                + "Starting a new ensemble of one member with it.");
+        _context.IsFounder = true;
+        state = state with
+        {
+            Ensemble = _random.Next(),
+            Format = _settings.NewestFormat,
+            Term = BootstrapTerm.Choose(_context.Now.Wall, state.Term, hasInitialState: state.Snapshot.Number != 0),
+            Membership = Alone(state.DiskId).Encode(),
+        };
+        return true;
+    }
+
+    /// <summary>Returns the membership of a single member. The member has an address if others may join it.</summary>
+    private Membership Alone(ulong diskId) => _settings.Ensemble.Count == 0
+        ? Membership.Of(_settings.Id, diskId)
+        : new([new(_settings.Id, _settings.Ensemble[0].PeerAddress, _settings.Ensemble[0].ClientAddress, diskId)], []);
+
+    /// <summary>
+    /// Starts on an empty disk with other members configured. The disk id is durable before this member reports that it is empty
+    /// (docs/design.md#starting-an-ensemble).
+    /// </summary>
+    private void BeginOnEmptyDisk(Effects effects)
+    {
+        var state = SuperblockState.ForNewDisk(_random) with { Starts = 1 };
+        Begin(state, found: null, JournalStart.Empty, snapshots: [], nextSnapshot: 1, effects);
+    }
+
+    private void Continue(RecoveredFolder folder, Effects effects)
+    {
+        foreach (var note in folder.Notes)
+            _trace.Log(LogSeverity.Warning, 0, note);
+        var state = folder.Superblock.State;
+        if (state.IsOutdated)
+        {
+            _context.Fail(RecoveryText.Outdated, effects);
+            return;
+        }
+        if (state.Ensemble != 0 && OwnerOf(state) is { } owner && owner != _settings.Id)
+        {
+            _context.Fail(RecoveryText.OtherId(owner, _settings.Id), effects);
+            return;
+        }
+        if (state is { Ensemble: 0, Starts: 0 })
+            state = WithOwnDiskId(state);
+        if (BootstrapsAlone(state) && !TryBootstrapOn(ref state, effects))
+            return;
+        state = state.After(_context.Machine.LastStartOf(_settings.Id, state.DiskId));
+        Begin(state with { Starts = state.Starts + 1 }, folder.Superblock, folder.Journal, folder.Snapshots, folder.NextSnapshot, effects);
+    }
+
+    /// <summary>
+    /// Gives a restored or imported folder a new disk id at its first start. The ensemble id follows from the disk ids, and copies of the
+    /// folder may start several ensembles.
+    /// </summary>
+    private SuperblockState WithOwnDiskId(SuperblockState state)
+    {
+        var born = SuperblockState.ForNewDisk(new(_random.Next() ^ state.DiskId));
+        return state with { DiskId = born.DiskId, ProofKey = born.ProofKey };
+    }
+
+    /// <summary>Returns the member that has the disk id of this data folder; null if none has.</summary>
+    /// <remarks>Several have it if they began on copies of one folder. Each of them must be able to restart.</remarks>
+    private ServerId? OwnerOf(SuperblockState state)
+    {
+        var all = Membership.Decode(HardState.MembershipOf(_context.Machine, state));
+        return all.Find(_settings.Id)?.DiskId == state.DiskId ? _settings.Id : all.Members.Find(member => member.DiskId == state.DiskId)?.Id;
+    }
+
+    /// <summary>Starts a new incarnation. It is durable before anything is proposed under it (docs/design.md#member-proposals).</summary>
+    private void Begin(
+        SuperblockState state, SuperblockImage? found, JournalStart journal, IReadOnlyList<SnapshotSpan> snapshots, ulong nextSnapshot,
+        Effects effects)
+    {
+        _context.HardState.Open(_context.Tickets, found);
+        _context.Journal = new(_settings.SegmentBytes, _context.Tickets, state.DiskId, journal);
+        _context.SnapshotFiles = new(_context.Tickets, snapshots, nextSnapshot);
+        _logWriter.ContinueAfter(_raft.Log.Last);
+        _context.Incarnation = new(state.DiskId, state.Starts);
+        _context.OpenFront(_proposer);
+        _context.State = ServerState.Looking;
+        _context.IsTakingOver = EnsembleId.IsProvisional(state.Ensemble);
+        if (!_settings.FlushBeforeReply)
+            _trace.Log(LogSeverity.Warning, 0,
+                "Writes are acknowledged before they are on the disk (forceSync=no): "
+                + "a crash of the server or its machine loses the latest writes.");
+        if (ElectsItself && state.RepairTarget.IsNone && !_raft.IsImporting)
+            _context.HardState.WriteWithTerm(state);
+        else
+            _context.HardState.Write(HardStateChange.Start, state, effects);
+        if (state.Ensemble == 0)
+            _bootstrap.Begin(effects);
+        else
+            _bootstrap.TakePart(state, effects);
+    }
+}

@@ -1,0 +1,56 @@
+using Quorate.Kernel.Consensus;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>Graceful stop: accepts no new requests, completes outstanding work, writes a snapshot and closes all connections.</summary>
+internal sealed class Shutdown(ServerContext context, Checkpointer checkpointer)
+{
+    private readonly Raft _raft = context.Raft;
+    private bool _hasLastSnapshot;
+
+    /// <summary>
+    /// The last entry to apply before the end. A standalone server applies its whole log. A member of an ensemble applies only committed
+    /// entries, because the others may replace the rest. So does a follower that has just become the only member: it would have to wait for
+    /// its election.
+    /// </summary>
+    private LogIndex LastToApply => _raft.IsAlone && _raft.Role != Role.Follower ? _raft.Log.Last : _raft.Committed;
+
+    /// <summary>
+    /// Whether the journal is complete enough to stop. A standalone server flushes everything. The journal of a member of an ensemble may
+    /// never be idle, because the others keep writing. It has not acknowledged what it has not flushed.
+    /// </summary>
+    private bool IsJournalDone => !_raft.IsAlone || context.Journal.Idle;
+
+    /// <summary>Begins to stop. A member that serves no clients stops at once.</summary>
+    public void Begin()
+    {
+        if (context.State is ServerState.Stopping)
+            return;
+        if (context.State is not ServerState.Serving)
+        {
+            context.State = ServerState.Stopped;
+            return;
+        }
+        (context.State, _raft.IsStopping) = (ServerState.Stopping, true);
+        if (_raft.IsEstablishedLeader && !_raft.IsAlone)
+            _raft.Transfer(context.Now);   // elects a successor before the other members miss this leader
+        context.Trace.Log(LogSeverity.Detail, 0, "Stopping: finishing running requests.");
+    }
+
+    /// <summary>Stops when everything outstanding is complete.</summary>
+    public void Advance(Effects effects)
+    {
+        if (context.State is not ServerState.Stopping || _raft.IsTransferring)
+            return;
+        if (!_hasLastSnapshot)
+        {
+            if (_raft.Applied < LastToApply || context.Front.ReadyReads > 0 || context.Front.AnyReadWaits)
+                return;
+            _hasLastSnapshot = true;
+            checkpointer.RequestLast();
+            context.Front.CloseAll(effects);
+        }
+        if (checkpointer.IsIdle && context.HardState.IsIdle && IsJournalDone)
+            context.State = ServerState.Stopped;
+    }
+}

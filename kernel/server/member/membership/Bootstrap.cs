@@ -1,0 +1,369 @@
+using Quorate.Kernel.Consensus;
+using Quorate.Kernel.StateMachine;
+using Quorate.Kernel.Storage;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>
+/// Bootstrap of an ensemble from empty data folders or from an initial state. A server starts a new ensemble when all configured members
+/// agree, or joins an existing one through a member (docs/design.md#starting-an-ensemble). A member that has lost its leader uses the same
+/// hello messages to find the ensemble again.
+/// </summary>
+internal sealed class Bootstrap(ServerContext context, Contacts contacts, AddressExchange addresses, NonMembers nonMembers)
+{
+    private const string OnlyJoins = "This server waits until an ensemble accepts it. It starts no new one, because quorate.founders does "
+        + "not name exactly the ids of its server lines. Only if there is no ensemble yet, set that key on all servers, and restart them.";
+
+    private readonly Raft _raft = context.Raft;
+    private readonly Settings _settings = context.Settings;
+    private readonly ITrace _trace = context.Trace;
+    private BootstrapAgreement? _agreement;   // null once this member belongs to an ensemble
+    private readonly string?[] _obstacles = new string?[byte.MaxValue + 1];   // by the last hello message of each server
+    private bool _isUnwanted, _hasRefusedImages, _isContradicted, _isAbandoned;
+
+    /// <summary>What keeps this server from an ensemble with those it is connected with, and what to do; null if nothing does.</summary>
+    public string? Obstacle
+    {
+        get
+        {
+            if (context.IsInEnsemble)
+                return null;
+            var obstacle = Array.Find(_obstacles, static obstacle => obstacle is not null);
+            return obstacle is null && !_settings.MayFoundEnsemble ? OnlyJoins : obstacle;
+        }
+    }
+
+    /// <summary>When the next hello messages are due.</summary>
+    public Instant HelloAt { get; private set; } = Instant.Never;
+
+    /// <summary>Begins to look for the other members of an ensemble that does not exist yet, or that this member does not know.</summary>
+    public void Begin(Effects effects)
+    {
+        var (image, promised) = (context.HardState.State.Snapshot.Position, context.HardState.State.RepairTarget.Position);
+        context.IsInEnsemble = false;
+        // A hello without founders differs from that of every founder, so no other server can count this one for a new ensemble.
+        var founders = _settings.MayFoundEnsemble ? _settings.Ensemble : [];
+        _agreement = new(founders, _settings.Id, context.HardState.State.DiskId)
+        {
+            OwnStatus = image != LogPosition.Start ? new(image, HoldsImage: true) : new(promised, HoldsImage: false),
+        };
+        var what = _agreement.OwnStatus.HoldsImage ? "The data folder holds an initial state"
+            : promised != LogPosition.Start ? "The data folder is empty, and another member holds the initial state"
+            : "The data folder is empty";
+        if (_settings.MayFoundEnsemble)
+            _trace.Log(LogSeverity.Information, 0,
+                $"{what}. Waiting until members {_agreement.Missing} report empty data folders"
+                + $"{(_agreement.OwnStatus.HoldsImage ? "" : ", too")}, or an ensemble accepts this member.");
+        else
+            _trace.Log(LogSeverity.Information, 0, $"{what}. {OnlyJoins}");
+        SendHello(effects);
+    }
+
+    /// <summary>Sends hello messages to all connected servers, and schedules the next ones.</summary>
+    public void SendHello(Effects effects)
+    {
+        HelloAt = context.Now.Instant + _settings.ElectionTimeout;
+        SendHelloToAll(effects);
+    }
+
+    /// <summary>Sends hello messages to all connected servers, once.</summary>
+    public void SendHelloToAll(Effects effects)
+    {
+        for (var id = 1; id < context.IsLinked.Length; id++)
+            if (context.IsLinked[id])
+                SendHello(new((byte)id), effects);
+    }
+
+    /// <summary>Sends a hello with this member's identity. Before it belongs to an ensemble, its disk id must be durable first.</summary>
+    private void SendHello(ServerId to, Effects effects)
+    {
+        addresses.Ask(to, effects);
+        Span<byte> body = stackalloc byte[BootstrapAgreement.HelloBytesMax];
+        if (context.IsInEnsemble)
+        {
+            context.PeerBody.Clear();
+            BinaryPrimitives.WriteUInt64LittleEndian(context.PeerBody[context.PeerBody.Reserve(sizeof(ulong))], _raft.AnnouncedEnd.Value);
+            context.PeerBody.Append(_raft.Membership.Encode());
+            context.SendPeer(to, PeerKind.Hello, context.PeerBody.Written, effects);
+        }
+        else if (context.HardState.IsDurable(HardStateChange.Start))
+            effects.Send(to, PeerCodec.Write(
+                effects, PeerKind.Hello, new(0, context.HardState.State.DiskId), term: default,
+                _agreement!.WriteHello(body, _settings.NewestFormat)));
+    }
+
+    /// <summary>
+    /// Schedules hello messages while this member has no leader. It may have been removed without learning of it. Then the leader does not
+    /// replicate to it, and its vote requests may not reach the leader. So it sends hello messages to all connected servers until it has a
+    /// leader.
+    /// </summary>
+    public void ScheduleHello()
+    {
+        var hasNoLeader = context.IsInEnsemble && _raft.Leader == default;
+        if (hasNoLeader == contacts.HasNoLeader)
+            return;
+        contacts.HasNoLeader = hasNoLeader;
+        HelloAt = hasNoLeader ? context.Now.Instant + _settings.ElectionTimeout : Instant.Never;
+    }
+
+    /// <summary>Processes a link to another server that was established or lost.</summary>
+    public void LinkChanged(ServerId peer, bool isUp, Effects effects)
+    {
+        nonMembers.Forget(peer);
+        (_obstacles[peer.Value], context.HasInitialState[peer.Value]) = (null, false);
+        _agreement?.Forget(peer);   // that server may be wiped now, or may have had a wrong id
+        if (context.IsInEnsemble)
+            _raft.Linked(peer, isUp, context.Now);
+        if (isUp)
+            SendHello(peer, effects);
+    }
+
+    /// <summary>Processes a message by which servers find their ensemble. Returns false for all other messages.</summary>
+    public bool TryProcess(ServerId from, in PeerMessage message, Effects effects)
+    {
+        switch (message.Kind)
+        {
+            case PeerKind.Hello:
+                HelloReceived(from, message, effects);
+                return true;
+            case PeerKind.JoinOffer:
+                JoinOfferReceived(from, message, effects);
+                return true;
+            case PeerKind.AddressQuery:
+                addresses.Answer(from, effects);
+                return true;
+            case PeerKind.Address:
+                AddressReceived(from, message, effects);
+                return true;
+            default:
+                return false;
+        }
+    }
+
+    /// <summary>Processes the identity of another server, and what it says about its ensemble.</summary>
+    private void HelloReceived(ServerId from, in PeerMessage message, Effects effects)
+    {
+        addresses.Ask(from, effects);   // this server may not have been ready for the question when the link was established
+        if (context.IsInEnsemble)
+        {
+            if (message.Sender.Ensemble == 0)
+            {
+                context.HasInitialState[from.Value] =
+                    BootstrapAgreement.TryRead(message.Body, out var hello) && hello.Status != BootstrapStatus.Empty;
+                SendHello(from, effects);
+                nonMembers.OfferToJoin(from, message.Sender.DiskId, effects);
+            }
+            else if (message.Body.Length >= sizeof(ulong))
+                MemberHelloReceived(from, message, effects);
+            return;
+        }
+        if (context.HardState.IsWritten(HardStateChange.Ensemble))
+            return;
+        _obstacles[from.Value] = null;
+        if (message.Sender.Ensemble == 0)
+        {
+            if (_settings.MayFoundEnsemble && BootstrapAgreement.TryRead(message.Body, out var hello))
+                BootstrapHelloReceived(from, message.Sender.DiskId, hello, effects);
+        }
+        else if (message.Body.Length >= sizeof(ulong) && Membership.TryDecode(message.Body[sizeof(ulong)..], out var membership))
+        {
+            if (membership.Find(_settings.Id)?.DiskId == context.HardState.State.DiskId && MayJoin(message.Sender.Ensemble, membership))
+                JoinEnsemble(   // in the sender's term: the clock has given the first term only to those that started the ensemble
+                    message.Sender.Ensemble, membership, new(Math.Max(context.HardState.State.Term.Value, message.Term.Value)),
+                    message.Sender.Format, $"Joined the ensemble of member {from}:", effects);
+            else
+                Decline(from, membership);
+        }
+    }
+
+    /// <summary>Processes the hello message of a server that belongs to an ensemble, as this one does.</summary>
+    private void MemberHelloReceived(ServerId from, in PeerMessage message, Effects effects)
+    {
+        var heard = Membership.TryDecode(message.Body[sizeof(ulong)..], out var membership) ? membership : null;
+        _raft.NoteMembershipOf(from, heard ?? Membership.Empty);
+        _raft.OnHello(from, message, new(BinaryPrimitives.ReadUInt64LittleEndian(message.Body)), effects);
+        if (contacts.HasNoLeader && heard is not null && _raft.Recognizes(from, message.Sender))
+            contacts.Heard = heard;
+        if (EnsembleId.IsProvisional(message.Sender.Ensemble) && !_raft.IsProvisional)
+            SendHello(from, effects);   // it follows only after a hello, and may have missed the first one
+    }
+
+    /// <summary>
+    /// Whether this server may join an ensemble. A server that holds or awaits an initial state joins only an ensemble bootstrapped from
+    /// that state. In another ensemble its log would conflict, and its later term would disrupt the leader.
+    /// </summary>
+    private bool MayJoin(ulong ensemble, Membership membership) =>
+        _agreement!.OwnStatus == BootstrapStatus.Empty || BootstrapAgreement.IdOf(membership) == ensemble;
+
+    private void BootstrapHelloReceived(ServerId from, ulong diskId, in BootstrapHello hello, Effects effects)
+    {
+        if (!_agreement!.HasSameMembers(hello.Members))
+        {
+            Contradict(from);
+            return;
+        }
+        _agreement.Record(from, diskId, hello);
+        var status = hello.Status;
+        if (status.Image != LogPosition.Start && _agreement.OwnStatus == BootstrapStatus.Empty)
+            Promise(from, status.Image, effects);
+        else if (_agreement.IsAbandoned)
+            ReportAbandoned(from);
+        else if (status.Image != LogPosition.Start && status.Image != _agreement.OwnStatus.Image)
+            RefuseTwoImages(from);
+        TryStart(effects);
+    }
+
+    /// <summary>Processes an address of this member that another one has sent. The ensemble may have waited for it.</summary>
+    private void AddressReceived(ServerId from, in PeerMessage message, Effects effects)
+    {
+        if (addresses.AnswerReceived(from, message) && !context.IsInEnsemble && _settings.MayFoundEnsemble)
+            TryStart(effects);
+    }
+
+    /// <summary>Starts the ensemble if all configured members have agreed and the address of this one is known.</summary>
+    private void TryStart(Effects effects)
+    {
+        if (context.HardState.IsWritten(HardStateChange.Ensemble) || !_agreement!.IsComplete
+            || !context.HardState.IsDurable(HardStateChange.Start))
+            return;
+        var membership = _agreement.Membership.WithAddresses(addresses.Locate);
+        if (membership.Find(_settings.Id)!.PeerAddress.Length > 0)
+            JoinEnsemble(
+                BootstrapAgreement.IdOf(membership), membership,
+                BootstrapTerm.Choose(context.Now.Wall, context.HardState.State.Term, _agreement.OwnStatus != BootstrapStatus.Empty),
+                _agreement.CommonFormat(_settings.NewestFormat),
+                _agreement.OwnStatus.Image == LogPosition.Start ? "All members are empty. Started a new ensemble of"
+                    : $"All members are empty or hold the same initial state, of term {_agreement.OwnStatus.Image.Term}. "
+                        + "Started a new ensemble of",
+                effects);
+    }
+
+    /// <summary>Records durably that this empty member waits for the initial state of another member, and then announces it.</summary>
+    private void Promise(ServerId from, in LogPosition image, Effects effects)
+    {
+        if (context.HardState.IsWritten(HardStateChange.AwaitedState))
+            return;
+        _trace.Log(LogSeverity.Information, 0, $"Member {from} holds or expects an initial state. This member waits for it, too.");
+        context.HardState.Write(
+            HardStateChange.AwaitedState, context.HardState.State with { RepairTarget = RepairTarget.Until(image) }, effects);
+    }
+
+    private void FinishPromise(Effects effects)
+    {
+        if (context.IsInEnsemble || context.HardState.IsWritten(HardStateChange.Ensemble)
+            || _agreement!.OwnStatus != BootstrapStatus.Empty)
+            return;
+        if (!context.HardState.IsWritten(HardStateChange.AwaitedState) || !context.HardState.IsDurable(HardStateChange.AwaitedState))
+            return;
+        _agreement.OwnStatus = new(context.HardState.State.RepairTarget.Position, HoldsImage: false);
+        SendHello(effects);
+        TryStart(effects);
+    }
+
+    /// <summary>
+    /// Warns that another member is configured with different members. All configured members must have the same list to bootstrap an
+    /// ensemble. A server that joins later lists itself as well, and is a common cause.
+    /// </summary>
+    private void Contradict(ServerId from) => Obstruct(from, ref _isContradicted, LogSeverity.Warning,
+        $"Cannot start a new ensemble with member {from}, because its server lines differ. Use the same server lines on all members.");
+
+    private void RefuseTwoImages(ServerId from) => Obstruct(from, ref _hasRefusedImages, LogSeverity.Error,
+        $"Cannot start a new ensemble: member {from} and this member hold or expect different initial states. "
+        + $"Connected members that hold one: {(_agreement!.Holders is { Length: > 0 } ids ? ids : "none; start the others")}. "
+        + "Decide which state to keep. Stop all members but one that holds it, move everything but myid "
+        + "out of their data folders, and only then start them again.");
+
+    private void ReportAbandoned(ServerId from) => Obstruct(from, ref _isAbandoned, LogSeverity.Error,
+        "Cannot start a new ensemble: the members wait for a restored or imported state that none of them holds any more. "
+        + "If its folder is not mounted, mount it and restart that member. Otherwise stop all members, and move everything but myid out "
+        + "of their data folders. Restore or import again on one, unless you want an empty ensemble. Only then start them.");
+
+    private void Decline(ServerId from, Membership membership)
+    {
+        contacts.Add(membership);
+        if (membership.Find(_settings.Id)?.DiskId == 0)
+            return;   // the leader is about to append the disk id
+        var howToAdd = _settings.MembersFile is { } file
+            ? $"The autopilot adds it when {file} has its line on a majority of the voters."
+            : $"Add this member on the machine of member {from}: quorate members add";
+        Obstruct(from, ref _isUnwanted, LogSeverity.Warning, _agreement!.OwnStatus != BootstrapStatus.Empty
+            ? $"Member {from} already belongs to an ensemble of {membership}, but this member "
+                + $"{(_agreement.OwnStatus.HoldsImage ? "holds" : "waits for")} a state for a new ensemble. "
+                + "To keep that ensemble and its data, stop this member, move everything but myid out of its data folder, and start it. "
+                + $"To replace the ensemble, and lose its data, do that with member {from}. If more of its members run, stop and empty "
+                + "all before you start one. Give all the server lines of this member."
+            : membership.Find(_settings.Id) is null
+            ? $"Member {from} belongs to an ensemble of {membership}, which does not include this member. {howToAdd}"
+            : $"Member {from} belongs to an ensemble where member {_settings.Id} has another data folder. "
+                + $"Only a majority can accept this one. Run quorate status on the machine of member {from}: it says what to do.");
+    }
+
+    /// <summary>Keeps an obstacle for reports, and logs the first one of its kind.</summary>
+    private void Obstruct(ServerId from, ref bool isLogged, LogSeverity level, string obstacle)
+    {
+        _obstacles[from.Value] = obstacle;
+        if (!isLogged)
+            _trace.Log(level, 0, obstacle);
+        isLogged = true;
+    }
+
+    private void JoinEnsemble(ulong ensemble, Membership membership, Term term, uint format, string how, Effects effects)
+    {
+        _trace.Log(LogSeverity.Information, 0, $"{how} {membership}.");
+        // A recorded wait for an initial state that was never announced does not count.
+        var waitsFor = _agreement!.OwnStatus == BootstrapStatus.Empty ? RepairTarget.None : context.HardState.State.RepairTarget;
+        // A restored state keeps its version, even if another member does not support it.
+        var state = context.HardState.State with { Format = Math.Max(format, context.HardState.State.Format) };
+        context.HardState.Write(
+            HardStateChange.Ensemble,
+            state with { Ensemble = ensemble, Term = term, Membership = membership.Encode(), RepairTarget = waitsFor },
+            effects);
+    }
+
+    /// <summary>Processes a join offer of the leader to this empty server.</summary>
+    private void JoinOfferReceived(ServerId from, in PeerMessage message, Effects effects)
+    {
+        if (context.IsInEnsemble || context.HardState.IsWritten(HardStateChange.Ensemble) || message.Sender.Ensemble == 0
+            || message.Body.Length < sizeof(ulong))
+            return;
+        if (BinaryPrimitives.ReadUInt64LittleEndian(message.Body) == context.HardState.State.DiskId
+            && context.HardState.IsDurable(HardStateChange.Start)
+            && Membership.TryDecode(message.Body[sizeof(ulong)..], out var membership) && _agreement!.OwnStatus == BootstrapStatus.Empty)
+            JoinEnsemble(
+                message.Sender.Ensemble, membership, context.HardState.State.Term, message.Sender.Format,
+                $"Following member {from} until a reconfig adds this server to the ensemble:", effects);
+    }
+
+    /// <summary>Continues after a write of the superblock is durable: announces a promise, or takes part in the ensemble.</summary>
+    public void SuperblockDurable(Effects effects)
+    {
+        FinishPromise(effects);
+        if (context.IsInEnsemble || !context.HardState.IsWritten(HardStateChange.Ensemble)
+            || !context.HardState.IsDurable(HardStateChange.Ensemble))
+            return;
+        (_agreement, context.IsInEnsemble) = (null, true);
+        HelloAt = Instant.Never;
+        TakePart(context.HardState.State, effects);
+    }
+
+    /// <summary>Starts consensus after the member has joined an ensemble.</summary>
+    public void TakePart(SuperblockState state, Effects effects)
+    {
+        _raft.Restore(
+            new()
+            {
+                Identity = new(state.Ensemble, state.DiskId, state.Format),
+                ProofKey = state.ProofKey,
+                Membership = Membership.Decode(HardState.MembershipOf(context.Machine, state)),
+                Term = state.Term,
+                VotedFor = state.VotedFor,
+                Applied = context.Machine.AppliedIndex,
+                RepairTarget = state.RepairTarget,
+            },
+            context.Now);
+        for (var peer = 1; peer < context.IsLinked.Length; peer++)
+            if (context.IsLinked[peer])
+                LinkChanged(new((byte)peer), isUp: true, effects);
+        _raft.Tick(context.Now, effects);
+    }
+}

@@ -1,0 +1,134 @@
+using Quorate.Kernel.Consensus;
+using Quorate.Kernel.StateMachine;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>The servers that this server connects to, and their addresses.</summary>
+/// <remarks>
+/// Before the first reconfig, the configuration has the addresses of the members, and they may change from one start to the next. After it,
+/// the log has them. The members connect to a server that is to join. A server that is not a member connects to the configured addresses
+/// and to the addresses it has received from members. So does a member without a leader, because addresses may have changed while it was
+/// down.
+/// </remarks>
+internal sealed class Contacts(ServerContext context, PendingReconfig reconfig)
+{
+    private readonly Raft _raft = context.Raft;
+    private readonly Settings _settings = context.Settings;
+    private (Membership Of, byte[]? With, Membership? Heard) _reviewed = (Membership.Empty, null, null);
+
+    /// <summary>Whether this member has no leader, and also connects to the addresses that it hears of.</summary>
+    public bool HasNoLeader { get; set; }
+
+    /// <summary>The membership received from another member while this member has no leader.</summary>
+    public Membership? Heard { get; set; }
+
+    /// <summary>The members that the autopilot is to bring about. With TLS, a host accepts only servers whose address it knows.</summary>
+    public Membership Wanted
+    {
+        get;
+        set
+        {
+            if (ReferenceEquals(field, value))
+                return;
+            if (!field.Equals(value))
+                _reviewed.Of = Membership.Empty;
+            field = value;
+        }
+    } = Membership.Empty;
+
+    /// <summary>Whether a reconfig has set the members' addresses, or is in the log to do so. Until then the server lines do.</summary>
+    public bool IsReconfigured =>
+        _raft.HasReconfigToApply
+        || (context.Machine.ConfigVersion.Counter != 0 && !context.Machine.MembershipIn(_raft.Identity.Ensemble).IsEmpty);
+
+    /// <summary>The members in the log; null while this server belongs to no ensemble. Each change creates a new object.</summary>
+    public MemberList? MemberList { get; private set; }
+
+    /// <summary>
+    /// The servers that this server connects to. A member with several possible addresses is listed several times. Each change creates a
+    /// new list; hosts compare it after each batch.
+    /// </summary>
+    public IReadOnlyList<EnsembleMember> Servers { get; private set; } = context.Settings.Ensemble;
+
+    /// <summary>Updates both lists after a change of the membership, of the pending reconfig or of the addresses heard.</summary>
+    public void Review()
+    {
+        var heard = HasNoLeader ? Heard ?? Membership.Empty : Heard = null;
+        var isReviewed = ReferenceEquals(_reviewed.Of, _raft.Membership) && ReferenceEquals(_reviewed.With, reconfig.Command)
+            && ReferenceEquals(_reviewed.Heard, heard);
+        if (!context.IsInEnsemble || isReviewed)
+            return;
+        _reviewed = (_raft.Membership, reconfig.Command, heard);
+        var contacts = new List<EnsembleMember>();
+        if (!IsReconfigured || !_raft.Membership.Includes(_settings.Id, _raft.Identity.DiskId))
+            contacts.AddRange(_settings.Ensemble);
+        AddMembers(contacts, _raft.Membership);
+        AddWanted(contacts);
+        if (reconfig.Command is { } bytes)
+            AddJoiners(contacts, CommandCodec.Read(bytes).Body);
+        if (heard is not null)
+            AddOtherAddresses(contacts, heard);
+        Servers = contacts;
+        MemberList = ListOf(_raft.Membership);
+    }
+
+    /// <summary>Adds the wanted servers that are no members yet. Their lines may have been corrected since the start.</summary>
+    private void AddWanted(List<EnsembleMember> contacts)
+    {
+        foreach (var server in Wanted.Members.FindAll(server => _raft.Membership.Find(server.Id) is null))
+        {
+            contacts.RemoveAll(known => known.Id == server.Id);
+            AddMember(contacts, server, Wanted.IsObserver(server.Id));
+        }
+    }
+
+    private void AddOtherAddresses(List<EnsembleMember> contacts, Membership heard)
+    {
+        var others = new List<EnsembleMember>();
+        foreach (var membership in (ReadOnlySpan<Membership>)[_raft.Membership, heard])
+            foreach (var member in membership.Members)
+                others.Add(new(member.Id, member.PeerAddress, member.ClientAddress, membership.IsObserver(member.Id)));
+        others.AddRange(_settings.Ensemble);
+        foreach (var other in others)
+            if (!contacts.Exists(known => known.Id == other.Id && known.PeerAddress == other.PeerAddress))
+                contacts.Add(other);
+    }
+
+    private MemberList ListOf(Membership membership)
+    {
+        var members = new List<EnsembleMember>();
+        AddMembers(members, membership);
+        return new(members, IsReconfigured);
+    }
+
+    /// <summary>Adds the members of an ensemble that an empty server has heard of. They may have joined after it was configured.</summary>
+    public void Add(Membership membership)
+    {
+        var contacts = new List<EnsembleMember>(Servers);
+        AddMembers(contacts, membership);
+        if (contacts.Count > Servers.Count)
+            Servers = contacts;
+    }
+
+    private void AddJoiners(List<EnsembleMember> contacts, ReadOnlySpan<byte> record)
+    {
+        var reader = new JuteReader(record);
+        var wanted = new Reconfiguration();
+        if (wanted.Read(_raft.Membership, ReconfigRequest.Read(ref reader), votersMin: 0) != ErrorCode.Ok)
+            return;
+        foreach (var (member, isObserver) in wanted.Servers)
+            AddMember(contacts, member, isObserver);
+    }
+
+    private static void AddMembers(List<EnsembleMember> contacts, Membership membership)
+    {
+        foreach (var member in membership.Members)
+            AddMember(contacts, member, membership.IsObserver(member.Id));
+    }
+
+    private static void AddMember(List<EnsembleMember> contacts, Member member, bool isObserver)
+    {
+        if (!contacts.Exists(known => known.Id == member.Id))
+            contacts.Add(new(member.Id, member.PeerAddress, member.ClientAddress, isObserver));
+    }
+}

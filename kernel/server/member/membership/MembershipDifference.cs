@@ -1,0 +1,36 @@
+using Quorate.Kernel.Consensus;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>How the wanted members differ from the present ones. Disk ids are not compared.</summary>
+internal sealed class MembershipDifference(Membership present, Membership wanted)
+{
+    /// <summary>The wanted servers that are no members.</summary>
+    public List<Member> Joining => wanted.Members.FindAll(line => present.Find(line.Id) is null);
+
+    /// <summary>The members that are not wanted.</summary>
+    public List<Member> Leaving => present.Members.FindAll(member => wanted.Find(member.Id) is null);
+
+    /// <summary>The observers that are to be voters.</summary>
+    public List<Member> Promoted => present.Observers.FindAll(member => wanted.IsVoter(member.Id));
+
+    /// <summary>The voters that are to be observers.</summary>
+    public List<Member> Demoted => present.Voters.FindAll(member => wanted.IsObserver(member.Id));
+
+    /// <summary>The members that are wanted at other addresses. An address that only one side has is no difference.</summary>
+    public List<Member> Moved => present.Members.FindAll(member => wanted.Find(member.Id) is { } line
+        && (Differ(member.PeerAddress, line.PeerAddress) || Differ(member.ClientAddress, line.ClientAddress)));
+
+    /// <summary>The number of differences.</summary>
+    public int Count => Joining.Count + Leaving.Count + Promoted.Count + Demoted.Count + Moved.Count;
+
+    private static bool Differ(string one, string other) =>
+        one.Length > 0 && other.Length > 0 && !Canonical(one).Equals(Canonical(other), StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>Leaves out a host that stands for all addresses, since it has several spellings.</summary>
+    private static string Canonical(string address)
+    {
+        var host = HostName.Of(address);
+        return HostName.IsUnspecified(host) ? address[host.Length..] : address;
+    }
+}

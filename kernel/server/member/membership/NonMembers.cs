@@ -1,0 +1,88 @@
+using Quorate.Kernel.Consensus;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>
+/// Connected servers that are not members: joining or removed. The leader replicates to them, so that they can be added without delay and
+/// learn when they were removed.
+/// </summary>
+internal sealed class NonMembers(ServerContext context)
+{
+    private readonly Raft _raft = context.Raft;
+    private readonly ulong[] _diskIds = new ulong[byte.MaxValue + 1];   // disk ids that connected servers sent; 0 is unknown
+    private readonly Instant[] _heardAt = new Instant[byte.MaxValue + 1];
+    private readonly bool[] _hasRunSinceChange = new bool[byte.MaxValue + 1];
+    private bool _mayHaveChanged;
+    private ulong _round;   // a confirmation round that began after the last change; 0 until a disk id is needed
+
+    /// <summary>Records the disk id of the server that sent a frame.</summary>
+    public void Remember(ServerId from, in PeerMessage message)
+    {
+        var sender = message.Sender;
+        _heardAt[from.Value] = context.Now.Instant;
+        if (!_hasRunSinceChange[from.Value])
+            _hasRunSinceChange[from.Value] = sender.Ensemble == 0 || AnswersRound(message);
+        if (!context.IsInEnsemble || _diskIds[from.Value] == sender.DiskId
+            || (sender.Ensemble != 0 && sender.Ensemble != _raft.Identity.Ensemble))
+            return;
+        _diskIds[from.Value] = sender.DiskId;
+        _mayHaveChanged = true;
+    }
+
+    private bool AnswersRound(in PeerMessage message) =>
+        _round != 0 && message.Kind is PeerKind.AppendResponse or PeerKind.HeartbeatResponse && message.Term == _raft.Term
+        && AppendResponse.Read(message.Body).Round >= _round;
+
+    /// <summary>Forgets the disk id of a server, since its link has changed.</summary>
+    public void Forget(ServerId peer) => _diskIds[peer.Value] = 0;
+
+    /// <summary>Looks for non-members again, since the leader or the membership has changed, or a reconfig has arrived.</summary>
+    public void Recheck()
+    {
+        (_mayHaveChanged, _round) = (true, 0);
+        Array.Clear(_hasRunSinceChange);
+    }
+
+    /// <summary>
+    /// Returns the disk id of a server that was heard from recently; otherwise 0. The link to a crashed computer stays up for a while, and
+    /// its server may come back with an empty disk and another disk id.
+    /// </summary>
+    public ulong PresentDiskId(ServerId id) => context.Now.Instant - _heardAt[id.Value] <= 2 * _raft.ElectionTimeout ? _diskIds[id.Value] : 0;
+
+    /// <summary>
+    /// Returns the disk id of a server that is empty, or has answered a round since <see cref="Recheck"/>; otherwise 0. Requests that
+    /// round. Any other frame may come from a disk that the operator has just wiped, even if it arrives later.
+    /// </summary>
+    public ulong DiskIdSinceChange(ServerId id)
+    {
+        if (_round == 0)
+            _round = _raft.RequestReadIndex();
+        return _hasRunSinceChange[id.Value] ? PresentDiskId(id) : 0;
+    }
+
+    /// <summary>
+    /// Adds connected non-members to the replication. Waits for a pending membership change: if the removal of a member were undone, its id
+    /// must not belong to another server.
+    /// </summary>
+    public void Replicate()
+    {
+        if (!_mayHaveChanged || !_raft.IsEstablishedLeader || _raft.IsChanging || _raft.IsProvisional)
+            return;
+        _mayHaveChanged = false;
+        for (var id = 1; id < _diskIds.Length; id++)
+            if (context.IsLinked[id] && _diskIds[id] != 0 && _raft.Membership.Find(new((byte)id)) is null)
+                _raft.AddNonMember(new(new((byte)id), DiskId: _diskIds[id]), context.Now);
+    }
+
+    /// <summary>Sends an empty server a join offer. It names the server's disk id, so that no later server there accepts it.</summary>
+    public void OfferToJoin(ServerId to, ulong diskId, Effects effects)
+    {
+        Replicate();
+        if (!_raft.IsEstablishedLeader || _raft.FindNonMember(to)?.DiskId != diskId)
+            return;
+        context.PeerBody.Clear();
+        BinaryPrimitives.WriteUInt64LittleEndian(context.PeerBody[context.PeerBody.Reserve(sizeof(ulong))], diskId);
+        context.PeerBody.Append(_raft.AppliedMembership.Encode());
+        context.SendPeer(to, PeerKind.JoinOffer, context.PeerBody.Written, effects);
+    }
+}

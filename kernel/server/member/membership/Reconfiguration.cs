@@ -1,0 +1,169 @@
+using Quorate.Kernel.Consensus;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>The membership that a reconfig requests, checked against the present one. Its servers may be unreachable.</summary>
+/// <remarks>
+/// A member that stays has its present disk id here, also with another role or another address. The disk id of a joining server is 0.
+/// The order of the checks is visible to clients, because it decides which error they get (docs/semantics.md#reconfig).
+/// </remarks>
+internal sealed class Reconfiguration
+{
+    private readonly SortedDictionary<byte, ServerSpec> _servers = [];
+    private readonly bool[] _hasNewDisk = new bool[byte.MaxValue + 1];
+
+    /// <summary>The requested members; the disk ids of joining servers are 0. Meaningless if the request was refused.</summary>
+    public IReadOnlyList<ServerSpec> Servers => new List<ServerSpec>(_servers.Values);
+
+    /// <summary>The reason for a refusal, for the log, if there is more to say than the error.</summary>
+    public string? Refusal { get; private set; }
+
+    /// <summary>Whether the request accepts a new disk of a member.</summary>
+    public bool HasNewDisk(ServerId id) => _hasNewDisk[id.Value];
+
+    /// <summary>Returns a membership with servers added or replaced, and members removed; null if no reconfig could lead to it.</summary>
+    public static Membership? Apply(Membership now, List<ServerSpec> joining, List<Member> leaving)
+    {
+        var change = new Reconfiguration();
+        foreach (var member in now.Members)
+            if (!leaving.Contains(member))
+                change._servers[member.Id.Value] = new(member, now.IsObserver(member.Id));
+        foreach (var server in joining)
+            change._servers[server.Member.Id.Value] = server;
+        return change.IsValid(now, votersMin: 1) ? change.With(static server => server.Member.DiskId) : null;
+    }
+
+    /// <summary>Returns whether the request adds or removes a member, or changes a role.</summary>
+    public bool ChangesMembersOrRoles(Membership now) => _servers.Count != now.Members.Count || now.Members.Exists(
+        member => !_servers.TryGetValue(member.Id.Value, out var server) || server.IsObserver != now.IsObserver(member.Id));
+
+    /// <summary>Checks a request.</summary>
+    /// <param name="now">The membership in force.</param>
+    /// <param name="request">The decoded request.</param>
+    /// <param name="votersMin">The smallest allowed number of voters.</param>
+    public ErrorCode Read(Membership now, in ReconfigRequest request, int votersMin)
+    {
+        if (request.Members.IsEmpty)
+        {
+            foreach (var member in now.Members)
+                _servers[member.Id.Value] = new(member, now.IsObserver(member.Id));
+            if (Leave(Encoding.UTF8.GetString(request.Leaving)) is var bad and not ErrorCode.Ok)
+                return bad;
+        }
+        var joining = Encoding.UTF8.GetString(request.Members.IsEmpty ? request.Joining : request.Members);
+        if (Join(joining, now) is var wrong and not ErrorCode.Ok)
+            return wrong;
+        return IsValid(now, votersMin) ? ErrorCode.Ok : ErrorCode.BadArguments;
+    }
+
+    /// <summary>Returns the membership, once the disk ids of all members are known.</summary>
+    /// <param name="diskIdOf">Returns the disk id with which a server is added.</param>
+    public Membership With(Func<ServerSpec, ulong> diskIdOf)
+    {
+        var (voters, observers) = (new List<Member>(), new List<Member>());
+        foreach (var (_, server) in _servers)
+            (server.IsObserver ? observers : voters).Add(server.Member with { DiskId = diskIdOf(server) });
+        return new(voters.ToArray(), observers.ToArray());
+    }
+
+    private bool IsValid(Membership now, int votersMin) => HaveDistinctAddresses() && Voters >= votersMin && IsWithinBounds(now);
+
+    private int Voters => Servers.FindAll(static server => !server.IsObserver).Count;
+
+    /// <summary>Removes members. The ids of servers that are not members are ignored.</summary>
+    private ErrorCode Leave(string ids)
+    {
+        foreach (var text in ids.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
+        {
+            if (ServerSpec.ParseId(text, out var id) is var wrong and not ErrorCode.Ok)
+                return wrong;
+            _servers.Remove(id.Value);
+        }
+        return ErrorCode.Ok;
+    }
+
+    private ErrorCode Join(string lines, Membership now)
+    {
+        foreach (var text in lines.Split([',', '\n'], StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
+        {
+            if (text.StartsWith("version=", StringComparison.Ordinal))
+                continue;   // of a configuration that was read and is sent back
+            if (text.EndsWith('='))
+            {
+                if (Renew(text[..^1], now) is var refusal and not ErrorCode.Ok)
+                    return refusal;
+                continue;
+            }
+            if (ServerSpec.Parse(text, out var server) is var wrong and not ErrorCode.Ok)
+                return wrong;
+            if (HostName.IsUnspecified(HostName.Of(server.Member.PeerAddress)))
+            {
+                Refusal = $"{text} has an address for listening, at which no other member can reach the server. "
+                    + $"Use the address at which the other members reach server.{server.Member.Id}";
+                return ErrorCode.BadArguments;
+            }
+            // A server that leaves and joins in one request keeps its disk id.
+            var diskId = now.Find(server.Member.Id)?.DiskId ?? 0;
+            var replacements = now.Find(server.Member.Id)?.Replacements ?? default;
+            _servers[server.Member.Id.Value] = server with { Member = server.Member with { DiskId = diskId, Replacements = replacements } };
+        }
+        return ErrorCode.Ok;
+    }
+
+    /// <summary>Accepts the new disk of a member. Its line has no addresses, and they stay: server.3=</summary>
+    private ErrorCode Renew(string name, Membership now)
+    {
+        if (ServerSpec.ParseId(name[(name.LastIndexOf('.') + 1)..], out var id) is var wrong and not ErrorCode.Ok)
+            return wrong;
+        if (now.Find(id) is not { } member)
+        {
+            Refusal = $"server.{id} has no addresses, and is no member that has some";
+            return ErrorCode.BadArguments;
+        }
+        _servers[id.Value] = new(member, now.IsObserver(id));
+        _hasNewDisk[id.Value] = true;
+        return ErrorCode.Ok;
+    }
+
+    /// <summary>
+    /// Returns whether no two members have the same peer address, and no client address is a peer address. Several members may have the
+    /// same client address, as behind a load balancer.
+    /// </summary>
+    private bool HaveDistinctAddresses()
+    {
+        var (places, clients) = (new HashSet<string>(StringComparer.OrdinalIgnoreCase), new List<string>());
+        foreach (var (_, server) in _servers)
+        {
+            var (host, peerPort, electionPort) = Parts(server.Member.PeerAddress);
+            if (!places.Add($"{host}:{peerPort}") || (electionPort != peerPort && !places.Add($"{host}:{electionPort}")))
+                Refusal = $"server.{server.Member.Id}={server.Member.PeerAddress} has the same port as another member on this host. "
+                    + "Use a separate port for each member";
+            var client = server.Member.ClientAddress;
+            // An unspecified client address stands for the host of the member.
+            if (HostName.Of(client) is var own && HostName.IsUnspecified(own))
+                client = host + client[own.Length..];
+            clients.Add(client);
+        }
+        if (clients.Find(places.Contains) is { } both)
+            Refusal = $"{both} is used both for clients and for members. Choose another port for the clients";
+        return Refusal is null;
+    }
+
+    private static (string Host, string PeerPort, string ElectionPort) Parts(string address)
+    {
+        var election = address.LastIndexOf(':');
+        var peer = election <= 0 ? -1 : address.LastIndexOf(':', election - 1);
+        return peer < 0 ? (address, "", "") : (address[..peer], address[(peer + 1)..election], address[(election + 1)..]);
+    }
+
+    /// <summary>Returns whether the membership, and the joint one that leads to it, fit into a superblock.</summary>
+    private bool IsWithinBounds(Membership now)
+    {
+        var length = 0;
+        foreach (var (_, server) in _servers)
+            length += Membership.LengthOf(server.Member);
+        foreach (var member in now.Voters)
+            length += _servers.ContainsKey(member.Id.Value) ? 0 : Membership.LengthOf(member);
+        return Voters <= Quorum.VotersMax && length + Membership.HeaderLength <= Membership.BytesMax;
+    }
+}

@@ -1,0 +1,352 @@
+using Quorate.Kernel.Consensus;
+using Quorate.Kernel.StateMachine;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>Membership changes: the leader's decisions about reconfigs, and the entries that it appends itself to complete them.</summary>
+/// <remarks>
+/// The leader decides a reconfig when it appends it, after all earlier entries are applied. The command then has the next sequence number,
+/// and the machine would decide the same. The decision is stored in the entry (<see cref="ReconfigDecision"/>), and the membership takes
+/// effect when the entry is appended (docs/design.md#reconfigurations). A reconfig that adds servers waits a while until they are connected
+/// and up to date; then a majority of the new voters suffices. The change begins when both majorities have answered a confirmation round.
+/// The member that received the request keeps it until then, so that the next leader gets it if this leader fails.
+/// <para>A server that was not running when it was added has no disk id in the membership, and neither has a member whose disk was
+/// replaced. It does not count until the leader has seen it and the log holds its disk id.</para>
+/// </remarks>
+internal sealed class Reconfigurer(
+    ServerContext context, PendingReconfig pending, Proposer proposer, NonMembers nonMembers, Contacts contacts, AddressExchange addresses)
+{
+    private readonly Raft _raft = context.Raft;
+    private readonly Settings _settings = context.Settings;
+    private readonly ITrace _trace = context.Trace;
+    private string? _refusal;     // why the reconfig is refused, if there is more to say than the error code
+    private (Membership? Of, int Answers) _addressed;   // the membership whose addresses were checked last, and with which answers
+
+    /// <summary>Whether no change is under way or requested.</summary>
+    public bool IsIdle => !_raft.IsChanging && pending.Command is null && !context.IsTakingOver;
+
+    /// <summary>Returns the membership that an entry sets; null if it sets none.</summary>
+    public static Membership? MembershipIn(ReadOnlySpan<byte> entry)
+    {
+        var decision = CommandCodec.Read(entry).ReconfigDecision;
+        return !decision.IsEmpty && ReconfigDecision.Read(decision).Membership is { IsEmpty: false } membership
+            ? Membership.Decode(membership) : null;
+    }
+
+    /// <summary>Applies a change of this server's membership. A removed server disconnects its clients; an added one may serve.</summary>
+    public void Review(Effects effects)
+    {
+        var isNonMember = context.IsInEnsemble && !_raft.IsMember;
+        if (isNonMember == context.IsNonMember)
+            return;
+        context.IsNonMember = isNonMember;
+        if (isNonMember)
+        {
+            _trace.Log(LogSeverity.Warning, 0,
+                $"This server is not a member of the ensemble of {_raft.AppliedMembership}. It serves no clients until a reconfig adds it. "
+                + "If it was removed for good, stop this server.");
+            context.Front.CloseAll(effects);
+        }
+        else
+            _trace.Log(LogSeverity.Information, 0, $"This server is now a member of the ensemble of {_raft.AppliedMembership}.");
+    }
+
+    /// <summary>Appends what a membership change needs next, and decides the pending reconfig.</summary>
+    public void Advance()
+    {
+        if (!context.IsTakingOver)
+        {
+            nonMembers.Replicate();
+            PublishMembership();
+            LeaveJoint();
+            AppendDiskIds();
+            ReplaceAnyDiskId();
+            PublishAddresses();
+            Decide();
+        }
+        contacts.Review();
+    }
+
+    /// <summary>Appends the present membership again, to see who flushes it. Returns false if the log has no room now.</summary>
+    public bool TryAppendBarrier() => TryAppend(default, DecisionOf(_raft.Identity.Ensemble, _raft.Membership, text: null));
+
+    /// <summary>Begins a change of the autopilot, which takes a zxid as any reconfig. Returns false if the log has no room now.</summary>
+    public bool TryBegin(Membership next) =>
+        TryAppend(OpCode.Reconfig, DecisionOf(_raft.Identity.Ensemble, _raft.Membership.EnterJoint(next), ServerSpec.Lines(next)));
+
+    private bool TryAppend(OpCode op, byte[] decision)
+    {
+        Invariant.Holds(IsIdle);
+        var command = new Command { Kind = CommandKind.Membership, Op = op, Origin = _settings.Id, ReconfigDecision = decision };
+        var length = CommandCodec.Length(command);
+        if (length > proposer.LargestEntry || !proposer.MayDoHousekeeping(length))
+            return false;
+        proposer.Propose(command);
+        return true;
+    }
+
+    /// <summary>Appends the first membership after a takeover, with the final id of the ensemble and the digest of its state.</summary>
+    public void ProposeFirstMembership(ulong ensemble, Digest state)
+    {
+        Span<byte> body = stackalloc byte[Digest.Bytes];
+        state.Write(body);
+        Propose(DecisionOf(ensemble, _raft.Membership, ServerSpec.Lines(_raft.Membership)), body);
+    }
+
+    /// <summary>
+    /// Appends the membership of a new ensemble, which is in no log yet. Clients then find it in /zookeeper/config. A standalone server has
+    /// none to show, but clears the membership stored in a backup of an ensemble.
+    /// </summary>
+    private void PublishMembership()
+    {
+        if (!_raft.IsEstablishedLeader || _raft.IsChanging || (_settings.Ensemble.Count == 0 && !context.Machine.HasMembership)
+            || !context.Machine.MembershipIn(_raft.Identity.Ensemble).IsEmpty)
+            return;
+        ProposeMembership(_raft.Membership, publishes: true);
+    }
+
+    private void LeaveJoint()
+    {
+        if (_raft.MustLeaveJoint && !_raft.Takes(Failpoint.StayJoint))
+            ProposeMembership(_raft.Membership.LeaveJoint(), publishes: false);
+    }
+
+    /// <summary>Appends the disk ids of members that have none. The first server that runs with such an id becomes the member.</summary>
+    private void AppendDiskIds()
+    {
+        if (_raft.Membership.IsComplete || !_raft.IsEstablishedLeader || _raft.IsChanging)
+            return;
+        var next = _raft.Membership.WithDiskIds(nonMembers.DiskIdSinceChange);
+        if (!next.Equals(_raft.Membership))
+            ProposeMembership(next, publishes: false);
+    }
+
+    /// <summary>Appends the disk id of a member that took over and has the final id. No other disk counts for it from then on.</summary>
+    private void ReplaceAnyDiskId()
+    {
+        if (!_raft.Membership.HasAnyDiskId || !_raft.IsEstablishedLeader || _raft.IsChanging)
+            return;
+        for (var i = 0; i < _raft.Membership.Members.Count; i++)
+        {
+            var member = _raft.Membership.Members[i];
+            var identity = member.Id == _settings.Id ? _raft.Identity : context.Senders[member.Id.Value];
+            if (member.DiskId != Member.AnyDiskId || identity.Ensemble != _raft.Identity.Ensemble)
+                continue;
+            ProposeMembership(_raft.Membership.WithDiskId(member.Id, identity.DiskId), publishes: false);
+            return;
+        }
+    }
+
+    /// <summary>
+    /// Updates the member list to the configured addresses until a reconfig sets addresses. Members may restart at other addresses. A
+    /// server that was started alone has no address until it has server lines.
+    /// </summary>
+    private void PublishAddresses()
+    {
+        var isChecked = ReferenceEquals(_addressed.Of, _raft.Membership) && _addressed.Answers == addresses.Answers;
+        if (isChecked || !_raft.IsEstablishedLeader || _raft.IsChanging)
+            return;
+        _addressed = (_raft.Membership, addresses.Answers);
+        var next = _raft.Membership.WithAddresses(
+            member => contacts.IsReconfigured && member.PeerAddress.Length > 0 ? member : addresses.Locate(member));
+        if (!next.Equals(_raft.Membership))
+            ProposeMembership(next, publishes: true);
+    }
+
+    private void ProposeMembership(Membership membership, bool publishes) =>
+        Propose(DecisionOf(_raft.Identity.Ensemble, membership, publishes ? ServerSpec.Lines(membership) : null), body: []);
+
+    private void Propose(byte[] decision, ReadOnlySpan<byte> body)
+    {
+        var command = new Command { Kind = CommandKind.Membership, Origin = _settings.Id, Body = body, ReconfigDecision = decision };
+        if (_raft.HasRoomToOpen(CommandCodec.Length(command)))
+            proposer.Propose(command);
+    }
+
+    private static byte[] DecisionOf(ulong ensemble, Membership membership, byte[]? text) => new ReconfigDecision
+    {
+        Error = ErrorCode.Ok,
+        Ensemble = ensemble,
+        Publishes = text is not null,
+        Text = text,
+        Membership = membership.Encode(),
+    }.Encode();
+
+    private void Decide()
+    {
+        pending.StopsProposals = false;
+        if (pending.Command is not { } bytes)
+            return;
+        if (!_raft.IsEstablishedLeader)
+        {
+            pending.End();
+            return;
+        }
+        var command = CommandCodec.Read(bytes);
+        // A late or repeated reconfig is out of sequence. The machine refuses it whatever the decision is.
+        var isNextWrite = context.Machine.IsNextWrite(command);
+        _refusal = null;
+        ErrorCode? error = null;
+        Membership? next = null;
+        if (!proposer.MayAppend || (isNextWrite && (error = Judge(command, out next)) is null))
+            return;
+        if (_raft.Applied < _raft.Log.Last)
+        {
+            pending.StopsProposals = true;
+            return;
+        }
+        pending.End();
+        if (_refusal is not null)
+            _trace.Log(LogSeverity.Warning, 0, $"Refused a reconfig: {_refusal}.");
+        if (next is not null && error == ErrorCode.Ok)
+            Begin(bytes, next);
+        else
+            proposer.Append(bytes, error is null ? [] : new ReconfigDecision { Error = error.Value }.Encode());
+    }
+
+    private void Begin(byte[] bytes, Membership next)
+    {
+        var joint = _raft.Membership.EnterJoint(next);
+        var decision = DecisionOf(_raft.Identity.Ensemble, joint, ServerSpec.Lines(next));
+        if (bytes.Length + decision.Length > proposer.LargestEntry)
+        {
+            proposer.Append(bytes, new ReconfigDecision { Error = ErrorCode.BadArguments }.Encode());
+            return;
+        }
+        _trace.Log(LogSeverity.Information, 0, $"Changing the ensemble from {_raft.Membership} to {next}.");
+        if (UnreachableFromElsewhere(next) is { } near)
+            _trace.Log(LogSeverity.Warning, 0,
+                $"The reconfig puts server.{near.Id} at {near.PeerAddress}, where only members on the same machine can reach it. "
+                + "Use its address in the network.");
+        foreach (var voter in next.Voters)
+            if (voter.DiskId == 0 && _raft.Membership.Find(voter.Id) is null)
+                _trace.Log(LogSeverity.Warning, 0,
+                    $"The reconfig adds the voter {voter.Id}, which is not connected. It counts as failed until a leader has seen it. "
+                    + $"Start server {voter.Id} before you stop another member.");
+        proposer.Append(bytes, decision);
+        _raft.Adopt(_raft.Log.Last, joint, context.Now);
+    }
+
+    /// <summary>
+    /// Finds the result that a reconfig would have now (docs/semantics.md#reconfig); null if it must wait. A client without permission is
+    /// refused first, so that it learns nothing about its arguments and does not delay others.
+    /// </summary>
+    private ErrorCode? Judge(in Command command, out Membership? next)
+    {
+        next = null;
+        if (!_settings.ReconfigEnabled && !new Identities(command.Identities).IsLocalOperator)
+            return ErrorCode.ReconfigDisabled;
+        if (_settings.Ensemble.Count == 0)
+            return ErrorCode.Unimplemented;   // a standalone server has no address for others
+        if (!context.Machine.MayReconfigure(command.Identities, _settings.SkipAcl, _settings.ClosedRoot))
+            return ErrorCode.NoAuth;
+        if (_raft.Membership.IsJoint)
+            return ErrorCode.ReconfigInProgress;
+        if (_raft.IsChanging)
+            return WaitBeforeRound();
+        var reader = new JuteReader(command.Body);
+        var request = ReconfigRequest.Read(ref reader);
+        if (request.Version != -1 && request.Version != context.Machine.ConfigVersion.Value)
+            return ErrorCode.BadVersion;
+        var wanted = new Reconfiguration();
+        if (wanted.Read(_raft.Membership, request, _settings.StandaloneEnabled ? 2 : 1) is var wrong and not ErrorCode.Ok)
+        {
+            _refusal = wanted.Refusal;
+            return wrong;
+        }
+        if (_settings.MembersFile is { } file && wanted.ChangesMembersOrRoles(_raft.Membership))
+        {
+            _refusal = $"the autopilot takes the members from {file}. Change that file on all members";
+            return ErrorCode.ReconfigDisabled;
+        }
+        if (pending.IsNew)
+            nonMembers.Recheck();
+        pending.IsNew = false;
+        next = wanted.With(server => DiskIdOf(server.Member, wanted.HasNewDisk(server.Member.Id)));
+        // ZooKeeper's clients may add a voter that is down. An operator who does so has usually made a mistake.
+        var canTakeOver = CanTakeOver(next) && !(new Identities(command.Identities).IsLocalOperator && AddsMissingVoter(next));
+        var withoutAddress = next.Members.Count > 1 ? next.Members.Find(static member => member.PeerAddress.Length == 0) : null;
+        if (!(canTakeOver && withoutAddress is null && HaveJoinersCome(wanted)) && IsPatient(wanted))
+            return WaitBeforeRound();
+        if (canTakeOver && withoutAddress is not null)
+        {
+            _refusal = $"the address of server.{withoutAddress.Id} is neither in the list nor known to another member. "
+                + $"Add server.{withoutAddress.Id}=host:peerPort:electionPort;clientPort to the reconfig, with a host that they can reach";
+            return ErrorCode.BadArguments;
+        }
+        return canTakeOver ? Confirm(wanted, next) : ErrorCode.NewConfigNoQuorum;
+    }
+
+    private ErrorCode? WaitBeforeRound()
+    {
+        pending.ForgetRound();
+        return null;
+    }
+
+    /// <summary>
+    /// Finds out by a confirmation round whether the voters of a change still run; null if their answers may still come. The link to a
+    /// crashed computer stays up for a while. A joint membership cannot be undone, so it would stop the ensemble until that computer is
+    /// back, and for good if its disk is lost.
+    /// </summary>
+    private ErrorCode? Confirm(Reconfiguration wanted, Membership next)
+    {
+        // Voters that need longer could not commit the change before this leader steps down for lack of progress.
+        if (pending.Round == 0)
+            pending.AwaitRound(_raft.RequestReadIndex(), context.Now.Instant + _raft.StallTimeout);
+        foreach (var member in next.Members)
+            if (wanted.HasNewDisk(member.Id) && member.DiskId != 0 && !HasAnswered(member) && !IsRoundOverdue)
+                return null;   // the former disk may still answer
+        var joint = _raft.Membership.EnterJoint(next);
+        if (joint.SpareVoters(HasAnswered) >= 0)
+            return ErrorCode.Ok;
+        if (!IsRoundOverdue)
+            return null;
+        _refusal = $"no majority of the voters of {joint} has answered in time. Check the members: quorate status";
+        return ErrorCode.NewConfigNoQuorum;
+    }
+
+    private bool IsRoundOverdue => pending.IsRoundOverdue(context.Now.Instant);
+
+    private bool HasAnswered(Member member) => _raft.HasAnswered(member, pending.Round);
+
+    /// <summary>
+    /// Returns the disk id of a member after a reconfig. A member whose disk was replaced has none until the change is complete
+    /// (docs/design.md#replaced-disks).
+    /// </summary>
+    private ulong DiskIdOf(Member member, bool hasNewDisk) =>
+        member.DiskId == 0 ? nonMembers.DiskIdSinceChange(member.Id) : hasNewDisk && IsGone(member) ? 0 : member.DiskId;
+
+    /// <summary>Returns whether a member no longer runs with its disk. Otherwise there is nothing to replace.</summary>
+    private bool IsGone(Member member) =>
+        member.Id != _settings.Id && (nonMembers.PresentDiskId(member.Id) != member.DiskId || (IsRoundOverdue && !HasAnswered(member)));
+
+    /// <summary>Returns a member with a loopback address if other members have network addresses.</summary>
+    private static Member? UnreachableFromElsewhere(Membership membership)
+    {
+        var near = membership.Members.FindAll(static member => HostName.IsLoopback(HostName.Of(member.PeerAddress)));
+        return near.Count > 0 && near.Count < membership.Members.Count ? near[0] : null;
+    }
+
+    private bool HaveJoinersCome(Reconfiguration wanted) => !wanted.Servers.Exists(server => IsAwaited(server.Member));
+
+    private bool IsAwaited(Member server) => server.DiskId == 0 && !_raft.IsSynced(server.Id, nonMembers.DiskIdSinceChange(server.Id));
+
+    /// <summary>Whether a majority of the new voters is connected and up to date.</summary>
+    private bool CanTakeOver(Membership next) => next.SpareVoters(voter => _raft.IsSynced(voter.Id, voter.DiskId)) >= 0;
+
+    private bool AddsMissingVoter(Membership next) => next.Voters.Exists(voter =>
+        !_raft.Membership.IsVoter(voter.Id) && (voter.DiskId == 0 || !_raft.KeepsUp(voter.Id, context.Now.Instant)));
+
+    /// <summary>
+    /// Returns whether the wait for joining servers continues. A server that is up to date does not prolong it, although its log grows with
+    /// each write.
+    /// </summary>
+    private bool IsPatient(Reconfiguration wanted)
+    {
+        var hold = 0ul;
+        foreach (var server in wanted.Servers)
+            if (IsAwaited(server.Member))
+                hold += _raft.MatchOf(server.Member.Id).Value;
+        return pending.MayWait(hold, context.Now.Instant);
+    }
+}

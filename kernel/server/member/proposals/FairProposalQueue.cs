@@ -1,0 +1,94 @@
+namespace Quorate.Kernel.Members;
+
+/// <summary>
+/// The leader's queue of proposals that wait for space in the log. The leader's own clients and each forwarding member take turns, one
+/// entry each, so that no member can starve the others.
+/// </summary>
+/// <remarks>
+/// The proposals of a member stay in order, because the machine accepts them only in order. The queue is only in memory: if this member
+/// stops leading, the forwarding members send their proposals to the next leader.
+/// </remarks>
+/// <param name="self">This member, which stands for its own clients; they wait in <see cref="Frontend.WaitingConnections"/>.</param>
+/// <param name="bytesMax">The size of a member's queue, in bytes, from which on no more of its proposals are accepted.</param>
+internal sealed class FairProposalQueue(ServerId self, long bytesMax)
+{
+    private sealed class MemberQueue
+    {
+        public readonly ByteQueue Bytes = new();
+        public readonly Ring<(ulong Ticket, long Position, int Length)> Commands = new(int.MaxValue);
+        public long Size;
+        public readonly HashSet<ulong> Tickets = [];
+    }
+
+    private readonly MemberQueue?[] _forwarded = new MemberQueue?[byte.MaxValue + 1];
+    private readonly Ring<ServerId> _roundRobin = new(byte.MaxValue + 1);
+    private bool _isSelfQueued;
+
+    /// <summary>The number of forwarded proposals that wait.</summary>
+    public int Forwarded { get; private set; }
+
+    /// <summary>
+    /// Queues a proposal that a member forwarded; returns false if too many bytes of that member wait already. Members send proposals again
+    /// that they do not find in the log in time, so copies of waiting proposals are ignored.
+    /// </summary>
+    public bool TryEnqueue(ServerId from, ulong ticket, ReadOnlySpan<byte> command)
+    {
+        var waiting = _forwarded[from.Value] ??= new();
+        if (waiting.Tickets.Contains(ticket))
+            return true;
+        if (waiting.Size >= bytesMax)
+            return false;
+        if (waiting.Commands.Count == 0)
+            _roundRobin.Enqueue(from);
+        waiting.Commands.Enqueue((ticket, waiting.Bytes.Append(command), command.Length));
+        waiting.Size += command.Length;
+        waiting.Tickets.Add(ticket);
+        Forwarded++;
+        return true;
+    }
+
+    /// <summary>Queues this member's own clients for one proposal.</summary>
+    public void EnqueueSelf()
+    {
+        if (!_isSelfQueued)
+            _roundRobin.Enqueue(self);
+        _isSelfQueued = true;
+    }
+
+    /// <summary>Takes the next proposal, which may be one of this member's own clients; returns false if there is none.</summary>
+    /// <param name="command">
+    /// The proposal of another member; empty if this member's own clients are next. Valid until the next <see cref="TryEnqueue"/>.
+    /// </param>
+    public bool TryTake(out ReadOnlySpan<byte> command)
+    {
+        command = default;
+        if (_roundRobin.Count == 0)
+            return false;
+        var origin = _roundRobin.Dequeue();
+        if (origin == self)
+        {
+            _isSelfQueued = false;
+            return true;
+        }
+        var waiting = _forwarded[origin.Value]!;
+        var (ticket, position, length) = waiting.Commands.Dequeue();
+        waiting.Tickets.Remove(ticket);
+        command = waiting.Bytes.Read(position, length);
+        waiting.Bytes.DropTo(position + length);
+        waiting.Size -= length;
+        Forwarded--;
+        Invariant.Holds(Forwarded >= waiting.Commands.Count && waiting.Tickets.Count == waiting.Commands.Count);
+        if (waiting.Commands.Count > 0)
+            _roundRobin.Enqueue(origin);
+        return true;
+    }
+
+    /// <summary>Clears the queue, because this member no longer leads or leads another term.</summary>
+    public void Clear()
+    {
+        Array.Clear(_forwarded);
+        _roundRobin.Clear();
+        _isSelfQueued = false;
+        Forwarded = 0;
+    }
+}

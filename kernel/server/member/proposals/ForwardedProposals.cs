@@ -1,0 +1,327 @@
+using Quorate.Kernel.StateMachine;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>
+/// Proposals forwarded to the leader. Each is kept until it is applied, and sent again, in order, when it may have been lost
+/// (docs/design.md#forwarded-proposals). The machine skips duplicates.
+/// </summary>
+/// <remarks>
+/// Proposals are identified by tickets, which increase as long as this member runs. Proposals that this member makes as leader are in its
+/// own log and are not kept here. If another leader truncates them, they return here in their old order (<see cref="TakeBack"/>).
+/// <para>
+/// The number of proposals that are not yet in this member's log is limited. Further requests wait with their connections, which are queued
+/// fairly: proposals in this queue are sent in order, so a new session would have to wait for all of them.
+/// </para>
+/// </remarks>
+internal sealed class ForwardedProposals(Limits limits)
+{
+    private const int UnloggedMin = 16, RingShare = 16;
+
+    private struct Proposal
+    {
+        public ulong Ticket;
+        public SessionId Session;
+        public uint Attachment;
+        public ulong Before;   // the ticket of the session's previous proposal, if it is still kept
+        public byte[] Command;
+        public bool IsDone;
+        /// <summary>The proposal is in this member's log: only another leader can truncate it.</summary>
+        public bool IsLogged;
+
+        public readonly bool IsUnderWay => !IsDone && !IsLogged;
+    }
+
+    private readonly Ring<Proposal> _proposals = new(int.MaxValue);
+    private readonly List<Proposal> _takenBack = [];
+    private readonly Dictionary<SessionId, ulong> _newest = [];   // the ticket of each session's newest proposal
+    private ulong _ticketsAfter, _lastTicket;
+    private long _bytes;
+    /// <summary>
+    /// The maximum number of proposals that are not in the log yet. It is small compared with the log; otherwise proposals would wait
+    /// longer here than there.
+    /// </summary>
+    private readonly int _unloggedMax = Math.Max(UnloggedMin, limits.LogRingEntries / RingShare);
+    private int _sent;   // the number of oldest proposals sent to the current leader
+    private int _logged; // the number of oldest proposals that are in the log, or done
+    private int _unlogged;
+    private long _unloggedBytes;
+    private ulong _missedThrough;
+
+    /// <summary>Whether another proposal can be queued.</summary>
+    public bool HasRoom => _bytes < limits.UncommittedBytes && _unlogged < _unloggedMax && _unloggedBytes < limits.InflightBytes;
+
+    /// <summary>Whether there are proposals to send.</summary>
+    public bool HasUnsent => _sent < _proposals.Count;
+
+    public bool IsEmpty => _proposals.Count == 0;
+
+    /// <summary>Whether a proposal is not in the log yet.</summary>
+    public bool IsUnderWay => _unlogged > 0;
+
+    /// <summary>
+    /// The time since which the oldest proposal that is not in the log has been the oldest, or at which it was last sent.
+    /// </summary>
+    public Instant Since { get; private set; } = Instant.Never;
+
+    /// <summary>Restarts <see cref="Since"/> without sending anything again.</summary>
+    public void WaitAgain(Instant now) => Since = now;
+
+    /// <summary>Lets the tickets begin after a number.</summary>
+    public void BeginTicketsAfter(ulong number) => _ticketsAfter = _lastTicket = number;
+
+    /// <summary>Returns whether <see cref="NextTicket"/> has returned a ticket.</summary>
+    public bool HasIssued(ulong ticket) => ticket > _ticketsAfter && ticket <= _lastTicket;
+
+    public ulong NextTicket() => ++_lastTicket;
+
+    /// <summary>The number of proposals visited, for <see cref="Server.Work"/>.</summary>
+    public long Visits => _proposals.Visits;
+
+    public int Count => _proposals.Count;
+
+    /// <summary>Queues an encoded proposal.</summary>
+    public void Enqueue(byte[] command, Instant now)
+    {
+        if (_unlogged == 0)
+            Since = now;
+        Add(Of(command));
+    }
+
+    /// <summary>Records that a proposal is in this member's log.</summary>
+    public void Logged(ulong ticket, Instant now)
+    {
+        var position = Find(ticket);
+        if (position < 0 || !_proposals[position].IsUnderWay)
+            return;
+        _proposals[position].IsLogged = true;
+        CountUnlogged(_proposals[position].Command, -1);
+        if (position != _logged)
+            return;   // an earlier proposal is missing, and its time continues
+        Since = now;
+        PassLogged();
+    }
+
+    /// <summary>
+    /// Takes back an entry that this member proposed as leader and that was truncated from the log. The next <see cref="Resend"/> puts it
+    /// back in the order of tickets.
+    /// </summary>
+    public void TakeBack(byte[] command)
+    {
+        var taken = Of(command);
+        if (Find(taken.Ticket) < 0)
+            _takenBack.Add(taken);
+    }
+
+    /// <summary>Removes a proposal that was applied or finally refused. Returns its length; 0 if it is not in the queue.</summary>
+    public int Applied(ulong ticket)
+    {
+        var position = Find(ticket);
+        if (position < 0)
+            return 0;
+        var length = _proposals[position].Command.Length;
+        Finish(position);
+        RemoveDone();
+        return length;
+    }
+
+    /// <summary>Drops the proposals of an attachment that has ended, because they would be refused.</summary>
+    public void Drop(SessionId session, uint throughAttachment)
+    {
+        for (var at = Find(_newest.GetValueOrDefault(session)); at >= 0; at = Find(_proposals[at].Before))
+            if (_proposals[at].Attachment <= throughAttachment)
+                Finish(at);
+        RemoveDone();
+    }
+
+    /// <summary>
+    /// Handles a proposal that was skipped because an earlier one is missing: sends all proposals again. Proposals queued before that show
+    /// the same gap and do not cause another resend. If they are skipped again, a timeout or the next leader causes the resend.
+    /// </summary>
+    public void GapFound(ulong ticket, Instant now)
+    {
+        if (_unlogged == 0)
+            Since = now;
+        if (Find(ticket) is var position and >= 0)
+            Unlog(position);
+        if (ticket <= _missedThrough)
+            return;
+        Resend(now);
+        _missedThrough = _lastTicket;
+    }
+
+    /// <summary>Sends all proposals again, from the oldest on: the log of another leader may lack them.</summary>
+    public void Resend(Instant now)
+    {
+        for (var i = 0; i < _proposals.Count; i++)
+            Unlog(i);
+        if (_takenBack.Count > 0)
+            Merge();
+        _logged = 0;
+        ResendUnlogged(now);
+    }
+
+    /// <summary>Sends the proposals again that are not in the log: the leader has not accepted them, or they were lost.</summary>
+    public void ResendUnlogged(Instant now)
+    {
+        _sent = 0;
+        _missedThrough = 0;
+        Since = _proposals.Count == 0 ? Instant.Never : now;
+    }
+
+    /// <summary>Appends unsent proposals, each prefixed with its length (4 bytes, little-endian), until the frame is full.</summary>
+    public void Write(Arena to, int bytesMax)
+    {
+        var start = to.Length;
+        for (; _sent < _proposals.Count; _sent++)
+        {
+            ref readonly var kept = ref _proposals[_sent];
+            if (!kept.IsUnderWay)
+                continue;
+            if (to.Length > start && to.Length - start + sizeof(int) + kept.Command.Length > bytesMax)
+                return;
+            BinaryPrimitives.WriteInt32LittleEndian(to[to.Reserve(sizeof(int))], kept.Command.Length);
+            to.Append(kept.Command);
+        }
+    }
+
+    /// <summary>Takes the next unsent proposal. It stays in the queue until it is applied.</summary>
+    public bool TryTake(out ReadOnlySpan<byte> command)
+    {
+        command = default;
+        while (_sent < _proposals.Count)
+            if (_proposals[_sent++] is { IsDone: false } kept)
+            {
+                command = kept.Command;
+                return true;
+            }
+        return false;
+    }
+
+    /// <summary>Clears the queue. The connections that waited for the proposals are closed.</summary>
+    public void Clear()
+    {
+        _proposals.Clear();
+        _newest.Clear();
+        (_bytes, _sent, Since) = (0, 0, Instant.Never);
+        (_logged, _unlogged, _unloggedBytes) = (0, 0, 0);
+    }
+
+    private static Proposal Of(byte[] command)
+    {
+        var read = CommandCodec.Read(command);
+        return new() { Ticket = read.Ticket, Session = read.Session, Attachment = read.Attachment, Command = command };
+    }
+
+    private void Add(Proposal proposal)
+    {
+        // Handshakes are never dropped. If they were linked, each applied handshake would visit all others of its session.
+        if (proposal.Attachment != 0)
+            (proposal.Before, _newest[proposal.Session]) = (_newest.GetValueOrDefault(proposal.Session), proposal.Ticket);
+        _proposals.Enqueue(proposal);
+        _bytes += proposal.Command.Length;
+        if (proposal.IsUnderWay)
+            CountUnlogged(proposal.Command, 1);
+    }
+
+    /// <summary>Merges the proposals that were taken back into the queue, in one pass over both. A log may hold a proposal twice.</summary>
+    private void Merge()
+    {
+        _takenBack.Sort(static (one, other) => one.Ticket.CompareTo(other.Ticket));
+        _newest.Clear();
+        (_bytes, _unlogged, _unloggedBytes) = (0, 0, 0);
+        var (last, next) = (0UL, 0);
+        for (var left = _proposals.Count; left > 0; left--)
+        {
+            var kept = _proposals.Dequeue();
+            AddTakenBack(before: kept.Ticket);
+            Add(kept);
+        }
+        AddTakenBack(before: ulong.MaxValue);
+        _takenBack.Clear();
+
+        void AddTakenBack(ulong before)
+        {
+            for (; next < _takenBack.Count && _takenBack[next].Ticket < before; next++)
+                if (_takenBack[next].Ticket != last)
+                {
+                    last = _takenBack[next].Ticket;
+                    Add(_takenBack[next]);
+                }
+        }
+    }
+
+    private int Find(ulong ticket)
+    {
+        if (_proposals.Count == 0 || ticket < _proposals[0].Ticket)
+            return -1;
+        // Tickets increase, and only proposals that this member made as leader are missing between them. So the position is usually exact.
+        var place = (int)Math.Min((ulong)_proposals.Count - 1, ticket - _proposals[0].Ticket);
+        if (_proposals[place].Ticket == ticket)
+            return place;
+        var (low, high) = (0, place - 1);
+        while (low <= high)
+        {
+            var middle = (low + high) / 2;
+            var at = _proposals[middle].Ticket;
+            if (at == ticket)
+                return middle;
+            if (at < ticket)
+                low = middle + 1;
+            else
+                high = middle - 1;
+        }
+        return -1;
+    }
+
+    private void Finish(int position)
+    {
+        ref var kept = ref _proposals[position];
+        if (kept.IsDone)
+            return;
+        if (!kept.IsLogged)
+            CountUnlogged(kept.Command, -1);
+        _bytes -= kept.Command.Length;
+        (kept.IsDone, kept.Command) = (true, []);
+    }
+
+    private void Unlog(int position)
+    {
+        ref var kept = ref _proposals[position];
+        if (kept.IsDone || !kept.IsLogged)
+            return;
+        kept.IsLogged = false;
+        CountUnlogged(kept.Command, 1);
+        _logged = Math.Min(_logged, position);
+    }
+
+    private void CountUnlogged(byte[] command, int change)
+    {
+        _unlogged += change;
+        _unloggedBytes += change * command.Length;
+        Invariant.Holds(_unlogged >= 0 && _unloggedBytes >= 0);
+    }
+
+    private void PassLogged()
+    {
+        while (_logged < _proposals.Count && !_proposals[_logged].IsUnderWay)
+            _logged++;
+    }
+
+    private void RemoveDone()
+    {
+        while (_proposals.Count > 0 && _proposals[0].IsDone)
+        {
+            var done = _proposals.Dequeue();
+            if (_newest.GetValueOrDefault(done.Session) == done.Ticket)
+                _newest.Remove(done.Session);
+            _sent = Math.Max(0, _sent - 1);
+            _logged = Math.Max(0, _logged - 1);
+        }
+        PassLogged();
+        if (_proposals.Count == 0)
+            Since = Instant.Never;
+        Invariant.Holds(_sent <= Count && _logged <= Count);
+        Invariant.Holds(Count > 0 || (_bytes == 0 && _unlogged == 0));
+    }
+}

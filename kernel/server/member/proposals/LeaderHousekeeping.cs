@@ -1,0 +1,128 @@
+using Quorate.Kernel.Consensus;
+using Quorate.Kernel.StateMachine;
+using Quorate.Kernel.Trees;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>Entries that the leader appends because of time alone: for expired sessions, empty containers and expired TTL znodes.</summary>
+internal sealed class LeaderHousekeeping(ServerContext context, Proposer proposer)
+{
+    private readonly Raft _raft = context.Raft;
+    private readonly Arena _deletion = new();
+
+    /// <summary>When the next session expires or the next container is checked.</summary>
+    public Instant Deadline => proposer.MayDoHousekeeping(EntryLog.SmallBytes)
+        ? Instant.Earlier(context.Front.Expiry.NextDeadline, CleaningDeadline) : Instant.Never;
+
+    private Instant CleaningDeadline
+    {
+        get
+        {
+            var due = context.ContainerCleaner.NextDeadline;
+            if (due > context.Now.Instant)
+                return due;
+            return MayDelete(proposer.LargestEntry) ? context.Now.Instant : Instant.Never;
+        }
+    }
+
+    /// <summary>Begins to serve as the leader, after the first entry of its term was applied.</summary>
+    public void Begin()
+    {
+        Invariant.Holds(context.Machine.AppliedTerm == _raft.Term);
+        context.Front.Expiry.Begin(context.Machine.Sessions, context.Now);
+        context.ContainerCleaner.Begin(context.Now);
+        if (context.State is ServerState.Stopping or ServerState.Stopped || context.IsTakingOver)
+            return;
+        context.State = ServerState.Serving;
+        context.Trace.Log(LogSeverity.Information, 0,
+            $"Serving: leads term {_raft.Term} with {context.Machine.Tree.Count} znodes and {context.Machine.Sessions.Count} sessions.");
+    }
+
+    /// <summary>Appends the entries about sessions that are due, after the inputs of a batch.</summary>
+    public void Advance(QueuedInputs backlog)
+    {
+        context.Front.Expiry.AppliedThrough(_raft.Applied);
+        context.Front.Expiry.InputsDelivered(backlog, context.Now);
+        if (!_raft.IsEstablishedLeader || context.State is not ServerState.Serving)
+            return;
+        ProposeExpired();
+        context.ContainerCleaner.BeginBatch();
+    }
+
+    /// <summary>Closes a session at the request of an operator.</summary>
+    public void Expire(SessionId session)
+    {
+        var row = context.Machine.Sessions.Find(session);
+        if (row < 0 || context.Front.Expiry.IsClosing(row))
+            return;
+        context.Front.Expiry.Expire(row, context.Now);
+        context.Trace.Log(LogSeverity.Information, 0, $"An operator closes session {session}.");
+    }
+
+    private void ProposeExpired()
+    {
+        while (context.Front.Expiry.NextDeadline <= context.Now.Instant && proposer.MayDoHousekeeping(EntryLog.SmallBytes)
+            && context.Front.Expiry.TryTake(context.Now, out var session, out var silence))
+        {
+            if (silence > TimeSpan.Zero)
+            {
+                ProposeSilence(session, silence);
+                continue;
+            }
+            context.Trace.Log(LogSeverity.Information, 0, $"Session {session} has timed out and is being closed.");
+            context.Trace.SessionTimedOut(session);
+            context.Front.Statistics.SessionsExpired++;
+            _raft.Failpoints?.Pass(Failpoint.ExpiryAppended);
+            proposer.Propose(new() { Kind = CommandKind.ExpireSession, Origin = context.Settings.Id, Session = session });
+        }
+    }
+
+    /// <summary>Records a session's silence in the log, so that it survives this leader (docs/design.md#silence-in-the-log).</summary>
+    private void ProposeSilence(SessionId session, TimeSpan silence)
+    {
+        var sessions = context.Machine.Sessions;
+        var row = sessions.Find(session);
+        var kind = context.Front.Expiry.IsPostponed(row) ? CommandKind.Postponed : CommandKind.Silent;
+        // The timers and the log agree: only a postponement records a silence again.
+        Invariant.Holds(kind == CommandKind.Postponed || _raft.UnappliedCount > 0 || sessions[row].SilentMilliseconds == 0);
+        Span<byte> milliseconds = stackalloc byte[sizeof(int)];
+        BinaryPrimitives.WriteInt32LittleEndian(milliseconds, (int)silence.TotalMilliseconds);
+        proposer.Propose(new() { Kind = kind, Origin = context.Settings.Id, Session = session, Body = milliseconds });
+        _raft.Failpoints?.Pass(Failpoint.SilenceAppended);
+    }
+
+    /// <summary>Appends the deletions of containers and TTL znodes that are due.</summary>
+    public void ProposeDeletes()
+    {
+        if (!_raft.IsEstablishedLeader)
+            return;
+        var cleaner = context.ContainerCleaner;
+        while (CleaningDeadline <= context.Now.Instant && cleaner.TryTake(context.Now, out var slot))
+        {
+            if (!IsAgeConfirmed(slot))
+                continue;
+            var command = DeletionOf(slot);
+            if (!MayDelete(CommandCodec.Length(command)))
+                continue;   // the next round finds it again
+            proposer.Propose(command);
+            cleaner.Proposed(context.Now);
+        }
+    }
+
+    private bool IsAgeConfirmed(int slot)
+    {
+        var tree = context.Machine.Tree;
+        var lifetime = ContainerRules.LifetimeOf(tree, slot, context.Settings.ContainerNeverUsed);
+        return _raft.Time.ConfirmsAge(new(tree.MtimeOf(slot)), lifetime, _raft.Log.LastTime, context.Now);
+    }
+
+    private bool MayDelete(int length) => proposer.MayDoHousekeeping(length) && _raft.HasRoomBesideHousekeeping(length);
+
+    private Command DeletionOf(int slot)
+    {
+        var tree = context.Machine.Tree;
+        _deletion.Clear();
+        new UnusedZnode(tree.CzxidOf(slot), tree.PathOf(slot)).Write(_deletion);
+        return new() { Kind = CommandKind.DeleteUnused, Origin = context.Settings.Id, Body = _deletion.Written };
+    }
+}

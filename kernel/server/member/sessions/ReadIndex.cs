@@ -1,0 +1,216 @@
+using Quorate.Kernel.Consensus;
+using Quorate.Kernel.Frontend;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>
+/// Read index requests. Pongs and syncs wait until a quorum has confirmed that the leader still led after it recorded the touch
+/// (docs/design.md#confirmed-pongs). The leader requests a read index itself. Another member sends the leader one touch report for all its
+/// clients. Only syncs also wait for the entries that were committed before (docs/design.md#slow-disks).
+/// </summary>
+internal sealed class ReadIndex(ServerContext context)
+{
+    /// <summary>
+    /// A read index that clients of this member wait for: its local number, its number in consensus, and the entry that must be applied.
+    /// </summary>
+    private readonly record struct LeaderRequest(ulong Local, ulong Round, LogIndex Index);
+
+    /// <summary>A touch report of another member that waits for its read index.</summary>
+    private readonly record struct PendingReport(
+        ServerId From, ulong Number, ulong Round, LogIndex Index, SessionId[] Refused, SessionId[] Deferred);
+
+    /// <summary>A read index confirmed by the leader, waiting until this member has applied the entry.</summary>
+    private readonly record struct ConfirmedRequest(ulong Local, LogIndex Index, Instant At);
+
+    private readonly Raft _raft = context.Raft;
+    private readonly Settings _settings = context.Settings;
+    private readonly Ring<LeaderRequest> _requests = new(int.MaxValue);
+    private readonly Ring<PendingReport> _reportsToAnswer = new(int.MaxValue);
+    private readonly Ring<ConfirmedRequest> _toApply = new(int.MaxValue);
+    private readonly List<TouchReport> _reported = [];
+    private readonly List<SessionId> _refused = [], _deferred = [];
+    private ulong _requested, _sentToQuorum;
+    private LogIndex _retryAfter;       // touches that did not count are tried again when a later entry is applied,
+    private Instant _retryAt;           // or at this time, which keeps their sessions alive
+    private Instant _reportAt = Instant.Origin;
+    private Instant _pipelineAt;        // when a further report may follow outstanding ones; never after an answer was overdue
+
+    /// <summary>The number of the last confirmed request.</summary>
+    public ulong Confirmed { get; private set; }
+
+    /// <summary>The number of the last request that a touch report has carried to the leader.</summary>
+    public ulong Reported { get; private set; }
+
+    /// <summary>The entry that must be applied for the last request that the leader has confirmed; null if none waits.</summary>
+    public LogIndex? LastToApply => _toApply.Count > 0 ? _toApply[_toApply.Count - 1].Index : null;
+
+    /// <summary>Leader only: the number of requests that are not confirmed, those of other members included.</summary>
+    public int Pending => _requests.Count + _reportsToAnswer.Count;
+
+    /// <summary>When the touches that did not count are tried again.</summary>
+    public Instant RetryDeadline => context.Front.HasUnrecordedTouches ? _retryAt : Instant.Never;
+
+    /// <summary>When the next touch report is due, or an answer is overdue.</summary>
+    public Instant Deadline
+    {
+        get
+        {
+            if (!context.FollowsAnother)
+                return Instant.Never;
+            var reports = context.Front.TouchReports;
+            var next = _requested > Reported ? Instant.Origin : reports.HasHeard ? _reportAt : Instant.Never;
+            return reports.Number == 0 ? next : Instant.Earlier(reports.SentAt + ReportTimeout, Instant.Later(next, _pipelineAt));
+        }
+    }
+
+    /// <summary>
+    /// The time after which a touch report is repeated. Until then no other touch may reach the leader. So the time stays well below the
+    /// shortest session timeout, even if the election timeout has grown.
+    /// </summary>
+    private TimeSpan ReportTimeout =>
+        _raft.ElectionTimeout < _settings.MinSessionTimeout / 3 ? _raft.ElectionTimeout : _settings.MinSessionTimeout / 3;
+
+    /// <summary>The entry that must be applied before a sync is answered. It must see everything committed when it started.</summary>
+    private LogIndex IndexToApply => _raft.Committed;
+
+    /// <summary>Requests a read index and returns its number. It is confirmed when <see cref="Confirmed"/> reaches it.</summary>
+    public ulong Request() => ++_requested;
+
+    /// <summary>Starts anew with another leader or in another term. Requests that are not confirmed are made again.</summary>
+    public void Restart()
+    {
+        _requests.Clear();
+        _reportsToAnswer.Clear();
+        _toApply.Clear();
+        _sentToQuorum = Confirmed;
+    }
+
+    /// <summary>Requests read indexes from the quorum, and releases what waited for confirmed ones.</summary>
+    public void Advance(Effects effects)
+    {
+        RetryTouches();
+        if (_raft.IsEstablishedLeader)
+            AdvanceAsLeader(effects);
+        while (_toApply.Count > 0 && _toApply[0].Index <= _raft.Applied)
+            Confirm(_toApply.Dequeue().Local, effects);
+        // A member that stays behind sends no more pongs, so that its clients move to one with newer data.
+        if (_toApply.Count > 0 && context.Now.Instant < _toApply[0].At + Raft.DiskPatience)
+            context.Front.PongsConfirmed(_toApply[_toApply.Count - 1].Local, effects);
+    }
+
+    private void RetryTouches()
+    {
+        var now = context.Now.Instant;
+        if (context.Front.HasUnrecordedTouches)
+        {
+            if (_raft.Applied <= _retryAfter && now < _retryAt)
+                return;
+            context.Front.RetryTouches(context.Now);
+        }
+        (_retryAfter, _retryAt) = (_raft.Applied, now + _settings.HeartbeatInterval);
+    }
+
+    private void AdvanceAsLeader(Effects effects)
+    {
+        if (_requested > _sentToQuorum)
+        {
+            _sentToQuorum = _requested;
+            _requests.Enqueue(new(_requested, _raft.RequestReadIndex(), IndexToApply));
+        }
+        var confirmed = _raft.ConfirmedRound;
+        while (_requests.Count > 0 && _requests[0].Round <= confirmed)
+        {
+            var request = _requests.Dequeue();
+            _toApply.Enqueue(new(request.Local, request.Index, context.Now.Instant));
+        }
+        while (_reportsToAnswer.Count > 0 && _reportsToAnswer[0].Round <= confirmed)
+            Answer(_reportsToAnswer.Dequeue(), effects);
+    }
+
+    private void Confirm(ulong request, Effects effects)
+    {
+        Invariant.Holds(request <= _requested);
+        Confirmed = Math.Max(Confirmed, request);
+        context.Front.Confirmed(request, effects);
+    }
+
+    /// <summary>Processes a touch report of another member. The answer follows when this leader knows that it still led.</summary>
+    public void ReportReceived(ServerId from, ReadOnlySpan<byte> body)
+    {
+        if (!_raft.IsEstablishedLeader || !TouchReports.TryRead(body, out var number, _reported))
+            return;
+        _refused.Clear();
+        _deferred.Clear();
+        foreach (var report in _reported)
+            switch (context.Front.TouchReported(report, context.Now))
+            {
+                case TouchReportResult.Refused:
+                    _refused.Add(report.Session);
+                    break;
+                case TouchReportResult.NotYet:
+                    _deferred.Add(report.Session);
+                    break;
+            }
+        _reportsToAnswer.Enqueue(new(from, number, _raft.RequestReadIndex(), IndexToApply, _refused.ToArray(), _deferred.ToArray()));
+    }
+
+    private void Answer(in PendingReport report, Effects effects)
+    {
+        Invariant.Holds(_raft.IsEstablishedLeader && report.Index <= _raft.Committed);
+        context.PeerBody.Clear();
+        TouchReports.WriteAnswer(context.PeerBody, report.Number, report.Index, report.Refused, report.Deferred);
+        context.SendPeer(report.From, PeerKind.Confirmed, context.PeerBody.Written, effects);
+    }
+
+    /// <summary>Processes the leader's answer to the oldest outstanding touch report.</summary>
+    public void AnswerReceived(ReadOnlySpan<byte> body, Effects effects)
+    {
+        var reports = context.Front.TouchReports;
+        if (!TouchReports.TryReadAnswer(body, out var number, out var index, _refused, _deferred))
+            return;
+        if (number == 0 || number != reports.Number)
+            return;   // the answer is late, or an earlier report has none
+        foreach (var session in _refused)
+            context.Front.Refused(session, effects);
+        if (_deferred.Count > 0)
+        {
+            context.Front.Deferred(_deferred);
+            _retryAfter = index;
+        }
+        if (reports.Round != 0)
+            _toApply.Enqueue(new(reports.Round, index, context.Now.Instant));
+        reports.Answered(isComplete: _deferred.Count == 0);
+    }
+
+    /// <summary>Sends the next touch report if there is something to report, or repeats the touches whose answer is overdue.</summary>
+    public void SendReport(Effects effects)
+    {
+        var reports = context.Front.TouchReports;
+        if (!context.FollowsAnother)
+            return;
+        var now = context.Now.Instant;
+        if (reports.Number != 0 && _raft.Takes(Failpoint.ReportLost))
+        {
+            reports.GiveUp();
+            Reported = Confirmed;
+        }
+        if (now < Deadline)
+            return;
+        // After a loss, or while answers are slow, one report at a time carries all touches. Then a single answer confirms everything.
+        var isOverdue = reports.Number != 0 && now >= reports.SentAt + ReportTimeout;
+        if (isOverdue && reports.Outstanding > 1)
+        {
+            reports.GiveUp();
+            Reported = Confirmed;
+        }
+        (_reportAt, _pipelineAt) = (now + _settings.HeartbeatInterval, isOverdue ? Instant.Never : now + _settings.PipelineInterval);
+        context.PeerBody.Clear();
+        var atMost = (context.Limits.PeerFrameBytes - TouchReports.HeaderLength - PeerCodec.HeaderBytes) / TouchReports.ReportLength;
+        if (isOverdue && reports.Number != 0)
+            reports.Repeat(context.PeerBody, atMost, now);
+        else if (reports.Write(context.PeerBody, _requested, atMost, now))
+            Reported = _requested;
+        context.SendPeer(context.Followed.Leader, PeerKind.TouchReport, context.PeerBody.Written, effects);
+        Invariant.Holds(Reported <= _requested);
+    }
+}

@@ -1,0 +1,250 @@
+using Quorate.Kernel.Consensus;
+using Quorate.Kernel.StateMachine;
+using Quorate.Kernel.Storage;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>
+/// Snapshots taken while the server runs. Each batch writes a part. The superblock then names the finished snapshot, and the journal is
+/// trimmed.
+/// </summary>
+internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
+{
+    private const long SmallSnapshot = 16 << 20;
+
+    /// <summary>
+    /// The amount of journal kept for members that are behind, as a multiple of the log between two snapshots. A member that needs more
+    /// gets another snapshot.
+    /// </summary>
+    private const int PinnedSnapshots = 2;
+
+    /// <summary>The number of short segments after which a snapshot is due (docs/design.md#bounded-disk-use).</summary>
+    private const int ShortSegmentsMax = 32;
+
+    /// <summary>The bytes touched that count as a byte of the log. Ordinary entries stay below it.</summary>
+    private const int WorkPerByte = 32;
+
+    private const double GoldenRatio = 1.618034;
+
+    private const int VisitsPerBatch = 1024, VisitsPerEntry = 16, VisitsMax = 4 * 1024;
+    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(1);
+
+    private readonly Raft _raft = context.Raft;
+    private readonly Settings _settings = context.Settings;
+    private readonly SnapshotWriter _writer = new(context.Limits.SnapshotBytesInFlight, context.Tickets);
+    private readonly double _stagger = StaggerOf(context.Settings.Id);
+    private Digest _digestAtStart;
+    private byte[] _membershipAtStart = [];
+    private Instant _begunAt;
+    private LogIndex _begunAfter;
+    private long _entries, _bytes;   // of the log since the last snapshot began
+    private long _entriesAtLastPart;
+    private long _lastSnapshotBytes;
+    private bool _isExtra;          // the snapshot under way is written only for a backup (docs/design.md#backups)
+    private ulong? _extraSnapshot;  // the last such snapshot that was finished
+
+    /// <summary>When the next part of a snapshot is due. So it ends also without writes (docs/design.md#moving-cursor).</summary>
+    public Instant Deadline => context.Machine.Tree.IsInSnapshot && !_writer.IsFull ? context.Now.Instant + Pace : Instant.Never;
+
+    /// <summary>Whether a snapshot was requested and has not started.</summary>
+    public bool IsRequested { get; private set; }
+
+    /// <summary>Whether no snapshot is requested or under way, and the last one is named by the superblock.</summary>
+    public bool IsIdle =>
+        !IsRequested && !context.Machine.Tree.IsInSnapshot && _writer.Idle && !context.HardState.IsWritten(HardStateChange.Snapshot);
+
+    /// <summary>
+    /// Whether the next snapshot is due. The log must have grown by about the size of the last snapshot, so that snapshots at most double
+    /// the bytes written. Otherwise a large tree under heavy load would be written continuously. The length of the journal stays
+    /// proportional to the size of the tree.
+    /// </summary>
+    private bool IsDue =>
+        IsRequested || HasManyShortSegments ||
+        (HasReachedInterval && _bytes * _stagger >= _lastSnapshotBytes - SmallSnapshot);
+
+    private bool HasReachedInterval =>
+        _entries >= _settings.SnapshotEveryEntries * _stagger || _bytes >= _settings.SnapshotEveryBytes * _stagger;
+
+    private bool HasManyShortSegments =>
+        _entries > 0 && context.Journal.ShortSegmentsAfter(RegularIndex > _begunAfter ? RegularIndex : _begunAfter) >= ShortSegmentsMax;
+
+    private bool IsNewestExtra => context.HardState.State.Snapshot.Number == _extraSnapshot;
+
+    /// <summary>The last entry of the newest snapshot that is not an extra one.</summary>
+    private LogIndex RegularIndex =>
+        IsNewestExtra ? context.HardState.State.PreviousSnapshot.Position.Index : context.HardState.State.Snapshot.Position.Index;
+
+    /// <summary>Requests a snapshot. It starts when the one under way has ended.</summary>
+    public void Request() => IsRequested = true;
+
+    /// <summary>Requests the last snapshot before the server stops, if anything was applied since the one before.</summary>
+    public void RequestLast() => IsRequested = _entries > 0;
+
+    /// <summary>Counts an applied entry. One with much work counts as longer than it is, since a restart repeats the work.</summary>
+    public void Applied(int bodyLength, long work)
+    {
+        _entries++;
+        _bytes += Math.Max(bodyLength + JournalRecord.HeaderBytes, work / WorkPerByte);
+    }
+
+    /// <summary>Starts a snapshot that is due, writes its next part, and deletes the files set aside if they are not needed.</summary>
+    public void Advance(Effects effects)
+    {
+        // A snapshot is not started during an installation: it would be older than the received snapshot and must not be named after it.
+        if (!context.HardState.IsWritten(HardStateChange.ReceivedSnapshot) && !context.Machine.Tree.IsInSnapshot && _writer.Idle && IsDue
+            && (_raft.IsEstablishedLeader || !_raft.IsAlone || context.FollowsAnother || _raft.IsImporting) && context.IsInEnsemble
+            && !_raft.IsImportRejected)
+            Begin();
+        if (context.Machine.Tree.IsInSnapshot)
+            WritePart();
+        _writer.Submit(effects);
+        if (context.SetAside.DeleteIfContained(context.Journal.FlushedIndex, effects))
+            context.Trace.Log(LogSeverity.Information, 0, RecoveryText.SetAsideDeleted);
+    }
+
+    /// <summary>
+    /// Returns the factor, from 3/4 to 1, by which a member's interval differs from the configured one, so that members take their
+    /// snapshots at different times. Multiples of the golden ratio spread any range of ids evenly.
+    /// </summary>
+    private static double StaggerOf(ServerId id) => 1 - (id.Value - 1) * GoldenRatio % 1 / 4;
+
+    private void Begin()
+    {
+        var machine = context.Machine;
+        Invariant.Holds(machine.AppliedIndex <= _raft.Committed);
+        IsRequested = false;
+        _isExtra = backup.Stage == BackupStage.Due && !IsDue;
+        if (!_isExtra)
+        {
+            _entries = _bytes = 0;
+            _begunAfter = _raft.Log.Last;
+        }
+        _entriesAtLastPart = _entries;
+        _digestAtStart = machine.Digest;
+        _membershipAtStart = context.HardState.MembershipOf(machine);
+        _begunAt = context.Now.Instant;
+        var position = new LogPosition(machine.AppliedIndex, machine.AppliedTerm, _raft.Log.ChainAt(machine.AppliedIndex));
+        Span<byte> header = stackalloc byte[SnapshotFraming.HeaderLength];
+        SnapshotFraming.WriteHeader(header, position.Chain);
+        _writer.Begin(new(context.SnapshotFiles.Begin(), position), header);
+        machine.BeginSnapshot(_writer, context.Limits.SnapshotOverflowBytes);
+        backup.SnapshotBegun(_writer.Pointer);
+        _raft.Failpoints?.Pass(Failpoint.SnapshotBegun);
+    }
+
+    /// <summary>
+    /// Writes the next part of the snapshot. The part grows with the number of new entries, so that the snapshot ends before the log has
+    /// grown much. A minimum lets it end without any writes.
+    /// </summary>
+    private void WritePart()
+    {
+        Invariant.Holds(_entries >= _entriesAtLastPart);
+        var entries = _entries - _entriesAtLastPart;
+        _entriesAtLastPart = _entries;
+        var visits = _raft.Takes(Failpoint.SlowSnapshot) ? 2 : (int)Math.Min(VisitsPerBatch + entries * VisitsPerEntry, VisitsMax);
+        if (!context.Machine.Tree.Advance(visits))
+            return;
+        Span<byte> trailer = stackalloc byte[SnapshotFraming.TrailerLength];
+        SnapshotFraming.WriteTrailer(trailer, _digestAtStart);
+        _writer.End(trailer);
+    }
+
+    /// <summary>Processes a completion of the disk. Returns false if the snapshot failed.</summary>
+    public bool Completed(DiskTicket ticket, DiskOutcome outcome, Effects effects)
+    {
+        if (context.SnapshotFiles.Completed(ticket, outcome))
+            return true;
+        var before = _writer.Progress;
+        Invariant.Holds(_writer.Completed(ticket, outcome, effects));
+        if (_writer.Progress != before && _writer.Progress == SnapshotProgress.Finished)
+            Finish(effects);
+        if (_writer.Progress == before || _writer.Progress != SnapshotProgress.Abandoned)
+            return true;
+        // A failed snapshot loses nothing: the journal still has all entries.
+        var failure = _writer.Failure?.Replace(
+            RecoveryText.ThenStart, ". Do not restart the server for this, unless quorate status asks for it.", StringComparison.Ordinal);
+        context.Trace.Log(LogSeverity.Error, 0, $"Writing a snapshot failed, so the journal grows until the next one: {failure}");
+        context.Machine.Tree.AbandonSnapshot();
+        backup.SnapshotFailed(failure);
+        return false;
+    }
+
+    private void Finish(Effects effects)
+    {
+        var (pointer, bytes) = (_writer.Pointer, _writer.Bytes);
+        _lastSnapshotBytes = bytes;
+        context.SnapshotFiles.Add(pointer.Number, bytes);
+        backup.SnapshotWritten(pointer, bytes);
+        context.Front.Statistics.SnapshotTimes.Add(context.Now.Instant - _begunAt);
+        var state = Rotate(pointer) with { Membership = _membershipAtStart };
+        context.HardState.Write(HardStateChange.Snapshot, state, effects);
+        context.Trace.Log(
+            LogSeverity.Information, 0, $"Wrote snapshot {pointer.Number}, up to entry {pointer.Position.Index}: {bytes} bytes.");
+    }
+
+    /// <summary>
+    /// Returns the superblock with a new snapshot. An extra snapshot displaces no regular one, and stays only until the next of any kind.
+    /// </summary>
+    private SuperblockState Rotate(in SnapshotPointer newest)
+    {
+        var state = IsNewestExtra ? context.HardState.State with { Snapshot = default } : context.HardState.State;
+        if (!_isExtra)
+            return state.WithSnapshot(newest, _settings.SnapshotsKept);
+        _extraSnapshot = newest.Number;
+        return state.WithSnapshot(newest, _settings.SnapshotsKept + 1);
+    }
+
+    /// <summary>
+    /// Abandons the snapshot under way, because a received one replaces the state. It is older and must not be named after the received
+    /// one.
+    /// </summary>
+    public void Abandon(Effects effects)
+    {
+        if (context.Machine.Tree.IsInSnapshot)
+            context.Machine.Tree.AbandonSnapshot();
+        if (_writer.Progress is SnapshotProgress.Writing or SnapshotProgress.Flushing)
+            _writer.Abandon("an installed snapshot replaces it", effects);
+        if (backup.BeginAgain())
+            Request();
+    }
+
+    /// <summary>Continues after a received snapshot, which the superblock already names.</summary>
+    public void Installed(ulong snapshot, long bytes)
+    {
+        context.SnapshotFiles.Add(snapshot, bytes);
+        _lastSnapshotBytes = bytes;
+        _entries = _bytes = _entriesAtLastPart = 0;
+        context.HardState.NoteDurable(HardStateChange.Snapshot);
+    }
+
+    /// <summary>Deletes all snapshots, since the durable superblock names none any more.</summary>
+    public void Emptied(Effects effects)
+    {
+        context.SnapshotFiles.KeepOnly(context.HardState.State, effects);
+        _entries = _bytes = _entriesAtLastPart = 0;
+    }
+
+    /// <summary>
+    /// Deletes old snapshots and journal segments once both slots of the superblock name the new snapshot
+    /// (docs/design.md#both-superblock-slots). Nothing is deleted during an installation: the superblock state to be written keeps no older
+    /// files, and is not durable yet.
+    /// </summary>
+    /// <param name="neededFrom">
+    /// The first entry that a member needs for its catch-up. It is kept, so that the member does not need another snapshot
+    /// (docs/design.md#catching-up).
+    /// </param>
+    /// <param name="effects">Receives the effects.</param>
+    public void Trim(LogIndex neededFrom, Effects effects)
+    {
+        var hardState = context.HardState;
+        if (!hardState.IsWritten(HardStateChange.Snapshot) || hardState.IsWritten(HardStateChange.ReceivedSnapshot)
+            || !hardState.IsDurable(HardStateChange.Snapshot))
+            return;
+        hardState.Finish(HardStateChange.Snapshot);
+        context.SnapshotFiles.KeepOnly(hardState.State, effects);
+        if (IsNewestExtra && hardState.State.OlderSnapshots.Count == 0)
+            return;   // the history still begins with the journal
+        var pinnedMax = PinnedSnapshots * Math.Max(_settings.SnapshotEveryBytes, _lastSnapshotBytes);
+        context.Journal.DropBelow(hardState.State.OldestSnapshotIndex.Next, neededFrom, pinnedMax, effects);
+    }
+}

@@ -1,0 +1,241 @@
+using Quorate.Kernel.Consensus;
+using Quorate.Kernel.StateMachine;
+using Quorate.Kernel.Storage;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>
+/// Installation of a snapshot received from the leader, or from any member for a repair. The server loads it beside the current state,
+/// names it in the superblock, then replaces the state in one step (docs/design.md#installed-snapshots). If both do not fit
+/// into memory, it releases the current state when the file is durable, and loads the file (docs/design.md#one-state-at-a-time).
+/// </summary>
+internal sealed class SnapshotInstaller(
+    ServerContext context, Checkpointer checkpointer, LogWriter logWriter, ProposalForwarder forwarder, Proposer proposer)
+{
+    private readonly Raft _raft = context.Raft;
+    private SnapshotReceiver? _receiver;
+    private LoadingMachine? _loading;
+    private SnapshotLoader? _loader;
+    private (ServerId From, ulong Number) _source;
+    private Instant _sourceHeardAt;
+
+    /// <summary>
+    /// Whether the superblock is about to name a received snapshot. Until then no entries are accepted: they would be in segments that the
+    /// new superblock no longer counts.
+    /// </summary>
+    public bool IsInstalling => context.HardState.IsWritten(HardStateChange.ReceivedSnapshot);
+
+    /// <summary>Whether an empty state stands in for the member's. Until the installation ends, nothing may act on it.</summary>
+    public bool HasReleasedState => _loader is not null;
+
+    /// <summary>Bounds the own entries that the snapshot replaces. After a restart, any of its entries can be one.</summary>
+    private long Unaudited => context.Incarnation.Starts == 1 ? forwarder.Count
+        : Math.Max(forwarder.Count, (long)_receiver!.Pointer.Position.Index.Value - (long)_raft.Applied.Value);
+
+    public void PortionReceived(ServerId from, in PeerMessage message, Effects effects)
+    {
+        if (message.Body.Length < SnapshotPortion.HeaderBytes || !_raft.AcceptSnapshotFrom(from, message.Term, context.Now))
+            return;
+        var portion = SnapshotPortion.Read(message.Body);
+        if (portion.Position.Term > message.Term)
+            return;   // no member has entries of a term that it does not know
+        if (IsInstalling || IsReceivingFromAnother(from))
+            return;   // the member will send the portion again
+        if (!_raft.WantsSnapshot(portion.Position))
+        {
+            Answer(from, portion.Snapshot, 0, PortionResponse.Done, effects);
+            return;
+        }
+        if (_receiver is null || _source != (from, portion.Snapshot) || _receiver.Pointer.Position != portion.Position)
+        {
+            if (!Begin(from, portion, effects))
+                return;
+        }
+        _sourceHeardAt = context.Now.Instant;
+        if (_raft.Takes(Failpoint.TwoSnapshots))
+            checkpointer.Request();
+        var result = _receiver!.Take(portion.Offset, message.Body[SnapshotPortion.HeaderBytes..], effects);
+        if (result == SnapshotReceiveResult.Abandoned)
+        {
+            context.Trace.Log(LogSeverity.Warning, 0, $"Rejected a snapshot from member {from}: {_receiver.Failure}");
+            Answer(from, portion.Snapshot, 0, PortionResponse.Abandoned, effects);
+            (_receiver, _loading) = (null, null);
+            return;
+        }
+        if (!_receiver.IsFull && _receiver.Progress == SnapshotProgress.Writing)
+            Answer(from, portion.Snapshot, _receiver.Wanted, PortionResponse.Continue, effects);
+        DiscardIfTooLarge(_loading!);
+    }
+
+    /// <summary>Stops loading the received state if it does not fit beside the current one. Its file is still written.</summary>
+    private void DiscardIfTooLarge(LoadingMachine loading)
+    {
+        if (loading.IsDiscarded)
+            return;
+        if (context.Limits.HoldsOneState || context.Machine.Tree.HeldBytes + loading.Machine.Tree.HeldBytes > context.Limits.StateBytes)
+            loading.Discard();
+    }
+
+    /// <summary>
+    /// Returns whether another member is sending a snapshot for the repair. All members answer a repair request, and each new sender would
+    /// begin the transfer again. Only a leader takes over at once.
+    /// </summary>
+    private bool IsReceivingFromAnother(ServerId from) =>
+        from != _raft.Leader && _receiver is not null && from != _source.From
+        && context.Now.Instant - _sourceHeardAt < SnapshotPortion.RepairElectionTimeouts * _raft.ElectionTimeout;
+
+    private bool Begin(ServerId from, in SnapshotPortion portion, Effects effects)
+    {
+        if (_receiver is { Idle: false } busy)
+        {
+            if (busy.Progress is SnapshotProgress.Writing or SnapshotProgress.Flushing)
+                busy.Abandon("a newer snapshot has started", effects);
+            return false;   // the file of the former snapshot must be deleted first
+        }
+        context.Trace.Log(LogSeverity.Information, 0, $"Receiving a snapshot from member {from}, up to entry {portion.Position.Index}.");
+        _receiver = new(context.Limits.SnapshotBytesInFlight, Limits.PeerFrameBytesMax, context.Tickets);
+        _loading = new(context.Random.Next());
+        _source = (from, portion.Snapshot);
+        _receiver.Begin(new(context.SnapshotFiles.Begin(), portion.Position), portion.Snapshot, _loading);
+        return true;
+    }
+
+    /// <summary>
+    /// Drops an incomplete snapshot when the log has reached its position, through a new leader or through entries of another member. Its
+    /// sender does not finish it, and it may hold a whole tree in memory.
+    /// </summary>
+    public void DropIfOvertaken(Effects effects)
+    {
+        if (_receiver is null || _receiver.Pointer.Position.Index > _raft.Committed)
+            return;
+        if (_receiver.Progress == SnapshotProgress.Writing)
+            _receiver.Abandon("the log has reached it", effects);
+        if (_receiver is { Progress: SnapshotProgress.Abandoned, Idle: true })
+            (_receiver, _loading) = (null, null);
+    }
+
+    /// <summary>Processes a completion of the disk.</summary>
+    public void Completed(DiskTicket ticket, DiskOutcome outcome, Effects effects)
+    {
+        if (_receiver is null)
+            return;
+        var wasFull = _receiver.IsFull;
+        _receiver.Completed(ticket, outcome, effects);
+        if (_receiver.Progress == SnapshotProgress.Finished && !IsInstalling)
+            Install(effects);
+        else if (wasFull && !_receiver.IsFull && _receiver.Progress == SnapshotProgress.Writing)
+            Answer(_source.From, _source.Number, _receiver.Wanted, PortionResponse.Continue, effects);
+    }
+
+    /// <summary>
+    /// Begins to install the received snapshot, which is complete on disk. If the log has grown past the snapshot, the log is kept, and the
+    /// file is deleted after the next snapshot.
+    /// </summary>
+    private void Install(Effects effects)
+    {
+        Invariant.Holds(_receiver is { Progress: SnapshotProgress.Finished } && !IsInstalling);
+        var pointer = _receiver!.Pointer;
+        if (!_raft.WantsSnapshot(pointer.Position))
+        {
+            context.SnapshotFiles.Add(pointer.Number, _receiver.Bytes);
+            Answer(_source.From, _source.Number, 0, PortionResponse.Done, effects);
+            (_receiver, _loading) = (null, null);
+            return;
+        }
+        checkpointer.Abandon(effects);
+        if (_loading!.IsDiscarded)
+            ReleaseStateAndLoad(new(pointer.Number, _receiver.Bytes), effects);
+        else
+            NameInSuperblock(pointer, effects);
+    }
+
+    private void ReleaseStateAndLoad(SnapshotSpan snapshot, Effects effects)
+    {
+        context.Trace.Log(LogSeverity.Information, 0,
+            "The received snapshot does not fit into memory beside the present state. Pausing to load it from the disk.");
+        if (context.State is ServerState.Serving)
+            context.State = ServerState.Looking;
+        context.Front.CloseAll(effects);
+        context.Machine = new(context.Random.Next());
+        context.OpenFront(proposer);
+        context.Followed = default;
+        _loading = new(context.Random.Next());
+        _loader = new(snapshot, _loading, context.Tickets);
+        _loader.Begin(effects);
+    }
+
+    /// <summary>Processes a read of the received snapshot. A failure ends the server, since only a start recovers its own state.</summary>
+    public void ReadCompleted(DiskTicket ticket, DiskOutcome outcome, ReadOnlySpan<byte> bytes, Effects effects)
+    {
+        Invariant.Holds(_loader is not null);
+        _loader.Completed(ticket, outcome, bytes, effects);
+        if (_loader.Failure is { } failure)
+            context.Fail($"Loading the snapshot received from member {_source.From} failed: {failure} "
+                + "The data folder still has the former state. Check the disk, and start the server again.", effects);
+        else if (_loader.IsComplete)
+            NameInSuperblock(_receiver!.Pointer, effects);
+    }
+
+    /// <summary>Writes the superblock that names the received snapshot, which is durable, loaded and verified.</summary>
+    private void NameInSuperblock(in SnapshotPointer pointer, Effects effects)
+    {
+        var hardState = context.HardState;
+        hardState.Write(
+            HardStateChange.ReceivedSnapshot,
+            hardState.State.After(_loading!.Machine.LastStartOf(context.Settings.Id, hardState.State.DiskId))
+                .Installed(pointer, context.Journal.NextSegment, hardState.MembershipOf(_loading.Machine)), effects);
+        _raft.Failpoints?.Pass(Failpoint.SnapshotReceived);
+    }
+
+    /// <summary>
+    /// Replaces the state after the superblock names the snapshot. All client connections are closed first: this member has not seen the
+    /// events and results in between, so it cannot trigger watches or answer requests.
+    /// </summary>
+    public void SuperblockDurable(Effects effects)
+    {
+        if (!IsInstalling || !context.HardState.IsDurable(HardStateChange.ReceivedSnapshot))
+            return;
+        context.HardState.Finish(HardStateChange.ReceivedSnapshot);
+        if (context.Trace.SeesRequests && (forwarder.Count > 0 || context.Incarnation.Starts > 1))
+            context.Trace.Log(LogSeverity.Error, 0, $"The audit log lacks up to {Unaudited} requests, which this member has not answered "
+                + "since or before its start: a snapshot of another member has replaced their entries.");
+        // Only the entry with the final id has the digest of the import, and a snapshot passes over that entry.
+        if (_raft.IsProvisional && _raft.Applied != LogIndex.Zero)
+            context.Trace.Log(LogSeverity.Warning, 0, $"A snapshot of member {_source.From} replaces the data that this member has imported "
+                + "from ZooKeeper, and the two cannot be compared. Keep ZooKeeper's files until you have checked the data.");
+        var (pointer, machine) = (_receiver!.Pointer, _loading!.Machine);
+        _loader = null;
+        ReplaceState(machine, pointer.Position, effects);
+        checkpointer.Installed(pointer.Number, _receiver.Bytes);
+        context.SetAside.Installed(pointer.Position);
+        _raft.Installed(pointer.Position, machine.AppliedTime, Membership.Decode(context.HardState.MembershipOf(machine)), context.Now);
+        context.Trace.Installed(pointer.Position.Index, machine.Zxid, machine.Digest);
+        context.Trace.Log(LogSeverity.Information, 0,
+            $"Installed a snapshot from member {_source.From}: {machine.Tree.Count} znodes, " +
+            $"{machine.Sessions.Count} sessions, up to entry {pointer.Position.Index}.");
+        Answer(_source.From, _source.Number, 0, PortionResponse.Done, effects);
+        (_receiver, _loading) = (null, null);
+        _raft.Failpoints?.Pass(Failpoint.SnapshotInstalled);
+    }
+
+    /// <summary>Continues as a new incarnation with the state that the durable superblock names, and with an empty journal.</summary>
+    public void ReplaceState(Machine machine, in LogPosition position, Effects effects)
+    {
+        context.Front.CloseAll(effects);
+        forwarder.Clear();
+        context.Machine = machine;
+        context.Incarnation = context.Incarnation with { Starts = context.HardState.State.Starts };
+        Invariant.Holds(context.Journal.NextSegment == context.HardState.State.FirstSegment);
+        context.Journal.Restart(position);
+        logWriter.ContinueAfter(position.Index);
+        context.OpenFront(proposer);
+        context.Followed = default;
+    }
+
+    private void Answer(ServerId to, ulong snapshot, long wanted, PortionResponse answer, Effects effects)
+    {
+        Span<byte> body = stackalloc byte[SnapshotProgressReport.Length];
+        new SnapshotProgressReport(snapshot, wanted, _receiver?.Bytes ?? 0, answer).Write(body);
+        context.SendPeer(to, PeerKind.SnapshotResponse, body, effects);
+    }
+}

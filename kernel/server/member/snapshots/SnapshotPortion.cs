@@ -1,0 +1,68 @@
+using Quorate.Kernel.Storage;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>The answers of a member to a portion of a snapshot.</summary>
+internal enum PortionResponse : byte
+{
+    /// <summary>Continue at the offset in the answer.</summary>
+    Continue = 1,
+    /// <summary>The snapshot is installed or not needed.</summary>
+    Done = 2,
+    /// <summary>The receiver has abandoned the snapshot.</summary>
+    Abandoned = 3,
+}
+
+/// <summary>A portion of a snapshot as a member sends it. The data follows the header.</summary>
+/// <param name="Snapshot">The number of the snapshot on the sender.</param>
+/// <param name="Position">The last entry that the snapshot contains.</param>
+/// <param name="SnapshotBytes">The size of the snapshot.</param>
+/// <param name="Offset">Where the data belongs.</param>
+internal readonly record struct SnapshotPortion(ulong Snapshot, LogPosition Position, long SnapshotBytes, long Offset)
+{
+    public const int HeaderBytes = 8 + 20 + 8 + 8;
+
+    /// <summary>The number of election timeouts of silence after which either side gives up a snapshot for a repair.</summary>
+    public const int RepairElectionTimeouts = 4;
+
+    public static SnapshotPortion Read(ReadOnlySpan<byte> header)
+    {
+        var fields = new FieldReader(header);
+        return new(fields.ULong(), fields.Position(), (long)fields.ULong(), (long)fields.ULong());
+    }
+
+    public void Write(Span<byte> into, ReadOnlySpan<byte> data)
+    {
+        var fields = new FieldWriter(into);
+        fields.ULong(Snapshot);
+        fields.Position(Position);
+        fields.ULong((ulong)SnapshotBytes);
+        fields.ULong((ulong)Offset);
+        fields.Bytes(data);
+    }
+}
+
+/// <summary>The progress that a member reports while it receives a snapshot.</summary>
+/// <param name="Snapshot">The number of the snapshot on the sender.</param>
+/// <param name="Wanted">The offset that the member wants next.</param>
+/// <param name="ChunkOffset">Where the incomplete chunk begins. A lost portion is sent again from there.</param>
+/// <param name="Answer">What the sender should do.</param>
+internal readonly record struct SnapshotProgressReport(ulong Snapshot, long Wanted, long ChunkOffset, PortionResponse Answer)
+{
+    public const int Length = 8 + 8 + 8 + 1;
+
+    public static SnapshotProgressReport Read(ReadOnlySpan<byte> body)
+    {
+        var fields = new FieldReader(body);
+        return new(fields.ULong(), (long)fields.ULong(), (long)fields.ULong(), (PortionResponse)fields.Byte());
+    }
+
+    public void Write(Span<byte> into)
+    {
+        var fields = new FieldWriter(into);
+        fields.ULong(Snapshot);
+        fields.ULong((ulong)Wanted);
+        fields.ULong((ulong)ChunkOffset);
+        fields.Byte((byte)Answer);
+    }
+}

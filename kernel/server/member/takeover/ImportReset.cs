@@ -1,0 +1,95 @@
+using Quorate.Kernel.Consensus;
+using Quorate.Kernel.Storage;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>
+/// The end of an imported state that is not the ensemble's (docs/design.md#imports-that-differ). The member sets its files aside, and
+/// continues like one whose snapshots are lost: empty, and under repair.
+/// </summary>
+/// <remarks>After a crash before the last step, the member finds the difference again, and adds the missing copies.</remarks>
+internal sealed class ImportReset(ServerContext context, Checkpointer checkpointer, SnapshotInstaller installer)
+{
+    private enum Step : byte
+    {
+        None,
+        WriteManifest,
+        SetFilesAside,
+        SetSuperblockAside,
+        WriteSuperblock,
+    }
+
+    private readonly Raft _raft = context.Raft;
+    private readonly DiskRequests _disk = new(context.Tickets, DiskTickets.ImportReset);
+    private Step _step;
+
+    /// <summary>Whether the files hold the whole log, and no write will change them. No entries are accepted any more.</summary>
+    private bool AreFilesAtRest =>
+        context.Journal.Idle && context.Journal.FlushedIndex == _raft.Log.Last && context.HardState.IsIdle && !installer.IsInstalling;
+
+    /// <summary>Begins the next step when the requests of the previous one have succeeded.</summary>
+    public void Advance(Effects effects)
+    {
+        while (_raft.IsImportRejected && _disk is { IsIdle: true, Failure: null } && AreFilesAtRest)
+            _step = BeginNextStep(effects);
+    }
+
+    /// <summary>Processes a completion of the disk. Without the copy the member must not give up its state, so a failure ends it.</summary>
+    public void Completed(DiskTicket ticket, DiskOutcome outcome, Effects effects)
+    {
+        Invariant.Holds(_disk.Completed(ticket, outcome));
+        if (_disk.Failure is { } failure)
+            context.Fail(failure, effects);
+    }
+
+    private Step BeginNextStep(Effects effects)
+    {
+        switch (_step)
+        {
+            case Step.None:
+                checkpointer.Abandon(effects);
+                _disk.Write(effects, SetAsideFiles.Manifest, 0, context.SetAside.Extend(_raft.Identity.DiskId, end: null));
+                _disk.Flush(effects, SetAsideFiles.Manifest);
+                return Step.WriteManifest;
+            case Step.WriteManifest:
+                SetFilesAside(effects);
+                return Step.SetFilesAside;
+            case Step.SetFilesAside:
+                SetAside(new(DiskFileKind.Superblock, 0), effects);
+                return Step.SetSuperblockAside;
+            case Step.SetSuperblockAside:
+                WriteEmptySuperblock(effects);
+                return Step.WriteSuperblock;
+            default:
+                installer.ReplaceState(new(context.Random.Next()), LogPosition.Start, effects);
+                checkpointer.Emptied(effects);
+                _raft.DiscardImport(context.Now);
+                return Step.None;
+        }
+    }
+
+    private void SetFilesAside(Effects effects)
+    {
+        var state = context.HardState.State;
+        SetAside(new(DiskFileKind.TailMark, 0), effects);
+        foreach (var segment in context.Journal.Segments)
+            SetAside(new(DiskFileKind.Journal, segment.Number), effects);
+        foreach (var snapshot in state.OlderSnapshots)
+            SetAside(new(DiskFileKind.Snapshot, snapshot.Number), effects);
+        SetAside(new(DiskFileKind.Snapshot, state.Snapshot.Number), effects);
+    }
+
+    private void SetAside(DiskFile file, Effects effects)
+    {
+        if (context.SetAside.HasCopyOf(file))
+            return;
+        _disk.SetAside(effects, file);
+        context.SetAside.Add(file.ToSetAside());
+    }
+
+    private void WriteEmptySuperblock(Effects effects)
+    {
+        var state = context.HardState.State.Installed(default, context.Journal.NextSegment, _raft.AppliedMembership.Encode());
+        context.HardState.Write(HardStateChange.Start, state with { RepairTarget = _raft.RequireRepair() }, effects);
+    }
+}

@@ -1,0 +1,96 @@
+using Quorate.Kernel.Consensus;
+using Quorate.Kernel.StateMachine;
+using Quorate.Kernel.Storage;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>Appends the transactions of a running ZooKeeper server to the log, until it has ended (docs/design.md#takeover).</summary>
+/// <remarks>Until then the data folder need not survive a crash: the host imports again.</remarks>
+internal sealed class Takeover(ServerContext context, Applier applier, LogWriter logWriter, Checkpointer checkpointer)
+{
+    private readonly Raft _raft = context.Raft;
+    private byte[] _waiting = [];
+    private int _next;
+    private bool _hasEnded;
+
+    /// <summary>Returns the superblock of a member that follows ZooKeeper.</summary>
+    /// <remarks>
+    /// The members cannot talk while ZooKeeper has their ports, and a majority must suffice afterwards. So the ensemble id is provisional,
+    /// and each member knows only its own disk id (docs/design.md#identity-after-a-takeover).
+    /// </remarks>
+    public static SuperblockState StateOf(Settings settings, Term epoch, SeededRandom random)
+    {
+        var state = SuperblockState.ForNewDisk(random) with { Term = epoch, Format = settings.NewestFormat };
+        var (voters, observers) = (new List<Member>(), new List<Member>());
+        foreach (var line in settings.Ensemble)
+            (line.IsObserver ? observers : voters).Add(new(line.Id, line.PeerAddress, line.ClientAddress, Member.AnyDiskId));
+        var members = voters.Count == 0 ? Membership.Of(settings.Id, Member.AnyDiskId) : new(voters.ToArray(), observers.ToArray());
+        return state with
+        {
+            Ensemble = members.Members.Count == 1 ? random.Next() : EnsembleId.ProvisionalOf(BootstrapAgreement.IdOf(members)),
+            Membership = members.WithDiskId(settings.Id, state.DiskId).Encode(),
+        };
+    }
+
+    /// <summary>Takes the next transactions, each after its length. The former ones must be in the log.</summary>
+    public void Add(ReadOnlySpan<byte> transactions)
+    {
+        Invariant.Holds(_next == _waiting.Length && !_hasEnded);
+        (_waiting, _next) = (transactions.ToArray(), 0);
+    }
+
+    /// <summary>Notes that ZooKeeper has ended, and which epoch it had accepted. Its clients may have seen zxids of that epoch.</summary>
+    public void End(ReadOnlySpan<byte> acceptedEpoch)
+    {
+        _hasEnded = true;
+        _raft.Reach(new Term(Math.Max(BinaryPrimitives.ReadUInt32LittleEndian(acceptedEpoch), _raft.Term.Value)).Next, context.Now);
+    }
+
+    /// <summary>Appends and applies what there is room for. Ends the import when ZooKeeper has ended and everything is durable.</summary>
+    public void Advance(Effects effects)
+    {
+        while (_next < _waiting.Length && new JuteReader(_waiting.AsSpan(_next)).NonNull() is var transaction
+            && TryAppend(transaction, effects))
+            _next += sizeof(int) + transaction.Length;
+        applier.Apply(effects);
+        context.HardState.Keep(context, effects);
+        if (_hasEnded && _next == _waiting.Length && IsFlushed && context.HardState is { IsIdle: true, State.Snapshot.Number: > 0 })
+            _raft.EndImport(context.Now, effects);
+    }
+
+    private bool IsFlushed => context.Journal.FlushedIndex == _raft.Log.Last;
+
+    private bool TryAppend(ReadOnlySpan<byte> transaction, Effects effects)
+    {
+        var zxid = TxnHeader.Of(transaction).Zxid;
+        if (zxid.Epoch > _raft.Log.LastTerm && !TryBeginEpoch(zxid.Epoch, effects))
+            return false;
+        Invariant.Holds(Chain.PositionOf(zxid).Index == _raft.Log.Last.Next);
+        var command = new Command { Kind = CommandKind.Imported, Body = transaction };
+        var body = _raft.BeginImport(zxid.Epoch, CommandCodec.Length(command));
+        if (body.IsEmpty)
+            return false;
+        CommandCodec.Write(body, command, ReplicatedSettings.None);
+        _raft.Log.Seal();
+        return true;
+    }
+
+    /// <summary>Continues the log at the first index of an epoch. A journal has no gaps, so a new snapshot has to replace it.</summary>
+    private bool TryBeginEpoch(Term epoch, Effects effects)
+    {
+        _raft.CommitImports();
+        if (_raft.Applied < _raft.Log.Last || !IsFlushed)
+            return false;
+        var position = Chain.PositionOf(new(epoch, 0));
+        checkpointer.Abandon(effects);
+        checkpointer.Request();
+        context.Machine.MoveTo(new(position.Index, epoch, default), new(epoch, 0));
+        _raft.Reach(epoch, context.Now);
+        _raft.Installed(position, default, _raft.Membership, context.Now);
+        context.Journal.Restart(position);
+        logWriter.ContinueAfter(position.Index);
+        var state = context.HardState.State with { Snapshot = default, OlderSnapshots = [], FirstSegment = context.Journal.NextSegment };
+        context.HardState.Write(HardStateChange.Start, state, effects);
+        return true;
+    }
+}

@@ -1,0 +1,122 @@
+using Quorate.Kernel.Consensus;
+using Quorate.Kernel.StateMachine;
+using Quorate.Kernel.Storage;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>
+/// What members that have taken over from ZooKeeper agree on before they serve: a random ensemble id, and the digest of the imported state.
+/// The entry of the first membership has both (docs/design.md#identity-after-a-takeover).
+/// </summary>
+internal sealed class TakeoverAgreement(ServerContext context, Reconfigurer reconfigurer, Bootstrap bootstrap, LeaderHousekeeping housekeeping)
+{
+    /// <summary>How many election timeouts a leader waits for further voters, if the states of those present differ.</summary>
+    private const int ElectionTimeoutsAwaited = 10;
+
+    private readonly Raft _raft = context.Raft;
+    private readonly Digest?[] _states = new Digest?[byte.MaxValue + 1];   // by member, as reported in _term
+    private Term _term;
+    private Instant _awaitedUntil, _reportAt;
+
+    /// <summary>Takes the next step. The server is stepped in each heartbeat interval, so this needs no deadline of its own.</summary>
+    public void Advance(Effects effects)
+    {
+        if (!context.IsTakingOver)
+            return;
+        if (_raft.IsProvisional && FindCommittedId() is { } ensemble)
+            Adopt(ensemble, effects);
+        if (_raft.IsProvisional)
+            CompareStates(effects);
+        else if (context.Machine.HasMembership && context.HardState.IsDurable(HardStateChange.FinalId))
+            Finish();
+    }
+
+    /// <summary>Takes the id of a frame if it is in this member's log: the sender knows that the entry is committed.</summary>
+    public void Follow(in PeerIdentity sender, Effects effects)
+    {
+        if (_raft.IsProvisional && _raft.FirstUnappliedMembership is { } index && IdAt(index) == sender.Ensemble)
+            Adopt(sender.Ensemble, effects);
+    }
+
+    /// <summary>Records the digest of another member's imported state.</summary>
+    public void StateReceived(ServerId from, in PeerMessage message)
+    {
+        if (message.Term != _raft.Term || message.Body.Length != Digest.Bytes)
+            return;
+        ReviewTerm();
+        _states[from.Value] = Digest.Read(message.Body);
+    }
+
+    private ulong? FindCommittedId()
+    {
+        if (context.Machine.HasMembership)
+            return context.Machine.Ensemble;
+        return _raft.FirstUnappliedMembership is { } index && index <= _raft.Committed ? IdAt(index) : null;
+    }
+
+    private ulong IdAt(LogIndex index) => ReconfigDecision.Read(CommandCodec.Read(_raft.Log[index].Body).ReconfigDecision).Ensemble;
+
+    private void Adopt(ulong ensemble, Effects effects)
+    {
+        context.HardState.WriteFinalId(ensemble, effects);
+        _raft.UseEnsemble(ensemble);
+        bootstrap.SendHelloToAll(effects);   // provisional members accept the new id only after a hello
+    }
+
+    private void Finish()
+    {
+        context.IsTakingOver = false;
+        if (_raft.IsEstablishedLeader)
+            housekeeping.Begin();
+    }
+
+    /// <summary>Reports or decides, once the first entry of the term is applied. No imported transaction follows that entry.</summary>
+    private void CompareStates(Effects effects)
+    {
+        if (_raft.Leader == default || context.Machine.AppliedTerm != _raft.Term || _raft.IsChanging)
+            return;
+        ReviewTerm();
+        if (!_raft.IsEstablishedLeader)
+            Report(effects);
+        else if (ChooseState() is { } state)
+            reconfigurer.ProposeFirstMembership(EnsembleId.Draw(_raft.Identity.Ensemble, context.Random), state);
+    }
+
+    private void ReviewTerm()
+    {
+        if (_term == _raft.Term)
+            return;
+        Array.Clear(_states);
+        (_term, _reportAt) = (_raft.Term, context.Now.Instant);
+        _awaitedUntil = context.Now.Instant + ElectionTimeoutsAwaited * context.Settings.ElectionTimeout;
+    }
+
+    private void Report(Effects effects)
+    {
+        if (context.Now.Instant < _reportAt)
+            return;
+        _reportAt = context.Now.Instant + context.Settings.HeartbeatInterval;
+        Span<byte> body = stackalloc byte[Digest.Bytes];
+        context.Machine.ContentDigest.Write(body);
+        context.SendPeer(_raft.Leader, PeerKind.ImportedState, body, effects);
+    }
+
+    /// <summary>Returns the state of a majority, or else that of this leader; null while further voters may complete a majority.</summary>
+    private Digest? ChooseState()
+    {
+        _states[context.Settings.Id.Value] = context.Machine.ContentDigest;
+        var membership = _raft.Membership;
+        var isMajorityPossible = false;
+        foreach (var voter in membership.Voters)
+        {
+            if (StateOf(voter) is not { } state)
+                continue;
+            if (membership.SpareVoters(other => StateOf(other) == state) >= 0)
+                return state;
+            isMajorityPossible |= membership.SpareVoters(other => (StateOf(other) ?? state) == state) >= 0;
+        }
+        return isMajorityPossible && context.Now.Instant < _awaitedUntil ? null : context.Machine.ContentDigest;
+    }
+
+    private Digest? StateOf(Member voter) => _states[voter.Id.Value];
+}

@@ -1,0 +1,123 @@
+using Quorate.Kernel.Trees;
+
+namespace Quorate.Kernel.StateMachine;
+
+/// <summary>The decision whether a connection's identities permit an operation on a znode (docs/semantics.md#access-decisions).</summary>
+/// <remarks>
+/// <para>
+/// The result depends only on the list and on the identities. Both are in the log, so every member gets the same result. A single matching
+/// entry suffices; there are no denials. The super user may do everything.
+/// </para>
+/// <para>
+/// The result for a long list is cached until other identities are checked. So a request checks each long list once, however many
+/// operations it has. Reads and entries each have their own instance.
+/// </para>
+/// </remarks>
+internal sealed class Access
+{
+    private const Permissions Everything = (Permissions)(-1);
+
+    private const int RememberedCapacity = 1024;
+
+    private readonly ProvenIdentities _identities = new();
+    private Dictionary<ulong, Permissions> _remembered = [];   // by the serial number of the list
+    private AclTable? _lists;
+    private bool _isInRequest, _knowsRequester;
+
+    /// <summary>The work of the decisions. Reads also count their work here.</summary>
+    public WorkMeter Work { get; } = new();
+
+    /// <summary>The number of list entries that were compared with identities.</summary>
+    public long EntriesRead { get; private set; }
+
+    /// <summary>Whether a list grants any of the requested permissions.</summary>
+    /// <param name="lists">The lists of the tree.</param>
+    /// <param name="list">The znode's list. A null or empty list permits everything.</param>
+    /// <param name="any">The requested permissions, of which a single one suffices: getACL requests READ or ADMIN.</param>
+    /// <param name="identities">The identities of the connection, as encoded by <see cref="Identities"/>.</param>
+    /// <param name="skip">Whether everything is permitted (skipACL).</param>
+    public bool Allows(AclTable lists, int list, Permissions any, ReadOnlySpan<byte> identities, bool skip)
+    {
+        if (skip || list == AclTable.OpenToAll)
+            return true;
+        return IsSuper(lists, identities) || (PermissionsOf(lists, list) & any) != 0;
+    }
+
+    /// <summary>Whether the identities include the super user.</summary>
+    public bool IsSuper(AclTable lists, ReadOnlySpan<byte> identities)
+    {
+        if (_knowsRequester)
+            return _identities.IsSuper;
+        Work.Touch(identities.Length);
+        if (!_identities.Are(identities) || _lists != lists)
+            Begin(lists, identities);
+        _knowsRequester = _isInRequest;
+        return _identities.IsSuper;
+    }
+
+    /// <summary>
+    /// Begins a request with many operations. All decisions must be for the same identities until the result is disposed, since they are
+    /// compared only once.
+    /// </summary>
+    public Request BeginRequest()
+    {
+        _isInRequest = true;
+        return new(this);
+    }
+
+    /// <summary>The scope of <see cref="BeginRequest"/>.</summary>
+    public readonly ref struct Request(Access access)
+    {
+        public void Dispose() => access._isInRequest = access._knowsRequester = false;
+    }
+
+    private void Begin(AclTable lists, ReadOnlySpan<byte> identities)
+    {
+        _lists = lists;
+        _identities.Set(identities, lists.HashKey);
+        Work.Touch(identities.Length + _identities.Count * WorkMeter.ItemBytes);
+        if (_remembered.Count > RememberedCapacity)
+            _remembered = [];   // clearing a large table takes time, and the next identities may follow soon
+        else if (_remembered.Count > 0)
+            _remembered.Clear();
+    }
+
+    private Permissions PermissionsOf(AclTable lists, int list)
+    {
+        if (!lists.IsLong(list))
+            return PermissionsOf(lists[list]);
+        var serial = lists.SerialOf(list);
+        if (_remembered.TryGetValue(serial, out var permissions))
+            return permissions;
+        var bytes = lists.BytesOf(list);
+        permissions = bytes.Length < _identities.Length ? PermissionsOf(lists[list]) : PermissionsIn(lists.IndexOf(list), bytes);
+        _remembered.Add(serial, permissions);
+        return permissions;
+    }
+
+    private Permissions PermissionsIn(AclIndex index, ReadOnlySpan<byte> list)
+    {
+        Count(_identities.ComparisonsWith(index), _identities.Length);
+        return _identities.PermissionsIn(index, list);
+    }
+
+    private void Count(int entries, int bytes)
+    {
+        EntriesRead += entries;
+        Work.Touch((long)entries * WorkMeter.ItemBytes + bytes);
+    }
+
+    private Permissions PermissionsOf(AclList list)
+    {
+        if (list.Count == 0)
+            return Everything;
+        Count(list.Count, list.Bytes.Length);
+        var granted = Permissions.None;
+        foreach (var entry in list)
+            if ((entry.Permissions & ~granted) != 0 && (IsAnyone(entry) || _identities.AreNamedBy(entry)))
+                granted |= entry.Permissions;
+        return granted;
+    }
+
+    private static bool IsAnyone(in AclEntry entry) => entry.Scheme.SequenceEqual(Schemes.World) && entry.Id.SequenceEqual(Schemes.Anyone);
+}

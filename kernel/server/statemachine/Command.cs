@@ -1,0 +1,114 @@
+namespace Quorate.Kernel.StateMachine;
+
+/// <summary>The kinds of commands in the log.</summary>
+internal enum CommandKind : byte
+{
+    /// <summary>The first entry of a term: sets the epoch and restarts the zxid counter. Takes no zxid itself.</summary>
+    NoOp = 1,
+    /// <summary>Sets the replicated limits. Takes no zxid.</summary>
+    Limits = 2,
+    /// <summary>
+    /// Creates a session. Numbered per incarnation of its member, because there is no session yet (docs/design.md#member-proposals).
+    /// </summary>
+    CreateSession = 3,
+    /// <summary>Attaches a session to a connection. Numbered like <see cref="CreateSession"/>; takes no zxid.</summary>
+    Attach = 4,
+    /// <summary>Ends a session at its client's request; numbered by the session.</summary>
+    CloseSession = 5,
+    /// <summary>Ends a session that has expired; proposed by the leader.</summary>
+    ExpireSession = 6,
+    /// <summary>A client's write, numbered by the session. The body is the unchanged request record.</summary>
+    Write = 7,
+    /// <summary>
+    /// Deletes an empty container or an expired TTL znode; proposed by the leader. The body is an <see cref="UnusedZnode"/>.
+    /// </summary>
+    DeleteUnused = 8,
+    /// <summary>
+    /// Records for later leaders how long a session has been silent (docs/design.md#silence-in-the-log). The body has the time in
+    /// milliseconds. Takes no zxid.
+    /// </summary>
+    Silent = 9,
+    /// <summary>Ends the silence of a session in the log. Takes no zxid.</summary>
+    Touched = 10,
+    /// <summary>
+    /// Sets a membership that no client requested: the initial one, and the result of a change. It applies as soon as it is appended.
+    /// The machine keeps it for snapshots. After a takeover, the body of the first one is the digest of the imported state. Takes no zxid.
+    /// </summary>
+    Membership = 11,
+    /// <summary>A transaction of ZooKeeper's log, with its own zxid (docs/design.md#takeover).</summary>
+    Imported = 12,
+    /// <summary>Stops all changes of znodes and sessions for good, before an export. Takes no zxid.</summary>
+    StopWrites = 13,
+    /// <summary>
+    /// Records a silence as <see cref="Silent"/> does, and that the leader has postponed the expiry of the session once more
+    /// (docs/design.md#postponed-expiry). Takes no zxid.
+    /// </summary>
+    Postponed = 14,
+}
+
+/// <summary>
+/// Settings that can change outcomes. The leader writes them into each entry, so that applying an entry depends on no local setting
+/// (docs/design.md#settings-in-the-log).
+/// </summary>
+[Flags]
+internal enum ReplicatedSettings : ushort
+{
+    /// <summary>None.</summary>
+    None = 0,
+    /// <summary>Whether TTL znodes may be created.</summary>
+    ExtendedTypes = 1,
+    /// <summary>Whether writes beyond a hard quota are refused.</summary>
+    EnforceQuota = 2,
+    /// <summary>Whether access control lists are ignored.</summary>
+    SkipAcl = 4,
+    /// <summary>Whether reconfig is enabled.</summary>
+    Reconfig = 8,
+    /// <summary>Whether ACLs may have x509 entries, because the server has a secure port.</summary>
+    X509 = 16,
+    /// <summary>Whether only the super user may write to the root with its initial ACL, and within /zookeeper.</summary>
+    ClosedRoot = 32,
+    /// <summary>Whether ACLs may have sasl entries, because clients can authenticate with SASL.</summary>
+    Sasl = 64,
+    /// <summary>Whether new sessions get the password that ZooKeeper would give them.</summary>
+    Probation = 128,
+}
+
+/// <summary>A run of a member: the disk id of its disk, and the number of its starts on that disk.</summary>
+internal readonly record struct Incarnation(ulong DiskId, uint Starts);
+
+/// <summary>
+/// A command of the log, as a view over its bytes. A client's write contains the client's own bytes and the identities of its connection,
+/// because access is checked when the entry is applied.
+/// </summary>
+internal readonly ref struct Command
+{
+    public required CommandKind Kind { get; init; }
+    /// <summary>The operation of a <see cref="CommandKind.Write"/>.</summary>
+    public OpCode Op { get; init; }
+    /// <summary>The settings that the leader wrote into the entry.</summary>
+    public ReplicatedSettings ReplicatedSettings { get; init; }
+    /// <summary>The member that proposed the command.</summary>
+    public ServerId Origin { get; init; }
+    /// <summary>The session that sent the command, or that the command is about.</summary>
+    public SessionId Session { get; init; }
+    /// <summary>The attachment of the session on which the command was sent.</summary>
+    public uint Attachment { get; init; }
+    /// <summary>The sequence number within the attachment, or within the incarnation for a member's own proposals; starts at 1.</summary>
+    public ulong Sequence { get; init; }
+    /// <summary>The incarnation of the member that proposed the command, also for a client; default for the leader's own entries.</summary>
+    public Incarnation Incarnation { get; init; }
+    /// <summary>
+    /// The number by which the proposing member identifies the command until it is applied. Increases within the incarnation; 0 for entries
+    /// that the leader adds.
+    /// </summary>
+    public ulong Ticket { get; init; }
+    /// <summary>The connection's identities, encoded by <see cref="Wire.Identities"/>.</summary>
+    public ReadOnlySpan<byte> Identities { get; init; }
+    /// <summary>The content, which depends on the kind.</summary>
+    public ReadOnlySpan<byte> Body { get; init; }
+    /// <summary>
+    /// The leader's decision on the membership, encoded by <see cref="StateMachine.ReconfigDecision"/>; empty for commands that do not concern
+    /// the membership.
+    /// </summary>
+    public ReadOnlySpan<byte> ReconfigDecision { get; init; }
+}

@@ -1,0 +1,50 @@
+using Quorate.Kernel.Trees;
+
+namespace Quorate.Kernel.StateMachine;
+
+/// <summary>The deletion of empty containers and expired TTL znodes.</summary>
+internal sealed partial class Machine
+{
+    /// <summary>
+    /// Deletes the znode that the container cleaner found, unless it was replaced or has got data or children since then, or the entry's
+    /// time does not permit it.
+    /// </summary>
+    private Outcome DeleteUnused(WallTime time, UnusedZnode unused, Changes changes)
+    {
+        var zxid = TakeZxid();
+        var slot = Tree.Find(unused.Path);
+        if (slot == Tree.None || Tree.CzxidOf(slot) != unused.Czxid)
+            return new(ApplyStatus.Applied, ErrorCode.NoNode, zxid, SessionId.None, 0, default);
+        if (ContainerRules.KeepsData(Tree, slot) || !ContainerRules.MayDelete(Tree, slot, time))
+            return new(ApplyStatus.Applied, ErrorCode.NotEmpty, zxid, SessionId.None, 0, default);
+        Tree.Begin();
+        Remove(slot, zxid, changes);
+        Tree.Commit();
+        return new(ApplyStatus.Applied, ErrorCode.Ok, zxid, SessionId.None, 0, default);
+    }
+
+    /// <summary>
+    /// Handles a client's request to delete a container or TTL znode. The leader's own deletions ignore ACLs. A client needs DELETE on the
+    /// parent, as for any other delete.
+    /// </summary>
+    private ErrorCode DeleteContainer(in RequestContext requester, scoped ref JuteReader reader, Changes changes)
+    {
+        var request = PathRequest.Read(ref reader);
+        if (reader.Failed || request.PathIsNull)
+            return ErrorCode.MarshallingError;
+        if (!Paths.MayBeDeleted(request.Path))
+            return ErrorCode.BadArguments;
+        var slot = Tree.Find(request.Path);
+        if (slot == Tree.None)
+            return ErrorCode.NoNode;
+        if (!Allowed(requester, Tree.ParentOf(slot), Permissions.Delete))
+            return ErrorCode.NoAuth;
+        if (Tree.ChildCountOf(slot) > 0)
+            return ErrorCode.NotEmpty;
+        var owner = Tree.OwnerOf(slot);
+        if (owner != EphemeralType.Container && !EphemeralType.IsTtl(owner))
+            return ErrorCode.BadVersion;
+        Remove(slot, requester.Zxid, changes);
+        return ErrorCode.Ok;
+    }
+}

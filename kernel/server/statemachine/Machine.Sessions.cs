@@ -1,0 +1,127 @@
+using Quorate.Kernel.Trees;
+
+namespace Quorate.Kernel.StateMachine;
+
+/// <summary>The creation, attachment and end of sessions.</summary>
+internal sealed partial class Machine
+{
+    private Outcome CreateSession(in Command command)
+    {
+        var verdict = _members.Check(command.Origin, command.Incarnation, command.Sequence);
+        if (verdict != ApplyStatus.Applied)
+            return Skipped(verdict, SessionId.None);
+        // The id of an imported session is no zxid of this ensemble, so it can be the next one. The client tries again.
+        if (Exceeds(Sessions.Count + 1L, _limits.Sessions, "quorate.maxSessions") || Sessions.Find(new(Zxid.Value + 1)) != Sessions.None)
+            return new(ApplyStatus.Applied, ErrorCode.SessionExpired, TakeZxid(), SessionId.None, 0, default);
+        var asked = SessionCommand.Read(command.Body);
+        var zxid = TakeZxid();
+        // Zxids are unique, so these ids are too. They leave the top bits free that mark containers and TTL znodes.
+        var id = new SessionId(zxid.Value);
+        var isOnProbation = (command.ReplicatedSettings & ReplicatedSettings.Probation) != 0;
+        Sessions.Open(Session.New(id, asked.TimeoutMilliseconds, isOnProbation ? ZooKeeperPassword.Of(id) : asked.Password));
+        return new(ApplyStatus.Applied, ErrorCode.Ok, zxid, id, 1, default);
+    }
+
+    /// <summary>
+    /// Moves a session to the connection that requested it. A wrong password or an unknown session changes nothing
+    /// (docs/design.md#handshake-order).
+    /// </summary>
+    private Outcome Attach(in Command command)
+    {
+        var asked = SessionCommand.Read(command.Body);
+        var row = Sessions.Find(command.Session);
+        var isOwner = row != Sessions.None && Sessions[row].Password == asked.Password;
+        if (isOwner)
+            Sessions.EndSilence(row);
+        var verdict = _members.Check(command.Origin, command.Incarnation, command.Sequence);
+        if (verdict != ApplyStatus.Applied)
+            return Skipped(verdict, command.Session);
+        if (!isOwner)
+            return new(ApplyStatus.Applied, ErrorCode.SessionExpired, Zxid.Zero, command.Session, 0, default);
+        var session = Sessions[row];
+        session.TimeoutMilliseconds = asked.TimeoutMilliseconds;
+        session.OwnerTimeoutMilliseconds = Math.Max(session.OwnerTimeoutMilliseconds, asked.TimeoutMilliseconds);
+        Invariant.Holds(session.OwnerTimeoutMilliseconds >= session.TimeoutMilliseconds);
+        session.Attachment++;
+        session.NextSequence = 1;
+        Sessions.Update(row, session);
+        return new(ApplyStatus.Applied, ErrorCode.Ok, Zxid.Zero, command.Session, session.Attachment, default);
+    }
+
+    private Outcome CloseSession(in Command command, Changes changes)
+    {
+        var turn = CheckSequence(command, out var row);
+        if (turn is not null)
+            return turn.Value;
+        var zxid = TakeZxid();
+        EndSession(row, zxid, changes);
+        return new(ApplyStatus.Applied, ErrorCode.Ok, zxid, command.Session, 0, default);
+    }
+
+    /// <summary>Ends a session that has expired. If it does not exist any more, an earlier copy of the command ended it.</summary>
+    private Outcome ExpireSession(SessionId id, Changes changes)
+    {
+        var row = Sessions.Find(id);
+        if (row == Sessions.None)
+            return Skipped(ApplyStatus.Duplicate, id);
+        var zxid = TakeZxid();
+        EndSession(row, zxid, changes);
+        return new(ApplyStatus.Applied, ErrorCode.Ok, zxid, id, 0, default);
+    }
+
+    /// <summary>Records how long a session has been silent, or that it no longer is, for later leaders.</summary>
+    private Outcome Silence(in Command command)
+    {
+        var row = Sessions.Find(command.Session);
+        if (row != Sessions.None)
+            Sessions.Silence(row, command.Kind == CommandKind.Silent ? BinaryPrimitives.ReadInt32LittleEndian(command.Body) : 0);
+        return new(ApplyStatus.Applied, ErrorCode.Ok, Zxid.Zero, command.Session, 0, default);
+    }
+
+    /// <summary>Records the silence of a session whose expiry is postponed, and counts the postponement for later leaders.</summary>
+    private Outcome Postpone(in Command command)
+    {
+        var row = Sessions.Find(command.Session);
+        if (row != Sessions.None)
+            Sessions.Silence(row, BinaryPrimitives.ReadInt32LittleEndian(command.Body), (byte)(Sessions[row].Postponements + 1));
+        return new(ApplyStatus.Applied, ErrorCode.Ok, Zxid.Zero, command.Session, 0, default);
+    }
+
+    /// <summary>
+    /// Deletes all ephemeral znodes of a session, and then the session. This cannot fail, so it needs no transaction that could be undone.
+    /// </summary>
+    private void EndSession(int row, Zxid zxid, Changes changes)
+    {
+        Invariant.Holds(zxid == Zxid);
+        var id = Sessions[row].Id;
+        while (Tree.FirstEphemeral(id) is var slot && slot != Tree.None)
+            Remove(slot, zxid, changes);
+        Sessions.Close(row);
+    }
+
+    /// <summary>Checks that a session's entry has the next sequence number. If so, advances the number and returns null.</summary>
+    /// <remarks>
+    /// Refusals because the session has expired or moved take a zxid, like failed writes; skipped entries take none (docs/design.md#zxids).
+    /// The leader has touched the session when it appended the entry. So the entry ends the session's silence in the log, even if it is
+    /// refused.
+    /// </remarks>
+    private Outcome? CheckSequence(in Command command, out int row)
+    {
+        row = Sessions.Find(command.Session);
+        if (row == Sessions.None)
+            return new(ApplyStatus.Applied, ErrorCode.SessionExpired, TakeZxid(), command.Session, 0, default);
+        Sessions.EndSilence(row);
+        ref readonly var session = ref Sessions[row];
+        if (command.Attachment < session.Attachment)
+            return new(ApplyStatus.Applied, ErrorCode.SessionMoved, TakeZxid(), command.Session, 0, default);
+        if (command.Attachment > session.Attachment)
+            // this cannot happen: members know an attachment only from its applied entry
+            return Skipped(ApplyStatus.Gap, command.Session);
+        if (command.Sequence != session.NextSequence)
+            return Skipped(command.Sequence < session.NextSequence ? ApplyStatus.Duplicate : ApplyStatus.Gap, command.Session);
+        Sessions.Advance(row);
+        return null;
+    }
+
+    private static Outcome Skipped(ApplyStatus verdict, SessionId session) => new(verdict, ErrorCode.Ok, Zxid.Zero, session, 0, default);
+}

@@ -1,0 +1,151 @@
+using Quorate.Kernel.Storage;
+using Quorate.Kernel.Trees;
+
+namespace Quorate.Kernel.StateMachine;
+
+/// <summary>The content of snapshots: counters, members and sessions are written at once, then the tree in steps.</summary>
+/// <remarks>Every record begins with a tag; those from 0x10 on belong to the tree. All integers are little-endian.</remarks>
+internal sealed partial class Machine
+{
+    private const byte CountersTag = 1, MemberTag = 2, SessionTag = 3, MembershipTag = 4, WritesStoppedTag = 5, TreeTags = 0x10;
+    private const int CountersLength = 1 + 8 + 4 + 8 + 8 + ReplicatedLimits.Length;
+    private const int SessionLength = 1 + 8 + 4 + 4 + 8 + 16 + 4 + 4;
+
+    /// <summary>Begins a snapshot of the current state; <c>Tree.Advance</c> continues it until it is complete.</summary>
+    public void BeginSnapshot(ISnapshotSink sink, int overflowBytes = TreeCursor.OverflowBytes)
+    {
+        WriteCounters(sink.Record(CountersLength));
+        if (WritesAreStopped)
+            sink.Record(1)[0] = WritesStoppedTag;
+        var member = 0;
+        for (var left = _members.Count; left > 0; left--)
+        {
+            var record = sink.Record(1 + ProposalSequences.RecordLength);
+            record[0] = MemberTag;
+            member = _members.WriteNext(member, record[1..]);
+        }
+        if (_membership.Length > 0)
+            WriteMembership(sink.Record(MembershipHeader + _membership.Length));
+        for (var row = 0; row < Sessions.Rows; row++)
+            if (Sessions[row].Id != SessionId.None)
+                WriteSession(sink, Sessions[row]);
+        Tree.BeginSnapshot(sink, overflowBytes);
+    }
+
+    /// <summary>Loads a record of a snapshot into an empty machine.</summary>
+    public void Load(ReadOnlySpan<byte> record)
+    {
+        switch (record[0])
+        {
+            case CountersTag:
+                ReadCounters(record[1..]);
+                break;
+            case MemberTag:
+                _members.Load(record[1..]);
+                break;
+            case MembershipTag:
+                ReadMembership(record);
+                break;
+            case SessionTag:
+                ReadSession(record[1..]);
+                break;
+            case WritesStoppedTag:
+                WritesAreStopped = true;
+                break;
+            case >= TreeTags:
+                Tree.Load(record);
+                break;
+            default:
+                throw new BrokenInvariantException($"a snapshot record has the unknown tag {record[0]}");
+        }
+    }
+
+    /// <summary>Sets the position of a state that did not come from a log, such as an imported one.</summary>
+    public void MoveTo(in EntryStamp at, Zxid zxid)
+    {
+        Invariant.Holds(at.Index > AppliedIndex && zxid >= Zxid);
+        (AppliedIndex, AppliedTerm, AppliedTime, Zxid) = (at.Index, at.Term, at.Time, zxid);
+    }
+
+    /// <summary>Makes the state the initial state of a new ensemble. Removes the former members and their sequence numbers.</summary>
+    /// <param name="term">The term of the state in the new log.</param>
+    /// <param name="continues">
+    /// Whether a session continues, with its whole timeout. Otherwise it ends, and its ephemeral znodes are deleted.
+    /// </param>
+    public EndedSessions ResetForNewEnsemble(Term term, Predicate<Session> continues)
+    {
+        Invariant.Holds(term > AppliedTerm && term > Zxid.Epoch);
+        // The deletions need a zxid that no client has seen, or the child watches of sessions that continue would miss them.
+        (AppliedTerm, AppliedTime, Zxid) = (term, new(0), new(term, 0));
+        (_members, WritesAreStopped) = (new(), false);
+        (_membership, _membershipDigest) = ([], Digest.Empty);
+        var (sessions, ephemerals, longest) = (Sessions.Count, Tree.EphemeralCount, 0);
+        var changes = new Changes();   // no client watches yet
+        for (var row = 0; row < Sessions.Rows; row++)
+        {
+            var session = Sessions[row];
+            if (session.Id == SessionId.None)
+                continue;
+            if (continues(session))
+            {
+                Sessions.Silence(row, 0);
+                continue;
+            }
+            longest = Math.Max(longest, Math.Max(session.TimeoutMilliseconds, session.OwnerTimeoutMilliseconds));
+            changes.Clear();
+            EndSession(row, Zxid, changes);
+        }
+        return new(sessions - Sessions.Count, ephemerals - Tree.EphemeralCount, longest);
+    }
+
+    /// <summary>Completes loading: resolves the references between records.</summary>
+    public void FinishLoad() => Tree.FinishLoad();
+
+    private void WriteCounters(Span<byte> record)
+    {
+        record[0] = CountersTag;
+        BinaryPrimitives.WriteUInt64LittleEndian(record[1..], AppliedIndex.Value);
+        BinaryPrimitives.WriteUInt32LittleEndian(record[9..], AppliedTerm.Value);
+        BinaryPrimitives.WriteInt64LittleEndian(record[13..], AppliedTime.Milliseconds);
+        BinaryPrimitives.WriteInt64LittleEndian(record[21..], Zxid.Value);
+        _limits.Write(record[29..]);
+    }
+
+    private void ReadCounters(ReadOnlySpan<byte> record)
+    {
+        AppliedIndex = new(BinaryPrimitives.ReadUInt64LittleEndian(record));
+        AppliedTerm = new(BinaryPrimitives.ReadUInt32LittleEndian(record[8..]));
+        AppliedTime = new(BinaryPrimitives.ReadInt64LittleEndian(record[12..]));
+        Zxid = new(BinaryPrimitives.ReadInt64LittleEndian(record[20..]));
+        StoreLimits(ReplicatedLimits.Read(record[28..]));
+    }
+
+    /// <remarks>Only a postponed session has the last byte. Backups have this layout too, so a change must keep reading it.</remarks>
+    private static void WriteSession(ISnapshotSink sink, in Session session)
+    {
+        var isPostponed = session.Postponements > 0;
+        var record = sink.Record(isPostponed ? SessionLength + 1 : SessionLength);
+        record[0] = SessionTag;
+        BinaryPrimitives.WriteInt64LittleEndian(record[1..], session.Id.Value);
+        BinaryPrimitives.WriteInt32LittleEndian(record[9..], session.TimeoutMilliseconds);
+        BinaryPrimitives.WriteUInt32LittleEndian(record[13..], session.Attachment);
+        BinaryPrimitives.WriteUInt64LittleEndian(record[17..], session.NextSequence);
+        BinaryPrimitives.WriteUInt128LittleEndian(record[25..], session.Password);
+        BinaryPrimitives.WriteInt32LittleEndian(record[41..], session.OwnerTimeoutMilliseconds);
+        BinaryPrimitives.WriteInt32LittleEndian(record[45..], session.SilentMilliseconds);
+        if (isPostponed)
+            record[49] = session.Postponements;
+    }
+
+    private void ReadSession(ReadOnlySpan<byte> record) => Sessions.Open(new()
+    {
+        Id = new(BinaryPrimitives.ReadInt64LittleEndian(record)),
+        TimeoutMilliseconds = BinaryPrimitives.ReadInt32LittleEndian(record[8..]),
+        Attachment = BinaryPrimitives.ReadUInt32LittleEndian(record[12..]),
+        NextSequence = BinaryPrimitives.ReadUInt64LittleEndian(record[16..]),
+        Password = BinaryPrimitives.ReadUInt128LittleEndian(record[24..]),
+        OwnerTimeoutMilliseconds = BinaryPrimitives.ReadInt32LittleEndian(record[40..]),
+        SilentMilliseconds = BinaryPrimitives.ReadInt32LittleEndian(record[44..]),
+        Postponements = record.Length > 48 ? record[48] : default,
+    });
+}

@@ -1,0 +1,316 @@
+using Quorate.Kernel.Trees;
+
+namespace Quorate.Kernel.StateMachine;
+
+/// <summary>The writes of clients: create, delete, setData, setACL and check, as single requests and as operations of a multi.</summary>
+/// <remarks>The errors show clients the order of the checks, so it is ZooKeeper's (docs/semantics.md#order-of-checks).</remarks>
+internal sealed partial class Machine
+{
+    /// <summary>
+    /// The bytes by which auth entries may lengthen the lists of one multi. Each stands for all identities of the client, so a frame could
+    /// ask for a thousand times its size.
+    /// </summary>
+    internal const int ExpansionBytesMax = 4 << 20;
+
+    private readonly Arena _fixed = new(256);    // ACL lists after validation
+    private readonly Arena _path = new(256);     // final paths of sequential creates
+    private long _expansion;                     // of the lists of the present write
+
+    /// <summary>The client, zxid, time and settings of a write.</summary>
+    private readonly ref struct RequestContext
+    {
+        public required SessionId Session { get; init; }
+        public required ReadOnlySpan<byte> Identities { get; init; }
+        public required ReplicatedSettings ReplicatedSettings { get; init; }
+        public required Zxid Zxid { get; init; }
+        public required WallTime Time { get; init; }
+        public bool InMulti { get; init; }
+        public bool Has(ReplicatedSettings rule) => (ReplicatedSettings & rule) != 0;
+    }
+
+    private Outcome Write(WallTime time, in Command command, Changes changes, JuteWriter reply)
+    {
+        var turn = CheckSequence(command, out _);
+        if (turn is not null)
+            return turn.Value;
+        var start = reply.Position;
+        var multi = command.Op == OpCode.Multi;
+        _expansion = 0;
+        var requester = new RequestContext
+        {
+            Session = command.Session,
+            Identities = command.Identities,
+            ReplicatedSettings = command.ReplicatedSettings,
+            Zxid = TakeZxid(),
+            Time = time,
+            InMulti = multi,
+        };
+        var error = multi ? Multi(requester, command.Body, changes, reply)
+            : command.Op == OpCode.Reconfig ? Reconfigure(requester, command.ReconfigDecision, changes, reply)
+            : Single(requester, command.Op, command.Body, changes, reply);
+        if (error != ErrorCode.Ok)
+            reply.Arena.CutTo(start);
+        return new(ApplyStatus.Applied, error, requester.Zxid, command.Session, 0, new(start, reply.Position - start));
+    }
+
+    private ErrorCode Single(in RequestContext requester, OpCode op, ReadOnlySpan<byte> record, Changes changes, JuteWriter reply)
+    {
+        var reader = new JuteReader(record);
+        Tree.Begin();
+        var error = Perform(requester, op, ref reader, changes, reply);
+        if (error == ErrorCode.Ok)
+            Tree.Commit();
+        else
+            Tree.Rollback();
+        return error;
+    }
+
+    /// <summary>Performs an operation on the state that the earlier operations have left.</summary>
+    private ErrorCode Perform(
+        in RequestContext requester, OpCode op, scoped ref JuteReader reader, Changes changes, JuteWriter reply) => op switch
+        {
+            OpCode.Create or OpCode.Create2 or OpCode.CreateContainer or OpCode.CreateTtl =>
+                Create(requester, op, ref reader, changes, reply),
+            OpCode.Delete => Delete(requester, ref reader, changes),
+            OpCode.SetData => SetData(requester, ref reader, changes, reply),
+            OpCode.SetAcl => SetAcl(requester, ref reader, reply),
+            OpCode.Check => Check(requester, ref reader),
+            OpCode.DeleteContainer => DeleteContainer(requester, ref reader, changes),
+            _ => throw new BrokenInvariantException($"a write of type {op} reached the log"),
+        };
+
+    private ErrorCode Create(in RequestContext requester, OpCode op, scoped ref JuteReader reader, Changes changes, JuteWriter reply)
+    {
+        var request = CreateRequest.Read(ref reader, op);
+        if (reader.Failed || request.PathIsNull)
+            return ErrorCode.MarshallingError;
+        if (requester.InMulti)
+            op = CreateMode.InMulti(op, request.Flags);
+        if (CreateMode.Validate(op, request.Flags, request.Ttl, requester.Has(ReplicatedSettings.ExtendedTypes))
+            is var wrong and not ErrorCode.Ok)
+            return wrong;
+        var mode = CreateMode.Of(op, request.Flags);
+        if (!Paths.MayBeCreated(request.Path))
+            return ErrorCode.BadArguments;
+        if (!TryFix(requester, request.Acl))
+            return ErrorCode.InvalidAcl;
+
+        var parent = Tree.Find(Paths.Parent(request.Path));
+        if (parent == Tree.None)
+            return ErrorCode.NoNode;
+        if (!Allowed(requester, parent, Permissions.Create))
+            return ErrorCode.NoAuth;
+        var path = mode.Sequential ? Numbered(request.Path, Tree.CversionOf(parent)) : request.Path;
+        if (!Paths.IsValid(path))
+            return ErrorCode.BadArguments;
+        if (Tree.Find(path) != Tree.None)
+            return ErrorCode.NodeExists;
+        if (EphemeralType.Session(Tree.OwnerOf(parent)) != SessionId.None)
+            return ErrorCode.NoChildrenForEphemerals;
+        var owner = mode.Owner(requester.Session, request.Ttl);
+        if (!Fits(requester, path, request.Data.Length, owner))
+            return ErrorCode.QuotaExceeded;
+
+        var acl = Tree.Acls.Intern(ReadList(_fixed.Written));
+        var parentAcl = Tree.AclOf(parent);
+        var slot = Tree.Create(parent, path, request.Data, request.DataIsNull, acl, owner, requester.Zxid, requester.Time.Milliseconds);
+        changes.Add(ChangeKind.Created, Tree.StoredPathOf(slot), acl, parentAcl);
+        ReplyCreated(requester, op, slot, reply);
+        return ErrorCode.Ok;
+    }
+
+    /// <summary>Writes the result of a create: the path, and for all operations except create also the Stat.</summary>
+    private void ReplyCreated(in RequestContext requester, OpCode op, int slot, JuteWriter reply)
+    {
+        var withStat = op != OpCode.Create;
+        if (requester.InMulti)
+            MultiHeader.Write(reply, withStat ? OpCode.Create2 : OpCode.Create, ErrorCode.Ok);
+        reply.Buffer(Tree.PathOf(slot));
+        if (withStat)
+            Tree.StatOf(slot).Write(reply);
+    }
+
+    private bool Fits(in RequestContext requester, ReadOnlySpan<byte> path, int dataLength, long owner)
+    {
+        if (path.Length > 2 * _limits.PathDepth && Exceeds(path.Count((byte)'/'), _limits.PathDepth, "quorate.maxPathLevels"))
+            return false;
+        var bytes = path.Length + dataLength;
+        var aclBytes = NewAclBytes();
+        if (!HasRoom(znodes: 1, bytes, aclBytes, AccessOf(owner, bytes + aclBytes, newZnodes: 1)))
+            return false;
+        if (EphemeralType.Session(owner) != SessionId.None
+            && Exceeds(Tree.EphemeralCountOf(requester.Session) + 1L, _limits.EphemeralsPerSession, "quorate.maxEphemeralsPerSession"))
+            return false;
+        return !requester.Has(ReplicatedSettings.EnforceQuota) || Tree.Quotas.Allows(path, 1, dataLength);
+    }
+
+    /// <summary>Returns how much of the reserve is open to a znode with this owner and size. It is for elections and registries.</summary>
+    private ReserveAccess AccessOf(long owner, int bytes, int newZnodes)
+    {
+        if (bytes > StateBudget.SmallZnodeBytes)
+            return ReserveAccess.None;
+        if (owner == EphemeralType.Container)
+            return ReserveAccess.Half;
+        var session = EphemeralType.Session(owner);
+        var isOneOfFew = session != SessionId.None && Tree.EphemeralCountOf(session) + newZnodes <= StateBudget.FewEphemerals;
+        return isOneOfFew ? ReserveAccess.Whole : ReserveAccess.None;
+    }
+
+    /// <summary>Returns whether the tree may grow by these amounts.</summary>
+    private bool HasRoom(int znodes, int dataBytes, int aclBytes, ReserveAccess access)
+    {
+        if (znodes > 0 && Exceeds(Tree.Count + znodes, _limits.Znodes, "quorate.maxZnodes", access))
+            return false;
+        if (dataBytes > 0 && Exceeds(Tree.Bytes + dataBytes, _limits.DataBytes, "quorate.maxDataBytes", access))
+            return false;
+        var stateBytes = StateBudget.BytesOf(Tree) + StateBudget.BytesOf(znodes, dataBytes, aclBytes);
+        return !Exceeds(stateBytes, _limits.StateBytes, "quorate.maxStateBytes", access);
+    }
+
+    /// <summary>Validates the ACL of the current operation, and converts it for storage.</summary>
+    private bool TryFix(in RequestContext requester, AclList given)
+    {
+        if (Exceeds(_expansion, ExpansionBytesMax, "the limit on the bytes that auth entries add to the ACLs of one multi"))
+            return false;
+        _fixed.Clear();
+        var before = _fixed.Appended;
+        var error = AclRules.Fix(given, requester.Identities, requester.ReplicatedSettings, _limits, new(_fixed), out var exceeded);
+        Exceeded = exceeded;
+        Tree.Work.Visit(given.Bytes.Length + _fixed.Appended - before);
+        _expansion += Math.Max(0, _fixed.Length - given.Bytes.Length);
+        return error == ErrorCode.Ok;
+    }
+
+    /// <summary>Returns the bytes that the ACL of the current operation adds. A list that another znode has takes no space.</summary>
+    private int NewAclBytes() => _fixed.Written.SequenceEqual(AclList.Open) || Tree.Acls.Has(_fixed.Written) ? 0 : _fixed.Length;
+
+    private ReadOnlySpan<byte> Numbered(ReadOnlySpan<byte> prefix, int number)
+    {
+        _path.Clear();
+        _path.Append(prefix);
+        Paths.AppendSuffix(_path, number);
+        return _path.Written;
+    }
+
+    private ErrorCode Delete(in RequestContext requester, scoped ref JuteReader reader, Changes changes)
+    {
+        var request = PathIntRequest.Read(ref reader);
+        if (reader.Failed || request.PathIsNull)
+            return ErrorCode.MarshallingError;
+        if (!Paths.MayBeDeleted(request.Path))
+            return ErrorCode.BadArguments;
+        var parent = Tree.Find(Paths.Parent(request.Path));
+        if (parent == Tree.None)
+            return ErrorCode.NoNode;
+        if (!Allowed(requester, parent, Permissions.Delete))
+            return ErrorCode.NoAuth;
+        var slot = Tree.Find(request.Path);
+        if (slot == Tree.None)
+            return ErrorCode.NoNode;
+        if (!Matches(request.Value, Tree.VersionOf(slot)))
+            return ErrorCode.BadVersion;
+        if (Tree.ChildCountOf(slot) > 0)
+            return ErrorCode.NotEmpty;
+        Remove(slot, requester.Zxid, changes);
+        return ErrorCode.Ok;
+    }
+
+    private ErrorCode SetData(in RequestContext requester, scoped ref JuteReader reader, Changes changes, JuteWriter reply)
+    {
+        var request = SetDataRequest.Read(ref reader);
+        if (reader.Failed)
+            return ErrorCode.MarshallingError;
+        if (request.PathIsNull || !Paths.IsValid(request.Path))
+            return ErrorCode.BadArguments;
+        var slot = Tree.Find(request.Path);
+        if (slot == Tree.None)
+            return ErrorCode.NoNode;
+        if (!Allowed(requester, slot, Permissions.Write))
+            return ErrorCode.NoAuth;
+        var growth = request.Data.Length - Tree.DataOf(slot, out _).Length;
+        var size = request.Path.Length + request.Data.Length;
+        if (growth > 0 && !HasRoom(znodes: 0, growth, aclBytes: 0, AccessOf(Tree.OwnerOf(slot), size, newZnodes: 0)))
+            return ErrorCode.QuotaExceeded;
+        if (growth != 0 && requester.Has(ReplicatedSettings.EnforceQuota) && !Tree.Quotas.Allows(request.Path, 0, growth))
+            return ErrorCode.QuotaExceeded;
+        if (!Matches(request.Version, Tree.VersionOf(slot)))
+            return ErrorCode.BadVersion;
+        Tree.SetData(slot, request.Data, request.DataIsNull, requester.Zxid, requester.Time.Milliseconds);
+        changes.Add(ChangeKind.DataSet, Tree.StoredPathOf(slot), Tree.AclOf(slot), AclTable.OpenToAll);
+        if (requester.InMulti)
+            MultiHeader.Write(reply, OpCode.SetData, ErrorCode.Ok);
+        Tree.StatOf(slot).Write(reply);
+        return ErrorCode.Ok;
+    }
+
+    private ErrorCode SetAcl(in RequestContext requester, scoped ref JuteReader reader, JuteWriter reply)
+    {
+        var request = SetAclRequest.Read(ref reader);
+        if (reader.Failed)
+            return ErrorCode.MarshallingError;
+        if (request.PathIsNull || !Paths.IsValid(request.Path))
+            return ErrorCode.BadArguments;
+        if (!TryFix(requester, request.Acl))
+            return ErrorCode.InvalidAcl;
+        var slot = Tree.Find(request.Path);
+        if (slot == Tree.None)
+            return ErrorCode.NoNode;
+        if (!Allowed(requester, slot, Permissions.Admin))
+            return ErrorCode.NoAuth;
+        if (!Matches(request.Version, Tree.AversionOf(slot)))
+            return ErrorCode.BadVersion;
+        var aclBytes = NewAclBytes();
+        if (aclBytes > 0 && !HasRoom(znodes: 0, dataBytes: 0, aclBytes, ReserveAccess.None))
+            return ErrorCode.QuotaExceeded;
+        Tree.SetAcl(slot, Tree.Acls.Intern(ReadList(_fixed.Written)));
+        Tree.StatOf(slot).Write(reply);
+        return ErrorCode.Ok;
+    }
+
+    private ErrorCode Check(in RequestContext requester, scoped ref JuteReader reader)
+    {
+        var request = PathIntRequest.Read(ref reader);
+        if (reader.Failed)
+            return ErrorCode.MarshallingError;
+        if (request.PathIsNull || !Paths.IsValid(request.Path))
+            return ErrorCode.BadArguments;
+        var slot = Tree.Find(request.Path);
+        if (slot == Tree.None)
+            return ErrorCode.NoNode;
+        if (!Allowed(requester, slot, Permissions.Read))
+            return ErrorCode.NoAuth;
+        return Matches(request.Value, Tree.VersionOf(slot)) ? ErrorCode.Ok : ErrorCode.BadVersion;
+    }
+
+    private void Remove(int slot, Zxid zxid, Changes changes)
+    {
+        var parent = Tree.ParentOf(slot);
+        changes.Add(ChangeKind.Deleted, Tree.StoredPathOf(slot), Tree.AclOf(slot), Tree.AclOf(parent), Tree.IsContender(slot));
+        Tree.Delete(slot, zxid);
+        if (EphemeralType.IsDeletedByServer(Tree.OwnerOf(parent)) && Tree.ChildCountOf(parent) == 0)
+            changes.Emptied.Add(parent);
+    }
+
+    private bool Allowed(in RequestContext requester, int slot, Permissions permission) =>
+        Access.Allows(Tree.Acls, Tree.AclOf(slot), permission, requester.Identities, requester.Has(ReplicatedSettings.SkipAcl))
+        && (!IsForSuperUser(requester, slot, permission) || Access.IsSuper(Tree.Acls, requester.Identities));
+
+    /// <summary>The ACLs in /zookeeper do not count in a closed ensemble: every client could set them before it was closed.</summary>
+    private bool IsForSuperUser(in RequestContext requester, int slot, Permissions permission)
+    {
+        if (!requester.Has(ReplicatedSettings.ClosedRoot))
+            return false;
+        if (slot == Tree.Root)
+            return Tree.AclOf(slot) == AclTable.OpenToAll;
+        return permission != Permissions.Read && SystemNodes.Contains(Tree.PathOf(slot));
+    }
+
+    private static AclList ReadList(ReadOnlySpan<byte> bytes)
+    {
+        var reader = new JuteReader(bytes);
+        return AclList.Read(ref reader);
+    }
+
+    /// <summary>Whether a version matches the expected one; −1 matches every version.</summary>
+    private static bool Matches(int wanted, int version) => wanted == -1 || wanted == version;
+}

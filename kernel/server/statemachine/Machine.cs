@@ -1,0 +1,154 @@
+using Quorate.Kernel.Trees;
+
+namespace Quorate.Kernel.StateMachine;
+
+/// <summary>
+/// The replicated state machine: tree, sessions and counters as a function of the log. Every member applies the same entries in the same
+/// order and reaches the same state. So applying an entry uses no clock, no setting and no randomness; all other input is in the entry
+/// (docs/design.md#settings-in-the-log).
+/// </summary>
+/// <remarks>
+/// An entry is applied only if it has the next sequence number: of the session's attachment for clients' writes, of the incarnation for a
+/// member's own proposals (docs/design.md#the-apply-rule). This comparison gives sessions all their guarantees: FIFO order, execution at
+/// most once, and refusal after a move.
+/// </remarks>
+internal sealed partial class Machine
+{
+    private ProposalSequences _members = new();
+    private ReplicatedLimits _limits;
+    private Digest _limitsDigest;
+
+    public Machine(ulong hashKey)
+    {
+        Tree = new(hashKey);
+        StoreLimits(default);
+    }
+
+    public Tree Tree { get; }
+
+    public Sessions Sessions { get; } = new();
+
+    /// <summary>The access decisions for entries.</summary>
+    public Access Access { get; } = new();
+
+    /// <summary>The work of the entries and snapshots so far, in bytes touched.</summary>
+    public long Work => Tree.Work.Bytes + Access.Work.Bytes + Sessions.Visits * WorkMeter.ItemBytes;
+
+    /// <summary>The last zxid taken, which reply headers carry.</summary>
+    public Zxid Zxid { get; private set; }
+
+    public LogIndex AppliedIndex { get; private set; }
+
+    public Term AppliedTerm { get; private set; }
+
+    public WallTime AppliedTime { get; private set; }
+
+    public ReplicatedLimits Limits => _limits;
+
+    /// <summary>The limit that has refused the last applied entry; default if none has. No later entry depends on it.</summary>
+    public ExceededLimit Exceeded { get; private set; }
+
+    /// <summary>Whether an operator has stopped all changes of znodes and sessions for good.</summary>
+    public bool WritesAreStopped { get; private set; }
+
+    /// <summary>The digest of the whole state. It is equal on all members that have applied the same entries.</summary>
+    public Digest Digest
+    {
+        get
+        {
+            Span<byte> zxid = stackalloc byte[sizeof(long)];
+            BinaryPrimitives.WriteInt64LittleEndian(zxid, Zxid.Value);
+            return ContentDigest + _members.Digest + _limitsDigest + _membershipDigest
+                + Digest.Of(zxid, salt: WritesAreStopped ? 0x2820u : 0x2819u);
+        }
+    }
+
+    /// <summary>The digest of the znodes and sessions. The entries with which a leader begins its term do not change it.</summary>
+    public Digest ContentDigest => Tree.Digest + Sessions.Digest;
+
+    /// <inheritdoc cref="ProposalSequences.LastStartOf"/>
+    public uint LastStartOf(ServerId member, ulong diskId) => _members.LastStartOf(member, diskId);
+
+    /// <summary>Applies the next entry.</summary>
+    /// <param name="entry">The position and time of the entry.</param>
+    /// <param name="command">The command of the entry.</param>
+    /// <param name="changes">Receives the changes that can trigger watches; cleared first.</param>
+    /// <param name="reply">Receives the reply's record, if there is one.</param>
+    public Outcome Apply(in EntryStamp entry, in Command command, Changes changes, JuteWriter reply)
+    {
+        Invariant.Holds(entry.Index == AppliedIndex.Next);
+        Invariant.Holds(entry.Term >= AppliedTerm);
+        Tree.Sweep();
+        changes.Clear();
+        Exceeded = default;
+        var replied = reply.Arena.Appended;
+        var outcome = command.Kind switch
+        {
+            CommandKind.NoOp => Open(entry),
+            CommandKind.Limits => SetLimits(command.Body),
+            not CommandKind.Membership when WritesAreStopped => Skipped(ApplyStatus.Duplicate, command.Session),
+            CommandKind.StopWrites => StopWrites(),
+            CommandKind.Imported => Import(command.Body),
+            CommandKind.CreateSession => CreateSession(command),
+            CommandKind.Attach => Attach(command),
+            CommandKind.CloseSession => CloseSession(command, changes),
+            CommandKind.ExpireSession => ExpireSession(command.Session, changes),
+            CommandKind.Write => Write(entry.Time, command, changes, reply),
+            CommandKind.Silent => Silence(command),
+            CommandKind.Touched => Silence(command),
+            CommandKind.Postponed => Postpone(command),
+            CommandKind.Membership => SetMembership(entry.Time, command, changes),
+            CommandKind.DeleteUnused => DeleteUnused(entry.Time, UnusedZnode.Read(command.Body), changes),
+            _ => throw new BrokenInvariantException($"entry {entry.Index} has the unknown kind {command.Kind}"),
+        };
+        Tree.Work.Visit(command.Identities.Length + command.Body.Length + reply.Arena.Appended - replied);
+        changes.Zxid = Zxid;
+        (AppliedIndex, AppliedTerm, AppliedTime) = (entry.Index, entry.Term, entry.Time);
+        return outcome;
+    }
+
+    private Outcome Open(in EntryStamp entry)
+    {
+        Zxid = new(entry.Term, Zxid == Zxid.Zero ? BootstrapTerm.FirstCounter(entry.Term, entry.Time) : 0);
+        return new(ApplyStatus.Applied, ErrorCode.Ok, Zxid.Zero, SessionId.None, 0, default);
+    }
+
+    private Outcome SetLimits(ReadOnlySpan<byte> body)
+    {
+        StoreLimits(ReplicatedLimits.Read(body));
+        return new(ApplyStatus.Applied, ErrorCode.Ok, Zxid.Zero, SessionId.None, 0, default);
+    }
+
+    private Outcome StopWrites()
+    {
+        WritesAreStopped = true;
+        return new(ApplyStatus.Applied, ErrorCode.Ok, Zxid.Zero, SessionId.None, 0, default);
+    }
+
+    private Outcome Import(ReadOnlySpan<byte> transaction)
+    {
+        Invariant.Holds(new ZooKeeperReplay(this) { OmitsOrphans = true }.TryApply(transaction, out _));
+        Zxid = TxnHeader.Of(transaction).Zxid;
+        return new(ApplyStatus.Applied, ErrorCode.Ok, Zxid.Zero, SessionId.None, 0, default);
+    }
+
+    private void StoreLimits(in ReplicatedLimits level) => (_limits, _limitsDigest) = (level, level.Digest);
+
+    /// <summary>Returns whether an amount exceeds a limit, which then refuses the entry.</summary>
+    private bool Exceeds(long amount, long limit, string name, ReserveAccess access = ReserveAccess.Whole)
+    {
+        if (amount <= StateBudget.Usable(limit, access))
+            return false;
+        Exceeded = new(name, limit);
+        return true;
+    }
+
+    private Zxid TakeZxid()
+    {
+        Invariant.Holds(Zxid.Counter < uint.MaxValue);   // the leader stops proposing before the counter can wrap
+        return Zxid = new(Zxid.Epoch, Zxid.Counter + 1);
+    }
+}
+
+/// <summary>The position of an entry in the log, and its time.</summary>
+internal readonly record struct EntryStamp(LogIndex Index, Term Term, WallTime Time);

@@ -1,0 +1,85 @@
+namespace Quorate.Kernel.StateMachine;
+
+/// <summary>
+/// The next sequence number of each member's own proposals (docs/design.md#member-proposals). A member's proposals to create and attach
+/// sessions may reach the log twice when the leader changes. The second copy has an old number and is skipped.
+/// </summary>
+internal sealed class ProposalSequences
+{
+    public const int RecordLength = 24;
+
+    private readonly (Incarnation Incarnation, ulong Next)[] _members = new (Incarnation, ulong)[byte.MaxValue + 1];
+
+    public Digest Digest { get; private set; }
+
+    /// <summary>Checks a number, and advances the sequence if it is the next one.</summary>
+    public ApplyStatus Check(ServerId member, Incarnation incarnation, ulong number)
+    {
+        var (known, next) = _members[member.Value];
+        if (incarnation.DiskId == known.DiskId && incarnation.Starts < known.Starts)
+            return ApplyStatus.Duplicate;
+        if (incarnation != known)
+            next = 1;
+        if (number != next)
+            return number < next ? ApplyStatus.Duplicate : ApplyStatus.Gap;
+        Set(member, incarnation, next + 1);
+        return ApplyStatus.Applied;
+    }
+
+    /// <summary>Returns the newest start under which a disk has proposed anything; 0 if there is none.</summary>
+    public uint LastStartOf(ServerId member, ulong diskId) =>
+        _members[member.Value].Incarnation is var known && known.DiskId == diskId ? known.Starts : 0;
+
+    /// <summary>The number of members that have proposed anything.</summary>
+    public int Count
+    {
+        get
+        {
+            var count = 0;
+            foreach (var member in _members)
+                count += member.Next > 0 ? 1 : 0;
+            return count;
+        }
+    }
+
+    /// <summary>Writes the record of the first member at or after <paramref name="member"/> that has one. Returns the next.</summary>
+    public int WriteNext(int member, Span<byte> record)
+    {
+        Invariant.Holds(record.Length >= RecordLength);
+        while (_members[member].Next == 0)
+            member++;
+        Encode(new((byte)member), _members[member], record);
+        return member + 1;
+    }
+
+    public void Load(ReadOnlySpan<byte> record) => Set(
+        new(record[0]),
+        new(BinaryPrimitives.ReadUInt64LittleEndian(record[8..]), BinaryPrimitives.ReadUInt32LittleEndian(record[4..])),
+        BinaryPrimitives.ReadUInt64LittleEndian(record[16..]));
+
+    private void Set(ServerId member, Incarnation incarnation, ulong next)
+    {
+        ref var entry = ref _members[member.Value];
+        Digest -= Contribution(member, entry);
+        entry = (incarnation, next);
+        Digest += Contribution(member, entry);
+    }
+
+    private static Digest Contribution(ServerId member, in (Incarnation Incarnation, ulong Next) entry)
+    {
+        if (entry.Next == 0)
+            return Digest.Empty;
+        Span<byte> record = stackalloc byte[RecordLength];
+        Encode(member, entry, record);
+        return Digest.Of(record, salt: 0x3E3BE5);
+    }
+
+    private static void Encode(ServerId member, in (Incarnation Incarnation, ulong Next) entry, Span<byte> record)
+    {
+        record[..4].Clear();
+        record[0] = member.Value;
+        BinaryPrimitives.WriteUInt32LittleEndian(record[4..], entry.Incarnation.Starts);
+        BinaryPrimitives.WriteUInt64LittleEndian(record[8..], entry.Incarnation.DiskId);
+        BinaryPrimitives.WriteUInt64LittleEndian(record[16..], entry.Next);
+    }
+}

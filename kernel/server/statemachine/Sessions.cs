@@ -1,0 +1,215 @@
+namespace Quorate.Kernel.StateMachine;
+
+/// <summary>A replicated session. Its last touch is not replicated: only the leader decides whether a session has expired.</summary>
+internal struct Session
+{
+    public SessionId Id;
+    public int TimeoutMilliseconds;
+    /// <summary>
+    /// The longest timeout that the client may assume, in milliseconds. It is longer than the negotiated one after an attach that shortened
+    /// it, until the first write on that attachment shows that the client knows the new one (docs/design.md#shorter-timeouts).
+    /// </summary>
+    public int OwnerTimeoutMilliseconds;
+    /// <summary>
+    /// The session's silence in the log, in milliseconds; 0 for none. A new leader subtracts it from the time until the session expires
+    /// (docs/design.md#silence-in-the-log).
+    /// </summary>
+    public int SilentMilliseconds;
+    /// <summary>The number of times that the session was attached to a connection. Writes of an older attachment are refused.</summary>
+    public uint Attachment;
+    /// <summary>How often leaders have postponed the expiry during the present silence (docs/design.md#postponed-expiry).</summary>
+    public byte Postponements;
+    /// <summary>The number that the next write of the attachment must have.</summary>
+    public ulong NextSequence;
+    /// <summary>The 16 bytes that a client needs to attach the session again.</summary>
+    public UInt128 Password;
+
+    /// <summary>Whether ZooKeeper would accept the password, which everybody can then compute.</summary>
+    public readonly bool HasZooKeeperPassword => Password == ZooKeeperPassword.Of(Id);
+
+    /// <summary>Creates a session on its first attachment.</summary>
+    public static Session New(SessionId id, int timeoutMilliseconds, UInt128 password) => new()
+    {
+        Id = id,
+        TimeoutMilliseconds = timeoutMilliseconds,
+        OwnerTimeoutMilliseconds = timeoutMilliseconds,
+        Attachment = 1,
+        NextSequence = 1,
+        Password = password,
+    };
+}
+
+/// <summary>The sessions that an initial state leaves out: their number, their ephemerals, and the longest timeout among them.</summary>
+internal readonly record struct EndedSessions(int Count, int Ephemerals, int LongestTimeoutMilliseconds);
+
+/// <summary>
+/// The replicated session table. Rows are in a dense array with a hash index by id. The order of rows depends only on the log. A row number
+/// is stable while its session exists, so that other tables (deadlines, connections) can be arrays.
+/// </summary>
+internal sealed class Sessions
+{
+    public const int None = -1;
+
+    private Session[] _rows = [];
+    private int[] _index = [];      // open addressing with linear probing: row + 1; 0 if empty
+    private int[] _free = [];
+    private int _freeCount, _used;
+
+    public int Count => _used - _freeCount;
+
+    /// <summary>The number of open sessions that have ZooKeeper's password.</summary>
+    public int Guessable { get; private set; }
+
+    /// <summary>The highest row ever used, plus 1.</summary>
+    public int Rows => _used;
+
+    public Digest Digest { get; private set; }
+
+    /// <summary>The number of row accesses, for <see cref="Server.Work"/>.</summary>
+    public long Visits { get; private set; }
+
+    /// <summary>The session in a row; its id is none if the row is free.</summary>
+    public ref readonly Session this[int row]
+    {
+        get
+        {
+            Visits++;
+            return ref _rows[row];
+        }
+    }
+
+    /// <summary>Finds the row of a session, or <see cref="None"/>.</summary>
+    public int Find(SessionId id)
+    {
+        if (_index.Length == 0 || id == SessionId.None)
+            return None;
+        for (var probe = Home(id); ; probe = (probe + 1) & (_index.Length - 1))
+        {
+            if (_index[probe] == 0)
+                return None;
+            if (_rows[_index[probe] - 1].Id == id)
+                return _index[probe] - 1;
+        }
+    }
+
+    /// <summary>Adds a session with a new id.</summary>
+    public int Open(in Session session)
+    {
+        Invariant.Holds(session.Id != SessionId.None && Find(session.Id) == None);
+        if (2 * (Count + 1) > _index.Length)
+            Reindex(Math.Max(16, _index.Length * 2));
+        var row = _freeCount > 0 ? _free[--_freeCount] : Append();
+        Invariant.Holds(_rows[row].Id == SessionId.None);
+        _rows[row] = session;
+        Enter(row);
+        Guessable += session.HasZooKeeperPassword ? 1 : 0;
+        Digest += Contribution(session);
+        return row;
+    }
+
+    public void Update(int row, in Session session)
+    {
+        Invariant.Holds(_rows[row].Id == session.Id);
+        Digest = Digest - Contribution(_rows[row]) + Contribution(session);
+        _rows[row] = session;
+    }
+
+    /// <summary>
+    /// Advances the sequence number of a session after a write. The client sent the write on the current attachment, so it knows the
+    /// current timeout.
+    /// </summary>
+    public void Advance(int row)
+    {
+        ref var session = ref _rows[row];
+        Invariant.Holds(session.Id != SessionId.None);
+        Digest -= Contribution(session);
+        session.NextSequence++;
+        session.OwnerTimeoutMilliseconds = session.TimeoutMilliseconds;
+        Digest += Contribution(session);
+    }
+
+    public void Silence(int row, int milliseconds, byte postponements = 0)
+    {
+        ref var session = ref _rows[row];
+        Invariant.Holds(session.Id != SessionId.None);
+        Digest -= Contribution(session);
+        session.SilentMilliseconds = milliseconds;
+        session.Postponements = postponements;
+        Digest += Contribution(session);
+    }
+
+    /// <summary>Ends the silence of a session, because an entry shows that its client was active.</summary>
+    public void EndSilence(int row)
+    {
+        if (_rows[row].SilentMilliseconds > 0)
+            Silence(row, 0);
+    }
+
+    public void Close(int row)
+    {
+        Invariant.Holds(_rows[row].Id != SessionId.None);
+        Digest -= Contribution(_rows[row]);
+        Guessable -= _rows[row].HasZooKeeperPassword ? 1 : 0;
+        Leave(_rows[row].Id);
+        _rows[row] = default;
+        if (_freeCount == _free.Length)
+            Array.Resize(ref _free, Math.Max(16, _free.Length * 2));
+        _free[_freeCount++] = row;
+    }
+
+    private static Digest Contribution(in Session session)
+    {
+        Span<byte> bytes = stackalloc byte[48];
+        BinaryPrimitives.WriteInt64LittleEndian(bytes, session.Id.Value);
+        BinaryPrimitives.WriteInt32LittleEndian(bytes[8..], session.TimeoutMilliseconds);
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes[12..], session.Attachment);
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes[16..], session.NextSequence);
+        BinaryPrimitives.WriteUInt128LittleEndian(bytes[24..], session.Password);
+        BinaryPrimitives.WriteInt32LittleEndian(bytes[40..], session.OwnerTimeoutMilliseconds);
+        BinaryPrimitives.WriteInt32LittleEndian(bytes[44..], session.SilentMilliseconds);
+        return Digest.Of(bytes, 0x5E5510u + session.Postponements);
+    }
+
+    private int Append()
+    {
+        if (_used == _rows.Length)
+            Array.Resize(ref _rows, Math.Max(16, _rows.Length * 2));
+        return _used++;
+    }
+
+    private int Home(SessionId id) => (int)Hash64.Bits((ulong)id.Value) & (_index.Length - 1);
+
+    private void Enter(int row)
+    {
+        Invariant.Holds(2 * Count <= _index.Length && int.IsPow2(_index.Length));
+        var probe = Home(_rows[row].Id);
+        while (_index[probe] != 0)
+            probe = (probe + 1) & (_index.Length - 1);
+        _index[probe] = row + 1;
+    }
+
+    private void Leave(SessionId id)
+    {
+        var hole = Home(id);
+        while (_rows[_index[hole] - 1].Id != id)
+            hole = (hole + 1) & (_index.Length - 1);
+        // Close the gap: move back every later entry of the run whose home slot is not after the gap.
+        for (var probe = (hole + 1) & (_index.Length - 1); _index[probe] != 0; probe = (probe + 1) & (_index.Length - 1))
+        {
+            var home = Home(_rows[_index[probe] - 1].Id);
+            if (((probe - home) & (_index.Length - 1)) < ((probe - hole) & (_index.Length - 1)))
+                continue;
+            _index[hole] = _index[probe];
+            hole = probe;
+        }
+        _index[hole] = 0;
+    }
+
+    private void Reindex(int size)
+    {
+        _index = new int[size];
+        for (var row = 0; row < _used; row++)
+            if (_rows[row].Id != SessionId.None)
+                Enter(row);
+    }
+}

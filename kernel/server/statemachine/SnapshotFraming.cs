@@ -1,0 +1,15 @@
+namespace Quorate.Kernel.StateMachine;
+
+/// <summary>The header and trailer of the machine's snapshots: the chain value of its position, and the digest of its state.</summary>
+internal static class SnapshotFraming
+{
+    public const int HeaderLength = sizeof(ulong), TrailerLength = 16;
+
+    public static void WriteHeader(Span<byte> header, ulong chain) => BinaryPrimitives.WriteUInt64LittleEndian(header, chain);
+
+    public static ulong ReadHeader(ReadOnlySpan<byte> header) => BinaryPrimitives.ReadUInt64LittleEndian(header);
+
+    public static void WriteTrailer(Span<byte> trailer, Digest digest) => BinaryPrimitives.WriteUInt128LittleEndian(trailer, digest.Value);
+
+    public static Digest ReadTrailer(ReadOnlySpan<byte> trailer) => new(BinaryPrimitives.ReadUInt128LittleEndian(trailer));
+}

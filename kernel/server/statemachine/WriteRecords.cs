@@ -1,0 +1,90 @@
+namespace Quorate.Kernel.StateMachine;
+
+/// <summary>The faults of an operation that make the whole multi malformed.</summary>
+internal enum OperationFault : byte
+{
+    /// <summary>No fault.</summary>
+    None,
+    /// <summary>The operation is truncated, not allowed in a multi, or a create with invalid flags.</summary>
+    Malformed,
+    /// <summary>The path is null.</summary>
+    NullPath,
+    /// <summary>The ACL of a create is null.</summary>
+    NullAcl,
+}
+
+/// <summary>The checks of write records: which are malformed (docs/protocol.md#malformed-multis), and which take a zxid.</summary>
+/// <remarks>
+/// As in ZooKeeper 3.9, a malformed write takes no zxid, so the member that receives it refuses it. A malformed multi takes one and
+/// therefore goes through the log, unless the fault is a null ACL.
+/// </remarks>
+internal static class WriteRecords
+{
+    /// <summary>Whether a write takes a zxid, even if it fails.</summary>
+    public static bool TakesZxid(OpCode op, ReadOnlySpan<byte> record)
+    {
+        var reader = new JuteReader(record);
+        switch (op)
+        {
+            case OpCode.Multi:
+                return ValidateMulti(record, out _) != OperationFault.NullAcl;
+            case OpCode.SetAcl:
+                SetAclRequest.Read(ref reader);
+                break;
+            case OpCode.DeleteContainer:
+                PathRequest.Read(ref reader);
+                break;
+            case OpCode.Create or OpCode.Create2 or OpCode.CreateContainer or OpCode.CreateTtl:
+                CreateRequest.Read(ref reader, op);
+                break;
+            case OpCode.Delete or OpCode.SetData:
+                Skip(op, ref reader);
+                break;
+        }
+        return !reader.Failed;
+    }
+
+    /// <summary>Finds the first fault of a multi, or the number of its operations if there is none.</summary>
+    public static OperationFault ValidateMulti(ReadOnlySpan<byte> record, out int operations)
+    {
+        var reader = new JuteReader(record);
+        for (operations = 0; ; operations++)
+        {
+            var header = MultiHeader.Read(ref reader);
+            if (reader.Failed)
+                return OperationFault.Malformed;
+            if (header.Done)
+                return OperationFault.None;
+            if (Skip(header.Op, ref reader) is var fault and not OperationFault.None)
+                return fault;
+        }
+    }
+
+    public static OperationFault Skip(OpCode op, scoped ref JuteReader reader)
+    {
+        if (!Operations.Of(op).IsInMulti)
+            return OperationFault.Malformed;
+        bool pathIsNull;
+        switch (op)
+        {
+            case OpCode.Create or OpCode.Create2 or OpCode.CreateContainer or OpCode.CreateTtl:
+                var create = CreateRequest.Read(ref reader, op);
+                if (op != OpCode.CreateTtl && !reader.Failed && create.Acl.IsNull && CreateMode.IsKnown(create.Flags))
+                    return OperationFault.NullAcl;
+                if (op != OpCode.CreateTtl && !reader.Failed && !CreateMode.HasNoTtl(create.Flags))
+                    return OperationFault.Malformed;
+                pathIsNull = create.PathIsNull;
+                break;
+            case OpCode.Delete or OpCode.Check:
+                pathIsNull = PathIntRequest.Read(ref reader).PathIsNull;
+                break;
+            case OpCode.SetData:
+                pathIsNull = SetDataRequest.Read(ref reader).PathIsNull;
+                break;
+            default:
+                Invariant.Broken("a multi may contain an operation that has no reader");
+                return OperationFault.Malformed;
+        }
+        return reader.Failed ? OperationFault.Malformed : pathIsNull ? OperationFault.NullPath : OperationFault.None;
+    }
+}

@@ -1,0 +1,159 @@
+namespace Quorate.Kernel.Storage;
+
+/// <summary>One slot of the superblock.</summary>
+/// <param name="Slot">0 or 1.</param>
+/// <param name="Condition">The condition of the slot. The other values are meaningful only if it is valid.</param>
+/// <param name="Generation">The number of the write. The slot with the higher one is in force.</param>
+/// <param name="State">The content of the slot.</param>
+internal sealed record SuperblockSlotReport(int Slot, BlockCondition Condition, ulong Generation, SuperblockState State)
+{
+    /// <summary>The snapshots that are kept, newest first.</summary>
+    public SnapshotPointer[] Snapshots => State.Snapshot.Number == 0 ? [] : [State.Snapshot, .. State.OlderSnapshots];
+}
+
+/// <summary>One slot of the tail mark.</summary>
+/// <param name="Slot">0 or 1.</param>
+/// <param name="Condition">The condition of the slot. The other values are meaningful only if it is valid.</param>
+/// <param name="Sequence">The number of the write. The slot with the higher one is in force.</param>
+/// <param name="Position">The position up to which the log had been flushed.</param>
+/// <param name="Segment">The segment that was written last.</param>
+internal sealed record TailMarkSlotReport(int Slot, BlockCondition Condition, ulong Sequence, LogPosition Position, ulong Segment);
+
+/// <summary>One record of a journal segment, or a range of bytes that is no record.</summary>
+/// <param name="Offset">The offset in the file.</param>
+/// <param name="Bytes">The length in bytes, including header and padding.</param>
+/// <param name="Condition">Valid for an intact record that continues the one before it. Damaged for anything else but zeros.</param>
+/// <param name="Position">Index, term and chain value.</param>
+/// <param name="Time">The leader's time stamp.</param>
+/// <param name="BodyBytes">The length of the body.</param>
+/// <param name="Commit">The commit index that was known when the record was written.</param>
+/// <param name="Flushed">The last entry that had been flushed when the record was written.</param>
+internal readonly record struct JournalRecordReport(
+    long Offset, long Bytes, BlockCondition Condition, LogPosition Position, WallTime Time, int BodyBytes, LogIndex Commit,
+    LogIndex Flushed);
+
+/// <summary>A journal segment.</summary>
+/// <param name="Number">The number of the segment.</param>
+/// <param name="Condition">The condition of the header.</param>
+/// <param name="DiskId">The disk id of the member that wrote it.</param>
+/// <param name="Before">The position before the first record.</param>
+/// <param name="Flushed">The last entry that had been flushed when the segment was opened.</param>
+/// <param name="Marked">The last entry that had been flushed according to the newest segment mark.</param>
+/// <param name="Records">The records in file order, without the zeros at the end.</param>
+internal sealed record JournalSegmentReport(
+    ulong Number, BlockCondition Condition, ulong DiskId, LogPosition Before, LogIndex Flushed, LogIndex Marked,
+    IReadOnlyList<JournalRecordReport> Records);
+
+/// <summary>One chunk of a snapshot.</summary>
+/// <param name="Offset">The offset in the file.</param>
+/// <param name="Bytes">The length in bytes, including the header. If the chunk is damaged, it includes everything after it.</param>
+/// <param name="Condition">The condition of the chunk.</param>
+/// <param name="Kind">The kind of its contents.</param>
+/// <param name="Number">The number of the chunk in the file.</param>
+/// <param name="Position">In the header chunk, the last entry that the snapshot contains.</param>
+internal readonly record struct SnapshotChunkReport(
+    long Offset, long Bytes, BlockCondition Condition, SnapshotChunkKind Kind, uint Number, LogPosition Position);
+
+/// <summary>Reads the files of a stopped member for inspection. These pure functions neither decide nor change anything.</summary>
+internal static class DataFolderReport
+{
+    public static IReadOnlyList<SuperblockSlotReport> Superblock(ReadOnlySpan<byte> file, uint newestFormat = FormatVersion.Newest)
+    {
+        var slots = new SuperblockSlotReport[2];
+        for (var slot = 0; slot < slots.Length; slot++)
+        {
+            var condition = SuperblockImage.Read(file, slot, out var image, newestFormat);
+            slots[slot] = new(slot, condition, image?.Generation ?? 0, image?.State ?? new());
+        }
+        return slots;
+    }
+
+    public static IReadOnlyList<TailMarkSlotReport> TailMark(ReadOnlySpan<byte> file)
+    {
+        var slots = new TailMarkSlotReport[2];
+        for (var slot = 0; slot < slots.Length; slot++)
+        {
+            var condition = TailMarkState.Read(TailMarkState.Slot(file, slot), out var state);
+            slots[slot] = new(slot, condition, state.Sequence, state.Position, state.Segment);
+        }
+        return slots;
+    }
+
+    /// <summary>Reads a journal segment with all records. After a damaged range, the next record is searched for.</summary>
+    /// <param name="number">The number of the segment.</param>
+    /// <param name="diskId">The disk id from the member's superblock. Without it no record can be verified.</param>
+    /// <param name="file">The whole file.</param>
+    public static JournalSegmentReport Segment(ulong number, ulong diskId, ReadOnlySpan<byte> file)
+    {
+        var condition = SegmentHeader.Read(file, number, out var header);
+        var salt = JournalRecord.SaltOf(diskId);
+        var records = new List<JournalRecordReport>();
+        LogPosition? previous = condition == BlockCondition.Valid ? header.Before : null;
+        var end = file.LastIndexOfAnyExcept((byte)0) + 1;
+        var at = SegmentHeader.RecordsAt;
+        while (at < end)
+        {
+            if (JournalRecord.TryRead(file[at..], number, salt, out var entry))
+            {
+                var whole = Math.Min(JournalRecord.SizeOf(entry.BodyLength), file.Length - at);
+                var position = new LogPosition(entry.Index, entry.Term, entry.Chain);
+                var isValid = JournalRecord.IsWhole(file[at..], entry)
+                    && (previous is not { } last || JournalRecord.Continues(entry, last));
+                records.Add(new(at, whole, isValid ? BlockCondition.Valid : BlockCondition.Damaged, position, entry.Time,
+                    entry.BodyLength, entry.Commit, entry.Flushed));
+                previous = position;
+                at += whole;
+                continue;
+            }
+            var start = at;
+            do
+                at += JournalRecord.Alignment;
+            while (at < end && !JournalRecord.TryRead(file[at..], number, salt, out _));
+            at = Math.Min(at, end);
+            records.Add(new(start, at - start, BlockCondition.Damaged, default, default, 0, default, default));
+            previous = null;
+        }
+        var marked = SegmentHeader.ReadMark(file, number).Position.Index;
+        return new(number, condition, header.DiskId, header.Before, header.Flushed, marked, records);
+    }
+
+    public static ReadOnlySpan<byte> Body(ReadOnlySpan<byte> file, in JournalRecordReport record) =>
+        file.Slice((int)record.Offset + JournalRecord.HeaderBytes, record.BodyBytes);
+
+    /// <summary>Reads one chunk of a snapshot. The next one begins <see cref="SnapshotChunkReport.Bytes"/> after it.</summary>
+    /// <param name="number">The number of the snapshot.</param>
+    /// <param name="offset">The offset of the chunk in the file.</param>
+    /// <param name="bytes">The bytes of the file from this offset on, at least the whole chunk.</param>
+    public static SnapshotChunkReport Chunk(ulong number, long offset, ReadOnlySpan<byte> bytes)
+    {
+        var condition = SnapshotChunk.Read(bytes, out var chunk);
+        if (condition != BlockCondition.Valid)
+            return new(offset, bytes.Length, condition, default, 0, default);
+        if (chunk.Snapshot != number || bytes.Length < SnapshotChunk.HeaderBytes + (long)chunk.PayloadBytes)
+            return new(offset, bytes.Length, BlockCondition.Damaged, chunk.Kind, chunk.Number, default);
+        var payload = bytes.Slice(SnapshotChunk.HeaderBytes, chunk.PayloadBytes);
+        var isValid = Crc32C.Of(payload) == chunk.PayloadChecksum;
+        var position = isValid && chunk.Kind == SnapshotChunkKind.Header ? new FieldReader(payload).Position() : default;
+        return new(offset, SnapshotChunk.HeaderBytes + payload.Length, isValid ? BlockCondition.Valid : BlockCondition.Damaged,
+            chunk.Kind, chunk.Number, position);
+    }
+
+    /// <summary>Returns the payload of a valid chunk from the bytes that it was read from.</summary>
+    public static ReadOnlySpan<byte> Payload(ReadOnlySpan<byte> bytes, in SnapshotChunkReport chunk) =>
+        bytes[SnapshotChunk.HeaderBytes..(int)chunk.Bytes];
+
+    /// <summary>Returns the number of records in the payload of a content chunk.</summary>
+    public static int Records(ReadOnlySpan<byte> payload)
+    {
+        var records = 0;
+        for (; payload.Length >= sizeof(int); records++)
+            payload = payload[Math.Min(sizeof(int) + BinaryPrimitives.ReadInt32LittleEndian(payload), payload.Length)..];
+        return records;
+    }
+
+    /// <summary>
+    /// Returns the length of the chunk that begins with <paramref name="bytes"/>, including its header; 0 if there is no valid header.
+    /// </summary>
+    public static long ChunkBytes(ReadOnlySpan<byte> bytes) =>
+        SnapshotChunk.Read(bytes, out var chunk) == BlockCondition.Valid ? SnapshotChunk.HeaderBytes + (long)chunk.PayloadBytes : 0;
+}

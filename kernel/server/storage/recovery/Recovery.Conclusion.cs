@@ -1,0 +1,189 @@
+namespace Quorate.Kernel.Storage;
+
+/// <summary>The conclusion after everything has been read. It is made durable before the result is reported.</summary>
+internal sealed partial class Recovery
+{
+    private static readonly DiskFile SuperblockFile = new(DiskFileKind.Superblock, 0);
+
+    private readonly List<DiskFile> _toSetAside = [];   // without the superblock
+    private byte[] _manifest = [];                      // empty if nothing is set aside
+
+    private void Conclude(Effects effects)
+    {
+        if (_snapshotIsLost && IsAlone)
+        {
+            Refuse(RecoveryText.NoSnapshot(_notes));
+            return;
+        }
+        Damage = _journal!.Damage();
+        var torn = _journal.DescribeTornTail();
+        var what = Damage?.Text ?? (torn is not null && _markIsLost ? RecoveryText.TornWithoutMark(torn) : null);
+        if (what is not null && IsAlone)
+        {
+            var why = Damage is null ? RecoveryText.Undecided(what) : RecoveryText.Damage(what, _journal.Last.Index);
+            Refuse(string.Join(' ', [.. _notes, why]));
+            return;
+        }
+        _isDamaged = what is not null || _snapshotIsLost;
+        if (what is not null || torn is not null)
+            _notes.Add(what ?? torn!);
+        if (_markIsLost && !_isDamaged)
+            _notes.Add(RecoveryText.TailMarkReplaced);
+        if (_isDamaged && !TryPrepareSetAside())
+        {
+            Refuse(RecoveryText.NoRoomAside(string.Join(' ', _notes)));
+            return;
+        }
+        if (_isDamaged || !SetAside.IsEmpty)
+            _notes.Add(RecoveryText.SetAside(SetAside.End));
+        if (_isDamaged)
+            SetRepairTarget();
+        else if (_image!.State.RepairTarget.IsReachedAt(_journal.Last))
+            _image = _image with { State = _image.State with { RepairTarget = RepairTarget.None } };
+        if (_journal.IsForeign && !_snapshotIsLost)
+            ExcludeJournal();
+        if (_isRewritten)
+            _otherSlot = SlotBytes();
+        WriteConclusion(effects);
+    }
+
+    // An unfinished repair proves other members, even if the entries that added them have been set aside.
+    private bool IsAlone => sink.IsAlone && _image!.State.RepairTarget.IsReachedAt(_journal!.Last);
+
+    /// <summary>The end of the log without the damage; null if it is unknown.</summary>
+    private LogPosition? UndamagedEnd => _markIsLost ? null : Damage is null ? _journal!.Last : Damage.ExpectedEnd;
+
+    // All files are set aside, so that the copy is a data folder of its own. A start that finds the same damage again adds nothing.
+    private bool TryPrepareSetAside()
+    {
+        if (_hasTailMark)
+            _toSetAside.Add(new(DiskFileKind.TailMark, 0));
+        foreach (var number in _replaced)
+            _toSetAside.Add(new(DiskFileKind.Journal, number));
+        foreach (var (number, _) in _journals)
+            _toSetAside.Add(new(DiskFileKind.Journal, number));
+        foreach (var (number, _) in _snapshots)
+            _toSetAside.Add(new(DiskFileKind.Snapshot, number));
+        _toSetAside.RemoveAll(SetAside.HasCopyOf);
+        if (!SetAside.HasRoom(isUnderRepair: !_image!.State.RepairTarget.IsNone, hasNewFiles: _toSetAside.Count > 0))
+            return false;
+        if (_toSetAside.Count > 0 || SetAside.IsEmpty)
+            _manifest = SetAside.Extend(_image.State.DiskId, UndamagedEnd);
+        return true;
+    }
+
+    private void SetCopyAside(DiskFile file, Effects effects)
+    {
+        _disk.SetAside(effects, file);
+        SetAside.Add(file.ToSetAside());
+    }
+
+    private void SetRepairTarget()
+    {
+        var repairTarget = UndamagedEnd is { } known ? RepairTarget.Until(known) : RepairTarget.Unknown;
+        var state = _image!.State with { RepairTarget = _image.State.RepairTarget.And(repairTarget) };
+        if (_snapshotIsLost)
+            state = state with { Snapshot = default, OlderSnapshots = [], FirstSegment = NextSegmentNumber };
+        _notes.Add(RecoveryText.NeedsRepair(End.Index, state.RepairTarget));
+        Rewrite(state);
+    }
+
+    private LogPosition End => _snapshotIsLost ? LogPosition.Start : _journal!.Last;
+
+    // Each step begins when the requests of the previous one have succeeded: the copies, the superblock slot by slot, then deletions.
+    private void WriteConclusion(Effects effects)
+    {
+        while (_step != Step.Drop && _disk.IsIdle)
+        {
+            _step = _step < Step.WriteManifest ? Step.WriteManifest : _step + 1;
+            switch (_step)
+            {
+                case Step.WriteManifest when _manifest.Length > 0:
+                    _disk.Write(effects, SetAsideFiles.Manifest, 0, _manifest);
+                    _disk.Flush(effects, SetAsideFiles.Manifest);
+                    break;
+                case Step.SetFilesAside:
+                    foreach (var file in _toSetAside)
+                        SetCopyAside(file, effects);
+                    break;
+                case Step.SetSuperblockAside when _isDamaged && !SetAside.HasCopyOf(SuperblockFile):
+                    SetCopyAside(SuperblockFile, effects);
+                    break;
+                case Step.RepairOtherSlot when _otherSlot.Length > 0:
+                    WriteSlot(_image!.Slot ^ 1, effects);
+                    break;
+                case Step.RepairOwnSlot when _isRewritten:
+                    WriteSlot(_image!.Slot, effects);
+                    break;
+                case Step.Drop:
+                    DropLeftovers(effects);
+                    break;
+            }
+        }
+        if (_disk.IsIdle)
+            Result = _isDamaged ? RecoveryResult.Damaged : RecoveryResult.Recovered;
+    }
+
+    // If the segments of a replaced history were just deleted, a crash in between could leave a segment that witnesses deleted entries. The
+    // superblock therefore excludes them first.
+    private void ExcludeJournal()
+    {
+        _notes.Add(RecoveryText.JournalExcluded(_candidates[_candidate].Number));
+        Rewrite(_image!.State with { FirstSegment = NextSegmentNumber });
+    }
+
+    private void Rewrite(SuperblockState state)
+    {
+        _image = _image! with { Generation = _isRewritten ? _image.Generation : _image.Generation + 1, State = state };
+        _isRewritten = true;
+    }
+
+    private byte[] SlotBytes()
+    {
+        var slot = new byte[SuperblockImage.SlotBytes];
+        _image!.Write(slot);
+        return slot;
+    }
+
+    private ulong NextSegmentNumber => Math.Max(
+        _journals.Count == 0 ? _image!.State.FirstSegment : _journals[^1].Number + 1, SetAside.LastNumberOf(DiskFileKind.Journal) + 1);
+
+    private void WriteSlot(int slot, Effects effects)
+    {
+        _disk.Write(effects, SuperblockFile, slot * SuperblockImage.SlotBytes, _otherSlot);
+        _disk.Flush(effects, SuperblockFile);
+    }
+
+    // Superseded segments, segments after the end of the log, and all segments of a replaced history are leftovers. A segment that begins
+    // directly at the end is kept even if it is empty: it may keep truncated entries of an older one from reappearing
+    // (docs/design.md#truncation).
+    private bool Counts(RecoveredSegment segment) =>
+        !_journal!.IsForeign && !_snapshotIsLost && segment.First < segment.Ceiling && segment.First <= _journal.Last.Index.Next;
+
+    private void DropLeftovers(Effects effects)
+    {
+        foreach (var number in _replaced)
+            _disk.Drop(effects, new(DiskFileKind.Journal, number));
+        var segments = new List<SegmentSpan>();
+        foreach (var segment in _journal!.Segments)
+            if (Counts(segment))
+                segments.Add(new(segment.Number, segment.Before, segment.Length));
+            else
+                _disk.Drop(effects, new(DiskFileKind.Journal, segment.Number));
+        var state = _image!.State;
+        if (_candidate > 0 && !_snapshotIsLost)
+            state = state with { Snapshot = _candidates[_candidate], OlderSnapshots = _candidates[(_candidate + 1)..] };
+        var kept = new List<SnapshotSpan>();
+        var nextSnapshot = SetAside.LastNumberOf(DiskFileKind.Snapshot) + 1;
+        foreach (var (number, length) in _snapshots)
+        {
+            nextSnapshot = Math.Max(nextSnapshot, number + 1);
+            if (_image.State.Keeps(number))
+                kept.Add(new(number, length));
+            else
+                _disk.Drop(effects, new(DiskFileKind.Snapshot, number));
+        }
+        var commit = _journal.Commit < End.Index ? _journal.Commit : End.Index;
+        Folder = new(_image with { State = state }, End, commit, new(End, NextSegmentNumber, segments, _mark), kept, nextSnapshot, _notes);
+    }
+}

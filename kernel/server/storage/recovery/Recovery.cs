@@ -1,0 +1,442 @@
+namespace Quorate.Kernel.Storage;
+
+/// <summary>The result of recovery.</summary>
+internal enum RecoveryResult : byte
+{
+    /// <summary>Recovery has not ended.</summary>
+    Reading,
+    /// <summary>The folder is new, or its bootstrap was interrupted before any member could rely on it.</summary>
+    Empty,
+    /// <summary>The member has its whole state.</summary>
+    Recovered,
+    /// <summary>
+    /// The member has the intact part of its state; a copy of the damaged folder was set aside. It is under repair until it
+    /// holds everything again that it may have acknowledged. Only in an ensemble of several members.
+    /// </summary>
+    Damaged,
+    /// <summary>The folder must not be used as it is. <see cref="Recovery.Refusal"/> has the reason. Nothing was changed.</summary>
+    Refused,
+}
+
+/// <summary>The state with which the components of a member start.</summary>
+/// <param name="Superblock">The superblock. Its state names the snapshot that was delivered.</param>
+/// <param name="Last">The position of the last entry delivered, or of the snapshot.</param>
+/// <param name="Commit">The last entry that is known to be committed. In an ensemble of one, all entries are.</param>
+/// <param name="Journal">The start of the journal.</param>
+/// <param name="Snapshots">The snapshot files that are kept.</param>
+/// <param name="NextSnapshot">The number of the next snapshot. No snapshot has had it.</param>
+/// <param name="Notes">Notes for operators, such as a torn tail or a damaged snapshot that was not needed.</param>
+internal sealed record RecoveredFolder(
+    SuperblockImage Superblock, LogPosition Last, LogIndex Commit, JournalStart Journal,
+    IReadOnlyList<SnapshotSpan> Snapshots, ulong NextSnapshot, IReadOnlyList<string> Notes);
+
+/// <summary>Reads a data folder at a start: superblock, tail mark, snapshot, journal. Then it makes the result durable.</summary>
+/// <remarks>
+/// Files may be only in the memory of the operating system: a killed process loses nothing, but a later power failure would. Each journal
+/// segment is therefore flushed before it is read, since an ensemble of one applies its entries at once. A segment needs no flush if a
+/// later one witnesses that it was flushed; with many segments, the flushes would otherwise add up. Files are deleted only after the
+/// conclusion: torn tails, incomplete snapshots, and what an installed snapshot has replaced. A refusal changes nothing. A read that
+/// fails is no damage, and always a refusal.
+/// <para>
+/// In an ensemble of one, damage is refused, since the operator may have a copy of what is missing. In a larger ensemble, a copy of the
+/// folder is set aside (docs/design.md#files-set-aside). Then the folder is reduced to its intact part and repaired from the other members.
+/// That destroys the evidence of what had been flushed. Both slots of the superblock therefore record the damage first, and the member is
+/// under repair until it is complete, however often it restarts (docs/design.md#damaged-members).
+/// </para>
+/// </remarks>
+internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, uint newestFormat = FormatVersion.Newest)
+{
+    private enum Step : byte
+    {
+        List,
+        Superblock,
+        Manifest,
+        TailMark,
+        SegmentHeaders,
+        Snapshot,
+        Flush,
+        Journal,
+        WriteManifest,
+        SetFilesAside,
+        SetSuperblockAside,
+        RepairOtherSlot,
+        RepairOwnSlot,
+        Drop,
+    }
+
+    private readonly FileScan _scan = new(tickets);
+    private readonly DiskRequests _disk = new(tickets, DiskTickets.Recovery);
+    private readonly List<string> _notes = [];
+    private readonly List<(ulong Number, long Length)> _journals = [];
+    private readonly List<(ulong Number, long Length)> _snapshots = [];
+    private readonly List<ulong> _replaced = [];   // segments of a history that an installed snapshot has replaced
+    private bool _hasSuperblock;
+    private bool _hasTailMark;
+    private bool _hasManifest;
+
+    private Step _step;
+    private DiskTicket _ticket;
+    private DiskFile _file;
+    private int _reading;   // index of the segment whose header is read
+    private SuperblockImage? _image;
+    private byte[] _otherSlot = [];
+    private TailMarkState _mark;
+    private bool _markIsLost;
+    private readonly List<SnapshotPointer> _candidates = [];
+    private int _candidate;
+    private SnapshotReader? _snapshot;
+    private JournalRecovery? _journal;
+    private RecoveredSegment? _segment;   // the segment that is being read
+    private bool _isRewritten;      // the superblock has changed
+    private bool _snapshotIsLost;   // a server gets no entries then, since they would not follow a state
+    private bool _isDamaged;
+    private LogIndex? _gapAfter;    // where an earlier attempt to read the history has ended
+
+    /// <summary>The result so far.</summary>
+    public RecoveryResult Result { get; private set; }
+
+    /// <summary>Why the folder is refused: the file, the offset, and what to do.</summary>
+    public string? Refusal { get; private set; }
+
+    /// <summary>The damage in the log, if there is any.</summary>
+    public JournalDamage? Damage { get; private set; }
+
+    /// <summary>The position of the torn tail, if there is one that may be removed.</summary>
+    public TornTail? TornAt => Result == RecoveryResult.Recovered ? _journal?.TornAt : null;
+
+    public RecoveredFolder? Folder { get; private set; }
+
+    /// <summary>The files that this or an earlier recovery has set aside.</summary>
+    public SetAsideFiles SetAside { get; } = new(tickets);
+
+    public void Begin(Effects effects)
+    {
+        _ticket = tickets.Next(DiskTickets.Recovery);
+        effects.DiskList(_ticket);
+    }
+
+    /// <summary>Processes a completion and continues.</summary>
+    public void Completed(DiskTicket ticket, DiskOutcome outcome, ReadOnlySpan<byte> bytes, Effects effects)
+    {
+        if (Result != RecoveryResult.Reading)
+            return;
+        if (_step is Step.Flush or >= Step.WriteManifest)
+            ChangeCompleted(ticket, outcome, effects);
+        else if (outcome == DiskOutcome.Done)
+            ReadCompleted(ticket, bytes, effects);
+        else   // only listed files are read, so even a missing one may be intact
+            Refuse(RecoveryText.Unreadable(_step == Step.List ? "The data folder" : DiskRequests.NameOf(_file), _scan.ReadOffset));
+    }
+
+    private void ChangeCompleted(DiskTicket ticket, DiskOutcome outcome, Effects effects)
+    {
+        Invariant.Holds(_disk.Completed(ticket, outcome));
+        if (_disk.Failure is { } failure)
+            Refuse(failure);
+        else if (_step == Step.Flush)
+            OpenSegment(effects);
+        else if (_disk.IsIdle)
+            WriteConclusion(effects);
+    }
+
+    private void ReadCompleted(DiskTicket ticket, ReadOnlySpan<byte> bytes, Effects effects)
+    {
+        if (_step is Step.Snapshot or Step.Journal)
+            _scan.Completed(ticket, bytes);
+        else
+            Invariant.Holds(ticket == _ticket);
+        switch (_step)
+        {
+            case Step.Snapshot:
+                ReadSnapshot(effects);
+                break;
+            case Step.Journal:
+                ReadJournal(effects);
+                break;
+            case Step.List:
+                List(bytes, effects);
+                break;
+            case Step.Superblock:
+                ReadSuperblock(bytes, effects);
+                break;
+            case Step.Manifest:
+                SetAside.ReadManifest(bytes, _image!.State.DiskId);
+                BeginTailMark(effects);
+                break;
+            case Step.TailMark:
+                ReadTailMark(bytes, effects);
+                break;
+            default:
+                ReadSegmentHeader(bytes, effects);
+                break;
+        }
+    }
+
+    private void List(ReadOnlySpan<byte> listing, Effects effects)
+    {
+        const int EntryBytes = 17;
+        for (; listing.Length >= EntryBytes; listing = listing[EntryBytes..])
+        {
+            var number = BinaryPrimitives.ReadUInt64LittleEndian(listing[1..]);
+            var length = BinaryPrimitives.ReadInt64LittleEndian(listing[9..]);
+            switch ((DiskFileKind)listing[0])
+            {
+                case DiskFileKind.Superblock:
+                    _hasSuperblock = true;
+                    break;
+                case DiskFileKind.TailMark:
+                    _hasTailMark = true;
+                    break;
+                case DiskFileKind.Journal:
+                    _journals.Add((number, length));
+                    break;
+                case DiskFileKind.Snapshot:
+                    _snapshots.Add((number, length));
+                    break;
+                case DiskFileKind.SetAsideManifest:
+                    _hasManifest = true;
+                    break;
+                case var copy:
+                    SetAside.Add(new(copy, number));
+                    break;
+            }
+        }
+        _journals.Sort(static (a, b) => a.Number.CompareTo(b.Number));
+        _snapshots.Sort(static (a, b) => a.Number.CompareTo(b.Number));
+        if (_hasSuperblock)
+            Read(Step.Superblock, new(DiskFileKind.Superblock, 0), 2 * SuperblockImage.SlotBytes, effects);
+        else if (HoldsOnlyTheSuperblock)
+            Result = RecoveryResult.Empty;
+        else
+            Refuse(RecoveryText.SuperblockMissing);
+    }
+
+    private bool HoldsOnlyTheSuperblock => !_hasTailMark && _journals.Count == 0 && _snapshots.Count == 0;
+
+    private void ReadSuperblock(ReadOnlySpan<byte> file, Effects effects)
+    {
+        var a = SuperblockImage.Read(file, 0, out var first, newestFormat);
+        var b = SuperblockImage.Read(file, 1, out var second, newestFormat);
+        foreach (var refused in (ReadOnlySpan<BlockCondition>)[BlockCondition.Newer, BlockCondition.Older])
+            if (a == refused || b == refused)
+            {
+                var (what, version) = ("The superblock", SealedBlock.VersionOf(SuperblockImage.Bytes(file, a == refused ? 0 : 1)));
+                Refuse(refused == BlockCondition.Newer ? RecoveryText.Newer(what, version) : RecoveryText.Older(what, version));
+                return;
+            }
+        _image = second is not null && (first is null || second.Generation > first.Generation) ? second : first;
+        if (_image is null)
+        {
+            // The second slot is written only after the first is durable, and nothing relies on a generation before both are.
+            if (b == BlockCondition.Blank && HoldsOnlyTheSuperblock)
+                Result = RecoveryResult.Empty;
+            else
+                Refuse(RecoveryText.SuperblockLost);
+            return;
+        }
+        var other = _image.Slot ^ 1;
+        if (!SuperblockImage.Bytes(file, 0).SequenceEqual(SuperblockImage.Bytes(file, 1)))
+            _otherSlot = SuperblockImage.Bytes(file, _image.Slot).ToArray();
+        if ((other == 0 ? a : b) == BlockCondition.Damaged)
+            _notes.Add(RecoveryText.SlotRepaired(other));
+        while (_journals.Count > 0 && _journals[0].Number < _image.State.FirstSegment)
+        {
+            _replaced.Add(_journals[0].Number);
+            _journals.RemoveAt(0);
+        }
+        sink.Superblock(_image.State);
+        _journal = new(_image.State.DiskId, sink);
+        if (_hasManifest)
+            Read(Step.Manifest, SetAsideFiles.Manifest, SetAsideFiles.ManifestBytes, effects);
+        else
+            BeginTailMark(effects);
+    }
+
+    private void BeginTailMark(Effects effects)
+    {
+        if (_hasTailMark)
+            Read(Step.TailMark, new(DiskFileKind.TailMark, 0), TailMarkState.FileBytes, effects);
+        else
+            ReadNextSegmentHeader(effects);
+    }
+
+    private void ReadTailMark(ReadOnlySpan<byte> file, Effects effects)
+    {
+        var a = TailMarkState.Read(TailMarkState.Slot(file, 0), out var first);
+        var b = TailMarkState.Read(TailMarkState.Slot(file, 1), out var second);
+        if (a == BlockCondition.Newer || b == BlockCondition.Newer)
+        {
+            var newer = TailMarkState.Slot(file, a == BlockCondition.Newer ? 0 : 1);
+            Refuse(RecoveryText.Newer("The tail mark", SealedBlock.VersionOf(newer)));
+            return;
+        }
+        _mark = first.Sequence > second.Sequence ? first : second;
+        // The first mark ever goes to the second slot. If it is torn, the first slot is blank, and there was no earlier mark to lose.
+        _markIsLost = _mark.Sequence == 0 && a == BlockCondition.Damaged;
+        ReadNextSegmentHeader(effects);
+    }
+
+    private void ReadNextSegmentHeader(Effects effects)
+    {
+        if (_reading < _journals.Count)
+            Read(Step.SegmentHeaders, new(DiskFileKind.Journal, _journals[_reading].Number), SegmentHeader.PreambleBytes, effects);
+        else
+            BeginSnapshot(effects);
+    }
+
+    private void ReadSegmentHeader(ReadOnlySpan<byte> preamble, Effects effects)
+    {
+        var (number, length) = _journals[_reading++];
+        if (_journal!.Add(number, length, preamble) is { } refusal)
+            Refuse(refusal);
+        else
+            ReadNextSegmentHeader(effects);
+    }
+
+    private void BeginSnapshot(Effects effects)
+    {
+        var state = _image!.State;
+        if (state.Snapshot.Number == 0)
+        {
+            BeginJournal(LogPosition.Start, effects);
+            return;
+        }
+        if (!sink.NeedsSnapshot)
+        {
+            _candidates.Add(state.Snapshot);
+            BeginJournal(state.Snapshot.Position, effects);
+            return;
+        }
+        if (sink.NeedsHistory && JournalBeginsWithLog && _gapAfter is null)
+        {
+            BeginJournal(LogPosition.Start, effects);
+            return;
+        }
+        _candidates.Add(state.Snapshot);
+        _candidates.AddRange(state.OlderSnapshots);
+        if (_gapAfter is { } gap)
+            _candidates.RemoveAll(snapshot => snapshot.Position.Index <= gap);
+        if (sink.NeedsHistory)
+            _candidates.Reverse();
+        TrySnapshot(effects);
+    }
+
+    private void TrySnapshot(Effects effects)
+    {
+        _step = Step.Snapshot;
+        var number = _candidates[_candidate].Number;
+        _snapshot = new(number, sink);
+        _file = new(DiskFileKind.Snapshot, number);
+        _scan.Open(_file, 0, _snapshots.Find(found => found.Number == number).Length);
+        ReadSnapshot(effects);
+    }
+
+    private void ReadSnapshot(Effects effects)
+    {
+        var reading = _snapshot!.Advance(_scan);
+        if (reading == SnapshotReadResult.NeedsMore)
+        {
+            _scan.ReadMore(effects);
+            return;
+        }
+        var pointer = _candidates[_candidate];
+        if (reading == SnapshotReadResult.Newer)
+            Refuse(RecoveryText.Newer(DiskRequests.NameOf(new(DiskFileKind.Snapshot, pointer.Number)), _snapshot.Version));
+        else if (reading == SnapshotReadResult.Complete && _snapshot.Position == pointer.Position)
+            BeginJournal(pointer.Position, effects);
+        else
+            LoseSnapshot(_snapshot.Problem ?? RecoveryText.OtherPosition(pointer, _snapshot.Position.Index), effects);
+    }
+
+    private void LoseSnapshot(string problem, Effects effects)
+    {
+        sink.SnapshotLost();
+        _notes.Add(problem);
+        if (++_candidate < _candidates.Count)
+            TrySnapshot(effects);
+        else
+        {
+            // The journal is still read, because it shows what the member may have acknowledged, and whether it is alone.
+            _snapshotIsLost = true;
+            BeginJournal(IsSalvaged ? LogPosition.Start : _image!.State.Snapshot.Position, effects);
+        }
+    }
+
+    private bool IsSalvaged => sink.Salvages && JournalBeginsWithLog;
+
+    private bool JournalBeginsWithLog => _journal!.Segments is [{ HeaderIsValid: true, First.Value: 1 }, ..];
+
+    private void BeginJournal(in LogPosition from, Effects effects)
+    {
+        if (!_snapshotIsLost)
+            SetAside.Applied(from);
+        var delivers = !_snapshotIsLost || IsSalvaged;
+        _journal!.Begin(from, _image!.State.Snapshot.Position, _image.State.FirstSegment, _mark, delivers);
+        NextSegment(effects);
+    }
+
+    private void NextSegment(Effects effects)
+    {
+        _segment = _journal!.Next();
+        if (_segment is null && HasGapInHistory)
+        {
+            BeginAgainWithSnapshot(effects);
+            return;
+        }
+        if (_segment is null)
+        {
+            Conclude(effects);
+            return;
+        }
+        if (_segment.IsFlushed)
+        {
+            OpenSegment(effects);
+            return;
+        }
+        _step = Step.Flush;
+        _disk.Flush(effects, new(DiskFileKind.Journal, _segment.Number));
+    }
+
+    private bool HasGapInHistory => sink.NeedsHistory && !_snapshotIsLost && _journal!.Last.Index < _image!.State.Snapshot.Position.Index;
+
+    // No server needs the entries before the newest snapshot, so damage among them only shortens the history.
+    private void BeginAgainWithSnapshot(Effects effects)
+    {
+        sink.SnapshotLost();
+        _gapAfter = _journal!.Last.Index;
+        _candidates.Clear();
+        _journal = new(_image!.State.DiskId, sink);
+        _reading = _candidate = 0;
+        ReadNextSegmentHeader(effects);
+    }
+
+    private void OpenSegment(Effects effects)
+    {
+        _step = Step.Journal;
+        _file = new(DiskFileKind.Journal, _segment!.Number);
+        _scan.Open(_file, SegmentHeader.RecordsAt, _segment.Length);
+        ReadJournal(effects);
+    }
+
+    private void ReadJournal(Effects effects)
+    {
+        if (_journal!.Advance(_scan))
+            NextSegment(effects);
+        else
+            _scan.ReadMore(effects);
+    }
+
+    private void Read(Step step, DiskFile file, int length, Effects effects)
+    {
+        _step = step;
+        _file = file;
+        _ticket = tickets.Next(DiskTickets.Recovery);
+        effects.DiskRead(_ticket, file, 0, length);
+    }
+
+    private void Refuse(string why)
+    {
+        Refusal = why;
+        Result = RecoveryResult.Refused;
+    }
+}

@@ -1,0 +1,111 @@
+namespace Quorate.Simulation.Actors;
+
+/// <summary>
+/// The membership changes that the operator has not finished. They survive a crash of the operator's computer. Changes that have begun are
+/// finished after the storm.
+/// </summary>
+/// <remarks>
+/// A server whose disk was emptied becomes a member again in any case. A disk is emptied only if all voters run and agree on the
+/// membership, and the remaining voters keep all acknowledged entries.
+/// </remarks>
+internal sealed class ReconfigQueue(World world)
+{
+    private const int VotersMin = 3;
+
+    private readonly Queue<(MemberChange Change, ServerId[] Ids)> _requested = new();
+    private readonly Queue<(MemberChange Change, ServerId[] Ids)> _required = new();
+    private (ServerId Id, ulong DiskId) _leaving;   // the member whose disk is emptied after its removal
+
+    /// <summary>Whether no changes are left.</summary>
+    public bool IsEmpty => _requested.Count == 0 && _required.Count == 0;
+
+    /// <summary>Whether the change returned by <see cref="TryNext"/> must be repeated until it succeeds.</summary>
+    public bool IsRequired => _required.Count > 0;
+
+    /// <summary>Adds a change of the role of servers. Disks are emptied one at a time.</summary>
+    public void Add(MemberChange change, ServerId[] ids)
+    {
+        // A member that is removed before it knows the id of its ensemble is a stranger, and can return only with an empty disk.
+        if (world.Members.Any(static member => member.IsTakingOver))
+            return;
+        foreach (var together in ids.Chunk(change is MemberChange.Replace or MemberChange.Renew ? 1 : byte.MaxValue))
+            _requested.Enqueue((change, together));
+    }
+
+    /// <summary>Drops all changes that have not begun, at the end of the storm.</summary>
+    public void DropPending() => _requested.Clear();
+
+    /// <summary>
+    /// Returns the next change to request. A replacement is split into a removal and an addition. The request for a new disk is repeated
+    /// until the ensemble has it, because the leader may not have noticed the end of the old one.
+    /// </summary>
+    public bool TryNext(out MemberChange change, out ServerId[] ids)
+    {
+        if (_required.TryPeek(out var renewed) && renewed.Change == MemberChange.Renew && IsAccepted(renewed.Ids[0]))
+            _required.Dequeue();
+        while (_required.Count == 0 && _requested.TryPeek(out var asked) && asked.Change is MemberChange.Replace or MemberChange.Renew)
+        {
+            _requested.Dequeue();
+            if (MayEmptyDisk(asked.Ids[0]))
+                EmptyDisk(asked.Change, asked.Ids[0]);
+        }
+        var isThere = _required.TryPeek(out var next) || _requested.TryPeek(out next);
+        (change, ids) = next;
+        return isThere;
+    }
+
+    /// <summary>Removes the current change, which succeeded or was given up.</summary>
+    public void Finished()
+    {
+        if (!_required.TryDequeue(out _))
+            _requested.TryDequeue(out _);
+    }
+
+    /// <summary>Counts the current change as successful and removes it.</summary>
+    public void Done()
+    {
+        world.Counts.Fired(FaultClass.MemberChange);
+        if (!_required.TryPeek(out var done) || done.Change != MemberChange.Renew)
+            Finished();
+        if (done.Ids is not [var id] || id != _leaving.Id)
+            return;
+        if (done.Change == MemberChange.Remove)
+            Wipe(id);
+        else if (world.Leader?.Server?.Membership.Includes(id, _leaving.DiskId) == true)
+            world.Checkers.Report(Operator.Name, $"A reconfig added member {id} with a disk that was emptied before the request.");
+    }
+
+    private bool IsAccepted(ServerId id) =>
+        world.Members[world.NodeOf(id)].Server is { Identity.DiskId: not 0 } server
+        && world.Leader?.Server?.Membership.Includes(id, server.Identity.DiskId) == true;
+
+    private void EmptyDisk(MemberChange change, ServerId id)
+    {
+        // Operators take the first two steps of a replacement in either order.
+        var diskId = world.Leader!.Server!.Membership.Find(id)!.DiskId;
+        _leaving = change == MemberChange.Replace && diskId % 2 == 1 ? (id, diskId) : default;
+        if (_leaving == default)
+            Wipe(id);
+        if (change == MemberChange.Renew)
+        {
+            _required.Enqueue((change, [id]));
+            return;
+        }
+        _required.Enqueue((MemberChange.Remove, [id]));
+        _required.Enqueue((MemberChange.Add, [id]));
+    }
+
+    private void Wipe(ServerId id)
+    {
+        world.Members[world.NodeOf(id)].Wipe();
+        world.Members[world.NodeOf(id)].AllowUp();
+    }
+
+    private bool MayEmptyDisk(ServerId id)
+    {
+        if (world.Leader?.Server?.Membership is not { IsJoint: false } membership || membership.Voters.Count < VotersMin)
+            return false;
+        return membership.Find(id) is not null && membership.Voters.All(voter =>
+            world.Members[world.NodeOf(voter.Id)] is { IsUp: true, Server.Membership: var own } && own.Equals(membership));
+    }
+}

@@ -1,0 +1,289 @@
+namespace Quorate.Simulation.Checking;
+
+/// <summary>
+/// The one place that computes when progress is due (docs/liveness.md), and the checker of the properties that need nothing else. All
+/// conditions and limits follow from the scenario and from what the world saw. What a server says of itself can only count against it.
+/// </summary>
+internal sealed class Liveness(World world) : Checker
+{
+    /// <summary>The election timeouts for which a member may remember a delay, and the doublings that a delay may cause.</summary>
+    private const int MemoryTimeouts = 66, Doublings = 3;
+
+    private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
+
+    /// <summary>When a member last was not leaderless, was not stopping, and heard its leader or a follower.</summary>
+    private record struct LastSeen(TrueTime Led, TrueTime NotStopping, TrueTime Heard, bool HadLeader = false, bool MustStop = false);
+
+    private readonly Settings _settings = world.Scenario.Settings;
+    private readonly TrueTime[,] _heard = new TrueTime[world.Scenario.Servers, world.Scenario.Servers];   // by receiver and sender
+    private readonly TrueTime[] _leftOutAt = new TrueTime[world.Scenario.Servers];
+    private readonly LastSeen[] _last = new LastSeen[world.Scenario.Servers];
+    private readonly TrueTime[] _raisedUntil = new TrueTime[Doublings];
+    private (Term Term, TrueTime At) _firstElection;
+    private TrueTime _roleChangedAt, _installedAt, _disturbedAt, _obstructedAt, _ledAt, _normalAt, _stalledSince = TrueTime.Never;
+    private LogIndex _committed;
+    private long _lostFrames, _load, _demand;
+
+    /// <summary>Whether something is due that the end of the calm phase must wait for.</summary>
+    public bool IsPending { get; private set; }
+
+    /// <summary>The longest step that the world saw: a frame in transit, a wait for a busy member, and a disk request.</summary>
+    public TimeSpan Hop => world.Network.LongestTransit + world.Members.Max(static it => it.LongestWait + it.Disk.LongestRequest);
+
+    /// <summary>The time that the core has to come to rest. Each election may wait for two raised timeouts.</summary>
+    public TimeSpan RestLimit => world.Scenario.Calm + 6 * (AllowedTimeout - _settings.ElectionTimeout);
+
+    /// <summary>The shortest calm phase. In every 16th seed it lasts until raised timeouts must have come down.</summary>
+    public TimeSpan CalmMin => world.Seed % 16 == 5 && world.Scenario.Members > 1 ? 1.3 * Memory : TimeSpan.Zero;
+
+    /// <summary>The time in which a leader that cannot apply must be replaced, also if its first transfer fails.</summary>
+    public TimeSpan HandoverLimit => OnAnyClock(6 * AllowedTimeout) + Slack;
+
+    private TimeSpan Slack => Second + 20 * Hop;
+
+    private TimeSpan LeaderlessLimit => OnAnyClock(_settings.LeaderlessTimeout * 5 / 3) + 2 * Second + Slack;
+
+    private TimeSpan Memory => OnAnyClock(MemoryTimeouts * _settings.ElectionTimeout) + Second;
+
+    /// <summary>The longest election timeout that the recent delays and elections justify.</summary>
+    private TimeSpan AllowedTimeout => _settings.ElectionTimeout * (1 << _raisedUntil.Count(until => until > world.Now));
+
+    /// <summary>Returns the time under a working leader in which a session must be closed, if its timer needs a given span.</summary>
+    /// <remarks>After a pause the leader reads for up to a second, twice. A transfer of leadership delays its entries.</remarks>
+    public TimeSpan ExpiryLimit(TimeSpan span) => OnAnyClock(span + 2 * Second + 2 * _settings.ElectionTimeout) + Slack;
+
+    /// <summary>
+    /// Returns since when a member has been connected to a working leader without a disturbance: a change of roles or of the connected
+    /// members, a lost frame, or a failpoint. Returns never if it is not, and in worlds whose members change.
+    /// </summary>
+    public TrueTime SettledSince(MemberComputer member)
+    {
+        var counts = world.Counts;
+        var lost = counts[FaultClass.Loss] + counts[FaultClass.Break] + counts[FaultClass.Overflow] + counts[FaultClass.Reorder];
+        if (lost > _lostFrames)
+            (_lostFrames, _disturbedAt) = (lost, world.Now);
+        return world.QuorumHealth.IsLed(member) && !world.Scenario.ChangesMembers
+            ? TrueTime.Later(_disturbedAt, TrueTime.Later(_roleChangedAt, world.QuorumHealth.ChangedAt)) : TrueTime.Never;
+    }
+
+    /// <summary>Returns whether a server may touch the session of a connection, because it has not held it for too long.</summary>
+    public bool MayKeepAlive(ClientLink link) =>
+        link.IsKeptAlive && world.Now - TrueTime.Later(link.HeldSince, link.ServedAt) <= OnAnyClock(link.Member.Settings.MaxSessionTimeout);
+
+    /// <summary>Records a ping in the inbox of a member. It must keep its session alive if it can reach the leader in time.</summary>
+    public void PingArrived(ClientLink link)
+    {
+        var (member, at, term) = (link.Member, world.Now, link.Member.Term);
+        if (member.ReadsBeforeExpiry)
+        {
+            world.HistoryCheckers.Expiry.TouchArrived(link.Session, member.Id, member.Posted);
+            world.HistoryCheckers.Expiry.PingArrived(link, () => at, leader => leader == member.Id && member.Term == term);
+        }
+        else if (!member.Leads)
+            world.HistoryCheckers.Expiry.PingArrived(link, ReportedBy, leader =>
+                leader == world.Leader?.Id && SettledSince(member) + Slack <= at && link.ClosedAt > ReportedBy());
+
+        // A report may wait for the one before it, which is repeated after a third of the shortest session timeout.
+        TrueTime ReportedBy() => at + OnAnyClock(_settings.MinSessionTimeout / 3 + _settings.HeartbeatInterval) + 10 * Hop;
+    }
+
+    /// <summary>Records a report of a touch in the inbox of a leader.</summary>
+    public void TouchReported(SessionId session, MemberComputer leader, MemberComputer from)
+    {
+        world.HistoryCheckers.Expiry.TouchReported(session, mayBeLate: SettledSince(from) + Second > world.Now);
+        if (leader.ReadsBeforeExpiry)
+            world.HistoryCheckers.Expiry.TouchArrived(session, leader.Id, leader.Posted);
+    }
+
+    /// <summary>Records that a member reads a frame of another. A long silence of leader or follower justifies a longer timeout.</summary>
+    public void Read(MemberComputer member, ServerId from, PeerKind kind)
+    {
+        if (kind == PeerKind.ClientsWait && SettledSince(world.Members[world.NodeOf(from)]) + Second > world.Now)
+            world.HistoryCheckers.Expiry.ClientsWait();
+        if (kind is not (PeerKind.Append or PeerKind.Heartbeat or PeerKind.AppendResponse or PeerKind.HeartbeatResponse))
+            return;
+        ref var heard = ref _heard[member.Node, world.NodeOf(from)];
+        var silence = world.Now - TrueTime.Later(heard, _firstElection.At + -_settings.HeartbeatInterval);
+        heard = _last[member.Node].Heard = world.Now;
+        if (silence > member.Settings.HeartbeatInterval)
+            Justify(OnAnyClock(4 * silence) - 3 * member.Settings.HeartbeatInterval);
+    }
+
+    /// <summary>Checks a connection that its server closes. A server that goes on serving first answers a close that took effect.</summary>
+    public void ServerCloses(ClientLink link)
+    {
+        var member = link.Member;
+        if (link.AwaitsOnlyClose && world.HistoryCheckers.Expiry.IsClosedByClient(link.Session) && !world.Scenario.ChangesMembers
+            && member is { Server.State: ServerState.Serving, Disk.HasFailed: false }
+            && TrueTime.Later(_roleChangedAt, _installedAt) < world.Now
+            && member.Limits is { ClientBytes: > 1 << 20, NotificationsPerTransaction: > 1000 }
+                and { NotificationBytesPerTransaction: > 1000, AclEntriesPerTransaction: > 1000 })   // smaller ones close connections
+            world.Checkers.Report("CloseReply", $"Member {member.Id} drops {link.Client.Name} without the reply to its closeSession.");
+    }
+
+    /// <summary>Checks the decision of a leader to close a session.</summary>
+    public void TimedOut(SessionId session, MemberComputer leader)
+    {
+        var expiry = world.HistoryCheckers.Expiry;
+        expiry.TimedOut(session, leader.Id, leader.Taken);
+        if (leader == world.Leader && world.Members.Any(HasReportedWaitingClients))
+            expiry.TimedOutWhileClientsWait(session, leader.Id, world.QuorumHealth.ElectedAt);
+
+        bool HasReportedWaitingClients(MemberComputer member) =>
+            TrueTime.Later(member.ClientsWaitSince, SettledSince(member)) + Slack <= world.Now;
+    }
+
+    /// <summary>Records that a member has ended a batch.</summary>
+    public void Ran(MemberComputer member)
+    {
+        if (member.ClientsWaitSince != TrueTime.Never)
+            world.HistoryCheckers.Expiry.ClientsWait();
+        if (member.Leads && member.Server!.LogEnd > _committed)
+            _stalledSince = TrueTime.Earlier(_stalledSince, world.Now);
+    }
+
+    /// <summary>Records a frame to another member. A pre-vote in the first term shows a failed election.</summary>
+    public void Sends(MemberComputer member, ReadOnlySpan<byte> frame)
+    {
+        _load += 1 + frame.Length / 1024;
+        if (_firstElection != default && member.Term == _firstElection.Term && PeerCodec.KindOf(frame) == PeerKind.PreVote)
+            Justify(_settings.ElectionTimeoutMax);
+    }
+
+    /// <summary>Records that a member has read a request to stop.</summary>
+    public void MustStop(MemberComputer member) => _last[member.Node].MustStop = true;
+
+    /// <summary>Counts a disk request as load, like a frame or a further kilobyte in it.</summary>
+    public void CountLoad() => _load++;
+
+    /// <summary>Counts a request of a client or a reply to it, which justifies load.</summary>
+    public void CountDemand(int bytes) => _demand += 1 + bytes / 1024;
+
+    /// <inheritdoc/>
+    public override void Became(ServerId member, Role role, Term term, ServerId leader)
+    {
+        ref var last = ref _last[world.NodeOf(member)];
+        last.Led = last.HadLeader || leader != default ? world.Now : last.Led;   // a failed election does not end a time without a leader
+        (_roleChangedAt, last.HadLeader) = (world.Now, leader != default);
+        if (_firstElection == default && role == Role.Candidate)
+            _firstElection = (term, world.Now);
+        if (_firstElection != default && (term > _firstElection.Term || (role == Role.Candidate && term < _firstElection.Term)))
+            Justify(_settings.ElectionTimeoutMax);
+    }
+
+    /// <inheritdoc/>
+    public override void CutOver(LogIndex start, bool losesWrites) => _committed = start;
+
+    /// <inheritdoc/>
+    public override void Started(ServerId member) => _last[world.NodeOf(member)] = new(world.Now, world.Now, world.Now);
+
+    /// <inheritdoc/>
+    public override void Installed(ServerId member, LogIndex index, Zxid zxid, Digest digest)
+    {
+        _installedAt = world.Now;
+        Justify(_settings.ElectionTimeoutMax);
+    }
+
+    /// <inheritdoc/>
+    public override void Committed(ServerId member, LogIndex index, Term term, ulong chain)
+    {
+        if (index <= _committed)
+            return;
+        if (_stalledSince + _settings.HeartbeatInterval < world.Now)
+            Justify(OnAnyClock(2 * (world.Now - _stalledSince)));
+        (_committed, _stalledSince) = (index, TrueTime.Never);
+    }
+
+    /// <inheritdoc/>
+    public override void Inspect(TrueTime now)
+    {
+        IsPending = false;
+        InspectMajority(now);
+        foreach (var member in world.Members)
+            InspectMember(member, now);
+        var (recovery, slack, leaderless) = (OnAnyClock(2 * AllowedTimeout), Slack, LeaderlessLimit);
+        var turns = Second + 4 * _settings.HeartbeatInterval + (10 + world.Actors.Count) * Hop;
+        foreach (var link in world.Network.Clients.Where(static link => link.IsOpenAtMember))
+        {
+            var (member, settled) = (link.Member, SettledSince(link.Member));
+            var waitsSince = TrueTime.Later(link.WaitsSince, member.ClientMemory.RepliesPiledUpAt);
+            Demand("Starvation", TrueTime.Later(settled + recovery, waitsSince), turns, member, "has not served", link);
+            if (link.IsReadOnly)
+                IsPending |= Demand("ReadOnlyEnds", settled, recovery + slack, member, "has had a leader, but serves only reads to", link);
+            else if (!_settings.ReadOnlyMode || link.WaitsSince != TrueTime.Never)
+                Demand("LeaderlessClients", TrueTime.Later(link.AskedAt, _last[member.Node].Led), leaderless, member,
+                    "has had no leader, but keeps the connection of", link);
+        }
+        InspectLoad(now, recovery + slack + 10 * Second);
+    }
+
+    private void InspectMajority(TrueTime now)
+    {
+        var health = world.QuorumHealth;
+        var majority = Array.FindAll(world.Members, health.IsInMajority);
+        // A leader outside the majority that some members can still hear prevents the others from electing a new one.
+        if (world.Members.Except(majority).Any(it => it.Leads && majority.Any(one => now - _heard[one.Node, it.Node] < AllowedTimeout)))
+            _obstructedAt = now;
+        _ledAt = majority.Any(static member => member.Leads) ? now : _ledAt;
+        var since = TrueTime.Later(health.Since, _obstructedAt);
+        foreach (var member in majority)
+            since = TrueTime.Later(since, TrueTime.Later(member.DiskStalledUntil, member.Switches.ForcedElectionAt));
+        foreach (var member in majority)
+        {
+            // A leader takes on no non-member during a change, so a removed observer has no leader until the change is complete.
+            if (world.Leader?.Server!.Membership is { IsJoint: true } joint && joint.Find(member.Id) is null)
+                _leftOutAt[member.Node] = now;
+            var due = TrueTime.Later(since, _leftOutAt[member.Node]);
+            Demand("Election", member.Server!.RefusesClients ? due : TrueTime.Later(due, _ledAt),
+                LeaderlessLimit + 4 * _settings.ElectionTimeoutMax, member, "has been in a healthy majority, but has no leader");
+        }
+        if (world.Leader is { } leader && leader.Server!.LogEnd > _committed
+            && majority.All(member => (member.Term, member.KnownLeader) == (leader.Term, leader.Id)))
+            Demand("LeaderProgress", TrueTime.Later(_stalledSince, TrueTime.Later(health.Since, _roleChangedAt)),
+                OnAnyClock(3 * AllowedTimeout) + Slack, leader, "has led a healthy majority, but has committed nothing");
+    }
+
+    private void InspectMember(MemberComputer member, TrueTime now)
+    {
+        ref var last = ref _last[member.Node];
+        var hearsNobody = world.Scenario is { Members: > 1, ChangesMembers: false }
+            && now - last.Heard > OnAnyClock(3 * _settings.ElectionTimeoutMax);
+        if (!member.IsHealthy || !(hearsNobody || member.Server!.State == ServerState.Looking))
+            last.Led = now;
+        if (!last.MustStop || member is not { IsHealthy: true, Disk.Waiting: 0 })
+            last.NotStopping = now;
+        Demand("OrderlyStop", TrueTime.Later(last.NotStopping, member.PausedUntil), 2 * _settings.ElectionTimeout + Second + Slack, member,
+            "has had to stop, and its disk is idle");
+        if (world.Scenario.Members > 1 && SettledSince(member) < last.Heard && member.Server!.ElectionTimeout > AllowedTimeout)
+            Demand("RaisedTimeout", SettledSince(member), Slack, member, "keeps a raised election timeout, but has seen no such delay");
+    }
+
+    /// <summary>Compares the load of the last second with heartbeats, and with what each request and each session can cause.</summary>
+    private void InspectLoad(TrueTime now, TimeSpan limit)
+    {
+        var heartbeats = world.Members.Max(static member => Second / member.Settings.HeartbeatInterval);
+        if (_load <= world.Scenario.Servers * (3 * heartbeats + 10 * (1 + _demand + world.HistoryCheckers.Expiry.OpenCount)))
+            _normalAt = now;
+        else if (world.Leader is { } leader)
+            IsPending |= Demand("NormalLoad", TrueTime.Later(_normalAt, SettledSince(leader)), limit, leader,
+                "has led without a disturbance, but the members send and write more than their clients cause");
+        _load = _demand = 0;
+    }
+
+    /// <summary>Reports what has been owed since a time for longer than a limit. Returns whether it is owed at all.</summary>
+    private bool Demand(string property, TrueTime since, TimeSpan limit, MemberComputer member, string what, ClientLink? link = null)
+    {
+        if (since + limit < world.Now)
+            world.Checkers.Report(property, $"Since {since} member {member.Id} {what}{(link is null ? "" : $" {link.Client.Name}")}.");
+        return since != TrueTime.Never;
+    }
+
+    private void Justify(TimeSpan timeout)
+    {
+        for (var doublings = 0; doublings < Doublings && timeout > _settings.ElectionTimeout * (1 << doublings); doublings++)
+            _raisedUntil[doublings] = world.Now + Memory;
+    }
+
+    /// <summary>Returns a span that is long enough for the largest drift that a clock of a member has had.</summary>
+    private TimeSpan OnAnyClock(TimeSpan span) => span / (1 - world.Members.Max(static member => member.Clock.LargestDrift) / 1e6);
+}

@@ -1,0 +1,200 @@
+namespace Quorate.Simulation.Checking;
+
+/// <summary>
+/// The checker of disk writes. Whatever a member sends or does must rest on flushed data, no matter which unflushed sectors a crash would
+/// lose. An acknowledged entry has been flushed since the log was last truncated (S-70). Both slots of the superblock hold the term in
+/// which the member votes or leads (kernel/docs/design.md#durable-before-it-counts). Both refer to a received snapshot before it is
+/// installed (S-11), and neither refers to a snapshot that is deleted (S-42). Before the member writes after a truncation, its tail mark
+/// has been lowered (kernel/docs/design.md#truncation). The journal keeps all entries after the oldest snapshot that is kept.
+/// </summary>
+/// <remarks>
+/// The checker sees disk requests, their results and messages to other members. It knows nothing about data from before a restart until
+/// that data is written again, and does not check it. It believes a disk that lies.
+/// </remarks>
+internal sealed class DiskFirst(World world) : Checker
+{
+    /// <summary>A flush of the journal that is in progress, or that waits for an earlier one.</summary>
+    private readonly record struct Batch(DiskTicket Ticket, LogIndex Through);
+
+    /// <summary>The known state of a member's disk. For files with two slots it holds the last written and flushed content.</summary>
+    private sealed class Member
+    {
+        public SuperblockState?[] WrittenStates { get; } = new SuperblockState?[2];
+        public SuperblockState?[] States { get; } = new SuperblockState?[2];
+        public TailMarkState WrittenMark { get; set; }
+        public TailMarkState Mark { get; set; }
+        public DiskTicket StateFlush { get; set; }
+        public DiskTicket MarkFlush { get; set; }
+        public List<Batch> Batches { get; } = [];
+        public HashSet<DiskTicket> Ended { get; } = [];
+        /// <summary>The last flushed entry of the journal. After a start, everything that the server found counts as flushed.</summary>
+        public LogIndex Flushed { get; set; } = LogIndex.Max;
+        public LogIndex Written { get; set; } = LogIndex.Max;
+        /// <summary>The last entry of each segment that was written since the last start, truncation or received snapshot.</summary>
+        public Dictionary<ulong, LogIndex> SegmentEnds { get; } = [];
+        /// <summary>The end of the truncated log, until the member writes after it.</summary>
+        public LogIndex? Cut { get; set; }
+    }
+
+    private readonly Member?[] _members = new Member?[byte.MaxValue + 1];   // by id
+    private readonly LogPosition[] _newest = new LogPosition[byte.MaxValue + 1];
+
+    /// <inheritdoc/>
+    public override void Started(ServerId member) => _members[member.Value] = new();
+
+    /// <inheritdoc/>
+    public override void Became(ServerId member, Role role, Term term, ServerId leader)
+    {
+        if (role == Role.Leader)
+            MustHold(member, term, member, "leads");
+    }
+
+    /// <inheritdoc/>
+    public override void Truncated(ServerId member, LogIndex keep)
+    {
+        var known = _members[member.Value]!;
+        known.Flushed = Earlier(known.Flushed, keep);
+        known.Written = Earlier(known.Written, keep);
+        known.Cut = Earlier(known.Cut ?? keep, keep);
+        known.SegmentEnds.Clear();
+        for (var i = 0; i < known.Batches.Count; i++)
+            known.Batches[i] = known.Batches[i] with { Through = Earlier(known.Batches[i].Through, keep) };
+    }
+
+    /// <inheritdoc/>
+    public override void Installed(ServerId member, LogIndex index, Zxid zxid, Digest digest)
+    {
+        var known = _members[member.Value]!;
+        (known.Flushed, known.Written, known.Cut) = (index, index, null);
+        known.Batches.Clear();
+        known.SegmentEnds.Clear();
+        foreach (var state in known.States)
+            if (state is not null && state.Snapshot.Position.Index < index)
+                Report($"Member {member} has installed a snapshot up to entry {index}, "
+                    + $"but a slot of its superblock names one up to entry {state.Snapshot.Position.Index}.");
+    }
+
+    /// <summary>Returns the last entry that a member may have flushed.</summary>
+    public LogIndex FlushedBy(ServerId member) => _members[member.Value]!.Flushed;
+
+    /// <summary>Returns the newest entry that a member has ever written to its journal or named in its superblock.</summary>
+    public LogPosition NewestOf(ServerId member) => _newest[member.Value];
+
+    /// <summary>Checks a message to another member.</summary>
+    public void Sends(ServerId member, ServerId to, ReadOnlySpan<byte> frame)
+    {
+        var body = frame[PeerCodec.HeaderBytes..];
+        switch (PeerCodec.KindOf(frame))
+        {
+            case PeerKind.VoteResponse when VoteResponse.Read(body) is { Granted: true } vote:
+                MustHold(member, vote.Term, to, "votes");
+                break;
+            case PeerKind.AppendResponse or PeerKind.HeartbeatResponse when AppendResponse.Read(body).Matched is var matched
+                && matched > _members[member.Value]!.Flushed && world.Scenario.Settings.FlushBeforeReply:
+                Report($"Member {member} acknowledges entry {matched} to member {to}; "
+                    + $"its disk has flushed the log up to entry {_members[member.Value]!.Flushed}.");
+                break;
+        }
+    }
+
+    /// <summary>Checks and records a disk request.</summary>
+    public void Asked(ServerId member, in Effect request, ReadOnlySpan<byte> bytes)
+    {
+        var known = _members[member.Value]!;
+        switch (request.Kind, request.Place.File.Kind)
+        {
+            case (EffectKind.DiskWrite, DiskFileKind.Journal) when request.Place.Offset >= SegmentHeader.RecordsAt:
+                Wrote(member, known, bytes);
+                known.SegmentEnds[request.Place.File.Number] = known.Written;
+                break;
+            case (EffectKind.DiskFlush, DiskFileKind.Journal):
+                known.Batches.Add(new(request.Ticket, known.Written));
+                break;
+            case (EffectKind.DiskWrite, DiskFileKind.Superblock)
+                when SuperblockImage.Read(bytes, 0, out var image, FormatVersion.ForTests) == BlockCondition.Valid:
+                ref var slot = ref known.WrittenStates[request.Place.Offset / SuperblockImage.SlotBytes];
+                if (image!.State.Snapshot.Position.Index < slot?.Snapshot.Position.Index
+                    && world.Members[world.NodeOf(member)] is { Disk.HasFailed: false, Server.Raft.IsImportRejected: false })
+                    Report($"Member {member} replaces its snapshot up to entry {slot.Snapshot.Position.Index} by an older one.");
+                slot = image.State;
+                Holds(member, slot.Snapshot.Position);
+                break;
+            case (EffectKind.DiskFlush, DiskFileKind.Superblock):
+                known.StateFlush = request.Ticket;
+                break;
+            case (EffectKind.DiskWrite, DiskFileKind.TailMark) when TailMarkState.Read(bytes, out var mark) == BlockCondition.Valid:
+                known.WrittenMark = mark;
+                break;
+            case (EffectKind.DiskFlush, DiskFileKind.TailMark):
+                known.MarkFlush = request.Ticket;
+                break;
+            case (EffectKind.DiskDrop, DiskFileKind.Journal) when known.SegmentEnds.Remove(request.Place.File.Number, out var end):
+                foreach (var state in known.States)
+                    if (end > state?.OldestSnapshotIndex && !IsSetAsideImport(member, request.Place.File))
+                        Report($"Member {member} deletes entry {end}, but keeps a snapshot up to entry {state.OldestSnapshotIndex}.");
+                break;
+            case (EffectKind.DiskDrop, DiskFileKind.Snapshot):
+                Drops(member, known, request.Place.File.Number);
+                break;
+        }
+    }
+
+    /// <summary>Records a completed disk request.</summary>
+    public void Done(ServerId member, DiskTicket ticket, DiskOutcome outcome)
+    {
+        if (outcome != DiskOutcome.Done || _members[member.Value] is not { } known)
+            return;
+        if (known.StateFlush == ticket)
+            known.WrittenStates.CopyTo(known.States, 0);
+        else if (known.MarkFlush == ticket)
+            known.Mark = known.WrittenMark;
+        if (known.Batches.Count > 0)
+            known.Ended.Add(ticket);
+        while (known.Batches.Count > 0 && known.Ended.Contains(known.Batches[0].Ticket))
+        {
+            known.Flushed = known.Batches[0].Through;
+            known.Batches.RemoveAt(0);
+        }
+    }
+
+    private void Wrote(ServerId member, Member known, ReadOnlySpan<byte> records)
+    {
+        var first = JournalRecord.Read(records);
+        if (known.Written == LogIndex.Max)
+            known.Flushed = first.Index.Previous;
+        var last = first;
+        for (var rest = records[JournalRecord.SizeOf(first.BodyLength)..]; rest.Length > 0;
+            rest = rest[JournalRecord.SizeOf(last.BodyLength)..])
+            last = JournalRecord.Read(rest);
+        known.Written = last.Index;
+        Holds(member, new(last.Index, last.Term, last.Chain));
+        if (known.Cut is { } cut && known.Mark.Position.Index > cut)
+            Report($"Member {member} writes after entry {cut}, where its log was truncated, "
+                + $"but its tail mark is at entry {known.Mark.Position.Index}.");
+        known.Cut = null;
+    }
+
+    /// <summary>Returns whether a file belongs to an import that the member has given up, and has a copy that was set aside.</summary>
+    private bool IsSetAsideImport(ServerId member, DiskFile file) =>
+        world.TakeoverRule?.HasRejectedImport(member) == true && world.Members[world.NodeOf(member)].Disk.Has(file.ToSetAside());
+
+    private void Holds(ServerId member, LogPosition entry) =>
+        _newest[member.Value] = entry.IsNewerThan(NewestOf(member)) ? entry : NewestOf(member);
+
+    private void Drops(ServerId member, Member known, ulong snapshot)
+    {
+        foreach (var state in known.States)
+            if (state?.Keeps(snapshot) == true)
+                Report($"Member {member} deletes snapshot {snapshot}, which a slot of its superblock names.");
+    }
+
+    private void MustHold(ServerId member, Term term, ServerId votedFor, string what)
+    {
+        foreach (var state in _members[member.Value]!.States)
+            if (state is not null && (state.Term < term || (state.Term == term && state.VotedFor != votedFor)))
+                Report($"Member {member} {what} in term {term}; "
+                    + $"a slot of its superblock has term {state.Term} and a vote for {state.VotedFor}.");
+    }
+
+    private static LogIndex Earlier(LogIndex a, LogIndex b) => a < b ? a : b;
+}

@@ -1,0 +1,38 @@
+namespace Quorate.Simulation.Checking;
+
+/// <summary>
+/// The checker of recovery. A member that has lost committed entries which it had acknowledged knows of the loss, and starts no election. A
+/// member whose disk was never damaged finds no loss, however it crashed. What a start counts as flushed survives a loss of power.
+/// </summary>
+internal sealed class RecoveryRule(World world) : Checker
+{
+    private readonly LogIndex[] _held = new LogIndex[world.Scenario.Servers + 1];
+
+    /// <inheritdoc/>
+    public override void Wiped(ServerId member) => _held[member.Value] = LogIndex.Zero;
+
+    /// <summary>Checks a server that has read its disk. After a kill, it also reads data that only the operating system has.</summary>
+    public void Recovered(MemberComputer member)
+    {
+        if (!member.Disk.HasFailed && member.Server!.Flushed is var end
+            && DurableLog.Of(member.Disk) is { HasSegmentWithoutHeader: false } durable && !durable.HasAllUpTo(end))
+            Report($"Member {member.Id} starts with a log up to entry {end.Index}, of which a loss of power would take a part.");
+    }
+
+    /// <summary>Checks a member that sends a message to another.</summary>
+    public void Sends(MemberComputer member, ReadOnlySpan<byte> frame)
+    {
+        var (raft, held, kind) = (member.Server!.Raft, _held[member.Id.Value], PeerCodec.KindOf(frame));
+        var forgets = raft.VotingPosition.Index < held && !(raft.VotingPosition == default && world.FaultAtlas.MayNotKnowLoss(member));
+        if (raft.Log.Last < held && (forgets || kind is PeerKind.PreVote or PeerKind.Vote))
+            Report($"Member {member.Id} had acknowledged the committed entry {held}. Its log ends at entry {raft.Log.Last}, and it "
+                + $"{(forgets ? "does not know the whole loss" : "starts an election")}.");
+        if (held > LogIndex.Zero && !raft.IsIntact && !member.Disk.HasFailed && world.TakeoverRule?.HasRejectedImport(member.Id) != true)
+            Report($"Member {member.Id} takes its journal for damaged, although its disk had no errors.");
+        if (kind is PeerKind.AppendResponse or PeerKind.HeartbeatResponse && member.Settings.FlushBeforeReply && raft.IsIntact)
+        {
+            var matched = AppendResponse.Read(frame[PeerCodec.HeaderBytes..]).Matched;
+            _held[member.Id.Value] = new(Math.Max(held.Value, Math.Min(matched.Value, raft.Committed.Value)));
+        }
+    }
+}

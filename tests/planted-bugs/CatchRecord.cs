@@ -1,0 +1,76 @@
+using System.Globalization;
+using System.IO;
+using System.Text;
+
+namespace Quorate.Planted;
+
+/// <summary>
+/// The record of the seeds that reveal the planted bugs: <c>tests/planted-bugs/catches.txt</c>, with a line for each bug. The table in
+/// <c>simulation/docs/planted-bugs.md</c> is generated from it.
+/// </summary>
+internal static class CatchRecord
+{
+    private const string Heading =
+        "# What the swarm caught, where: bug, checker, seed, members. Written by quorate-planted-bugs --record.";
+    private const string TableHead = "| planted bug | after | caught by | seed (members) |\n|---|---|---|---|\n";
+    private static readonly Lock Gate = new();
+    private static readonly string Root = FindRoot();
+
+    private static string Catches => Path.Combine(Root, "tests", "planted-bugs", "catches.txt");
+
+    private static string PlantedBugs => Path.Combine(Root, "simulation", "docs", "planted-bugs.md");
+
+    /// <summary>Returns all records in the order of the bugs, without bugs that no longer exist.</summary>
+    public static List<Catch> Read() =>
+        File.Exists(Catches)
+            ? [.. File.ReadLines(Catches).Where(static line => Enum.IsDefined(typeof(Bug), line.Split(' ')[0])).Select(Parse)]
+            : [];
+
+    /// <summary>Replaces the record of a bug and updates the table in the documentation.</summary>
+    public static void Add(Catch caught)
+    {
+        lock (Gate)
+        {
+            var all = Read();
+            all.RemoveAll(old => old.Bug == caught.Bug);
+            all.Add(caught);
+            all.Sort(static (a, b) => a.Bug.CompareTo(b.Bug));
+            File.WriteAllText(Catches, $"{Heading}\n{string.Concat(all.Select(static line => Print(line) + "\n"))}");
+            var text = File.ReadAllText(PlantedBugs);
+            var start = text.IndexOf("| planted bug |", StringComparison.Ordinal);
+            var end = text.IndexOf("\n\n", start, StringComparison.Ordinal) + 1;
+            File.WriteAllText(PlantedBugs, text[..start] + Table(all) + text[end..]);
+        }
+    }
+
+    /// <summary>Returns the table for the documentation.</summary>
+    public static string Table(IReadOnlyList<Catch> all)
+    {
+        var text = new StringBuilder(TableHead);
+        foreach (var caught in all)
+            text.Append(
+                CultureInfo.InvariantCulture,
+                $"| `{caught.Bug}`: {caught.Bug.Planted().What} | {caught.Bug.Planted().After} | `{caught.Checker}` | "
+                + $"{caught.Seed} ({caught.Members}) |\n");
+        return text.ToString();
+    }
+
+    private static string Print(Catch caught) => string.Create(
+        CultureInfo.InvariantCulture, $"{caught.Bug} {caught.Checker} {caught.Seed} {caught.Members}");
+
+    private static Catch Parse(string line)
+    {
+        var words = line.Split(' ');
+        return new(
+            Enum.Parse<Bug>(words[0]), words[1], ulong.Parse(words[2], CultureInfo.InvariantCulture),
+            int.Parse(words[3], CultureInfo.InvariantCulture));
+    }
+
+    private static string FindRoot()
+    {
+        var folder = new DirectoryInfo(AppContext.BaseDirectory);
+        while (!File.Exists(Path.Combine(folder!.FullName, "Kernel.sln")))
+            folder = folder.Parent;
+        return folder.FullName;
+    }
+}

@@ -1,0 +1,105 @@
+using System.Reflection;
+using Quorate.Simulation;
+using Quorate.Simulation.Checking;
+using Quorate.Simulation.Costs;
+using Outcome = Quorate.Simulation.Outcome;
+
+namespace Quorate.Planted;
+
+/// <summary>A search for planted bugs with the swarm, seed by seed.</summary>
+/// <remarks>
+/// Each seed runs with all remaining bugs at once, so that a search for many costs little more than a search for the hardest. If it fails,
+/// the bugs are halved until single ones fail. A bug counts only if the seed fails with it alone, and passes without it.
+/// </remarks>
+/// <param name="bugs">The bugs.</param>
+/// <param name="members">The number of members; 0 for the search for expensive requests in place of the swarm.</param>
+internal sealed class Hunt(IEnumerable<Bug> bugs, int members)
+{
+    private readonly List<Bug> _remaining = [.. bugs];
+
+    /// <summary>The bugs that were found.</summary>
+    public List<Catch> Catches { get; } = [];
+
+    /// <summary>The bugs that were not found.</summary>
+    public IReadOnlyList<Bug> Remaining => _remaining;
+
+    /// <summary>The log of the members and faults at the last seed.</summary>
+    public IReadOnlyList<LogLine> Log { get; private set; } = [];
+
+    /// <summary>Tries a range of seeds, and prints what it finds. Returns whether all bugs were found.</summary>
+    public bool Run(ulong first, ulong seeds)
+    {
+        for (var seed = first; seed < first + seeds && _remaining.Count > 0; seed++)
+        {
+            if (members == 0)
+            {
+                SearchCosts(seed);
+                continue;
+            }
+            var scenario = Swarm.Expand(seed, members);
+            var outcome = Run(scenario, [.. _remaining]);
+            Log = outcome.Log;
+            if (outcome.Violation is null)
+                continue;
+            if (_remaining is not [Bug.None] && Run(scenario, []).Violation is { } own)
+                Console.WriteLine($"Seed {seed} with {members} members fails without a planted bug: {own}");
+            else
+                Narrow([.. _remaining], outcome.Violation, scenario, seed);
+        }
+        return _remaining.Count == 0;
+    }
+
+    private void SearchCosts(ulong seed)
+    {
+        foreach (var bug in _remaining.ToArray())
+        {
+            Bugs.Activate(bug);
+            if (new CostSearch(seed, sizeMax: 128 << 10).Run(trials: 300) is not { } cost)
+                continue;
+            Bugs.Activate();
+            if (new CostTrial(cost.Case).Measure().IsOverBudget)
+            {
+                Console.WriteLine($"Seed {seed} exceeds a budget without a planted bug: {cost}");
+                continue;
+            }
+            _remaining.Remove(bug);
+            Catches.Add(new(bug, nameof(CostSearch), seed, members));
+            Console.WriteLine($"{bug} caught by {nameof(CostSearch)} at seed {seed}: {cost}");
+        }
+    }
+
+    private void Narrow(Bug[] suspects, Violation violation, Scenario scenario, ulong seed)
+    {
+        if (suspects is [var bug])
+        {
+            _remaining.Remove(bug);
+            Catches.Add(new(bug, violation.Checker, seed, members));
+            Console.WriteLine(
+                $"{bug} caught by {violation.Checker} at seed {seed} with {members} members, at {violation.At}: {violation.Text}");
+            return;
+        }
+        foreach (var half in suspects.Chunk((suspects.Length + 1) / 2))
+            if (Run(scenario, half).Violation is { } found)
+                Narrow(half, found, scenario, seed);
+    }
+
+    private static Outcome Run(Scenario scenario, Bug[] active)
+    {
+        Bugs.Activate(active);
+        return Outcome.Of(scenario);
+    }
+}
+
+/// <summary>The record of a found bug.</summary>
+/// <param name="Bug">The bug.</param>
+/// <param name="Checker">The checker that reported it.</param>
+/// <param name="Seed">The seed that revealed it.</param>
+/// <param name="Members">The number of members.</param>
+internal sealed record Catch(Bug Bug, string Checker, ulong Seed, int Members);
+
+/// <summary>Reads the attributes of planted bugs.</summary>
+internal static class BugExtensions
+{
+    public static PlantedAttribute Planted(this Bug bug) =>
+        typeof(Bug).GetField(bug.ToString())!.GetCustomAttribute<PlantedAttribute>() ?? new("", 3, "");
+}
