@@ -8,6 +8,7 @@ namespace Quorate.Kernel;
 /// Limits that can change the result of an entry are set through the log (docs/design.md#settings-in-the-log). They are marked as
 /// replicated. Limits on sockets, TLS and files are enforced by hosts that have them. They are marked as limits of the host.
 /// </para>
+/// <para>Limits that only tune a server are internal. A zoo.cfg sets them by their keys.</para>
 /// </remarks>
 public sealed record Limits
 {
@@ -33,25 +34,25 @@ public sealed record Limits
     /// TLS handshakes of clients at a time. At the limit, the oldest is ended if it takes too long, otherwise the new one waits. Limit of
     /// the host.
     /// </summary>
-    public int TlsHandshakes { get; init; } = 512;
+    internal int TlsHandshakes { get; init; } = 512;
 
     /// <summary>
     /// Handshakes on the port for members at a time, whether or not the peer is a member. At the limit, the oldest is ended if it takes too
     /// long, otherwise the new one. Limit of the host.
     /// </summary>
-    public int PeerHandshakes { get; init; } = 256;
+    internal int PeerHandshakes { get; init; } = 256;
 
     /// <summary>Sasl packets that are evaluated at a time. Further ones wait, since Kerberos may block. Limit of the host.</summary>
-    public int SaslExchanges { get; init; } = 16;
+    internal int SaslExchanges { get; init; } = 16;
 
     /// <summary>Connections of each HTTP port. Further connections are closed at once. Limit of the host.</summary>
-    public int HttpConnections { get; init; } = 128;
+    internal int HttpConnections { get; init; } = 128;
 
     /// <summary>
     /// File descriptors reserved for files and members. A client connection that would take one is closed at once. Members can take half of
     /// them. Null for an eighth of those that the process can have, 64 to 1024. Limit of the host.
     /// </summary>
-    public int? ReservedDescriptors { get; init; }
+    internal int? ReservedDescriptors { get; init; }
 
     /// <summary>Unanswered requests per connection. At the limit, the server stops reading from it until half are answered.</summary>
     public int RequestsPerConnection { get; init; } = 1_000;
@@ -79,16 +80,16 @@ public sealed record Limits
     /// Bytes of received requests that wait to be processed, of all connections. Beyond it, the server stops reading from connections that
     /// send until theirs are processed. Limit of the host.
     /// </summary>
-    public long QueuedRequestBytes { get; init; } = 64L << 20;
+    internal long QueuedRequestBytes { get; init; } = 64L << 20;
 
     /// <summary>
     /// Bytes of read replies per connection and batch; the last reply may exceed it. Further reads wait for the next batch. While the
     /// client does not read its replies, no further read is answered. Syncs of all connections beyond these bytes are answered as reads.
     /// </summary>
-    public int AnswerBytesPerBatch { get; init; } = 128 << 10;
+    internal int AnswerBytesPerBatch { get; init; } = 128 << 10;
 
     /// <summary>The most reads of a connection that the server admits at once. The size of their replies does not matter.</summary>
-    public int ReadWindowMax { get; init; } = 256;
+    internal int ReadWindowMax { get; init; } = 256;
 
     /// <summary>Bytes of the reply to a multiRead. Beyond it, each further read in the request fails with SystemError.</summary>
     public int MultiReadBytes { get; init; } = 16 << 20;
@@ -109,25 +110,25 @@ public sealed record Limits
     /// Lines of the answer to a four-letter word that lists connections, sessions or watches. Further lines are left out. The last line
     /// says how many.
     /// </summary>
-    public int ListingLines { get; init; } = 50_000;
+    internal int ListingLines { get; init; } = 50_000;
 
     /// <summary>Bytes of these lines. When they are reached, further lines are left out.</summary>
-    public int ListingBytes { get; init; } = 4 << 20;
+    internal int ListingBytes { get; init; } = 4 << 20;
 
     /// <summary>Frames of clients after which a batch gives no further connection a turn.</summary>
     internal int FramesPerBatch { get; init; } = 512;
 
     /// <summary>Entries applied per batch. Further entries wait for the next batch, so that other requests run in between.</summary>
-    public int EntriesPerBatch { get; init; } = 1024;
+    internal int EntriesPerBatch { get; init; } = 1024;
 
     /// <summary>
     /// Work of the entries applied per batch: items visited, and units of 64 bytes touched (docs/design.md#work). At the limit,
     /// further entries wait for the next batch.
     /// </summary>
-    public int WorkPerBatch { get; init; } = 1 << 16;
+    internal int WorkPerBatch { get; init; } = 1 << 16;
 
     /// <summary>Bytes of proposed but uncommitted entries. Beyond it, the server stops reading from connections that write.</summary>
-    public long UncommittedBytes { get; init; } = 64L << 20;
+    internal long UncommittedBytes { get; init; } = 64L << 20;
 
     /// <summary>The smallest size of the write window in bytes (docs/design.md#the-write-window). Only the simulator sets it.</summary>
     internal int WriteWindowFloor { get; init; } = 32 << 10;
@@ -172,10 +173,10 @@ public sealed record Limits
     /// Bytes of the notifications for one transaction. Beyond it, the connections of further watchers are closed, as for
     /// <see cref="NotificationsPerTransaction"/>. It also limits all held events together: further ones are sent at once.
     /// </summary>
-    public long NotificationBytesPerTransaction { get; init; } = 32 << 20;
+    internal long NotificationBytesPerTransaction { get; init; } = 32 << 20;
 
     /// <summary>Bytes of a list of children from which its events may be held for up to a second (docs/design.md#held-events).</summary>
-    public int PacedListBytes { get; init; } = 4096;
+    internal int PacedListBytes { get; init; } = 4096;
 
     /// <summary>The one-shot child watches on a directory from which its events may be held. Only the simulator sets it.</summary>
     internal int PacedWatchers { get; init; } = 4;
@@ -188,7 +189,7 @@ public sealed record Limits
     /// other identities needs its own check. At the limit, the connections of watchers that need another check are closed. Their sessions
     /// continue.
     /// </summary>
-    public int AclEntriesPerTransaction { get; init; } = 1_000_000;
+    internal int AclEntriesPerTransaction { get; init; } = 1_000_000;
 
     /// <summary>Encoded bytes of the authenticated identities per connection. Beyond it, an auth request fails.</summary>
     public int IdentityBytes { get; init; } = 16 << 10;
