@@ -233,7 +233,7 @@ public sealed class Server : IReplica
         (_raft.Log.Visits + _forwarder.Visits + Machine.Sessions.Visits, _raft.Log.Count + _forwarder.Count + Machine.Sessions.Rows);
 
     /// <summary>The memory of znodes, watches, requests and cached replies, in bytes, with free parts (docs/design.md#memory).</summary>
-    internal long HeldBytes => Machine.Tree.HeldBytes + (_context.Front?.HeldBytes ?? 0);
+    internal long RetainedBytes => Machine.Tree.RetainedBytes + (_context.Front?.RetainedBytes ?? 0);
 
     /// <summary>Processes an input: advances the time, then handles the input.</summary>
     public void Step(in Input input, Effects effects)

@@ -7,10 +7,10 @@ internal sealed class SimZooKeeperFiles : Dictionary<string, byte[]>
 {
     /// <summary>Reads the files that an import wants.</summary>
     /// <param name="limits">The limits of the member.</param>
-    /// <param name="heldBack">The number of newest transactions to leave to the tail; null if ZooKeeper has stopped.</param>
-    public FolderImport Import(Limits limits, int? heldBack)
+    /// <param name="leftToTail">The number of newest transactions to leave to the tail; null if ZooKeeper has stopped.</param>
+    public FolderImport Import(Limits limits, int? leftToTail)
     {
-        var import = new FolderImport(Keys, Keys, new() { TrustSnapshot = true, Limits = limits, HeldBack = heldBack });
+        var import = new FolderImport(Keys, Keys, new() { TrustSnapshot = true, Limits = limits, LeftToTail = leftToTail });
         while (import.Wanted is { } file)
             import.Give(this[file.Name]);
         return import;

@@ -95,7 +95,7 @@ internal sealed class TrialImport(ZooKeeperEnsemble zooKeeper, Scenario scenario
 
     private Result Import(SimZooKeeperFiles files)
     {
-        var import = files.Import(scenario.Limits, heldBack: null);
+        var import = files.Import(scenario.Limits, leftToTail: null);
         return import.Refusal is { } refusal ? new(refusal) : new(null, import.Summary!.Snapshot, import.Summary.LastZxid);
     }
 

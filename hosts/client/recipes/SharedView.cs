@@ -82,7 +82,7 @@ internal sealed class SharedView : TreeCache.IObserver, IDisposable
             _balancer.End(call);
     }
 
-    public void Reused(HashSet<string> addresses) => Change(() => _table.Reused(addresses));
+    public void Reused(HashSet<string> addresses) => Change(() => _table.RemoveReused(addresses));
 
     void TreeCache.IObserver.Read(string path, byte[]? data)
     {
@@ -144,7 +144,7 @@ internal sealed class SharedView : TreeCache.IObserver, IDisposable
         lock (_gate)
         {
             foreach (var id in _drained)
-                _table.Drained(id);
+                _table.RemoveDrained(id);
             _drained.Clear();
             added = _table.Update(listings, _isConfirmed = snapshot is not null, Now);
             Publish(isNewList: true);
@@ -161,7 +161,7 @@ internal sealed class SharedView : TreeCache.IObserver, IDisposable
 
     private void Expire() => Change(() =>
     {
-        _table.Review(Now);
+        _table.UpdateUnlisted(Now);
         return true;
     });
 

@@ -24,7 +24,7 @@ internal static class DryRun
             problems.Add("Local sessions are in no file, so they would expire. To keep all sessions, set localSessionsEnabled=false, "
                 + "and restart the ZooKeeper members one by one.");
         var options = Options(config, inJvm, problems);
-        var import = Follower.Read(source, how with { Limits = options.Limits, HeldBack = 0 });
+        var import = Follower.Read(source, how with { Limits = options.Limits, LeftToTail = 0 });
         problems.AddRange(import.ExceededLimits);
         problems.AddRange(import.Summary!.UnusableIdentities
             .Where(it => !(options.Settings.SaslEnabled && it.Identity.StartsWith("sasl:", StringComparison.Ordinal)))

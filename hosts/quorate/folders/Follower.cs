@@ -62,7 +62,7 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
     {
         using var folder = new DataFolder(dataDir, dataLogDir, isImport: true);
         _takeover.BeginImport();
-        var import = Read(_source, how with { Limits = _options.Limits, HeldBack = Raft.UncommittedImports });
+        var import = Read(_source, how with { Limits = _options.Limits, LeftToTail = Raft.UncommittedImports });
         NewFolder.Write(
             folder, first => _tail = import.BeginFollowing(SecureRandom.Next(), _options.Settings, first), import.Completed);
         if (!import.IsDurable)

@@ -61,6 +61,6 @@ internal sealed class ClientMemory(Settings settings, Limits limits, ClientServi
         long waiting = Math.Max(0, connections.Count - server.ConnectionCount);
         var logins = HostBuffers.RequestWeight * (services.Logins?.TakenBytes ?? 0);
         var other = queuedBytes + services.Requests.AllReadAheadBytes + waiting * WaitingConnectionBytes + logins;
-        return new(services.Budget.HeldBytes, services.Requests.TakenBytes, other);
+        return new(services.Budget.RetainedBytes, services.Requests.TakenBytes, other);
     }
 }

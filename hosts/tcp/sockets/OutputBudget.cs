@@ -9,7 +9,9 @@ internal sealed class OutputBudget(long congestion, long each, long all)
 {
     private long _unsentBytes, _overheadBytes;
 
-    /// <summary>Above this many <see cref="HeldBytes"/>, the clients that have waited longest are evicted. Kernel thread only.</summary>
+    /// <summary>
+    /// Above this many <see cref="RetainedBytes"/>, the clients that have waited longest are evicted. Kernel thread only.
+    /// </summary>
     public long Max { get; set; } = all;
 
     /// <summary>The unsent bytes from which large replies are shared. Below them, a copy into a pooled buffer costs less.</summary>
@@ -26,10 +28,10 @@ internal sealed class OutputBudget(long congestion, long each, long all)
     public long UnsentBytes => Interlocked.Read(ref _unsentBytes);
 
     /// <summary>The memory of the unsent bytes, with the unused parts of their buffers. Shared bytes count once.</summary>
-    public long HeldBytes => UnsentBytes + Interlocked.Read(ref _overheadBytes) - Shared.SavedBytes;
+    public long RetainedBytes => UnsentBytes + Interlocked.Read(ref _overheadBytes) - Shared.SavedBytes;
 
     /// <summary>Whether the unsent bytes of all clients exceed the limit.</summary>
-    public bool IsExhausted => HeldBytes > Max;
+    public bool IsExhausted => RetainedBytes > Max;
 
     /// <summary>
     /// Adds <paramref name="bytes"/> for a client that has <paramref name="already"/> unsent bytes. Returns false if the client must be

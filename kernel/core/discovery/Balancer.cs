@@ -86,7 +86,7 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
         }
         if (callee.IsEjected == wasEjected)
             return false;
-        table.Review(now);
+        table.UpdateUnlisted(now);
         return true;
     }
 

@@ -16,7 +16,7 @@ internal sealed class InstanceTable<T>(DiscoverySettings settings)
     /// <summary>The listed instances in the order of their list, then the others, newest first. None of them drains.</summary>
     public IReadOnlyList<Callee<T>> Callees => _callees;
 
-    /// <summary>When <see cref="Review"/> is due.</summary>
+    /// <summary>When <see cref="UpdateUnlisted"/> is due.</summary>
     public Instant NextDeadline { get; private set; } = Instant.Never;
 
     /// <summary>Replaces the list. Returns the addresses of the instances that are new.</summary>
@@ -54,19 +54,19 @@ internal sealed class InstanceTable<T>(DiscoverySettings settings)
                 _callees.Add(callee);
             }
         Invariant.Holds(_callees.Count - listed <= UnlistedMax);
-        Review(now);
+        UpdateUnlisted(now);
         return added;
     }
 
     /// <summary>Forgets an instance that has stopped in order, although no list has shown it as draining.</summary>
-    public void Drained(string id) => _callees.RemoveAll(callee => callee.Listing.Id == id);
+    public void RemoveDrained(string id) => _callees.RemoveAll(callee => callee.Listing.Id == id);
 
     /// <summary>Forgets the unlisted instances at addresses that another service has registered. Returns whether there were any.</summary>
-    public bool Reused(HashSet<string> addresses) =>
+    public bool RemoveReused(HashSet<string> addresses) =>
         _callees.RemoveAll(callee => callee.Presence != Presence.Listed && addresses.Overlaps(callee.Listing.Addresses)) > 0;
 
     /// <summary>Forgets the instances whose time is over, and decides which ones are suspects. It is also due after an ejection.</summary>
-    public void Review(Instant now)
+    public void UpdateUnlisted(Instant now)
     {
         _callees.RemoveAll(callee => EndOf(callee) <= now);
         var (gone, working) = (0, 0);

@@ -74,7 +74,7 @@ internal sealed class Front
     public int OutstandingRequests => _connections.Unanswered;
 
     /// <summary>The memory of watches, held events, unanswered requests and cached replies, in bytes.</summary>
-    public long HeldBytes => _watchTable.HeldBytes + _connections.HeldEventBytes + _connections.BufferBytes + Replies.HeldBytes;
+    public long RetainedBytes => _watchTable.RetainedBytes + _connections.HeldEventBytes + _connections.BufferBytes + Replies.RetainedBytes;
 
     /// <summary>The number of data watches and child watches. A persistent watch counts as both.</summary>
     public int WatchCount => _watchTable.DataCount + _watchTable.ChildCount;

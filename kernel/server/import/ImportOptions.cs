@@ -15,5 +15,5 @@ internal sealed record ImportOptions
     internal Limits Limits { get; init; } = new();
 
     /// <summary>The number of newest transactions to leave out if possible; null if ZooKeeper has stopped.</summary>
-    internal int? HeldBack { get; init; }
+    internal int? LeftToTail { get; init; }
 }

@@ -126,7 +126,7 @@ internal sealed class ZooKeeperImport
     private void Replay(ZooKeeperFile file, ReadOnlySpan<byte> bytes)
     {
         var log = new ZooKeeperLog(file.Name, bytes);
-        var isGrowing = _options.HeldBack is not null && _queue.Count == 0;
+        var isGrowing = _options.LeftToTail is not null && _queue.Count == 0;
         var last = isGrowing ? LastToImport(log) : new(long.MaxValue);
         while (Error is null && log.MoveNext() && log.Current.Header.Zxid <= last)
         {
@@ -151,7 +151,7 @@ internal sealed class ZooKeeperImport
                 last = Math.Max(last, zxid);
             previous = Math.Max(previous, zxid);
         }
-        return new(Math.Max(last, previous - _options.HeldBack!.Value));
+        return new(Math.Max(last, previous - _options.LeftToTail!.Value));
     }
 
     private void WithoutSnapshot()
@@ -183,7 +183,7 @@ internal sealed class ZooKeeperImport
         else if (_state is null)
             Error = _firstError;
         else
-            Error = _state.Finish(_notes, isForTakeover: _options.HeldBack is not null);
+            Error = _state.Finish(_notes, isForTakeover: _options.LeftToTail is not null);
     }
 
     private void Want(ZooKeeperFile next)

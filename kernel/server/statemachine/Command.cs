@@ -70,7 +70,7 @@ internal enum ReplicatedSettings : ushort
     /// <summary>Whether ACLs may have sasl entries, because clients can authenticate with SASL.</summary>
     Sasl = 64,
     /// <summary>Whether new sessions get the password that ZooKeeper would give them.</summary>
-    Probation = 128,
+    RollbackWindow = 128,
 }
 
 /// <summary>A run of a member: the disk id of its disk, and the number of its starts on that disk.</summary>

@@ -17,7 +17,7 @@ internal sealed partial class Machine
         var zxid = TakeZxid();
         // Zxids are unique, so these ids are too. They leave the top bits free that mark containers and TTL znodes.
         var id = new SessionId(zxid.Value);
-        var isOnProbation = (command.ReplicatedSettings & ReplicatedSettings.Probation) != 0;
+        var isOnProbation = (command.ReplicatedSettings & ReplicatedSettings.RollbackWindow) != 0;
         Sessions.Open(Session.New(id, asked.TimeoutMilliseconds, isOnProbation ? ZooKeeperPassword.Of(id) : asked.Password));
         return new(ApplyStatus.Applied, ErrorCode.Ok, zxid, id, 1, default);
     }

@@ -45,7 +45,7 @@ internal sealed class AclIndex
     public int Prefixes => _prefixes.Count;
 
     /// <summary>The memory of the index, in bytes.</summary>
-    public long HeldBytes => _grants.Length * Unsafe.SizeOf<Grant>() + _prefixes.Capacity * Unsafe.SizeOf<(IpPrefix, Permissions)>();
+    public long RetainedBytes => _grants.Length * Unsafe.SizeOf<Grant>() + _prefixes.Capacity * Unsafe.SizeOf<(IpPrefix, Permissions)>();
 
     /// <summary>Returns the permissions of an identity of any scheme except ip.</summary>
     /// <param name="list">The encoded list from which the index was created.</param>

@@ -61,7 +61,7 @@ internal sealed class AclTable
     public long Bytes { get; private set; }
 
     /// <summary>The memory of the table and the indexes, without the lists, in bytes.</summary>
-    public long HeldBytes => _entries.HeldBytes + _chains.HeldBytes + _indexBytes;
+    public long RetainedBytes => _entries.RetainedBytes + _chains.RetainedBytes + _indexBytes;
 
     /// <summary>The list with an id, as a view that is valid until the next entry is applied.</summary>
     public AclList this[int id]
@@ -123,7 +123,7 @@ internal sealed class AclTable
             _chains.Remove(id);
             Bytes -= entry.List.Length;
             if (IsLong(id) && _indexes.Remove(id, out var index))
-                _indexBytes -= index.HeldBytes;
+                _indexBytes -= index.RetainedBytes;
             _blobs.Free(entry.List);
             _entries.Return(id);
         }
@@ -206,7 +206,7 @@ internal sealed class AclTable
         Bytes += list.Length;
         _chains.Add(id);
         if (IsLong(id))
-            _indexBytes += (_indexes[id] = new(this[id], HashKey)).HeldBytes;
+            _indexBytes += (_indexes[id] = new(this[id], HashKey)).RetainedBytes;
         return id;
     }
 

@@ -80,7 +80,7 @@ internal sealed class Blobs
     public int Count { get; private set; }
 
     /// <summary>The allocated memory in bytes, free blocks included.</summary>
-    public long HeldBytes { get; private set; }
+    public long RetainedBytes { get; private set; }
 
     /// <summary>The stored bytes; empty for null.</summary>
     public ReadOnlySpan<byte> this[Blob blob] => blob.Length <= 0 ? default : BlockOf(blob);
@@ -185,7 +185,7 @@ internal sealed class Blobs
         _classes[sizeClass].Free += free;
         _usedBytes += live * bytes;
         _freeBytes += free * bytes;
-        HeldBytes += (live + free) * bytes;
+        RetainedBytes += (live + free) * bytes;
     }
 
     /// <summary>
@@ -283,14 +283,14 @@ internal sealed class Blobs
             number = _largeCount++;
         }
         _large[number].Bytes = new byte[length];
-        HeldBytes += length;
+        RetainedBytes += length;
         return FirstLarge + (uint)number;
     }
 
     private void FreeLarge(int number)
     {
         ref var large = ref _large[number];
-        HeldBytes -= large.Bytes!.Length;
+        RetainedBytes -= large.Bytes!.Length;
         (large.Bytes, large.NextFree) = (null, _freeLarge);
         _freeLarge = number + 1;
     }
@@ -325,6 +325,6 @@ internal sealed class Blobs
             Invariant.Holds(free == _classes[sizeClass].Free);
             freeBytes += (long)free * BlockBytes(sizeClass);
         }
-        Invariant.Holds(live == Count && held == HeldBytes && freeBytes == _freeBytes);
+        Invariant.Holds(live == Count && held == RetainedBytes && freeBytes == _freeBytes);
     }
 }

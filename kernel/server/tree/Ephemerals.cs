@@ -52,7 +52,7 @@ internal sealed class Ephemerals
     public int Count => _places.Live;
 
     /// <summary>The memory of the table, in bytes.</summary>
-    public long HeldBytes => _places.HeldBytes + _rows.HeldBytes + _chains.HeldBytes;
+    public long RetainedBytes => _places.RetainedBytes + _rows.RetainedBytes + _chains.RetainedBytes;
 
     /// <summary>Returns the oldest ephemeral of a session, or <see cref="Tree.None"/>.</summary>
     public int First(SessionId session) => Find(session) is var row && row == Tree.None ? Tree.None : _places[_rows[row].First].Znode;

@@ -25,7 +25,7 @@ internal sealed class HashChains<T>(Slab<T> slots) where T : struct, IHashed
     public int Count { get; private set; }
 
     /// <summary>The memory of the buckets, in bytes.</summary>
-    public long HeldBytes => ((1L << _level) + _split) * sizeof(int);
+    public long RetainedBytes => ((1L << _level) + _split) * sizeof(int);
 
     /// <summary>Returns the first slot in a hash's bucket, or <see cref="Tree.None"/>; <see cref="ISlot.Next"/> links the others.</summary>
     public int First(uint hash) => Head(BucketOf(hash)) - 1;

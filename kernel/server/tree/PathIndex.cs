@@ -9,7 +9,7 @@ internal sealed class PathIndex(Slab<Znode> slots, Blobs blobs, ulong key)
     public int Count => _chains.Count;
 
     /// <summary>The memory of the index, in bytes.</summary>
-    public long HeldBytes => _chains.HeldBytes;
+    public long RetainedBytes => _chains.RetainedBytes;
 
     /// <summary>Finds the slot of a path, or <see cref="Tree.None"/>.</summary>
     public int Find(ReadOnlySpan<byte> path)

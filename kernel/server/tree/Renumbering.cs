@@ -7,7 +7,7 @@ internal sealed class Renumbering
 
     private int[]?[] _offsets = [];
 
-    public long HeldBytes { get; private set; }
+    public long RetainedBytes { get; private set; }
 
     public int this[int number]
     {
@@ -22,7 +22,7 @@ internal sealed class Renumbering
             if (chunk is null)
             {
                 chunk = new int[ChunkNumbers];
-                HeldBytes += ChunkNumbers * sizeof(int);
+                RetainedBytes += ChunkNumbers * sizeof(int);
             }
             chunk[number & Mask] = value - number;
         }
@@ -34,6 +34,6 @@ internal sealed class Renumbering
         if ((number & Mask) != 0 || number >> Shift >= _offsets.Length || _offsets[number >> Shift] is null)
             return;
         _offsets[number >> Shift] = null;
-        HeldBytes -= ChunkNumbers * sizeof(int);
+        RetainedBytes -= ChunkNumbers * sizeof(int);
     }
 }

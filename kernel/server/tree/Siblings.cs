@@ -9,7 +9,7 @@ internal sealed class Siblings(Slab<Znode> slots, WorkMeter work)
 {
     private readonly Slab<ChildList> _lists = new();
 
-    public long HeldBytes => _lists.HeldBytes;
+    public long RetainedBytes => _lists.RetainedBytes;
 
     /// <summary>Releases the memory of free lists.</summary>
     public void Compact() => _lists.Compact();

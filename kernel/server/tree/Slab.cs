@@ -39,7 +39,7 @@ internal sealed class Slab<T> where T : struct, ISlot
     public int Live { get; private set; }
 
     /// <summary>The memory of the slots, free ones included, in bytes.</summary>
-    public long HeldBytes => _chunkBytes + (_moves?.HeldBytes ?? 0);
+    public long RetainedBytes => _chunkBytes + (_moves?.RetainedBytes ?? 0);
 
     /// <summary>The element in a slot. A free slot has the content of any element that was returned.</summary>
     public ref T this[int slot]
@@ -161,7 +161,7 @@ internal sealed class Slab<T> where T : struct, ISlot
 
         public Renumbering SlotAt { get; } = new();
 
-        public long HeldBytes => PositionOf.HeldBytes + SlotAt.HeldBytes;
+        public long RetainedBytes => PositionOf.RetainedBytes + SlotAt.RetainedBytes;
 
         public void Place(int slot, int position)
         {

@@ -22,7 +22,7 @@ internal sealed class SlotValues<T> where T : struct
     public int Count => _chains.Count;
 
     /// <summary>The memory of the values, in bytes.</summary>
-    public long HeldBytes => _entries.HeldBytes + _chains.HeldBytes;
+    public long RetainedBytes => _entries.RetainedBytes + _chains.RetainedBytes;
 
     /// <summary>The value of a slot. It must be set before it is read.</summary>
     public T this[int slot]

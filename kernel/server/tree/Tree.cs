@@ -43,8 +43,9 @@ internal sealed partial class Tree : IBlobOwners
     public long Bytes { get; private set; }
 
     /// <summary>The memory of znodes, paths, data and ACLs, in bytes, with free slots and free blocks.</summary>
-    public long HeldBytes => _slots.HeldBytes + _blobs.HeldBytes + _index.HeldBytes + _siblings.HeldBytes + _ephemerals.HeldBytes
-        + _dataDigests.HeldBytes + _quotaValues.HeldBytes + Acls.HeldBytes;
+    public long RetainedBytes =>
+        _slots.RetainedBytes + _blobs.RetainedBytes + _index.RetainedBytes + _siblings.RetainedBytes
+        + _ephemerals.RetainedBytes + _dataDigests.RetainedBytes + _quotaValues.RetainedBytes + Acls.RetainedBytes;
 
     /// <summary>The sum of the contributions of all znodes. Equal trees have equal digests.</summary>
     public Digest Digest { get; private set; }

@@ -62,7 +62,7 @@ internal sealed class Caller : PeriodicClient
     {
         Watch();
         if (_table.NextDeadline <= Now)
-            _table.Review(Now);
+            _table.UpdateUnlisted(Now);
         List<int> tried = [];
         var isAnswered = false;
         while (!isAnswered && _balancer.Begin(Now, number => !tried.Contains(number), static _ => true) is { } call)
@@ -142,7 +142,7 @@ internal sealed class Caller : PeriodicClient
     private void Drained(string path)
     {
         _rewritten.Remove(path);
-        _table.Drained(path);
+        _table.RemoveDrained(path);
         _checker.Drained(NumberOf(path));
     }
 

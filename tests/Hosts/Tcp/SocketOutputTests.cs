@@ -231,7 +231,7 @@ public sealed class SocketOutputTests : IDisposable
                 Assert.True(output.Append([.. Bytes(i, 20), .. body]) && output.Append(Bytes(i, 5)));
                 output.Flush();
             }
-            Assert.InRange(budget.HeldBytes, length - 200_000, length + clients.Length * (chunk + 25));
+            Assert.InRange(budget.RetainedBytes, length - 200_000, length + clients.Length * (chunk + 25));
             foreach (var (i, (_, isEvicted)) in clients.Index())
             {
                 if (isEvicted)
@@ -241,7 +241,7 @@ public sealed class SocketOutputTests : IDisposable
                 byte[] expected = [.. Bytes(i, 20), .. body, .. Bytes(i, 5)];
                 Assert.True(isEvicted || expected.AsSpan().SequenceEqual(sockets[i].Sent));
             }
-            Assert.Equal(0, budget.HeldBytes);
+            Assert.Equal(0, budget.RetainedBytes);
         }, iter: 30);
 
     [Fact]

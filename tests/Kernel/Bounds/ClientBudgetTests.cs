@@ -25,7 +25,7 @@ public class ClientBudgetTests
         for (var i = 0; i < 2_000_000; i++)
             table.Set(i % 1000, System.Text.Encoding.UTF8.GetBytes($"/topics/tenant-namespace-topic-{i / 2:d7}"), WatchKinds.Data);
         var limit = World.Serving(limits: MemoryBudgets.Apply(new(), 768 * Megabyte)).Server.ClientBudget!.Usage.Limit;
-        Assert.InRange(Math.Max(table.Bytes, table.HeldBytes) + 1000 * ClientMemory.PlainConnectionBytes, 0, limit);
+        Assert.InRange(Math.Max(table.Bytes, table.RetainedBytes) + 1000 * ClientMemory.PlainConnectionBytes, 0, limit);
     }
 
     /// <summary>The numbers are those of the checklist (hosts/docs/operating/checklist.md#hardware).</summary>

@@ -122,7 +122,7 @@ internal sealed class MemoryHistory
     {
         // The size of all objects that can be reached from the server does not depend on the server's own count.
         var reachable = ReachableBytes();
-        var (counted, tree) = (_world.Server.HeldBytes, _world.Server.Machine.Tree.HeldBytes);
+        var (counted, tree) = (_world.Server.RetainedBytes, _world.Server.Machine.Tree.RetainedBytes);
         TreeShare = Math.Max(TreeShare, (double)tree / TreeBound(Limits));
         ClientShare = Math.Max(ClientShare, (double)(counted - tree) / ClientBound(Limits));
         BufferShare = Math.Max(BufferShare, (double)(reachable - counted) / Buffers);

@@ -72,8 +72,8 @@ public sealed class CallerTests
         List([Instance('a') with { Status = ServiceStatus.Draining }]);
         Assert.Equal("bcde", Called());
         List([Instance('x') with { Addresses = ["x", "b"] }]);
-        _table.Reused(["c", "x"]);
-        _table.Drained("d");
+        _table.RemoveReused(["c", "x"]);
+        _table.RemoveDrained("d");
         Assert.Equal("ex", Called());
     }
 
@@ -235,7 +235,7 @@ public sealed class CallerTests
     {
         _now += span;
         if (_table.NextDeadline <= _now)
-            _table.Review(_now);
+            _table.UpdateUnlisted(_now);
     }
 
     private Call<char> Begin(char name) => _balancer.Begin(_now, other => other == name, static _ => true)!.Value;

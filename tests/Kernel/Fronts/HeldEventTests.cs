@@ -188,9 +188,9 @@ public class HeldEventTests
         registry.Add();
         registry.ListAll().Add();
         Assert.InRange(registry.Watchers.Count(static watcher => !watcher.HasReceived), 1, 10);
-        var held = registry.World.Front.HeldBytes;
+        var held = registry.World.Front.RetainedBytes;
         registry.World.Wait(1000);
-        Assert.InRange(held - registry.World.Front.HeldBytes, 1000, 1200);
+        Assert.InRange(held - registry.World.Front.RetainedBytes, 1000, 1200);
     }
 
     [Fact]

@@ -86,7 +86,7 @@ public class ReplyCacheTests
             Assert.InRange(Held() - before, 100_000, 2 * Limit + 4096);
         }
 
-        long Held() => world.Server.HeldBytes - world.Server.Machine.Tree.HeldBytes;
+        long Held() => world.Server.RetainedBytes - world.Server.Machine.Tree.RetainedBytes;
     }
 
     private static List<string> Run(byte[][][] batches, Limits limits)

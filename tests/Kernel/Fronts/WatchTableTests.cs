@@ -59,10 +59,10 @@ public class WatchTableTests
                 kept.Add(path);
             }
             table.RemoveAll(0, int.MaxValue);
-            var before = table.HeldBytes;
+            var before = table.RetainedBytes;
             while (table.CanShrink)
                 table.Shrink();
-            Assert.InRange(before - table.HeldBytes, 6000 * WatchTable.WatchBytes, before);
+            Assert.InRange(before - table.RetainedBytes, 6000 * WatchTable.WatchBytes, before);
             Assert.All(kept, path => Assert.Equal([2, 1], ConnectionsOn(table, path)));
             Assert.All(kept, path => Assert.Equal(WatchKinds.Child, table.KindsOf(1, path)));
         }

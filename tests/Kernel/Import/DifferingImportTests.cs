@@ -59,8 +59,8 @@ public class DifferingImportTests
     public void A_member_that_needs_a_snapshot_reports_that_its_import_was_not_compared()
     {
         var world = new TakeoverWorld(3, 1, Small);
-        Follow(world, 1, 'a', heldBack: 0).TakeOver(1);
-        Follow(world, 2, 'a', heldBack: 0).TakeOver(1);
+        Follow(world, 1, 'a', leftToTail: 0).TakeOver(1);
+        Follow(world, 2, 'a', leftToTail: 0).TakeOver(1);
         Assert.True(world.Until(world.Agree));
         var late = Follow(world, 3, 'b', length: 10);
         late.TakeOver(1);
@@ -122,7 +122,7 @@ public class DifferingImportTests
             var source = new ZooKeeperMember();
             Txn[] history = [.. Enumerable.Range(1, 10).Select(static it => new Txn(new(new Term(1), (uint)it), it == 3 ? Txn.Orphan : 3))];
             Array.ForEach(history[..imported], source.Append);
-            var member = world.Follow(i + 1, source, heldBack: 0);
+            var member = world.Follow(i + 1, source, leftToTail: 0);
             Array.ForEach(history[imported..], source.Append);
             member.TakeOver(1);
             return member;
@@ -132,14 +132,14 @@ public class DifferingImportTests
     }
 
     /// <summary>Follows a server whose snapshot has one of the znodes /a, /b and /c. The later transactions change only sessions.</summary>
-    private static Follower Follow(TakeoverWorld world, int id, char state, int length = 130, int heldBack = 4096)
+    private static Follower Follow(TakeoverWorld world, int id, char state, int length = 130, int leftToTail = 4096)
     {
         var source = new ZooKeeperMember();
         source.Append(new(new(new Term(1), 1), 8 * (state - 'a')));
         source.Snapshot();
         for (var counter = 2u; counter <= length; counter++)
             source.Append(new(new(new Term(1), counter), 5 + (int)counter % 2));
-        return world.Follow(id, source, heldBack);
+        return world.Follow(id, source, leftToTail);
     }
 
     private static string DataOf(Follower member) =>

@@ -126,9 +126,9 @@ public class TailTests
         Assert.Equal(ZooKeeperMember.Lines(ZooKeeperMember.StateOf(member.History)), ZooKeeperMember.Lines(state));
         return restarts;
 
-        (ZooKeeperTail, Machine) Import(int heldBack)
+        (ZooKeeperTail, Machine) Import(int leftToTail)
         {
-            var import = Vectors.Import(member.Files, new() { HeldBack = heldBack });
+            var import = Vectors.Import(member.Files, new() { LeftToTail = leftToTail });
             Assert.Null(import.Error);
             return (import.Tail(), import.State!.Machine);
         }

@@ -86,7 +86,7 @@ public class TakeoverIdentityTests
         var members = Ensemble(world, 'A', epoch: 3, 1, 2);
         Array.ForEach(members, static member => member.Stop());
         members[0].Start();
-        var late = world.Follow(3, Source('A', epoch: 3), heldBack: 4096);
+        var late = world.Follow(3, Source('A', epoch: 3), leftToTail: 4096);
         late.TakeOver(acceptedEpoch);
         Assert.True(world.Until(world.Agree));
         Assert.Empty(late.Warnings);
@@ -150,7 +150,7 @@ public class TakeoverIdentityTests
 
     private static Follower TakeOver(TakeoverWorld world, int id, char site, uint epoch)
     {
-        var member = world.Follow(id, Source(site, epoch), heldBack: 4096, site);
+        var member = world.Follow(id, Source(site, epoch), leftToTail: 4096, site);
         member.TakeOver(epoch);
         return member;
     }

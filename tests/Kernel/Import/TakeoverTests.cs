@@ -6,7 +6,7 @@ namespace Quorate.Tests.Import;
 /// <summary>Members that take over from the servers of a ZooKeeper ensemble, each with its own history.</summary>
 public class TakeoverTests
 {
-    private const int HeldBack = 4096;
+    private const int LeftToTail = 4096;
 
     private static readonly Limits Small = new() { FrameBytes = 16 << 10, LogRingBytes = 256 << 10, LogRingEntries = 256 };
 
@@ -83,7 +83,7 @@ public class TakeoverTests
     {
         var world = new TakeoverWorld(1, 1, Small);
         var source = new ZooKeeperMember();
-        var member = world.Follow(1, source, HeldBack);
+        var member = world.Follow(1, source, LeftToTail);
         Txn[] history = [.. Epoch(1, [0, 8]), .. Epoch(2, [16]), .. Epoch(3, [24])];
         Array.ForEach(history, source.Append);
         member.TakeOverAtOnce(acceptedEpoch: 9);
@@ -103,7 +103,7 @@ public class TakeoverTests
             if (i == snapshotAt)
                 source.Snapshot();
             if (i == Math.Min(importAt, history.Length))
-                follower = world.Follow(id, source, HeldBack);
+                follower = world.Follow(id, source, LeftToTail);
             else if (i % (history.Length / 3 + 1) == 0)
                 follower?.CatchUp();
             if (i < history.Length)

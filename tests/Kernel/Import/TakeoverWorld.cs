@@ -19,7 +19,7 @@ internal sealed class TakeoverWorld(int size, ulong seed, Limits limits, int obs
     public bool ReadOnlyMode { get; init; }
 
     /// <summary>Imports the files of a ZooKeeper server, and starts a member on them.</summary>
-    public Follower Follow(int id, ZooKeeperMember source, int heldBack, char site = 'A')
+    public Follower Follow(int id, ZooKeeperMember source, int leftToTail, char site = 'A')
     {
         var lines = Enumerable.Range(1, size + observers)
             .Select(it => new EnsembleMember(new((byte)it), $"m{it}:1:2", IsObserver: it > size));
@@ -31,7 +31,7 @@ internal sealed class TakeoverWorld(int size, ulong seed, Limits limits, int obs
             SnapshotEveryEntries = 25,
             SegmentBytes = 8 << 10,
         };
-        var (import, disk, effects) = (source.Import(heldBack), new MemoryDisk(), new Effects());
+        var (import, disk, effects) = (source.Import(leftToTail), new MemoryDisk(), new Effects());
         var tail = import.BeginFollowing(_seeds++, settings, effects);
         disk.Run(effects, (ticket, outcome, _, next) => import.Completed(ticket, outcome, next));
         return new(this, source, tail, settings, disk) { Site = site };

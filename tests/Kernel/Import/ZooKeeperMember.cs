@@ -133,10 +133,10 @@ internal sealed class ZooKeeperMember
     }
 
     /// <summary>Imports the files for a member that follows.</summary>
-    public FolderImport Import(int heldBack)
+    public FolderImport Import(int leftToTail)
     {
         var files = Files;
-        var import = new FolderImport(files.Keys, files.Keys, new() { TrustSnapshot = true, HeldBack = heldBack });
+        var import = new FolderImport(files.Keys, files.Keys, new() { TrustSnapshot = true, LeftToTail = leftToTail });
         while (import.Wanted is { } file)
             import.Give(files[file.Name]);
         Assert.Null(import.Refusal);

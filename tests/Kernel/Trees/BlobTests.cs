@@ -43,7 +43,7 @@ public class BlobTests
         var (none, empty) = (blobs.Store(0, default, isNull: true), blobs.Store(0, default));
         Assert.True(none.IsNull);
         Assert.False(empty.IsNull);
-        Assert.Equal((0, 0, 0L), (none.Size, empty.Size, blobs.HeldBytes));
+        Assert.Equal((0, 0, 0L), (none.Size, empty.Size, blobs.RetainedBytes));
     }
 
     [Theory]
@@ -59,7 +59,7 @@ public class BlobTests
         var blobs = new Blobs();
         while (blobs.Bytes < 10 << 20)
             blobs.Store(0, new byte[length]);
-        Assert.InRange(blobs.HeldBytes, blobs.Bytes, (long)(blobs.Bytes * 1.14) + sizeof(int) * blobs.Count);
+        Assert.InRange(blobs.RetainedBytes, blobs.Bytes, (long)(blobs.Bytes * 1.14) + sizeof(int) * blobs.Count);
     }
 
     [Fact]
@@ -82,7 +82,7 @@ public class BlobTests
                         owners.Blobs[owner] = default;
                         blobs.Compact(owners);
                     }
-                Assert.InRange(blobs.HeldBytes, blobs.Bytes, (blobs.Bytes + 11 * blobs.Count) * 6 / 5 + Blobs.SpareBytes);
+                Assert.InRange(blobs.RetainedBytes, blobs.Bytes, (blobs.Bytes + 11 * blobs.Count) * 6 / 5 + Blobs.SpareBytes);
             }
             for (var owner = 0; owner < owners.Blobs.Count; owner++)
                 Assert.False(blobs[owners.Blobs[owner]].ContainsAnyExcept((byte)owner));
@@ -97,9 +97,9 @@ public class BlobTests
         bytes[^1] = 7;
         var blob = blobs.Store(0, bytes);
         Assert.True(blobs[blob].SequenceEqual(bytes));
-        Assert.Equal(bytes.Length, blobs.HeldBytes);
+        Assert.Equal(bytes.Length, blobs.RetainedBytes);
         blobs.Free(blob);
-        Assert.Equal(0, blobs.HeldBytes);
+        Assert.Equal(0, blobs.RetainedBytes);
         Assert.Equal(blob, blobs.Store(0, bytes));   // its number is reused
     }
 

@@ -38,7 +38,7 @@ public class SlabCompactionTests
                 Assert.Equal((model.Count, most), (slab.Live, slab.HighWater));
                 Assert.DoesNotContain(Enumerable.Range(0, most), slot => slab[slot].Count != model.GetValueOrDefault(slot));
                 var positions = model.Count * 33 / 32 + Slab<ChildList>.SpareSlots + ChunkSlots;
-                Assert.InRange(slab.HeldBytes, 0, positions * (ElementBytes + sizeof(int)) + (most + ChunkSlots) * sizeof(int));
+                Assert.InRange(slab.RetainedBytes, 0, positions * (ElementBytes + sizeof(int)) + (most + ChunkSlots) * sizeof(int));
             }
         }, iter: 20);
 }

@@ -29,7 +29,7 @@ internal sealed class WatchPaths : IBlobOwners
     public int Count => _chains.Count;
 
     /// <summary>The memory of the watched paths, in bytes, without free slots and <see cref="Blobs.SpareBytes"/>.</summary>
-    public long UsedBytes => (long)Count * SlotBytes + Math.Min(_blobs.HeldBytes, (_blobs.Bytes + (long)Count * BlockBytes) * 6 / 5);
+    public long UsedBytes => (long)Count * SlotBytes + Math.Min(_blobs.RetainedBytes, (_blobs.Bytes + (long)Count * BlockBytes) * 6 / 5);
 
     /// <summary>The memory of the free slots, in bytes.</summary>
     public long FreeBytes => (long)_paths.Free * SlotBytes;
@@ -37,7 +37,7 @@ internal sealed class WatchPaths : IBlobOwners
     public bool CanShrink => _paths.CanShrink;
 
     /// <summary>The memory of the paths, in bytes, with free slots and free blocks.</summary>
-    public long HeldBytes => _paths.Slots.HeldBytes + _chains.HeldBytes + _blobs.HeldBytes;
+    public long RetainedBytes => _paths.Slots.RetainedBytes + _chains.RetainedBytes + _blobs.RetainedBytes;
 
     public ref WatchedPath this[int path] => ref _paths[path];
 

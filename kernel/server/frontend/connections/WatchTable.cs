@@ -82,7 +82,7 @@ internal sealed class WatchTable
     public bool CanShrink => _watches.CanShrink || _paths.CanShrink;
 
     /// <summary>The memory of the watches, in bytes, with free slots and free blocks.</summary>
-    public long HeldBytes => _paths.HeldBytes + _watches.Slots.HeldBytes + _chains.HeldBytes;
+    public long RetainedBytes => _paths.RetainedBytes + _watches.Slots.RetainedBytes + _chains.RetainedBytes;
 
     /// <summary>Returns the number of paths that a connection watches.</summary>
     public int CountOf(int connection) => connection < _connections.Length ? _connections[connection].Count : 0;

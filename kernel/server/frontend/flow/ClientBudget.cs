@@ -69,7 +69,7 @@ internal sealed class ClientBudget(
     /// <summary>The bytes of watches up to which a connection has few. They are enough for locks, elections and a small cache.</summary>
     private long FewWatchesBytes => Math.Min(32 << 10, limits.ClientBytes / 128);
 
-    private long ServerBytes => connections.LastingBytes + watches.FreeBytes + connections.HeldEventBytes + cache.HeldBytes
+    private long ServerBytes => connections.LastingBytes + watches.FreeBytes + connections.HeldEventBytes + cache.RetainedBytes
         + HostBuffers.RequestWeight * connections.BufferBytes;
 
     /// <summary>Begins a batch, and releases a portion of the free slots.</summary>

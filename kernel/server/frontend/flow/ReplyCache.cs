@@ -20,7 +20,7 @@ internal sealed class ReplyCache(Tree tree, Limits limits)
     private Arena _arena = NewArena(limits);
 
     /// <summary>The memory of the cache, in bytes.</summary>
-    public long HeldBytes => _arena.Capacity + (long)_bodies.Capacity * WorkMeter.ItemBytes;
+    public long RetainedBytes => _arena.Capacity + (long)_bodies.Capacity * WorkMeter.ItemBytes;
 
     /// <summary>Returns the cached list of children. A short list is written to <paramref name="reply"/> instead.</summary>
     public CachedBody Children(int slot, JuteWriter reply, WorkMeter work)

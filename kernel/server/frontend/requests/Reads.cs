@@ -67,7 +67,7 @@ internal sealed class Reads(
         var bytes = machine.Tree.ListBytesOf(slot);
         if (bytes <= limits.ShortListBytes)
             return bytes;
-        var willFail = bytes > limits.ListBytes || CopiesOfLongList * bytes > budget.HostRoom + cache.HeldBytes;
+        var willFail = bytes > limits.ListBytes || CopiesOfLongList * bytes > budget.HostRoom + cache.RetainedBytes;
         return willFail ? 0 : CopiesOfLongList * bytes;
     }
 
@@ -144,7 +144,8 @@ internal sealed class Reads(
             return WriteFirstChildren(slot, op, writer);
         if (isList && HasListAbove(slot, limits.ListBytes))
             return Refuse(connection, ListLimit);
-        if (isList && HasListAbove(slot, limits.ShortListBytes) && HasListAbove(slot, (budget.Free + cache.HeldBytes) / CopiesOfLongList))
+        if (isList && HasListAbove(slot, limits.ShortListBytes)
+            && HasListAbove(slot, (budget.Free + cache.RetainedBytes) / CopiesOfLongList))
             return Refuse(connection, budget.Limit);
         body = isList ? cache.Children(slot, writer, _access.Work) : cache.Data(slot, writer);
         if (op != OpCode.GetChildren)

@@ -33,7 +33,7 @@ internal sealed class DivergenceCheck(ServerContext context)
             Log.Applied(zxid, context.Machine.Digest);
         // Before the first membership, imported states may still differ (docs/design.md#imports-that-differ).
         if (DigestRing.IsSampled(index) && context.Machine.HasMembership)
-            _digests.Note(index, context.Machine.Digest);
+            _digests.Record(index, context.Machine.Digest);
     }
 
     /// <summary>Compares the digest that another member has after an entry.</summary>

@@ -72,7 +72,8 @@ internal sealed class SnapshotInstaller(
     {
         if (loading.IsDiscarded)
             return;
-        if (context.Limits.HoldsOneState || context.Machine.Tree.HeldBytes + loading.Machine.Tree.HeldBytes > context.Limits.StateBytes)
+        if (context.Limits.HoldsOneState
+            || context.Machine.Tree.RetainedBytes + loading.Machine.Tree.RetainedBytes > context.Limits.StateBytes)
             loading.Discard();
     }
 
