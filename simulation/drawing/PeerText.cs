@@ -51,7 +51,7 @@ internal static class PeerText
             StateComparisonKind.Query => $"compare entry {evidence.Position.Index}",
             _ => $"state at entry {evidence.Position.Index}",
         },
-        PeerKind.Outdated => $"stop: your log has lost committed entry {OutdatedNotice.Read(body).Held.Index}",
+        PeerKind.Outdated => $"stop: your log has lost committed entry {OutdatedNotice.Read(body).Acknowledged.Index}",
         PeerKind.SnapshotChunk => body.Length < SnapshotPortion.HeaderBytes ? "part of a snapshot" : Portion(SnapshotPortion.Read(body)),
         PeerKind.SnapshotResponse =>
             body.Length < SnapshotProgressReport.Length ? "reply to part of a snapshot" : Progress(SnapshotProgressReport.Read(body)),

@@ -440,7 +440,7 @@ internal enum Bug
     [Planted("The only voter", 3, "The only voter votes for another member, although its recovery takes its log for committed.")]
     OnlyVoterVotes,
     [Planted("Priorities", 3, "A leader hands over to a member with a higher priority as soon as that is healthy.")]
-    PriorityWithoutProbation,
+    PriorityWithoutStabilization,
     [Planted("Priorities", 3, "A leader hands over to a member with the same priority, which hands back.")]
     EqualPrioritiesAlternate,
     [Planted("Numbered touch reports", 3, "The answer to the oldest touch report confirms the syncs of all reports under way.")]
@@ -542,7 +542,7 @@ internal enum Bug
     [Planted("Replaced journals", 3, "If recovery finds no segment that counts, it numbers new segments from 1.")]
     SegmentNumbersRestartAfterInstall,
     [Planted("Torn tail or damage", 1, "Damage in exactly the last flushed entry is cut as a torn tail.")]
-    LastWitnessedEntryCutAsTorn,
+    LastFlushedEntryCutAsTorn,
     [Planted("Fair queueing", 3, "If the leader's own clients wait when its term ends, they get no turn in its later terms.")]
     OwnTurnFlagSurvivesClear,
     [Planted("The scheduler of clients", 1, "A paused connection stays paused if the other queues are full when its own empties.")]
@@ -558,7 +558,7 @@ internal enum Bug
     [Planted("Durable before it counts", 1, "Recovery takes a segment for flushed because a later one exists.")]
     RecoveryTrustsFollowedSegments,
     [Planted("Torn tail or damage", 1, "The header of a new segment names the last written entry as flushed.")]
-    SegmentHeaderWitnessesWritten,
+    SegmentHeaderMarksWritten,
     [Planted("Catching up", 3, "A leader forgets that its snapshot was unreadable, and begins to send it again.")]
     DamagedSnapshotOfferedAgain,
     [Planted("Confirmed pongs", 3, "A sync whose touch was postponed does not get the number of its round.")]

@@ -76,7 +76,7 @@ internal sealed partial class Raft
     /// Returns whether a snapshot that ends at a position would advance this member. If the log holds the position already, all entries up
     /// to it are committed, and no snapshot is needed.
     /// </summary>
-    public bool WantsSnapshot(in LogPosition position)
+    public bool ConsiderSnapshot(in LogPosition position)
     {
         if (position.Index <= Committed || IsImportRejected)
             return false;

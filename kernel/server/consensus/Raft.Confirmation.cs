@@ -33,7 +33,7 @@ internal sealed partial class Raft
     private ulong _confirmed;
 
     /// <summary>Returns whether a member or non-member with this disk id has answered a round, and counts towards quorums.</summary>
-    public bool HasAnswered(Member server, ulong round) =>
+    public bool HasResponded(Member server, ulong round) =>
         IsSelf(server) || (_progress[server.Id.Value] is { Counts: true } peer && peer.Member.DiskId == server.DiskId && peer.Round >= round);
 
     /// <summary>Begins the next round if the present one is answered, or takes long. So no request waits for two rounds.</summary>

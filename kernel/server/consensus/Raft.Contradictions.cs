@@ -57,10 +57,10 @@ internal sealed partial class Raft
         var index = other.Position.Index;
         if (other.Kind == StateComparisonKind.Query)
         {
-            Send(from, StateComparisonKind.Answer, index, effects);
+            Send(from, StateComparisonKind.Response, index, effects);
             return;
         }
-        _contradictedBy[from.Value] = StateComparisonAt(index, StateComparisonKind.Answer).Contradicts(other);
+        _contradictedBy[from.Value] = StateComparisonAt(index, StateComparisonKind.Response).Contradicts(other);
         if (IsContradictedByMajority())
             Fail($"The log of this member differs from a majority's at entry {index}: its disk or its memory is damaged. "
                 + RecoveryText.Replace);

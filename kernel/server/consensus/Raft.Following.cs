@@ -37,7 +37,7 @@ internal sealed partial class Raft
     {
         Invariant.Holds(Role == Role.Follower && message.Term == Term);
         var heartbeat = Heartbeat.Read(message.Body);
-        if (heartbeat.WantsAnswer)
+        if (heartbeat.WantsResponse)
             _answerPending = _heartbeatAnswerPending = true;
         if (heartbeat.Round > _roundHeard)
             _roundHeard = heartbeat.Round;
@@ -189,7 +189,7 @@ internal sealed partial class Raft
             Flags = _responseFlags | (_pauses.IsUnreliable(now.Instant) ? ResponseFlags.Unreliable : ResponseFlags.None)
                 | (LacksVoters ? ResponseFlags.LacksVoters : ResponseFlags.None) | (CannotApply ? ResponseFlags.CannotApply : ResponseFlags.None),
             Priority = OfferedPriority,
-            Held = Prove(matched),
+            Acknowledged = Prove(matched),
             Received = _received,
             Round = _roundHeard,
             Rejected = _rejected,

@@ -19,7 +19,7 @@ internal sealed partial class Raft
     public void UseEnsemble(ulong ensemble) => Identity = Identity with { Ensemble = ensemble };
 
     /// <summary>Records the membership in the hello message of another server.</summary>
-    public void NoteMembershipOf(ServerId from, Membership membership) =>
+    public void RecordMembershipOf(ServerId from, Membership membership) =>
         _isListedBy[from.Value] = membership.Includes(Self, Identity.DiskId);
 
     /// <summary>
@@ -35,7 +35,7 @@ internal sealed partial class Raft
     }
 
     /// <summary>Returns whether a frame counts as one of this ensemble. A stranger causes a warning, once for each link.</summary>
-    public bool IsOfEnsemble(ServerId from, in PeerMessage message)
+    public bool CheckEnsemble(ServerId from, in PeerMessage message)
     {
         if (message.Sender.Ensemble == Identity.Ensemble)
             return true;

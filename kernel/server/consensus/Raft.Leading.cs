@@ -272,7 +272,7 @@ internal sealed partial class Raft
         UpdateProgress(peer, answer);
         if (!counted && peer.Counts)
             Commit();   // it may have acknowledged the last entry while it did not count
-        peer.Holds(answer.Held, Committed);
+        peer.Holds(answer.Acknowledged, Committed);
         ReviewSync(peer, now);
         if (message.Kind == PeerKind.HeartbeatResponse || peer.IsLossSuspected)
             ResendIfLost(peer, answer);

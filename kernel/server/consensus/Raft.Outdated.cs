@@ -13,7 +13,7 @@ namespace Quorate.Kernel.Consensus;
 /// damaged (<see cref="RepairTarget"/>) is repaired instead, and a member that acknowledges before it flushes may lose entries.
 /// </para>
 /// <para>
-/// The member trusts only its own proofs: each acknowledgement carries one that no other member can make (<see cref="HeldEntry"/>), and the
+/// The member trusts only its own proofs: each acknowledgement carries one that no other member can make (<see cref="AcknowledgedEntry"/>), and the
 /// others return it with their notice. The proof does not show that the entry was committed. If it was not, a later leader may have
 /// truncated it, and then the notice must have no effect. Two signs show that. The log continues with entries of a later term; or this
 /// process has acknowledged the entry itself, and a disk is replaced only while no process uses it.
@@ -28,7 +28,7 @@ internal sealed partial class Raft
     private static readonly TimeSpan UnprovedNoticeInterval = TimeSpan.FromMinutes(1);
 
     private UInt128 _proofKey;
-    private HeldEntry _proved;              // the newest proof, which most answers repeat
+    private AcknowledgedEntry _proved;              // the newest proof, which most answers repeat
     private LogIndex _provedSinceStart;     // the highest index that this process has acknowledged
     private Instant _nextUnprovedNote;
 
@@ -59,7 +59,7 @@ internal sealed partial class Raft
     /// </summary>
     public void OnHello(ServerId from, in PeerMessage message, LogIndex end, Effects effects)
     {
-        if (Failure is not null || !IsOfEnsemble(from, message) || FindProgress(from, message) is not { } peer)
+        if (Failure is not null || !CheckEnsemble(from, message) || FindProgress(from, message) is not { } peer)
             return;
         SettleHeld();
         peer.IsOutdated = end < peer.Held.Index;
@@ -76,7 +76,7 @@ internal sealed partial class Raft
     private void OnOutdated(ServerId from, in PeerMessage message, ClockReading now)
     {
         var notice = OutdatedNotice.Read(message.Body);
-        var (held, end) = (notice.Held, AgreedEnd);
+        var (held, end) = (notice.Acknowledged, AgreedEnd);
         if (notice.DiskId != Identity.DiskId || MayLackEntries || held.Index <= end.Index)
             return;
         if (held.Term < end.Term || held.Index <= _provedSinceStart)
@@ -104,13 +104,13 @@ internal sealed partial class Raft
     /// Proves that this member's disk holds the log up to an index. There is no proof if the entry's term is not in memory any more, or if
     /// the member acknowledges before it flushes: then even an orderly stop can lose acknowledged entries.
     /// </summary>
-    private HeldEntry Prove(LogIndex index)
+    private AcknowledgedEntry Prove(LogIndex index)
     {
         if (index == LogIndex.Zero || !settings.FlushBeforeReply || !Log.Knows(index))
             return new(index, default, 0);
         var term = Log.TermAt(index);
         if (_proved.Index != index || _proved.Term != term)
-            _proved = HeldEntry.Prove(index, term, _proofKey);
+            _proved = AcknowledgedEntry.Prove(index, term, _proofKey);
         if (index > _provedSinceStart)
             _provedSinceStart = index;
         return _proved;

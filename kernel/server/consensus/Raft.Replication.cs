@@ -50,7 +50,7 @@ internal sealed partial class Raft
     /// <summary>
     /// Returns whether there is room for the no-op entries of this leader's term. If not, committed entries have to be applied first.
     /// </summary>
-    public bool HasRoomToOpen(int length) => Role == Role.Leader && Log.MakeRoom(length, Droppable);
+    public bool HasRoomForNoOp(int length) => Role == Role.Leader && Log.MakeRoom(length, Droppable);
 
     /// <summary>
     /// Appends an entry of this leader's term. The caller writes the body into the returned span and then calls <c>Log.Seal</c>.

@@ -4,7 +4,7 @@ namespace Quorate.Kernel.Consensus;
 internal sealed partial class Raft
 {
     /// <summary>How long members wait for stalled disks before they let clients look elsewhere: ZooKeeper's usual syncLimit.</summary>
-    public static readonly TimeSpan DiskPatience = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan SlowDiskTimeout = TimeSpan.FromSeconds(10);
 
     private Instant _disksStalledAt;   // the last time at which every majority had a member that waited for its disk
 
@@ -35,7 +35,7 @@ internal sealed partial class Raft
     /// <summary>Finds out whether commits wait for disks that any other leader would need too.</summary>
     private void ReviewDisks(Instant through)
     {
-        if (through < _stalledSince + ElectionTimeout || through > _stalledSince + DiskPatience)
+        if (through < _stalledSince + ElectionTimeout || through > _stalledSince + SlowDiskTimeout)
             return;
         foreach (var peer in _peers)
             peer.IsResponsive = through - peer.HeardAt < ElectionTimeout;

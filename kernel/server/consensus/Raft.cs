@@ -152,7 +152,7 @@ internal sealed partial class Raft(Settings settings, Limits limits, SeededRando
     /// <summary>Processes a frame of another member, of any kind that belongs to consensus.</summary>
     public void Receive(ServerId from, in PeerMessage message, ClockReading now, Effects effects)
     {
-        if (Failure is not null || from == Self || !IsOfEnsemble(from, message) || !IsPlausible(message.Term))
+        if (Failure is not null || from == Self || !CheckEnsemble(from, message) || !IsPlausible(message.Term))
             return;
         switch (message.Kind)
         {

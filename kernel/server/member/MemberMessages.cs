@@ -21,7 +21,7 @@ internal sealed class MemberMessages(
             case < PeerKind.SnapshotChunk:   // the kinds that consensus reads
                 raft.Receive(from, message, context.Now, effects);
                 break;
-            case var _ when !raft.IsOfEnsemble(from, message):
+            case var _ when !raft.CheckEnsemble(from, message):
                 break;
             case PeerKind.Forward:
                 proposer.ForwardReceived(from, message, effects);

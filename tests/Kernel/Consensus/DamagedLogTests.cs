@@ -239,7 +239,7 @@ public class DamagedLogTests
         leader.Propose("a");
         world.Run(world.Settings.HeartbeatInterval);
         var own = world[2].Raft.Log.LastPosition;
-        foreach (var kind in (StateComparisonKind[])[StateComparisonKind.Contradicted, StateComparisonKind.Answer])
+        foreach (var kind in (StateComparisonKind[])[StateComparisonKind.Contradicted, StateComparisonKind.Response])
             for (var term = 0u; term < 3; term++)
             {
                 var body = new byte[StateComparison.Bytes];

@@ -25,7 +25,7 @@ internal static class FrameText
             PeerKind.Append or PeerKind.RepairEntries => OfAppend(message.Body, entry),
             PeerKind.Heartbeat =>
                 Heartbeat.Read(message.Body) is var heartbeat
-                    ? $"{(heartbeat.WantsAnswer ? "" : " only")} "
+                    ? $"{(heartbeat.WantsResponse ? "" : " only")} "
                         + $"commit={heartbeat.Commit}{Round(heartbeat.Round)}{(heartbeat.RepairedToken != 0 ? " whole" : "")}"
                     : "",
             PeerKind.AppendResponse or PeerKind.HeartbeatResponse => Of(AppendResponse.Read(message.Body)),

@@ -7,9 +7,10 @@ namespace Quorate.Tests.Consensus;
 /// <summary>How a member reacts to the message that its disk held more entries.</summary>
 public class OutdatedTests
 {
-    private static HeldEntry Proved(RaftMember member, LogIndex index, Term term) => HeldEntry.Prove(index, term, member.ProofKey);
+    private static AcknowledgedEntry Proved(RaftMember member, LogIndex index, Term term) =>
+        AcknowledgedEntry.Prove(index, term, member.ProofKey);
 
-    private static void Tell(RaftMember member, HeldEntry held, ulong diskId = 0)
+    private static void Tell(RaftMember member, AcknowledgedEntry held, ulong diskId = 0)
     {
         var body = new byte[OutdatedNotice.Bytes];
         new OutdatedNotice(diskId == 0 ? member.DiskId : diskId, held).Write(body);

@@ -31,7 +31,7 @@ public class PeerCodecTests
         var follower = new AppendResponse
         {
             Flags = ResponseFlags.Full,
-            Held = new(new(a), new(b), c),
+            Acknowledged = new(new(a), new(b), c),
             Received = new(c),
             Round = a ^ c,
             Rejected = new(a / 2),
@@ -139,7 +139,7 @@ public class PeerCodecTests
                     new AppendResponse
                     {
                         Flags = (ResponseFlags)(a % 16),
-                        Held = new(new(a), new(other), b),
+                        Acknowledged = new(new(a), new(other), b),
                         Received = new(b),
                         Round = a,
                         Rejected = new(b),

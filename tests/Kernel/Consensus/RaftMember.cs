@@ -186,7 +186,7 @@ internal sealed class RaftMember : IReplica, ITrace
         var wanted = false;
         Step(() =>
         {
-            wanted = snapshot.Position.Term <= Raft.Term && Raft.WantsSnapshot(snapshot.Position);
+            wanted = snapshot.Position.Term <= Raft.Term && Raft.ConsiderSnapshot(snapshot.Position);
             if (!wanted)
                 return;
             (Saved.Term, Saved.Vote) = (Raft.Term, Raft.VotedFor);   // a single superblock holds all of it
@@ -296,7 +296,7 @@ internal sealed class RaftMember : IReplica, ITrace
             Applied.Add(Text(entry.Body));
             Raft.AppliedThrough(entry.Index);
         }
-        if (Raft.Role == Role.Leader && _opened != Raft.Term && Raft.HasRoomToOpen(4))
+        if (Raft.Role == Role.Leader && _opened != Raft.Term && Raft.HasRoomForNoOp(4))
         {
             _opened = Raft.Term;
             Append("open"u8);

@@ -102,7 +102,7 @@ public class SlowMemberTests
     {
         var world = new RaftWorld(3);
         var leader = world.Elect(1);
-        StallFollowers(world, Raft.DiskPatience + 2.1 * Settings.ElectionTimeout);
+        StallFollowers(world, Raft.SlowDiskTimeout + 2.1 * Settings.ElectionTimeout);
         Assert.Equal((Role.Follower, 2 * Settings.ElectionTimeout), (leader.Raft.Role, leader.Raft.ElectionTimeout));
     }
 

@@ -441,7 +441,7 @@ public class ThesisTests
     private static byte[] Beat()
     {
         var body = new byte[Heartbeat.Bytes];
-        new Heartbeat(LogIndex.Zero, Round: 0, WantsAnswer: true, RepairedToken: 0).Write(body);
+        new Heartbeat(LogIndex.Zero, Round: 0, WantsResponse: true, RepairedToken: 0).Write(body);
         return body;
     }
 

@@ -76,7 +76,7 @@ public class StalledLeaderTests
         Start(members: 3);
         _zones.Fate = static (flight, _) => flight.From.Value + flight.To.Value == 1 + 3 ? null : TimeSpan.Zero;
         Stall([3]);
-        Assert.InRange(_zones.Until(() => _zones.Leader is 1 or 2), Raft.DiskPatience, Raft.DiskPatience + 3 * Second);
+        Assert.InRange(_zones.Until(() => _zones.Leader is 1 or 2), Raft.SlowDiskTimeout, Raft.SlowDiskTimeout + 3 * Second);
     }
 
     [Fact]

@@ -82,7 +82,7 @@ public class RecoveryTests
         Assert.Equal(RecoveryResult.Refused, next.Recover());
         Assert.Contains("entry 2", next.Recovery.Refusal);
         Assert.Equal(new(1), next.Recovery.Damage!.LastGood.Index);
-        Assert.Equal(new(3), next.Recovery.Damage.Witnessed);
+        Assert.Equal(new(3), next.Recovery.Damage.Flushed);
     }
 
     [Fact]
@@ -226,7 +226,7 @@ public class RecoveryTests
         folder.Disk[DiskFileKind.Journal, 1][SegmentHeader.RecordsAt + OneRecord + JournalRecord.HeaderBytes] ^= 1;
         var next = new StorageHarness(folder.Disk);
         Assert.Equal(RecoveryResult.Refused, next.Recover());
-        Assert.Equal(new(2), next.Recovery.Damage!.Witnessed);
+        Assert.Equal(new(2), next.Recovery.Damage!.Flushed);
         Assert.Equal(4168, next.Recovery.Damage.Offset);
     }
 

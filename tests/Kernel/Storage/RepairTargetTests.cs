@@ -122,7 +122,7 @@ public class RepairTargetTests
     }
 
     [Fact]
-    public void If_only_an_index_is_witnessed_the_repair_target_is_unknown()
+    public void If_a_flush_mark_has_only_an_index_the_repair_target_is_unknown()
     {
         var folder = Founded().Append(4, "a").Settle().Append(4, "b").Settle().Append(4, "c").Settle();
         folder.Disk[DiskFileKind.Journal, 1][SegmentHeader.RecordsAt + OneRecord + 20] ^= 1;   // destroys the second record

@@ -30,16 +30,16 @@ internal enum ResponseFlags : byte
 /// <summary>The body of a follower's answer to appends and heartbeats. It has the present state, so one covers a whole batch.</summary>
 internal readonly record struct AppendResponse
 {
-    public const int Bytes = 1 + 1 + HeldEntry.Bytes + 8 + 8 + 8 + 20 + 8 + 16 + 8;
+    public const int Bytes = 1 + 1 + AcknowledgedEntry.Bytes + 8 + 8 + 8 + 20 + 8 + 16 + 8;
 
     public ResponseFlags Flags { get; init; }
     /// <summary>The priority with which the member asks for the leadership.</summary>
     public int Priority { get; init; }
     /// <summary>The last entry up to which the log agrees with the leader's and is flushed.</summary>
-    public HeldEntry Held { get; init; }
-    /// <summary>The index of <see cref="Held"/>.</summary>
-    public LogIndex Matched => Held.Index;
-    /// <summary>The last entry up to which the log agrees with the leader's. Those after <see cref="Held"/> are being flushed.</summary>
+    public AcknowledgedEntry Acknowledged { get; init; }
+    /// <summary>The index of <see cref="Acknowledged"/>.</summary>
+    public LogIndex Matched => Acknowledged.Index;
+    /// <summary>The last entry up to which the log agrees with the leader's. It may not be flushed yet.</summary>
     public LogIndex Received { get; init; }
     /// <summary>The newest confirmation round that the follower has received.</summary>
     public ulong Round { get; init; }
@@ -63,7 +63,7 @@ internal readonly record struct AppendResponse
         var fields = new FieldWriter(body);
         fields.Byte((byte)Flags);
         fields.Byte((byte)Priority);
-        Held.Write(ref fields);
+        Acknowledged.Write(ref fields);
         fields.ULong(Received.Value);
         fields.ULong(Round);
         fields.ULong(Rejected.Value);
@@ -81,7 +81,7 @@ internal readonly record struct AppendResponse
         {
             Flags = (ResponseFlags)fields.Byte(),
             Priority = fields.Byte(),
-            Held = HeldEntry.Read(ref fields),
+            Acknowledged = AcknowledgedEntry.Read(ref fields),
             Received = new(fields.ULong()),
             Round = fields.ULong(),
             Rejected = new(fields.ULong()),

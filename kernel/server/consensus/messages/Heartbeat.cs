@@ -5,15 +5,15 @@ namespace Quorate.Kernel.Consensus;
 /// <summary>The body of a heartbeat.</summary>
 /// <param name="Commit">The commit index, but at most the last entry that the follower is known to hold.</param>
 /// <param name="Round">The present confirmation round.</param>
-/// <param name="WantsAnswer">
+/// <param name="WantsResponse">
 /// Whether the follower must answer. It need not if the heartbeat only reports a new commit index or round.
 /// </param>
 /// <param name="RepairedToken">
 /// The follower's <see cref="AppendResponse.RepairToken"/> once it holds everything that it ever acknowledged; otherwise 0.
 /// </param>
-internal readonly record struct Heartbeat(LogIndex Commit, ulong Round, bool WantsAnswer, ulong RepairedToken)
+internal readonly record struct Heartbeat(LogIndex Commit, ulong Round, bool WantsResponse, ulong RepairedToken)
 {
-    public const int Bytes = 29 + HeldEntry.Bytes;
+    public const int Bytes = 29 + AcknowledgedEntry.Bytes;
 
     /// <summary>
     /// The leader's election timeout in whole milliseconds. The leader waits that long for a majority, and followers as long for the
@@ -22,14 +22,14 @@ internal readonly record struct Heartbeat(LogIndex Commit, ulong Round, bool Wan
     public TimeSpan ElectionTimeout { get; init; }
 
     /// <summary>The last committed entry that the leader has flushed.</summary>
-    public HeldEntry LeaderFlushed { get; init; }
+    public AcknowledgedEntry LeaderFlushed { get; init; }
 
     public void Write(Span<byte> body)
     {
         var fields = new FieldWriter(body);
         fields.ULong(Commit.Value);
         fields.ULong(Round);
-        fields.Byte(WantsAnswer ? (byte)1 : (byte)0);
+        fields.Byte(WantsResponse ? (byte)1 : (byte)0);
         fields.ULong(RepairedToken);
         fields.UInt((uint)(ElectionTimeout.Ticks / TimeSpan.TicksPerMillisecond));
         LeaderFlushed.Write(ref fields);
@@ -41,7 +41,7 @@ internal readonly record struct Heartbeat(LogIndex Commit, ulong Round, bool Wan
         return new(new(fields.ULong()), fields.ULong(), fields.Byte() != 0, fields.ULong())
         {
             ElectionTimeout = new(fields.UInt() * TimeSpan.TicksPerMillisecond),
-            LeaderFlushed = HeldEntry.Read(ref fields),
+            LeaderFlushed = AcknowledgedEntry.Read(ref fields),
         };
     }
 }

@@ -10,7 +10,7 @@ internal enum StateComparisonKind : byte
     /// <summary>The sender was reported, and asks what the receiver has.</summary>
     Query = 2,
     /// <summary>The answer to a query.</summary>
-    Answer = 3,
+    Response = 3,
 }
 
 /// <summary>What a member has at an index: the body of a frame between members that contradict each other.</summary>

@@ -140,10 +140,10 @@ internal sealed class Progress(Member member, Limits limits)
     /// <summary>The repair is complete when the member holds the log up to this index and this round is confirmed.</summary>
     public (LogIndex Index, ulong Round) RepairedAt { get; private set; }
 
-    private HeldEntry _oldestPending, _newestPending;   // acknowledged, and not known to be committed
+    private AcknowledgedEntry _oldestPending, _newestPending;   // acknowledged, and not known to be committed
 
     /// <summary>The last committed entry that it is known to have flushed, in this term or an earlier one.</summary>
-    public HeldEntry Held { get; private set; }
+    public AcknowledgedEntry Held { get; private set; }
 
     /// <summary>
     /// Whether its log ended before <see cref="Held"/> when its link began: its disk is an older copy. Its votes and acknowledgements do
@@ -203,7 +203,7 @@ internal sealed class Progress(Member member, Limits limits)
     /// Records an entry that its disk holds. The oldest and the newest are kept until they are committed. With the newest alone, no entry
     /// would ever be known as committed and held if the member always acknowledges before the commit.
     /// </summary>
-    public void Holds(in HeldEntry entry, LogIndex committed)
+    public void Holds(in AcknowledgedEntry entry, LogIndex committed)
     {
         if (entry.Term == default)
             return;
@@ -231,7 +231,7 @@ internal sealed class Progress(Member member, Limits limits)
     /// <summary>Forgets the acknowledged entries that are not known to be committed. They may never be.</summary>
     public void ForgetPending() => _oldestPending = _newestPending = default;
 
-    private void Remember(in HeldEntry entry) => Held = entry.Index > Held.Index ? entry : Held;
+    private void Remember(in AcknowledgedEntry entry) => Held = entry.Index > Held.Index ? entry : Held;
 
     /// <summary>Resets <see cref="Match"/>, because the member lost what it had acknowledged.</summary>
     public void ResetMatch() => Match = LogIndex.Zero;

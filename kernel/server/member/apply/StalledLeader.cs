@@ -30,7 +30,7 @@ internal sealed class StalledLeader(ServerContext context, ApplyStall stall)
         {
             if (_working.Count == 0)
                 return false;
-            var hasStoppedPongs = context.Now.Instant >= stall.Since + Raft.DiskPatience;
+            var hasStoppedPongs = context.Now.Instant >= stall.Since + Raft.SlowDiskTimeout;
             return hasStoppedPongs || _raft.Membership.SpareVoters(voter => _working.Contains(voter.Id)) >= 0;
         }
     }

@@ -180,7 +180,7 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
     private void MemberHelloReceived(ServerId from, in PeerMessage message, Effects effects)
     {
         var heard = Membership.TryDecode(message.Body[sizeof(ulong)..], out var membership) ? membership : null;
-        _raft.NoteMembershipOf(from, heard ?? Membership.Empty);
+        _raft.RecordMembershipOf(from, heard ?? Membership.Empty);
         _raft.OnHello(from, message, new(BinaryPrimitives.ReadUInt64LittleEndian(message.Body)), effects);
         if (contacts.HasNoLeader && heard is not null && _raft.Recognizes(from, message.Sender))
             contacts.Heard = heard;

@@ -159,7 +159,7 @@ internal sealed class Reconfigurer(
     private void Propose(byte[] decision, ReadOnlySpan<byte> body)
     {
         var command = new Command { Kind = CommandKind.Membership, Origin = _settings.Id, Body = body, ReconfigDecision = decision };
-        if (_raft.HasRoomToOpen(CommandCodec.Length(command)))
+        if (_raft.HasRoomForNoOp(CommandCodec.Length(command)))
             proposer.Propose(command);
     }
 
@@ -307,7 +307,7 @@ internal sealed class Reconfigurer(
 
     private bool IsRoundOverdue => pending.IsRoundOverdue(context.Now.Instant);
 
-    private bool HasAnswered(Member member) => _raft.HasAnswered(member, pending.Round);
+    private bool HasAnswered(Member member) => _raft.HasResponded(member, pending.Round);
 
     /// <summary>
     /// Returns the disk id of a member after a reconfig. A member whose disk was replaced has none until the change is complete

@@ -167,13 +167,13 @@ internal sealed class Proposer(
     {
         if (_raft.Role != Role.Leader)
             return;
-        if (_openedTerm != _raft.Term && _raft.HasRoomToOpen(CommandCodec.HeaderLength))
+        if (_openedTerm != _raft.Term && _raft.HasRoomForNoOp(CommandCodec.HeaderLength))
         {
             _openedTerm = _raft.Term;
             Propose(new() { Kind = CommandKind.NoOp, Origin = _settings.Id });
         }
         if (_openedTerm == _raft.Term && _limitsTerm != _raft.Term
-            && _raft.HasRoomToOpen(CommandCodec.HeaderLength + ReplicatedLimits.Length))
+            && _raft.HasRoomForNoOp(CommandCodec.HeaderLength + ReplicatedLimits.Length))
             ProposeLimits();
     }
 

@@ -94,7 +94,7 @@ internal sealed class ReadIndex(ServerContext context)
         while (_toApply.Count > 0 && _toApply[0].Index <= _raft.Applied)
             Confirm(_toApply.Dequeue().Local, effects);
         // A member that stays behind sends no more pongs, so that its clients move to one with newer data.
-        if (_toApply.Count > 0 && context.Now.Instant < _toApply[0].At + Raft.DiskPatience)
+        if (_toApply.Count > 0 && context.Now.Instant < _toApply[0].At + Raft.SlowDiskTimeout)
             context.Front.PongsConfirmed(_toApply[_toApply.Count - 1].Local, effects);
     }
 

@@ -41,7 +41,7 @@ internal sealed class SnapshotInstaller(
             return;   // no member has entries of a term that it does not know
         if (IsInstalling || IsReceivingFromAnother(from))
             return;   // the member will send the portion again
-        if (!_raft.WantsSnapshot(portion.Position))
+        if (!_raft.ConsiderSnapshot(portion.Position))
         {
             Answer(from, portion.Snapshot, 0, PortionResponse.Done, effects);
             return;
@@ -136,7 +136,7 @@ internal sealed class SnapshotInstaller(
     {
         Invariant.Holds(_receiver is { Progress: SnapshotProgress.Finished } && !IsInstalling);
         var pointer = _receiver!.Pointer;
-        if (!_raft.WantsSnapshot(pointer.Position))
+        if (!_raft.ConsiderSnapshot(pointer.Position))
         {
             context.SnapshotFiles.Add(pointer.Number, _receiver.Bytes);
             Answer(_source.From, _source.Number, 0, PortionResponse.Done, effects);

@@ -5,7 +5,7 @@ public enum DiskFileKind : byte
 {
     /// <summary>Term, vote, identity and snapshot pointers, in one file of two slots.</summary>
     Superblock = 1,
-    /// <summary>A small file that witnesses how far the log was flushed.</summary>
+    /// <summary>A small file that records how far the log was flushed.</summary>
     TailMark = 2,
     /// <summary>A segment of the log. The numbers begin at 1.</summary>
     Journal = 3,

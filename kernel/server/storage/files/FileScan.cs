@@ -66,17 +66,17 @@ internal sealed class FileScan(DiskTickets tickets)
 
     private void MakeRoom(int bytes)
     {
-        var held = _end - _start;
+        var buffered = _end - _start;
         var target = _buffer;
-        if (held + bytes > _buffer.Length)
+        if (buffered + bytes > _buffer.Length)
         {
             // Room for two reads, or for the rest of the file if that is less. A longer record gets the room that it needs.
-            var wanted = Math.Min(2 * ReadBytes, held + _length - _readTo);
-            target = new byte[Math.Max(held + bytes, Math.Max(wanted, 2 * _buffer.Length))];
+            var wanted = Math.Min(2 * ReadBytes, buffered + _length - _readTo);
+            target = new byte[Math.Max(buffered + bytes, Math.Max(wanted, 2 * _buffer.Length))];
         }
-        _buffer.AsSpan(_start, held).CopyTo(target);
+        _buffer.AsSpan(_start, buffered).CopyTo(target);
         _buffer = target;
         _start = 0;
-        _end = held;
+        _end = buffered;
     }
 }

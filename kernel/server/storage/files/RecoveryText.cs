@@ -68,8 +68,8 @@ internal static class RecoveryText
         $"journal segment {segment} was written by another member (disk id {diskId:x16}, the superblock says {expected:x16}). "
         + "Put the files of one member into this folder. After a restore, move only journal-* and tailmark out of dataLogDir.";
 
-    public static string OtherPosition(in SnapshotPointer pointer, LogIndex found) =>
-        $"snapshot {pointer.Number}, offset 0: it ends at entry {found}, the superblock says {pointer.Position.Index}.";
+    public static string OtherPosition(ulong snapshot, LogIndex found, LogIndex expected) =>
+        $"snapshot {snapshot}, offset 0: it ends at entry {found}, the superblock says {expected}.";
 
     public static string NoSnapshot(IEnumerable<string> problems) => $"{string.Join(' ', problems)} No older snapshot is intact. {Restore}";
 

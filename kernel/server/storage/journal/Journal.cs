@@ -13,7 +13,7 @@ namespace Quorate.Kernel.Storage;
 /// segment needs no flush of its own.
 /// </para>
 /// <para>
-/// Recovery distinguishes a torn tail from damage by witnesses of what had been flushed. There are three kinds. Each record says how far
+/// Recovery distinguishes a torn tail from damage by flush marks, of which there are three kinds. Each record says how far
 /// the log had been flushed when it was written. That costs nothing, but small batches share a sector with the next one, which could be
 /// lost together with them. Therefore a batch also writes a mark into the first page of its segment, at most once per
 /// <see cref="MarkInterval"/> and under the same flush. And when the journal has been idle for <see cref="IdleMarkDelay"/>, the tail mark
@@ -82,7 +82,7 @@ internal sealed class Journal
     /// <summary>The term of the last flushed entry.</summary>
     public Term FlushedTerm => Flushed.Term;
 
-    /// <summary>The position that the durable tail mark witnesses.</summary>
+    /// <summary>The position that the durable tail mark names.</summary>
     public LogPosition Marked => _mark.Durable;
 
     /// <summary>The time at which the newest batch was submitted to the disk.</summary>
@@ -114,7 +114,7 @@ internal sealed class Journal
     /// <summary>The size of the entries that are not flushed yet, in bytes.</summary>
     public long PendingBytes => (long)_pending.Length + _inFlightBytes;
 
-    /// <summary>Whether everything appended is flushed and witnessed by the tail mark, and no requests are outstanding.</summary>
+    /// <summary>Whether everything appended is flushed and covered by the tail mark, and no requests are outstanding.</summary>
     public bool Idle => IsAtRest && !_mark.IsBusy && _drops.IsIdle && _replaced.Count == 0 && _mark.Durable == Flushed;
 
     /// <summary>The time at which <see cref="Submit"/> must be called even without another input.</summary>
@@ -332,7 +332,7 @@ internal sealed class Journal
         _segmentIsOpen = true;
         _offset = SegmentHeader.RecordsAt;
         _segmentMarks = 0;
-        _nextSegmentMark = now + MarkInterval;   // the header witnesses the same
+        _nextSegmentMark = now + MarkInterval;   // the header has the same flush mark
     }
 
     private void WriteSegmentMark(Instant now, Effects effects)

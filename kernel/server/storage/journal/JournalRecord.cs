@@ -9,7 +9,7 @@ namespace Quorate.Kernel.Storage;
 /// <param name="BodyLength">The length of the body in bytes.</param>
 /// <param name="BodyChecksum">The CRC-32C of the body.</param>
 /// <param name="Flushed">
-/// The last entry that had been flushed when this record was written. A record is a witness for the entries before it.
+/// The last entry that had been flushed when this record was written. This is the flush mark of the record.
 /// </param>
 internal readonly record struct JournalEntry(
     LogIndex Index, Term Term, WallTime Time, LogIndex Commit, ulong Chain, int BodyLength, uint BodyChecksum, LogIndex Flushed);

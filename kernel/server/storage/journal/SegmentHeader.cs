@@ -25,7 +25,7 @@ internal readonly record struct SegmentHeader(ulong Number, ulong DiskId, LogPos
     /// <summary>The number of bytes from which header and marks can be read.</summary>
     public const int PreambleBytes = MarksAt + 2 * TailMarkState.SlotBytes;
 
-    /// <summary>The offset of the first record. No page holds both records and their witnesses.</summary>
+    /// <summary>The offset of the first record. No page holds both records and the segment marks that cover them.</summary>
     public const int RecordsAt = 4096;
 
     private const ulong Magic = 0x4C4E_524A_524F_5551;   // "QUORJRNL"

@@ -47,11 +47,11 @@ internal readonly record struct TailMarkState(ulong Sequence, LogPosition Positi
     public static ReadOnlySpan<byte> Slot(ReadOnlySpan<byte> file, int slot) => SealedBlock.At(file, slot * SlotDistance, SlotBytes);
 }
 
-/// <summary>A small file that witnesses how far the log had been flushed, if the log itself cannot show it.</summary>
+/// <summary>A small file that records how far the log had been flushed, if the log itself cannot show it.</summary>
 /// <remarks>
-/// While the journal is busy, later records witness the earlier batches, and segment marks do so from time to time. Only the last batch
-/// before a pause has no successor, so a damaged record in it would look like a torn write (docs/design.md#torn-tail-or-damage). A tail
-/// mark is therefore written when the journal is idle. Marks alternate between two slots, so a torn mark leaves the previous one intact.
+/// While the journal is busy, the flush marks of later records and of the segment cover the earlier batches. Only the last batch before a
+/// pause has no successor, so a damaged record in it would look like a torn write (docs/design.md#torn-tail-or-damage). A tail mark is
+/// therefore written when the journal is idle. Marks alternate between two slots, so a torn mark leaves the previous one intact.
 /// </remarks>
 internal sealed class TailMark(DiskTickets tickets, TailMarkState durable)
 {
@@ -63,7 +63,7 @@ internal sealed class TailMark(DiskTickets tickets, TailMarkState durable)
     /// <summary>The position in the last flushed mark.</summary>
     public LogPosition Durable { get; private set; } = durable.Position;
 
-    /// <summary>The highest index that the file may witness, whether or not its flush has ended.</summary>
+    /// <summary>The highest index that the file may name, whether or not its flush has ended.</summary>
     public LogIndex Highest => Durable.Index > _newest.Position.Index ? Durable.Index : _newest.Position.Index;
 
     /// <summary>Whether a write of a mark is outstanding.</summary>

@@ -6,21 +6,21 @@ namespace Quorate.Kernel.Storage;
 /// </summary>
 /// <remarks>
 /// Entries are delivered as long as the records are intact, belong to this member and segment, and form a chain without a gap. Where that
-/// ends, the question is whether anything after it had been flushed. Witnesses answer it: each record, each segment header, each segment
-/// mark and the tail mark says what had been flushed before it was written. If the highest witness covers the missing entry, the entry may
-/// have been acknowledged, and its absence is damage. If not, the entry belongs to the one batch whose flush had not ended. A crash may
+/// ends, the question is whether anything after it had been flushed. Flush marks answer it: each record, each segment header, each segment
+/// mark and the tail mark says what had been flushed before it was written. If the highest flush mark covers the missing entry, the entry
+/// may have been acknowledged, and its absence is damage. If not, the entry belongs to the one batch whose flush had not ended. A crash may
 /// keep or lose any sectors of that batch, in any order, so the tail is torn even if intact records of the same batch follow. To find
-/// witnesses after a damaged record, the rest is searched at every offset where a record may begin.
+/// flush marks after a damaged record, the rest is searched at every offset where a record may begin.
 /// <para>
 /// If a later segment supersedes a segment (its header names an index at or before), the records from there on are evidence of nothing
 /// (docs/design.md#truncation). Entries before the snapshot are not needed, so damage there is ignored. Entries after the snapshot that do
-/// not continue it are another history, which an installed snapshot has replaced. They are removed with all their witnesses
+/// not continue it are another history, which an installed snapshot has replaced. They are removed with all their flush marks
 /// (docs/design.md#replaced-journals).
 /// </para>
 /// <para>
 /// After damage, a member of an ensemble must know up to where it may have acknowledged entries (docs/design.md#damaged-members): the end
-/// of its log as it was before the damage. Therefore intact records after the damage are noted too, as runs without a gap. A gap at or
-/// below the highest witness is damage, and the log continued after it. The first gap above it is where the tail is torn.
+/// of its log as it was before the damage. Therefore intact records after the damage are recorded too, as runs without a gap. A gap at or
+/// below the highest flush mark is damage, and the log continued after it. The first gap above it is where the tail is torn.
 /// </para>
 /// </remarks>
 internal sealed class JournalRecovery(ulong diskId, IRecoverySink sink)
@@ -28,13 +28,13 @@ internal sealed class JournalRecovery(ulong diskId, IRecoverySink sink)
     private enum Mode : byte
     {
         Follow,   // the next record should be at the front of the window
-        Search,   // it is not; search for it and for witnesses
+        Search,   // it is not; search for it and for flush marks
     }
 
     private readonly uint _salt = JournalRecord.SaltOf(diskId);
     private readonly List<RecoveredSegment> _segments = [];
     private readonly List<(LogIndex First, LogPosition Last)> _runs = [];   // of intact records that could not be delivered
-    private readonly List<LogPosition> _positions = [];                     // that a witness names with term and chain value
+    private readonly List<LogPosition> _positions = [];                     // that a flush mark names with term and chain value
 
     private bool _delivers;
     private LogPosition _from;
@@ -101,7 +101,7 @@ internal sealed class JournalRecovery(ulong diskId, IRecoverySink sink)
             segment.IsFlushed = flushed.Next >= ceiling;
             if (segment.Marked.Index < ceiling)
             {
-                Witness(segment.Marked.Index);
+                AddFlushMark(segment.Marked.Index);
                 _positions.Add(segment.Marked);
             }
             if (!segment.HeaderIsValid)
@@ -205,7 +205,7 @@ internal sealed class JournalRecovery(ulong diskId, IRecoverySink sink)
     }
 
     /// <summary>
-    /// Returns the newest position that any record or witness names. It is at or after the end of the log, whichever segment counts. A
+    /// Returns the newest position that any record or flush mark names. It is at or after the end of the log, whichever segment counts. A
     /// repair target that is too new is safe: the member only refuses more candidates.
     /// </summary>
     private LogPosition Newest()
@@ -243,10 +243,10 @@ internal sealed class JournalRecovery(ulong diskId, IRecoverySink sink)
         _mode = Mode.Search;
         if (!segment.HeaderIsValid)
             return;
-        Witness(segment.Header.Flushed);
+        AddFlushMark(segment.Header.Flushed);
         var before = segment.Header.Before;
         if (before.Index > Last.Index)
-            return;   // there is a gap, so the records are only witnesses
+            return;   // there is a gap, so only the flush marks of the records count
         if (before.Index == Last.Index && before != Last)
         {
             if (MayBeForeign)
@@ -272,7 +272,7 @@ internal sealed class JournalRecovery(ulong diskId, IRecoverySink sink)
         var size = JournalRecord.SizeOf(entry.BodyLength);
         if (bytes.Length < size && !scan.AtEnd && scan.Remaining >= JournalRecord.HeaderBytes + entry.BodyLength)
             return false;
-        Witness(entry.Flushed);
+        AddFlushMark(entry.Flushed);
         if (!JournalRecord.IsWhole(bytes, entry) || !JournalRecord.Continues(entry, _local))
             return IsAnotherHistory(bytes, entry) ? true : Stop(scan, true);
         _local = new(entry.Index, entry.Term, entry.Chain);
@@ -292,8 +292,8 @@ internal sealed class JournalRecovery(ulong diskId, IRecoverySink sink)
         {
             if (JournalRecord.TryRead(bytes[at..], segment.Number, _salt, out var entry) && entry.Index < segment.Ceiling)
             {
-                Witness(entry.Flushed);
-                NoteHeadless(entry);
+                AddFlushMark(entry.Flushed);
+                TrackHeadless(entry);
                 if (entry.Index == Last.Index.Next)
                 {
                     scan.Consume(at);
@@ -318,7 +318,7 @@ internal sealed class JournalRecovery(ulong diskId, IRecoverySink sink)
                     scan.Consume(at);
                     return false;
                 }
-                at += Note(entry, bytes[at..]);
+                at += Track(entry, bytes[at..]);
                 _stopIsTorn |= segment == _stopSegment;
             }
             else
@@ -340,8 +340,8 @@ internal sealed class JournalRecovery(ulong diskId, IRecoverySink sink)
         return null;
     }
 
-    // Notes a record that does not follow the delivered entries. Returns the number of bytes that need no further search.
-    private int Note(in JournalEntry entry, ReadOnlySpan<byte> record)
+    // Tracks a record that does not follow the delivered entries. Returns the number of bytes that need no further search.
+    private int Track(in JournalEntry entry, ReadOnlySpan<byte> record)
     {
         var position = new LogPosition(entry.Index, entry.Term, entry.Chain);
         if (!JournalRecord.IsWhole(record, entry))
@@ -359,7 +359,7 @@ internal sealed class JournalRecovery(ulong diskId, IRecoverySink sink)
 
     // In a segment with a damaged header, the records show whether the header had been flushed. If they overlap delivered entries, the
     // segment had superseded an older one, and without the header it is unknown which of the two counts.
-    private void NoteHeadless(in JournalEntry entry)
+    private void TrackHeadless(in JournalEntry entry)
     {
         if (_segment!.HeaderIsValid)
             return;
@@ -405,7 +405,7 @@ internal sealed class JournalRecovery(ulong diskId, IRecoverySink sink)
 
     private bool MayBeForeign => Last == _from && _from.Index > LogIndex.Zero;
 
-    private void Witness(LogIndex flushed)
+    private void AddFlushMark(LogIndex flushed)
     {
         if (flushed > _proven)
             _proven = flushed;

@@ -124,8 +124,8 @@ internal sealed partial class Recovery
             Result = _isDamaged ? RecoveryResult.Damaged : RecoveryResult.Recovered;
     }
 
-    // If the segments of a replaced history were just deleted, a crash in between could leave a segment that witnesses deleted entries. The
-    // superblock therefore excludes them first.
+    // If the segments of a replaced history were just deleted, a crash in between could leave a segment whose flush marks name deleted
+    // entries. The superblock therefore excludes the segments first.
     private void ExcludeJournal()
     {
         _notes.Add(RecoveryText.JournalExcluded(_candidates[_candidate].Number));

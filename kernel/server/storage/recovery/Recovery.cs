@@ -34,7 +34,7 @@ internal sealed record RecoveredFolder(
 /// <remarks>
 /// Files may be only in the memory of the operating system: a killed process loses nothing, but a later power failure would. Each journal
 /// segment is therefore flushed before it is read, since an ensemble of one applies its entries at once. A segment needs no flush if a
-/// later one witnesses that it was flushed; with many segments, the flushes would otherwise add up. Files are deleted only after the
+/// flush mark in a later segment covers it; with many segments, the flushes would otherwise add up. Files are deleted only after the
 /// conclusion: torn tails, incomplete snapshots, and what an installed snapshot has replaced. A refusal changes nothing. A read that
 /// fails is no damage, and always a refusal.
 /// <para>
@@ -345,7 +345,8 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
         else if (reading == SnapshotReadResult.Complete && _snapshot.Position == pointer.Position)
             BeginJournal(pointer.Position, effects);
         else
-            LoseSnapshot(_snapshot.Problem ?? RecoveryText.OtherPosition(pointer, _snapshot.Position.Index), effects);
+            LoseSnapshot(
+                _snapshot.Problem ?? RecoveryText.OtherPosition(pointer.Number, _snapshot.Position.Index, pointer.Position.Index), effects);
     }
 
     private void LoseSnapshot(string problem, Effects effects)

@@ -85,11 +85,11 @@ internal sealed class SetAsideFiles(DiskTickets tickets)
         return manifest;
     }
 
-    /// <summary>Notes that the state of the member ends at a position. Equal positions have equal histories.</summary>
+    /// <summary>Records that the state of the member ends at a position. Equal positions have equal histories.</summary>
     public void Applied(in LogPosition position) => _isApplied |= position == End;
 
     /// <summary>
-    /// Notes a received snapshot. A later entry of the same term comes from the same leader, so its history contains the earlier one. A
+    /// Records a received snapshot. A later entry of the same term comes from the same leader, so its history contains the earlier one. A
     /// later term proves nothing.
     /// </summary>
     public void Installed(in LogPosition position) =>

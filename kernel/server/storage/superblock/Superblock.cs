@@ -21,7 +21,7 @@ internal sealed record SuperblockState
     public ulong DiskId { get; init; }
 
     /// <summary>
-    /// A random key that is drawn with the disk id and never sent. The member uses it to prove what its disk held (<c>HeldEntry</c>).
+    /// A random key that is drawn with the disk id and never sent. The member uses it to prove which entries it has acknowledged.
     /// </summary>
     public UInt128 ProofKey { get; init; }
 

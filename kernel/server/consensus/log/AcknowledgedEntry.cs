@@ -11,14 +11,14 @@ namespace Quorate.Kernel.Consensus;
 /// <param name="Index">The index of the entry. The disk held all entries up to it.</param>
 /// <param name="Term">The term of the entry; default if there is no proof.</param>
 /// <param name="Tag">The first 8 bytes of the HMAC-SHA256 of index and term.</param>
-internal readonly record struct HeldEntry(LogIndex Index, Term Term, ulong Tag)
+internal readonly record struct AcknowledgedEntry(LogIndex Index, Term Term, ulong Tag)
 {
     public const int Bytes = 20;
 
     private const int PositionBytes = 12, KeyBytes = 16;
 
     /// <summary>Creates the proof for an entry with the member's key.</summary>
-    public static HeldEntry Prove(LogIndex index, Term term, UInt128 key) => new(index, term, TagOf(index, term, key));
+    public static AcknowledgedEntry Prove(LogIndex index, Term term, UInt128 key) => new(index, term, TagOf(index, term, key));
 
     /// <summary>Returns whether the proof was made with this key.</summary>
     public bool IsProvedBy(UInt128 key) => Tag == TagOf(Index, Term, key);
@@ -30,7 +30,7 @@ internal readonly record struct HeldEntry(LogIndex Index, Term Term, ulong Tag)
         fields.ULong(Tag);
     }
 
-    public static HeldEntry Read(ref FieldReader fields) => new(new(fields.ULong()), new(fields.UInt()), fields.ULong());
+    public static AcknowledgedEntry Read(ref FieldReader fields) => new(new(fields.ULong()), new(fields.UInt()), fields.ULong());
 
     private static ulong TagOf(LogIndex index, Term term, UInt128 key)
     {
