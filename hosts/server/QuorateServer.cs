@@ -133,7 +133,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         if (options.AuditsRequests)
         {
             Audit.Open(_folder.Path);
-            Audit.Queue?.Hold = tenths => _mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.HoldWrites, [tenths]));
+            Audit.Queue?.Hold = tenths => _mailbox.PutUrgent(QueuedInput.Of(OperatorRequest.PauseWrites, [tenths]));
         }
         if (Audit is { Queue: null, Notice: { } notice })
         {

@@ -23,7 +23,7 @@ internal readonly record struct HostBuffers(long Replies, long PartialRequests, 
         new(replies / UnitBytes * UnitBytes, partialRequests / UnitBytes * UnitBytes, other / UnitBytes * UnitBytes);
 
     /// <summary>Returns how long a client may make no progress while others need its memory.</summary>
-    public static TimeSpan Patience(Settings settings) => settings.MaxSessionTimeout / 4;
+    public static TimeSpan StallTimeout(Settings settings) => settings.MaxSessionTimeout / 4;
 
     /// <summary>Returns the unread bytes above which one client is closed: the longest list, and the events behind it.</summary>
     public static long RepliesOfOneMax(Limits limits)

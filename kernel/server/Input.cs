@@ -94,7 +94,7 @@ public enum OperatorRequest : ulong
     /// <summary>End the import, because ZooKeeper has ended. The bytes are its accepted epoch: 4 bytes, little-endian.</summary>
     TakeOver = 13,
     /// <summary>Propose nothing for the clients of this member for some time, or end that. The byte is the time in 100 ms.</summary>
-    HoldWrites = 14,
+    PauseWrites = 14,
     /// <summary>Tell the autopilot the members in this server's file. The bytes are an internal record; none without a file.</summary>
     WantMembers = 15,
     /// <summary>Tell the autopilot which linked servers also answer at their addresses. Each byte is an id. Repeat it regularly.</summary>

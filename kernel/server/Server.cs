@@ -33,7 +33,7 @@ public sealed class Server : IReplica
     private readonly NonMembers _nonMembers;
     private readonly Contacts _contacts;
     private readonly Reconfigurer _reconfigurer;
-    private readonly Candidates _candidates;
+    private readonly Newcomers _newcomers;
     private readonly Autopilot _autopilot;
     private readonly Bootstrap _bootstrap;
     private readonly Checkpointer _checkpointer;
@@ -59,7 +59,7 @@ public sealed class Server : IReplica
     private readonly Takeover _takeover;
     private readonly TakeoverAgreement _agreement;
     private readonly ImportReset _importReset;
-    private readonly WaitingClients _waitingClients;
+    private readonly ExpiryPostponement _postponement;
     private QueuedInputs _backlog;
     private bool _isStarted, _hasSubmitted;
 
@@ -84,8 +84,8 @@ public sealed class Server : IReplica
         var addresses = new AddressExchange(_context);
         _reconfigurer = new(_context, _pendingReconfig, _proposer, _nonMembers, _contacts, addresses);
         var survey = new MemberSurvey(_context);
-        _candidates = new(_context);
-        _autopilot = new(_context, survey, _candidates, _reconfigurer, _contacts);
+        _newcomers = new(_context);
+        _autopilot = new(_context, survey, _newcomers, _reconfigurer, _contacts);
         _bootstrap = new(_context, _contacts, addresses, _nonMembers);
         Backup = new(_context, _readIndex);
         _checkpointer = new(_context, Backup);
@@ -107,15 +107,15 @@ public sealed class Server : IReplica
         _upgrade = new(_context, _reporter);
         _agreement = new(_context, _reconfigurer, _bootstrap, _housekeeping);
         _importReset = new(_context, _checkpointer, _installer);
-        _waitingClients = new(_context);
+        _postponement = new(_context);
         Readiness = new(_context);
         _memberMessages = new(
-            _context, _proposer, _forwarder, _readIndex, _installer, _catchUp, _reporter, _agreement, _waitingClients, Readiness, survey,
+            _context, _proposer, _forwarder, _readIndex, _installer, _catchUp, _reporter, _agreement, _postponement, Readiness, survey,
             _diskProbe, _stalledLeader);
         _diskCompletions = new(_context, _bootstrap, _logWriter, _checkpointer, _catchUp, _installer, _importReset, _applyStall);
         _takeover = new(_context, _applier, _logWriter, _checkpointer);
         _operatorRequests = new(
-            _context, _checkpointer, Backup, _housekeeping, _shutdown, _reporter, _upgrade, _proposer, _takeover, survey, _candidates);
+            _context, _checkpointer, Backup, _housekeeping, _shutdown, _reporter, _upgrade, _proposer, _takeover, survey, _newcomers);
     }
 
     /// <summary>The state of the server.</summary>
@@ -178,7 +178,7 @@ public sealed class Server : IReplica
 
     internal int SessionCount => _context.Machine.Sessions.Count;
 
-    /// <summary>The number of open sessions whose passwords everybody can compute: imported ones, and those of a probation.</summary>
+    /// <summary>The number of open sessions whose passwords everybody can compute: imported ones, and those of a rollback window.</summary>
     internal int GuessableSessionCount => _context.Machine.Sessions.Guessable;
 
     /// <summary>Whether this member has applied <see cref="OperatorRequest.StopWrites"/>. It serves no clients any more.</summary>
@@ -316,7 +316,7 @@ public sealed class Server : IReplica
                 front.Statistics.ConnectionsRejected += (long)input.Subject;
                 break;
             case InputKind.ClientsWait:
-                _waitingClients.Changed(areHere: input.Subject != 0);
+                _postponement.Changed(areHere: input.Subject != 0);
                 break;
             case InputKind.Admission when MemoryMarshal.TryRead(input.Bytes, out AdmissionReport report):
                 front?.Statistics.Count(report);
@@ -353,7 +353,7 @@ public sealed class Server : IReplica
         _bootstrap.LinkChanged(peer, isUp, effects);
         _leader.LinkChanged(peer);
         _reporter.LinkChanged(peer);
-        _candidates.LinkChanged(peer);
+        _newcomers.LinkChanged(peer);
     }
 
     private void PeerFrameReceived(ServerId from, ReadOnlySpan<byte> frame, Effects effects)
@@ -368,7 +368,7 @@ public sealed class Server : IReplica
         _agreement.Follow(message.Sender, effects);
         _upgrade.Follow(from, message.Sender, effects);
         _nonMembers.Remember(from, message);
-        _candidates.Heard(from, message.Sender);
+        _newcomers.Heard(from, message.Sender);
         // Other messages are ignored until both servers know their ensemble.
         if (!_bootstrap.TryProcess(from, message, effects) && _context.IsInEnsemble && message.Sender.Ensemble != 0)
             _memberMessages.Process(from, message, effects);
@@ -424,7 +424,7 @@ public sealed class Server : IReplica
         {
             _hasSubmitted = false;
             _autopilot.Advance(effects);
-            _waitingClients.Advance(effects);
+            _postponement.Advance(effects);
             _housekeeping.Advance(_backlog);
             _context.Front.BeginReadBatch(_context.Now, effects);
         }

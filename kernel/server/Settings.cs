@@ -188,7 +188,7 @@ public sealed record Settings
     /// The time until which new sessions get the passwords that ZooKeeper accepts, so that they survive an export. Everybody can compute
     /// them. The clock and the setting of the leader count.
     /// </summary>
-    internal WallTime ProbationEnd { get; init; }
+    internal WallTime RollbackWindowEnd { get; init; }
 
     /// <summary>Whether the host reports <see cref="Server.Readiness"/>, for which a follower may have to ask the leader.</summary>
     internal bool TracksReadiness { get; init; }

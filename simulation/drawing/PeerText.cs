@@ -106,7 +106,7 @@ internal static class PeerText
     private static string Portion(SnapshotPortion portion) =>
         $"snapshot {portion.Snapshot} up to entry {portion.Position.Index}: bytes from {portion.Offset} of {portion.SnapshotBytes}";
 
-    private static string Progress(SnapshotProgressReport report) => report.Answer switch
+    private static string Progress(SnapshotProgressReport report) => report.Response switch
     {
         PortionResponse.Continue => $"snapshot {report.Snapshot}: continue at {report.Wanted}",
         PortionResponse.Done => $"snapshot {report.Snapshot}: complete",

@@ -92,11 +92,11 @@ internal static class Migrations
         return Deployments.WithFaults(scenario, faults);
     }
 
-    /// <summary>Stops all writes among the ordinary faults. In half of these worlds a probation lets the sessions continue.</summary>
+    /// <summary>Stops all writes among the ordinary faults. In half of these worlds a rollback window lets the sessions continue.</summary>
     private static Scenario WithExport(Scenario scenario)
     {
         var chance = scenario.Choice("swarm export");
-        var probationEnd = new WallTime(Pick(ref chance, 0, long.MaxValue));
+        var rollbackWindowEnd = new WallTime(Pick(ref chance, 0, long.MaxValue));
         // The command needs its member, and the new ensemble needs all members and a clock that is right.
         scenario = Without(scenario, static fault => fault.IsDamage || fault.Kind is FaultKind.Jump or FaultKind.Reconfig);
         var export = $"at {Deployments.During(scenario, ref chance)}ms export {1 + chance.Below(scenario.Members)}";
@@ -107,8 +107,8 @@ internal static class Migrations
             Core = [],
             Others = OthersState.Well,
             Storm = scenario.Storm + TimeSpan.FromSeconds(4),
-            Settings = scenario.Settings with { ProbationEnd = probationEnd },
-            NextSettings = scenario.NextSettings is { } next ? next with { ProbationEnd = probationEnd } : null,
+            Settings = scenario.Settings with { RollbackWindowEnd = rollbackWindowEnd },
+            NextSettings = scenario.NextSettings is { } next ? next with { RollbackWindowEnd = rollbackWindowEnd } : null,
             Limits = scenario.Limits with { ZxidCounter = uint.MaxValue },
             NextLimits = scenario.NextLimits is { } limits ? limits with { ZxidCounter = uint.MaxValue } : null,
         };

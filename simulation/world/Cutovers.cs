@@ -76,7 +76,7 @@ internal sealed class Cutovers(World world) : IEventTarget
         _tellCheckers = () => world.Checkers.CutOver(FolderImport.Index, losesWrites: false);
     }
 
-    /// <summary>Imports an export of an ensemble that has stopped all writes. Only the sessions of a probation continue.</summary>
+    /// <summary>Imports an export of an ensemble that has stopped all writes. Only the sessions of a rollback window continue.</summary>
     /// <param name="target">The member that gets the state.</param>
     /// <param name="export">The export.</param>
     /// <param name="deletions">The zxid with which it has deleted the ephemerals of the other sessions.</param>
@@ -89,7 +89,7 @@ internal sealed class Cutovers(World world) : IEventTarget
             snapshot.AddRange(part);
         var import = new FolderImport([export.SnapshotName], [], new() { TrustSnapshot = true });
         import.Give(snapshot.ToArray());
-        var endsSessions = world.Scenario.Settings.ProbationEnd == default;
+        var endsSessions = world.Scenario.Settings.RollbackWindowEnd == default;
         var sessions = endsSessions ? 0 : History.Model.OpenSessions.Count;
         if (import.Summary!.Sessions != sessions)
             world.Checkers.Report(nameof(StoppedWrites), $"The export has {import.Summary.Sessions} sessions instead of {sessions}.");

@@ -631,8 +631,8 @@ internal enum Bug
     StoppedMemberServes,
     [Planted("Takeover", 3, "Entries behind the one that stops all writes still take effect.")]
     WritesApplyAfterStop,
-    [Planted("Cutover", 3, "An export with stopped writes leaves out the sessions of a probation.")]
-    ExportEndsProbationSessions,
+    [Planted("Cutover", 3, "An export with stopped writes leaves out the sessions of a rollback window.")]
+    ExportEndsRollbackSessions,
 
     [Planted("Members first", 3, "Frames of members wait in line with those of clients.")]
     MembersWaitInLine,

@@ -29,7 +29,7 @@ internal static class Export
             backup lacks all later writes, although clients were told that they succeeded.
 
             Znodes keep their Stat and ACL. Zxids continue in a later epoch, so ZooKeeper accepts clients that were connected to
-            Quorate. Imported sessions and those of a probation continue. The others end, and their ephemerals are left out. Their
+            Quorate. Imported sessions and those of a rollback window continue. The others end, and their ephemerals are left out. Their
             clients may act on their locks for a session timeout, so the command waits for the longest one, and at least 4 s.
 
             Exit code 0: done. 1: refused, nothing was changed. 2: the folder was not written; with --stop-writes, the ensemble has stopped,

@@ -75,7 +75,7 @@ internal static class Status
             output.Line($"priority  {string.Join(", ", status.Members.Select(static it => $"member {it.Id}: {Text(it.Host?.Priority)}"))}");
         output.Line($"data      {ReportRows.Count(status.Znodes, "znode")}, {ReportRows.Count(status.Sessions, "session")}");
         if (status.ProbationUntil is { } end)
-            output.Line($"probation until {ReportRows.Time(end.ToUnixTimeMilliseconds())}: new sessions get ZooKeeper's passwords");
+            output.Line($"rollback window until {ReportRows.Time(end.ToUnixTimeMilliseconds())}: new sessions get ZooKeeper's passwords");
         if (status.GuessableSessions > 0)
             output.Line($"passwords {ReportRows.Count(status.GuessableSessions, "session")} with ZooKeeper's, which clients can compute");
         output.Line($"folder    {status.DataDir}, {Size(status.UsedBytes)} used, {Size(status.FreeBytes)} free");

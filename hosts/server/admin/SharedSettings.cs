@@ -14,7 +14,8 @@ internal static class SharedSettings
         {
             ["quorate.closed"] = own.ClosedRoot,
             ["quorate.digestFile"] = Hash([]),
-            ["quorate.probationUntil"] = own.ProbationEnd.Milliseconds > DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() ? "not over" : null,
+            ["quorate.probationUntil"] =
+                own.RollbackWindowEnd.Milliseconds > DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() ? "not over" : null,
             ["quorate.maxIdentityBytes"] = options.Limits.IdentityBytes,
             ["quorate.electionTimeout"] = own.ElectionTimeout.TotalMilliseconds,
             ["jute.maxbuffer"] = options.Limits.FrameBytes,

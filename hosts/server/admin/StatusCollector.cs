@@ -284,13 +284,13 @@ internal sealed class StatusCollector(
         var unusable = report.Members.Count(it => IsServingVoter(it) && IsUnusable(hosts[it.Member.Id]));
         var newest = report.Members.FirstOrDefault(member => member.Member.Id == report.Leader)?.State?.Applied.Value;
         var twin = report.Members.LastOrDefault(static it => it.SharesDiskIdWith is not null);
-        var probationEnd = DateTimeOffset.FromUnixTimeMilliseconds(options.Settings.ProbationEnd.Milliseconds);
+        var rollbackWindowEnd = DateTimeOffset.FromUnixTimeMilliseconds(options.Settings.RollbackWindowEnd.Milliseconds);
         return new()
         {
             Id = report.Id.Value,
             Leader = report.Leader == default ? null : report.Leader.Value,
             Term = report.Term.Value,
-            ProbationUntil = probationEnd > DateTimeOffset.UtcNow ? probationEnd : null,
+            ProbationUntil = rollbackWindowEnd > DateTimeOffset.UtcNow ? rollbackWindowEnd : null,
             Missing = report.Missing,
             IsConfiguredAsObserver = options.Settings.Ensemble.Any(line => line.Id == report.Id && line.IsObserver),
             FailuresSurvived = report.FailuresSurvived is { } survived ? Math.Max(0, survived - unusable) : null,

@@ -155,7 +155,7 @@ internal static class ConfigKeys
         Setting("readonlymode.enabled", "true: a member without a leader serves reads to clients that accept a read-only server (false)",
             static (s, v) => s with { ReadOnlyMode = v.Boolean() }),
         Setting("quorate.probationUntil", "time until which new sessions get ZooKeeper's guessable passwords, to survive an export (none)",
-            static (s, v) => s with { ProbationEnd = v.Time() }),
+            static (s, v) => s with { RollbackWindowEnd = v.Time() }),
         new("audit.enable", "true: the log says which client has changed or tried to change what (false)",
             static (d, v) => d.Audit = v.Boolean()),
         Setting("reconfigEnabled", "true: clients may change the members with reconfig (false)",

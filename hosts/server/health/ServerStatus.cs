@@ -23,7 +23,7 @@ internal sealed record ServerStatus
     /// <summary>The number of sessions with ZooKeeper's passwords, which everybody can compute.</summary>
     public int GuessableSessions { get; init; }
 
-    /// <summary>The end of the probation in this server's configuration; null if there is none, or it is over.</summary>
+    /// <summary>The end of the rollback window in this server's configuration; null if there is none, or it is over.</summary>
     public DateTimeOffset? ProbationUntil { get; init; }
 
     public int Znodes { get; init; }

@@ -45,11 +45,11 @@ internal sealed class ClientMemory(Settings settings, Limits limits, ClientServi
         Sockets.MakeRoom(buffers.SocketsMax(limits, room));
         if (!server.ReadsAwaitMemory && !Measure(server, queuedBytes).AreScarce(room))
             return;
-        var patience = HostBuffers.Patience(settings);
+        var stallTimeout = HostBuffers.StallTimeout(settings);
         if (hasMeasuredSockets)
-            Sockets.EvictStalled(since: now + -patience);
-        services.Budget.EvictStalled(patience);
-        services.Requests.EvictStalled(patience);
+            Sockets.EvictStalled(since: now + -stallTimeout);
+        services.Budget.EvictStalled(stallTimeout);
+        services.Requests.EvictStalled(stallTimeout);
         services.Requests.MakeRoom(services.Requests.Max);
         services.Budget.Max = MeasureHeap(server, queuedBytes).RepliesMax(limits, room);
         services.Budget.MakeRoom();

@@ -5,7 +5,7 @@ namespace Quorate.Kernel.Members;
 /// <summary>Passes messages between members of the same ensemble to the parts that they are for.</summary>
 internal sealed class MemberMessages(
     ServerContext context, Proposer proposer, ProposalForwarder forwarder, ReadIndex readIndex, SnapshotInstaller installer,
-    FollowerCatchUp catchUp, EnsembleReporter reporter, TakeoverAgreement agreement, WaitingClients waitingClients, Readiness readiness,
+    FollowerCatchUp catchUp, EnsembleReporter reporter, TakeoverAgreement agreement, ExpiryPostponement postponement, Readiness readiness,
     MemberSurvey survey, DiskProbe diskProbe, StalledLeader stalledLeader)
 {
     /// <summary>Processes a message. Messages of a former leader are ignored.</summary>
@@ -45,7 +45,7 @@ internal sealed class MemberMessages(
                 agreement.StateReceived(from, message);
                 break;
             case PeerKind.ClientsWait:
-                waitingClients.Postpone();
+                postponement.Postpone();
                 break;
             case PeerKind.SurveyQuery:
                 survey.Answer(from, message, effects);

@@ -19,8 +19,8 @@ internal sealed record ExportSummary(
 /// <summary>Converts a backup, or the state of a stopped member, into a ZooKeeper snapshot.</summary>
 /// <remarks>
 /// ZooKeeper refuses clients that have seen a later zxid than its own. So the snapshot has the zxid of a later epoch, as after a restore.
-/// ZooKeeper derives passwords from session ids, so only imported sessions and those of a probation can continue. The others are left out
-/// with their ephemerals: a client that hears "expired" relies on their deletion.
+/// ZooKeeper derives passwords from session ids, so only imported sessions and those of a rollback window can continue. The others are left
+/// out with their ephemerals: a client that hears "expired" relies on their deletion.
 /// </remarks>
 internal sealed class FolderExport
 {

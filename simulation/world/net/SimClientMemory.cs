@@ -32,8 +32,8 @@ internal sealed class SimClientMemory(MemberComputer member)
         NextDeadline = Instant.Never;
         if (server.ClientBudget is not { } budget || !(server.ReadsAwaitMemory || budget.Host.AreScarce(budget.HostRoom)))
             return;
-        var patience = HostBuffers.Patience(member.Settings);
-        foreach (var link in links.Where(link => link.HasReadNothingFor(patience)).OrderBy(static link => link.Id.Value))
+        var stallTimeout = HostBuffers.StallTimeout(member.Settings);
+        foreach (var link in links.Where(link => link.HasReadNothingFor(stallTimeout)).OrderBy(static link => link.Id.Value))
             link.Evict();
         NextDeadline = now + HostBuffers.LookInterval;
     }

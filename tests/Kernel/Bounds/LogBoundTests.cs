@@ -112,12 +112,12 @@ public class LogBoundTests
     {
         var world = World.Serving();
         var client = world.Client();
-        world.Execute(OperatorRequest.HoldWrites, 10);
+        world.Execute(OperatorRequest.PauseWrites, 10);
         client.Create("/held", "").SendAll();
         world.Wait(0.9);
         Assert.Equal(0, client.Count);
         if (isEnded)
-            world.Execute(OperatorRequest.HoldWrites, 0);
+            world.Execute(OperatorRequest.PauseWrites, 0);
         else
             world.Wait(0.1);
         Assert.Equal(1, client.Count);

@@ -38,7 +38,7 @@ public class PostponedExpiryTests
         KeepWaiting(member, true);
         _world.Run(1.5 * Timeout);
         KeepWaiting(member, false);
-        ExpiresAfter(WaitingClients.Linger);
+        ExpiresAfter(ExpiryPostponement.Linger);
     }
 
     [Fact]

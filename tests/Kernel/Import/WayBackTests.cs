@@ -6,25 +6,25 @@ using Quorate.Tests.Ensembles;
 
 namespace Quorate.Tests.Import;
 
-/// <summary>The probation, and the end of all writes before an export.</summary>
+/// <summary>The rollback window, and the end of all writes before an export.</summary>
 public class WayBackTests
 {
     /// <summary>The time at which a <see cref="Trio"/> starts.</summary>
     private static readonly long Start = new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero).ToUnixTimeMilliseconds();
 
     [Fact]
-    public void Only_sessions_of_a_probation_get_the_password_of_ZooKeeper_and_are_counted_until_they_end() =>
-        Gen.Select(Gen.Bool, Gen.Int[1, 4]).Sample(static (hasProbation, count) =>
+    public void Only_sessions_of_a_rollback_window_get_the_password_of_ZooKeeper_and_are_counted_until_they_end() =>
+        Gen.Select(Gen.Bool, Gen.Int[1, 4]).Sample(static (hasRollbackWindow, count) =>
         {
-            using var trio = new Trio(settings: hasProbation ? new() { ProbationEnd = new(Start + 10_000) } : new());
+            using var trio = new Trio(settings: hasRollbackWindow ? new() { RollbackWindowEnd = new(Start + 10_000) } : new());
             for (var i = 0; i < count; i++)
-                Assert.Equal(hasProbation, IsGuessable(trio, trio.Connect(trio.Members[i % 3], timeout: 15_000)));
+                Assert.Equal(hasRollbackWindow, IsGuessable(trio, trio.Connect(trio.Members[i % 3], timeout: 15_000)));
             trio.Advance(TimeSpan.FromSeconds(10));
             Assert.False(IsGuessable(trio, trio.Connect(trio.Follower, timeout: 40_000)));
             trio.Leader.Ask(OperatorRequest.Snapshot);
             trio.Leader.Restart();
             trio.Until(trio.Agree);
-            Assert.All(trio.Members, member => Assert.Equal(hasProbation ? count : 0, member.Server.GuessableSessionCount));
+            Assert.All(trio.Members, member => Assert.Equal(hasRollbackWindow ? count : 0, member.Server.GuessableSessionCount));
             trio.Until(() => trio.Members.All(static member => member.Server is { GuessableSessionCount: 0, SessionCount: 1 }));
         }, iter: 4);
 

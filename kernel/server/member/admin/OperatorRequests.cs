@@ -5,7 +5,7 @@ namespace Quorate.Kernel.Members;
 /// <summary>Carries out the requests of an operator.</summary>
 internal sealed class OperatorRequests(
     ServerContext context, Checkpointer checkpointer, OnlineBackup backup, LeaderHousekeeping housekeeping, Shutdown shutdown,
-    EnsembleReporter reporter, FormatUpgrade upgrade, Proposer proposer, Takeover takeover, MemberSurvey survey, Candidates candidates)
+    EnsembleReporter reporter, FormatUpgrade upgrade, Proposer proposer, Takeover takeover, MemberSurvey survey, Newcomers newcomers)
 {
     private readonly Raft _raft = context.Raft;
 
@@ -32,7 +32,7 @@ internal sealed class OperatorRequests(
             case OperatorRequest.MoveLeadership when bytes.Length == 1 && context.FollowsAnother:
                 context.SendPeer(context.Followed.Leader, PeerKind.MoveLeadership, bytes, effects);
                 break;
-            case OperatorRequest.HoldWrites when bytes is [var tenths]:
+            case OperatorRequest.PauseWrites when bytes is [var tenths]:
                 proposer.HeldUntil = context.Now.Instant + TimeSpan.FromMilliseconds(100 * tenths);
                 break;
             case OperatorRequest.AskMembers when bytes is [> 0 and var id]:
@@ -48,7 +48,7 @@ internal sealed class OperatorRequests(
                 survey.FileRead(bytes);
                 break;
             case OperatorRequest.ConfirmAddresses:
-                candidates.Reached(bytes);
+                newcomers.Reached(bytes);
                 break;
             case OperatorRequest.CommitUpgrade:
                 upgrade.Commit(effects);

@@ -9,10 +9,10 @@ namespace Quorate.Kernel.Members;
 /// alone that have answered again and have flushed the barrier.
 /// </remarks>
 internal sealed class Autopilot(
-    ServerContext context, MemberSurvey survey, Candidates candidates, Reconfigurer reconfigurer, Contacts contacts)
+    ServerContext context, MemberSurvey survey, Newcomers newcomers, Reconfigurer reconfigurer, Contacts contacts)
 {
     private readonly Raft _raft = context.Raft;
-    private readonly AutopilotRules _rules = new(context, survey, candidates);
+    private readonly AutopilotRules _rules = new(context, survey, newcomers);
     private readonly bool[] _isRefusalLogged = new bool[byte.MaxValue + 1];
     private Term _surveyTerm;
     private Instant _surveyEnd;
@@ -101,8 +101,8 @@ internal sealed class Autopilot(
     private void ReviewDisk(Member member)
     {
         if (_rules.IsHeardByAny(member))
-            candidates.Restart(member.Id);
-        var isRefused = member.DiskId != 0 && candidates.HasStableNewDisk(member) && _rules.IsRateLimited(member);
+            newcomers.Restart(member.Id);
+        var isRefused = member.DiskId != 0 && newcomers.HasStableNewDisk(member) && _rules.IsRateLimited(member);
         if (isRefused && !_isRefusalLogged[member.Id.Value])
             context.Trace.Log(LogSeverity.Warning, 0,
                 $"Member {member.Id} has lost its data again within {(int)context.Settings.ReplacementInterval.TotalMinutes} minutes, "

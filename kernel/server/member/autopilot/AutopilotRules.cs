@@ -8,7 +8,7 @@ namespace Quorate.Kernel.Members;
 internal sealed record PlannedChange(Membership Next, ServerId Replaced = default);
 
 /// <summary>The conditions under which the autopilot accepts a new disk, and changes members and roles. They change nothing.</summary>
-internal sealed class AutopilotRules(ServerContext context, MemberSurvey survey, Candidates candidates)
+internal sealed class AutopilotRules(ServerContext context, MemberSurvey survey, Newcomers newcomers)
 {
     private readonly Raft _raft = context.Raft;
 
@@ -46,7 +46,7 @@ internal sealed class AutopilotRules(ServerContext context, MemberSurvey survey,
         return next is not null && HasBothMajorities(next, works) ? new(next, lost.Id) : null;
     }
 
-    private bool IsReplaceable(Member member) => candidates.HasStableNewDisk(member) && !IsHeardByAny(member) && !IsRateLimited(member);
+    private bool IsReplaceable(Member member) => newcomers.HasStableNewDisk(member) && !IsHeardByAny(member) && !IsRateLimited(member);
 
     /// <summary>Adds servers as observers. The folder of a voter must name it, because its line may leave the file at any time.</summary>
     private PlannedChange? PlanAddition(Membership wanted, Predicate<Member> works)
@@ -54,7 +54,7 @@ internal sealed class AutopilotRules(ServerContext context, MemberSurvey survey,
         var joining = new List<ServerSpec>();
         foreach (var line in wanted.Members)
         {
-            if (_raft.FindNonMember(line.Id) is not { } server || !candidates.IsAtAddress(line.Id))
+            if (_raft.FindNonMember(line.Id) is not { } server || !newcomers.IsAtAddress(line.Id))
                 continue;
             if (works(server) && survey.Wants(server, wanted))
                 joining.Add(new(line with { DiskId = server.DiskId }, IsObserver: true));

@@ -51,9 +51,9 @@ internal sealed class Proposer(
         (_settings.ExtendedTypes ? ReplicatedSettings.ExtendedTypes : 0) | (_settings.EnforceQuota ? ReplicatedSettings.EnforceQuota : 0) |
         (_settings.SkipAcl ? ReplicatedSettings.SkipAcl : 0) | (_settings.ReconfigEnabled ? ReplicatedSettings.Reconfig : 0) |
         (_settings.X509Enabled ? ReplicatedSettings.X509 : 0) | (_settings.ClosedRoot ? ReplicatedSettings.ClosedRoot : 0) |
-        (_settings.SaslEnabled ? ReplicatedSettings.Sasl : 0) | (IsOnProbation ? ReplicatedSettings.RollbackWindow : 0);
+        (_settings.SaslEnabled ? ReplicatedSettings.Sasl : 0) | (IsInRollbackWindow ? ReplicatedSettings.RollbackWindow : 0);
 
-    private bool IsOnProbation => (ulong)context.Now.Wall.Milliseconds < (ulong)_settings.ProbationEnd.Milliseconds;
+    private bool IsInRollbackWindow => (ulong)context.Now.Wall.Milliseconds < (ulong)_settings.RollbackWindowEnd.Milliseconds;
 
     private bool IsHeld => context.Now.Instant < HeldUntil;
 

@@ -305,7 +305,7 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
             return;
         _raft.SnapshotAdvanced();
         ProlongRepair(catchUp);
-        switch (report.Answer)
+        switch (report.Response)
         {
             case PortionResponse.Continue:
                 // An answer without progress causes no portion. Otherwise each duplicate would start another endless exchange.

@@ -46,8 +46,8 @@ internal readonly record struct SnapshotPortion(ulong Snapshot, LogPosition Posi
 /// <param name="Snapshot">The number of the snapshot on the sender.</param>
 /// <param name="Wanted">The offset that the member wants next.</param>
 /// <param name="ChunkOffset">Where the incomplete chunk begins. A lost portion is sent again from there.</param>
-/// <param name="Answer">What the sender should do.</param>
-internal readonly record struct SnapshotProgressReport(ulong Snapshot, long Wanted, long ChunkOffset, PortionResponse Answer)
+/// <param name="Response">What the sender should do.</param>
+internal readonly record struct SnapshotProgressReport(ulong Snapshot, long Wanted, long ChunkOffset, PortionResponse Response)
 {
     public const int Length = 8 + 8 + 8 + 1;
 
@@ -63,6 +63,6 @@ internal readonly record struct SnapshotProgressReport(ulong Snapshot, long Want
         fields.ULong(Snapshot);
         fields.ULong((ulong)Wanted);
         fields.ULong((ulong)ChunkOffset);
-        fields.Byte((byte)Answer);
+        fields.Byte((byte)Response);
     }
 }

@@ -3,7 +3,7 @@ using Quorate.Kernel.Consensus;
 namespace Quorate.Kernel.Members;
 
 /// <summary>Postpones the expiry of sessions while any member keeps clients waiting (docs/design.md#postponed-expiry).</summary>
-internal sealed class WaitingClients(ServerContext context)
+internal sealed class ExpiryPostponement(ServerContext context)
 {
     /// <summary>
     /// How long the postponement outlasts the wait. A client that has given up its attempt sleeps for up to 2 s before the next attempt,

@@ -3,7 +3,7 @@ using Quorate.Kernel.Consensus;
 namespace Quorate.Kernel.Members;
 
 /// <summary>What the autopilot knows of the servers that it may accept: whether they are at their addresses, empty, and stable.</summary>
-internal sealed class Candidates(ServerContext context)
+internal sealed class Newcomers(ServerContext context)
 {
     /// <summary>An empty server sends a hello in each election timeout. It is not stable if so many pass without one.</summary>
     private const int SilentElectionTimeouts = 4;
