@@ -13,8 +13,9 @@ internal static class UnitTests
     /// <summary>The namespaces of tests/Kernel and of the transcripts. Purity is left out: any mutated kernel fails it.</summary>
     private static readonly string[] Areas =
     [
-        "", ".Admission", ".Allocation", ".Bounds", ".Clients", ".Consensus", ".Discovery", ".Ensembles", ".Fronts", ".Import", ".Machines",
-        ".Recipes", ".Scans", ".Scripts", ".Servers", ".Storage", ".Trees", ".Wire", ".Transcripts",
+        "", ".Admission", ".Allocation", ".Bounds", ".Clients", ".Consensus", ".Discovery", ".Frontend", ".Import", ".Members",
+        ".Primitives", ".Recipes", ".Scans", ".Scripts", ".Servers", ".StateMachine", ".Storage", ".Tools", ".Trees", ".Wire",
+        ".Transcripts",
     ];
 
     private static readonly Dictionary<string, MethodInfo> Methods = Assembly.Load(Project).GetExportedTypes()

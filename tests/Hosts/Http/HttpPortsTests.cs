@@ -24,7 +24,7 @@ public sealed class HttpPortsTests : IDisposable
     [Fact]
     public async Task Metrics_have_the_values_of_mntr_in_the_format_of_Prometheus()
     {
-        Tools.NeedPrometheus();
+        ForeignTools.NeedPrometheus();
         await using var server = await Start();
         using var client = await RawClient.Connect(server.Port, 10_000, Cancel);
         Assert.Equal(0, (await client.Create("/a", [], 0, Cancel)).Error);
@@ -187,7 +187,7 @@ public sealed class HttpPortsTests : IDisposable
     [Fact]
     public async Task Commands_have_the_fields_of_a_real_ZooKeeper()
     {
-        Tools.NeedZooKeeper();
+        ForeignTools.NeedZooKeeper();
         var port = ServerProcess.FreePort();
         await using var real = new ZooKeeperProcess(new Dictionary<string, string>(ServerSettings.LongSessions)
         {

@@ -1,7 +1,7 @@
 using System.Net;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
-using Quorate.Tests.Scripts;
+using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Hosts;
 

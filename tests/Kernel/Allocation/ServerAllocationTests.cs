@@ -1,5 +1,5 @@
 using Quorate.Kernel;
-using Quorate.Tests.Servers;
+using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Allocation;
 

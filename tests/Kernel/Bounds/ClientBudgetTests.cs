@@ -3,7 +3,7 @@ using CsCheck;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 using Quorate.Kernel.Frontend;
-using Quorate.Tests.Servers;
+using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Bounds;
 

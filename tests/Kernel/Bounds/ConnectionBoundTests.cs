@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using Quorate.Hosts.Memory;
 using Quorate.Kernel;
 using Quorate.Kernel.Wire;
-using Quorate.Tests.Servers;
+using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Bounds;
 

@@ -1,6 +1,6 @@
 using Quorate.Kernel;
 using Quorate.Kernel.Wire;
-using Quorate.Tests.Servers;
+using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Bounds;
 

@@ -2,8 +2,8 @@ using CsCheck;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 using Quorate.Kernel.StateMachine;
-using Quorate.Tests.Machines;
-using Quorate.Tests.Servers;
+using Quorate.Tests.Kits;
+using Quorate.Tests.StateMachine;
 
 namespace Quorate.Tests.Bounds;
 

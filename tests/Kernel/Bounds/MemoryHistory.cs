@@ -8,7 +8,7 @@ using Quorate.Kernel.StateMachine;
 using Quorate.Kernel.Storage;
 using Quorate.Kernel.Trees;
 using Quorate.Kernel.Wire;
-using Quorate.Tests.Servers;
+using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Bounds;
 

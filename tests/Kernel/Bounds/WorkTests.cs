@@ -1,7 +1,7 @@
 using Quorate.Kernel;
 using Quorate.Simulation.Costs;
-using Quorate.Tests.Fronts;
-using Quorate.Tests.Servers;
+using Quorate.Tests.Frontend;
+using Quorate.Tests.Kits;
 using static Quorate.Simulation.Costs.Dimension;
 
 namespace Quorate.Tests.Bounds;

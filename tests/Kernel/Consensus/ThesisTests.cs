@@ -2,7 +2,7 @@ using Quorate.Kernel;
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.StateMachine;
 using Quorate.Kernel.Trees;
-using Quorate.Tests.Machines;
+using Quorate.Tests.StateMachine;
 
 namespace Quorate.Tests.Consensus;
 

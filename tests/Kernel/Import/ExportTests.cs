@@ -3,7 +3,7 @@ using Quorate.Hosts.Memory;
 using Quorate.Kernel;
 using Quorate.Kernel.Importing;
 using Quorate.Kernel.Trees;
-using Quorate.Tests.Servers;
+using Quorate.Tests.Tools;
 
 namespace Quorate.Tests.Import;
 

@@ -2,7 +2,7 @@ using System.Text;
 using CsCheck;
 using Quorate.Kernel;
 using Quorate.Kernel.Trees;
-using Quorate.Tests.Ensembles;
+using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Import;
 

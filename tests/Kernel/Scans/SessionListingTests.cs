@@ -2,8 +2,8 @@ using System.Text;
 using Quorate.Kernel;
 using Quorate.Kernel.Frontend;
 using Quorate.Kernel.Scans;
-using Quorate.Tests.Fronts;
-using Quorate.Tests.Servers;
+using Quorate.Tests.Frontend;
+using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Scans;
 

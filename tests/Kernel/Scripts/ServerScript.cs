@@ -1,5 +1,6 @@
 using Quorate.Kernel;
 using Quorate.Tests.Consensus;
+using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Scripts;
 

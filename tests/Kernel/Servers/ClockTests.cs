@@ -1,6 +1,7 @@
 using CsCheck;
 using Quorate.Kernel;
 using Quorate.Kernel.Wire;
+using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Servers;
 

@@ -1,6 +1,7 @@
 using CsCheck;
 using Quorate.Kernel;
 using Quorate.Kernel.Primitives;
+using Quorate.Tests.Kits;
 using static Quorate.Tests.Servers.SessionModel;
 
 namespace Quorate.Tests.Servers;

@@ -1,5 +1,6 @@
 using CsCheck;
 using Quorate.Kernel.Primitives;
+using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Servers;
 

@@ -1,5 +1,6 @@
 using CsCheck;
 using Quorate.Kernel;
+using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Servers;
 

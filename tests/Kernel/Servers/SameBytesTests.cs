@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using Quorate.Kernel.Wire;
 using Quorate.Tests.Hosts;
+using Quorate.Tests.Kits;
 using Quorate.Tests.Transcripts;
 
 namespace Quorate.Tests.Servers;

@@ -1,5 +1,6 @@
 using Quorate.Kernel.StateMachine;
 using Quorate.Kernel.Trees;
+using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Servers;
 

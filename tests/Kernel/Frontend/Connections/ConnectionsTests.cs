@@ -1,0 +1,56 @@
+using System.Text;
+using Quorate.Kernel;
+using Quorate.Kernel.Frontend;
+
+namespace Quorate.Tests.Frontend;
+
+public class ConnectionsTests
+{
+    private const int Many = 40_000;
+
+    private readonly WatchTable _watches = new(hashKey: 1);
+    private readonly Connections _connections;
+
+    public ConnectionsTests() => _connections = new(new(), new(), _watches, new(), NullTrace.Instance);
+
+    /// <summary>The removal of a million watches at once would hold up all other clients.</summary>
+    [Fact]
+    public void The_watches_of_a_closed_connection_are_removed_in_portions()
+    {
+        var greedy = Open(1);
+        for (var i = 0; i < Many; i++)
+            _watches.Set(greedy.Slot, Encoding.UTF8.GetBytes($"/{i}"), WatchKinds.Data);
+        _connections.Closed(greedy.Id);
+        Assert.Equal(0, _connections.Count);
+        Assert.True(_connections.HasUnusedWatches);
+        var next = Open(2);
+        Assert.NotEqual(greedy.Slot, next.Slot);   // the slot still has watches
+        Assert.Equal(0, _watches.CountOf(next.Slot));
+
+        var batches = 0;
+        for (int before = _watches.Count, now; _connections.HasUnusedWatches; before = now, batches++)
+        {
+            _connections.BeginBatch();
+            now = _watches.Count;
+            Assert.InRange(before - now, 1, Many / 2);
+        }
+        Assert.InRange(batches, 1, 10);
+        Assert.Equal(0, _watches.Count);
+        Assert.Equal(greedy.Slot, Open(3).Slot);
+    }
+
+    [Fact]
+    public void Many_connections_that_close_at_once_share_a_portion()
+    {
+        var closing = Enumerable.Range(1, 100).Select(i => Open((ulong)i)).ToArray();
+        foreach (var connection in closing)
+            for (var i = 0; i < Many / 100; i++)
+                _watches.Set(connection.Slot, Encoding.UTF8.GetBytes($"/{i}"), WatchKinds.Data);
+        foreach (var connection in closing)
+            _connections.Closed(connection.Id);
+        Assert.InRange(_watches.Count, Many / 2, Many - 1);
+        Assert.Equal(0, _connections.Count);
+    }
+
+    private Connection Open(ulong id) => _connections.Open(new(id), [], Instant.Never)!;
+}

@@ -1,0 +1,97 @@
+using Quorate.Kernel;
+using Quorate.Kernel.Wire;
+using Quorate.Tests.Kits;
+
+namespace Quorate.Tests.Frontend;
+
+/// <summary>The limits on unread replies are the host's. So the kernel must not pile up replies before it hands them over.</summary>
+public class PendingReplyTests
+{
+    private const ulong Reader = 1000;
+
+    [Fact]
+    public void Long_listings_are_handed_over_before_their_batch_ends()
+    {
+        var world = World.Serving(new() { FourLetterWordsAllowed = ["dump"] });
+        world.Client().Ephemeral("/" + new string('a', 1_000_000)).Call();
+        var operators = Enumerable.Range(0, 20).Select(_ => world.Open()).ToArray();
+        var (asked, answered) = (0, 0);
+        world.Replied = _ => answered++;
+        world.Batch(() =>
+        {
+            foreach (var client in operators)
+            {
+                client.IgnoresReplies = true;
+                world.Deliver(InputKind.ClientFourLetterWord, client.Id.Value, "dump"u8);
+                Assert.InRange(++asked - answered, 0, 4);
+            }
+        });
+        Assert.Equal(asked, answered);
+    }
+
+    [Fact]
+    public void The_missed_events_of_many_clients_are_handed_over_in_slices()
+    {
+        const int paths = 50_000, eventBytes = 33;
+        var world = World.Serving();
+        var clients = Enumerable.Range(0, 12).Select(_ => world.Client()).ToArray();
+        var request = RequestFrames.SetWatches(0, [.. Enumerable.Repeat("q", paths)], [], []);
+        var before = world.Server.BytesSent;
+        var handedOver = before;
+        world.Replied = _ =>
+        {
+            Assert.InRange(world.Server.BytesSent - handedOver, 0, 8 << 20);
+            handedOver = world.Server.BytesSent;
+        };
+        world.Batch(() =>
+        {
+            foreach (var client in clients)
+            {
+                client.IgnoresReplies = true;
+                world.Deliver(InputKind.ClientFrame, client.Id.Value, request);
+            }
+        });
+        Assert.True(handedOver - before > clients.Length * paths * eventBytes);
+    }
+
+    [Fact]
+    public void Long_syncs_are_handed_over_in_slices_and_keep_their_place_among_the_replies()
+    {
+        var world = World.Serving();
+        var clients = Enumerable.Range(0, 8).Select(_ => world.Client()).ToArray();
+        var path = Enumerable.Repeat((byte)0xFF, 500_000).ToArray();
+        var before = world.Server.BytesSent;
+        world.SlowDisk = true;
+        foreach (var client in clients)
+            client.Set("/", "").Exists("/none").Request("sync", OpCode.Sync, writer => writer.Buffer(path))
+                .Delete("/none").Sync("/").SendAll();
+        world.SlowDisk = false;
+        world.Finish();
+        Assert.InRange(world.LargestEffects, 0, 4 << 20);
+        Assert.InRange(world.Server.BytesSent - before, 3 * path.Length * clients.Length, long.MaxValue);
+        Assert.All(clients, static client => Assert.Equal(["exists NoNode", "sync", "delete NoNode", "sync"], client.Take()[1..]));
+    }
+
+    [Fact]
+    public void A_read_only_client_that_does_not_read_gets_its_answers_when_it_reads_again()
+    {
+        var world = new ServerWorld(3, 0, new() { ReadOnlyMode = true, LinearizableReads = true }, new(), (_, _) => { }, _ => { });
+        world.Elect(1);
+        world.Isolate(2);
+        world.Run(TimeSpan.FromSeconds(10));
+        var member = world[2];
+        member.Step(InputKind.ClientOpened, Reader, RequestFrames.Origin("10.0.0.1"));
+        member.Step(InputKind.ClientFrame, Reader, RequestFrames.Connect(readOnly: true));
+        member.Step(InputKind.ClientStalled, Reader, default);
+        var before = member.Server.FramesSent;
+        for (var xid = 1; xid <= 10; xid++)
+            member.Step(InputKind.ClientFrame, Reader, RequestFrames.Read(xid, OpCode.GetData, "/"));
+        member.Step(InputKind.ClientFrame, Reader, RequestFrames.Ping);
+        member.Step(InputKind.ClientFrame, Reader, RequestFrames.Close(11));
+        world.Run(TimeSpan.FromSeconds(1));
+        Assert.Equal(before, member.Server.FramesSent);
+
+        member.Step(InputKind.ClientDrained, Reader, default);
+        Assert.Equal((before + 12, 0), (member.Server.FramesSent, member.Server.ConnectionCount));
+    }
+}

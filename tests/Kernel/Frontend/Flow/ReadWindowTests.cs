@@ -1,0 +1,151 @@
+namespace Quorate.Tests.Frontend;
+
+/// <summary>
+/// The front answers reads as fast as the client receives the replies, with a window per connection and a limit per batch.
+/// </summary>
+public class ReadWindowTests
+{
+    private readonly FrontWorld _world = new(limits: new() { AnswerBytesPerBatch = 4000, ReadWindowMax = 8 });
+
+    [Fact]
+    public void The_window_grows_while_replies_are_small()
+    {
+        var client = _world.Client();
+        Gets(client, 40);
+        foreach (var ready in (int[])[2, 4, 8, 8])
+        {
+            Assert.Equal(ready, _world.Front.ReadyReads);
+            _world.AnswerReads();
+            Assert.Equal(ready, client.TakeAll().Length);
+        }
+    }
+
+    [Fact]
+    public void A_connection_gets_its_share_of_a_batch_and_continues_in_the_next()
+    {
+        var (greedy, modest) = (_world.Client(), _world.Client());
+        greedy.Call(RequestFrames.Create(1, "/big", new('d', 3000)));
+        Gets(greedy, 20, "/big");
+        Gets(modest, 1, "/big");
+        var batches = 0;
+        for (; _world.Front.ReadyReads > 0 || _world.Front.AnyReadWaits; batches++)
+        {
+            _world.AnswerReads();
+            Assert.InRange(greedy.TakeAll().Length, batches == 0 ? 2 : 0, 2);
+            Assert.Equal(batches == 0, modest.HasReceived);
+            modest.TakeAll();
+        }
+        Assert.InRange(batches, 10, 40);
+    }
+
+    [Fact]
+    public void A_write_behind_more_reads_than_the_window_is_proposed_when_they_are_answered()
+    {
+        var client = _world.Client();
+        client.Send(RequestFrames.Create(1, "/a", "0"));
+        Gets(client, 6, "/a", from: 2);
+        client.Send(RequestFrames.SetData(8, "/a", "1"));
+        Assert.Equal(1, _world.Pending);
+        _world.ApplyOne();
+        Assert.Equal(0, _world.Pending);
+        _world.AnswerReads();
+        Assert.Equal(1, _world.Pending);   // all others are in the window
+        Assert.False(_world.ApplyOne());   // and not answered yet
+        _world.Settle();
+        Assert.Equal([.. Enumerable.Range(1, 8).Select(xid => $"{xid} Ok")], client.TakeAll());
+    }
+
+    [Fact]
+    public void A_client_that_does_not_read_gets_only_the_replies_in_its_window()
+    {
+        var client = _world.Client();
+        Gets(client, 6);
+        _world.Front.Stalled(client.Id);
+        client.Send(RequestFrames.Create(7, "/a"));
+        _world.Settle();
+        Assert.Equal(["1 Ok", "2 Ok"], client.TakeAll());
+        _world.Settle();
+        Assert.Equal((0, 0), (_world.Front.ReadyReads, _world.Pending));
+        Assert.False(client.HasReceived);
+        _world.Drained(client);
+        _world.Settle();
+        Assert.Equal(["3 Ok", "4 Ok", "5 Ok", "6 Ok", "7 Ok"], client.TakeAll());
+    }
+
+    [Fact]
+    public void Writes_of_a_client_that_does_not_read_are_applied()
+    {
+        var client = _world.Client();
+        _world.Front.Stalled(client.Id);
+        client.Send(RequestFrames.Create(1, "/a"), RequestFrames.Create(2, "/b"));
+        _world.Settle();
+        Assert.Equal(["1 Ok", "2 Ok"], client.TakeAll());
+    }
+
+    [Fact]
+    public void Repeated_notices_and_notices_about_closed_connections_have_no_effect()
+    {
+        var (client, gone) = (_world.Client(), _world.Client());
+        _world.Close(gone);
+        foreach (var told in new[] { client, gone })
+        {
+            _world.Drained(told);
+            _world.Front.Stalled(told.Id);
+            _world.Front.Stalled(told.Id);
+        }
+        Gets(client, 3);
+        Assert.Equal(0, _world.Front.OutstandingRequests);   // only requests of clients that read count towards the global limit
+        _world.Drained(client);
+        Assert.Equal(3, _world.Front.OutstandingRequests);
+        _world.Settle();
+        Assert.Equal(3, client.TakeAll().Length);
+    }
+
+    [Fact]
+    public void Unread_replies_do_not_count_toward_the_limit_on_all_requests()
+    {
+        var world = new FrontWorld(limits: new() { RequestsPerConnection = 6, RequestsOutstanding = 6 });
+        var (stalled, other) = (world.Client(), world.Client());
+        world.Front.Stalled(stalled.Id);
+        Gets(stalled, 5);
+        other.Send(RequestFrames.Create(1, "/a"));
+        Assert.False(other.IsHeld);
+        world.Close(stalled);
+        world.Settle();
+        Assert.Equal(["1 Ok"], other.TakeAll());
+        Assert.Equal(0, world.Front.OutstandingRequests);
+    }
+
+    [Fact]
+    public void Writes_behind_reads_outside_the_window_are_applied_after_the_client_has_gone()
+    {
+        var (client, other) = (_world.Client(), _world.Client());
+        Gets(client, 10);
+        client.Send(RequestFrames.Create(11, "/a"), RequestFrames.Path(12, OpCode.Sync, "/a"), RequestFrames.Create(13, "/a/b"),
+            RequestFrames.Close(14));
+        Assert.Equal(0, _world.Pending);
+        _world.Close(client);
+        _world.Settle();
+        Assert.Equal(ErrorCode.Ok, other.Call(RequestFrames.Read(1, OpCode.Exists, "/a/b")).Error);
+        Assert.Equal(1, _world.Machine.Sessions.Count);
+    }
+
+    [Fact]
+    public void A_connection_that_waits_for_its_next_share_is_forgotten_when_all_are_closed()
+    {
+        var client = _world.Client();
+        client.Call(RequestFrames.Create(1, "/big", new('d', 3000)));
+        Gets(client, 20, "/big");
+        _world.AnswerReads();
+        Assert.True(_world.Front.AnyReadWaits);
+        _world.CloseAll();
+        Assert.False(_world.Front.AnyReadWaits);
+        _world.Settle();
+    }
+
+    private static void Gets(TestClient client, int count, string path = "/", int from = 1)
+    {
+        for (var xid = from; xid < from + count; xid++)
+            client.Send(RequestFrames.Read(xid, OpCode.GetData, path));
+    }
+}

@@ -1,0 +1,135 @@
+using Quorate.Kernel;
+using Quorate.Kernel.Frontend;
+
+namespace Quorate.Tests.Frontend;
+
+/// <summary>The windows of three members with tireless writers, before a model of a log with group commit. Times are in ms.</summary>
+public class WriteWindowTests
+{
+    private const int WriteBytes = 4000, LogWrites = 4000;
+
+    private readonly Member[] _members = [new(), new(), new()];
+    private readonly Queue<Write> _waiting = new();
+    private readonly Queue<(Write Write, long At)> _committed = new();
+    private long _now, _flushedAt;
+    private int _flush = 1, _roundTrip = 1;
+    private double _writesPerMillisecond = 2;
+
+    private readonly record struct Write(Member Origin, long ProposedAt);
+
+    private Instant Now => Instant.Origin + TimeSpan.FromMilliseconds(_now);
+
+    [Theory]
+    [InlineData(0.5, 1), InlineData(2, 1), InlineData(10, 1), InlineData(2, 3), InlineData(10, 3)]
+    public void The_queue_stays_near_100_ms_at_any_speed(double speed, int writers)
+    {
+        _writesPerMillisecond = speed;
+        Start();
+        Run(30_000, writers);
+        var (rate, latency) = Run(5000, writers);
+        Assert.InRange(latency, 40, 200);
+        Assert.InRange(rate / speed, 0.9, 1.1);
+    }
+
+    [Theory]
+    [InlineData(1, 300, true), InlineData(500, 1, true), InlineData(100, 1, true)]
+    [InlineData(1, 300, false), InlineData(500, 1, false), InlineData(100, 1, false), InlineData(1, 110, false)]
+    public void Far_zones_and_slow_disks_can_fill_the_whole_log(int flush, int roundTrip, bool isFromStart)
+    {
+        _writesPerMillisecond = 1000;
+        if (!isFromStart)
+            Run(100, writers: 3);
+        (_flush, _roundTrip) = (flush, roundTrip);
+        if (isFromStart)
+            Start();
+        Run((isFromStart ? 8 : 40) * (flush + roundTrip), writers: 3);
+        var (rate, latency) = Run(10_000, writers: 3);
+        Assert.InRange(rate * latency / LogWrites, 0.9, 1.1);   // Little's law
+    }
+
+    [Fact]
+    public void A_stall_and_a_slower_log_leave_no_longer_queue_behind()
+    {
+        Start();
+        Run(3000, writers: 3);
+        _flushedAt += 6000;
+        _writesPerMillisecond /= 4;
+        Run(12_000, writers: 3);
+        Assert.InRange(Run(5000, writers: 3).Latency, 40, 200);
+    }
+
+    [Fact]
+    public void A_member_that_begins_later_gets_its_share()
+    {
+        Start();
+        Run(5000, writers: 1);
+        Run(20_000, writers: 3);
+        Assert.InRange(_members[2].Writer.AppliedSequence, 8000ul, 20_000ul);
+    }
+
+    [Fact]
+    public void The_writes_of_a_closed_connection_free_their_room()
+    {
+        Run(1, writers: 1);
+        Assert.False(_members[0].Window.HasRoom);
+        _members[0].Writer.State = ConnectionState.Gone;
+        _members[0].Window.Advance(Now);
+        Assert.True(_members[0].Window.HasRoom);
+    }
+
+    /// <summary>Lets each member measure an idle log, as the handshake of a client does.</summary>
+    private void Start()
+    {
+        Array.ForEach(_members, Propose);
+        Run(2000, writers: 0);
+    }
+
+    /// <summary>Returns the applied writes per millisecond, and their mean latency.</summary>
+    private (double Rate, double Latency) Run(int time, int writers)
+    {
+        var latencies = new List<long>();
+        for (var end = _now + time; _now < end; _now++)
+        {
+            while (_committed.TryPeek(out var next) && next.At <= _now)
+                latencies.Add(Apply(_committed.Dequeue().Write));
+            foreach (var member in _members)
+                member.Window.Advance(Now);
+            foreach (var member in _members[..writers])
+                while (member.Window.HasRoom && _waiting.Count + _committed.Count < LogWrites)
+                    Propose(member);
+            Flush();
+        }
+        return ((double)latencies.Count / time, latencies.DefaultIfEmpty().Average());
+    }
+
+    private void Propose(Member member)
+    {
+        member.Writer.LastSequence++;
+        member.Window.Proposed(member.Writer, WriteBytes, Now);
+        _waiting.Enqueue(new(member, _now));
+    }
+
+    private void Flush()
+    {
+        if (_now < _flushedAt || _waiting.Count == 0)
+            return;
+        _flushedAt = _now + _flush + (long)(_waiting.Count / _writesPerMillisecond);
+        while (_waiting.TryDequeue(out var write))
+            _committed.Enqueue((write, _flushedAt + _roundTrip));
+    }
+
+    private long Apply(Write write)
+    {
+        write.Origin.Writer.AppliedSequence++;
+        foreach (var member in _members)
+            member.Window.Applied(WriteBytes);
+        return _now - write.ProposedAt;
+    }
+
+    private sealed class Member
+    {
+        public WriteWindow Window { get; } = new(new Limits().WriteWindowFloor, members: 3);
+
+        public Connection Writer { get; } = new(new(1), 0, [], default) { State = ConnectionState.Established, UnansweredBytes = 1 << 20 };
+    }
+}

@@ -1,0 +1,190 @@
+using Quorate.Kernel;
+using Quorate.Kernel.Wire;
+using Quorate.Tests.Kits;
+
+namespace Quorate.Tests.Frontend;
+
+/// <summary>The order of a connection's requests, independent of batches and commits.</summary>
+public class OrderTests
+{
+    [Fact]
+    public void Reads_between_writes_see_earlier_writes_and_no_later_ones()
+    {
+        var client = World.Serving().Client();
+        client.Create("/a", "0").Get("/a").Set("/a", "1").Get("/a").Delete("/a").Exists("/a").SendAll();
+        client.Expect("create /a", "get 0", "set v1", "get 1", "delete", "exists NoNode");
+    }
+
+    [Fact]
+    public void Reads_between_writes_keep_their_place_when_one_slow_flush_commits_all_writes()
+    {
+        var world = World.Serving();
+        var (client, other) = (world.Client(), world.Client());
+        other.Create("/a", "0").Create("/b").SendAll().Take();
+        world.SlowDisk = true;
+        world.Batch(() =>
+        {
+            client.Set("/a", "1").Get("/a").SendAll();
+            other.Set("/b", "1").Get("/a").SendAll();
+            client.Set("/a", "2").Get("/a").Delete("/a").SendAll();
+            other.Set("/b", "2").Get("/a").SendAll();
+        });
+        client.Expect();
+        world.Finish();
+        client.Expect("set v1", "get 1", "set v2", "get 2", "delete");
+        Assert.Equal(["set v1", "set v2"], other.Take().Where(received => received.StartsWith("set", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public void A_watch_set_by_a_read_sees_the_next_write()
+    {
+        var world = World.Serving();
+        var client = world.Client();
+        client.Create("/a", "0").SendAll().Expect("create /a");
+        client.Get("/a", watch: true).Set("/a", "1").SendAll().Expect("get 0", "! NodeDataChanged /a", "set v1");
+        client.Create("/b").Exists("/b/c", watch: true).Create("/b/c").Children("/b", watch: true).Delete("/b/c").SendAll();
+        client.Expect(
+            "create /b", "exists NoNode", "! NodeCreated /b/c", "create /b/c", "children c", "! NodeChildrenChanged /b", "delete");
+    }
+
+    [Fact]
+    public void A_close_behind_reads_answers_them_first()
+    {
+        var world = World.Serving();
+        var client = world.Client();
+        client.Create("/a", "0").Ephemeral("/e").Get("/a").Exists("/e").CloseSession().Get("/a").SendAll();
+        client.Expect("create /a", "create /e", "get 0", "exists v0", "close");
+        client.ExpectClose();
+        world.Client().Exists("/e").SendAll().Expect("exists NoNode");
+    }
+
+    [Fact]
+    public void An_expiry_does_not_overtake_an_earlier_read()
+    {
+        var world = World.Serving();
+        var client = world.Client(timeout: 4000);
+        client.Create("/a", "0").Ephemeral("/e").SendAll().Take();
+        world.Wait(3.99);
+        world.SlowDisk = true;
+        world.Wait(0.02);   // the expiry is in the log, and waits for the disk
+        world.Batch(() =>
+        {
+            client.Exists("/e").SendAll();
+            world.Finish();
+        });
+        Assert.Equal("exists v0", Assert.Single(client.Take()));
+        client.ExpectClose();
+    }
+
+    [Fact]
+    public void A_request_in_the_batch_in_which_its_session_is_due_keeps_it_open()
+    {
+        var world = World.Serving();
+        var client = world.Client(timeout: 4000);
+        client.Ephemeral("/e").SendAll().Take();
+        world.Wait(3.99);
+        world.Sleep(0.02);   // due, but not late enough for the host to notice
+        world.Batch(() =>
+        {
+            world.Deliver(InputKind.Tick, 0, default);
+            client.Exists("/e").SendAll();
+        });
+        client.Expect("exists v0");
+        client.Exists("/e").SendAll().Expect("exists v0");
+    }
+
+    [Fact]
+    public void Zxids_in_reply_headers_never_decrease_after_a_sync()
+    {
+        // The client compares the zxid of each reply with the previous one.
+        var world = World.Serving();
+        var (client, other) = (world.Client(), world.Client());
+        client.Create("/a").SendAll().Take();
+        world.SlowDisk = true;
+        world.Batch(() =>
+        {
+            client.Set("/a", "1").Sync("/a").Set("/a", "2").Get("/a").SendAll();
+            other.Set("/a", "x").Set("/a", "y").SendAll();
+        });
+        world.Finish();
+        world.Finish();
+        world.SlowDisk = false;
+        world.Settle();
+        client.Expect("set v1", "sync", "set v4", "get 2");
+        other.Expect("set v2", "set v3");
+    }
+
+    [Fact]
+    public void Pings_neither_delay_requests_nor_wait_for_them()
+    {
+        var world = World.Serving();
+        var client = world.Client();
+        client.Create("/a").SendAll().Take();
+        world.SlowDisk = true;
+        client.Set("/a", "1").Ping().Get("/a").Ping().SendAll();
+        client.Expect("pong", "pong");
+        world.Finish();
+        client.Expect("set v1", "get 1");
+        client.Sync("/a").Ping().Get("/a").SendAll();
+        client.Expect("sync", "pong", "get 1");
+    }
+
+    [Fact]
+    public void Watch_requests_take_effect_in_the_order_of_reads()
+    {
+        var client = World.Serving().Client();
+        client.Create("/a", "0").SendAll().Take();
+        client.Get("/a", watch: true).RemoveWatches("/a", 2).CheckWatches("/a", 2).Set("/a", "1").SendAll();
+        client.Expect("get 0", "remove", "check NoWatcher", "set v1");
+        client.CheckWatches("/a", 4).AddWatch("/a", 0).CheckWatches("/a", 4).RemoveWatches("/a", 4).Set("/a", "2").SendAll();
+        client.Expect("check NoWatcher", "add", "check", "remove", "set v2");
+        client.RemoveWatches("/a", 2).Get("/a", watch: true).Set("/a", "3").SendAll();
+        client.Expect("remove NoWatcher", "get 2", "! NodeDataChanged /a", "set v3");
+    }
+
+    [Fact]
+    public void Requests_that_take_a_zxid()
+    {
+        var world = World.Serving();
+        var client = world.Client();
+        long Taken(Action request)
+        {
+            var before = world.Server.Machine.Zxid.Value;
+            request();
+            client.SendAll();
+            return world.Server.Machine.Zxid.Value - before;
+        }
+        Assert.Equal(1, Taken(() => client.Create("/a")));
+        Assert.Equal(1, Taken(() => client.Create("/a")));                                                  // NodeExists
+        Assert.Equal(1, Taken(() => client.Delete("/missing")));
+        Assert.Equal(0, Taken(() => client.Request("malformed", OpCode.SetData, w => w.Int(77))));
+        Assert.Equal(1, Taken(() => client.Request("malformed", OpCode.Multi, w => w.Int(77))));
+        Assert.Equal(1, Taken(() => client.Request("container", OpCode.DeleteContainer, w => RequestFrames.Text(w, "/a"))));
+        Assert.Equal(0, Taken(() => client.Get("/a")));
+        Assert.Equal(0, Taken(() => client.Sync("/a").Ping()));
+        Assert.Equal(0, Taken(() => client.Request("reconfig", OpCode.Reconfig, w => w.Int(1))));           // malformed
+        var attached = client.Reattach();                                                                   // an attach takes no zxid
+        client = attached;
+        Assert.Equal(1, Taken(() => client.Set("/a", "1")));
+        Assert.Equal(0, Taken(() => client.Request("unknown", (OpCode)999, _ => { })));
+        client.ExpectClose();
+    }
+
+    [Fact]
+    public void A_well_formed_reconfig_that_is_refused_takes_a_zxid()
+    {
+        var world = World.Serving(new() { ReconfigEnabled = true });
+        var client = world.Client();
+        var before = world.Server.Machine.Zxid.Value;
+        var reconfig = (JuteWriter w) =>
+        {
+            RequestFrames.Text(w, "");
+            RequestFrames.Text(w, "");
+            RequestFrames.Text(w, "server.1=127.0.0.1:1:2");
+            w.Long(-1);
+        };
+        client.Request("reconfig", OpCode.Reconfig, reconfig).SendAll();
+        Assert.Equal(1, world.Server.Machine.Zxid.Value - before);
+        client.Expect("reconfig Unimplemented");
+    }
+}

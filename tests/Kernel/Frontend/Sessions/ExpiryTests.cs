@@ -1,0 +1,460 @@
+using CsCheck;
+using Quorate.Kernel;
+using Quorate.Kernel.Frontend;
+using Quorate.Kernel.StateMachine;
+
+namespace Quorate.Tests.Frontend;
+
+public class ExpiryTests
+{
+    /// <summary>A session table, the leader's view of it, and a clock in milliseconds.</summary>
+    private sealed class World
+    {
+        public readonly Sessions Sessions = new();
+        public readonly Expiry Expiry = new();
+
+        public World() => Expiry.Begin(Sessions, Now);
+
+        public long Milliseconds { get; set; } = 1_000_000;
+        public ClockReading Now => At(Milliseconds);
+
+        public int Open(long id, int timeout)
+        {
+            var row = Sessions.Open(new() { Id = new(id), TimeoutMilliseconds = timeout });
+            Expiry.Opened(row, new(id), Now);
+            return row;
+        }
+
+        public void Attach(int row, int timeout)
+        {
+            var session = Sessions[row];
+            var old = session.TimeoutMilliseconds;
+            session.TimeoutMilliseconds = timeout;
+            Sessions.Update(row, session);
+            Expiry.Attached(row, session.Id, old, timeout, Now);
+        }
+
+        public void Close(int row)
+        {
+            Sessions.Close(row);
+            Expiry.Closed(row);
+        }
+
+        public long[] Expired()
+        {
+            var ids = new List<long>();
+            while (Expiry.TryTake(Now, out var id, out var silence))
+                if (silence == TimeSpan.Zero)
+                    ids.Add(id.Value);
+            return [.. ids];
+        }
+
+        public long[] ExpiredAfter(long milliseconds)
+        {
+            Milliseconds += milliseconds;
+            return Expired();
+        }
+
+        /// <summary>Pauses the host, so that it is late for a deadline.</summary>
+        public void Sleep(long awaited, long late)
+        {
+            var ranAt = Now.Instant;
+            Milliseconds += awaited + late;
+            Expiry.Late(TimeSpan.FromMilliseconds(late), ranAt, Now);
+        }
+
+        public bool Touch(int row) => Expiry.Touch(row, Sessions[row].Id, Now);
+
+        public bool FirstRequest(int row) => Expiry.FirstRequest(row, Sessions[row].Id, Now);
+    }
+
+    [Theory]
+    [InlineData(int.MaxValue), InlineData(int.MaxValue - 1), InlineData(1)]
+    public void A_session_with_any_timeout_expires_on_time(int timeout)
+    {
+        var world = new World();
+        world.Open(1, timeout);
+        Assert.Empty(world.Expired());
+        Assert.Empty(world.ExpiredAfter(timeout - 1));
+        Assert.Equal([1], world.ExpiredAfter(1));
+    }
+
+    [Fact]
+    public void An_operator_expires_a_session_at_once_also_after_a_pause()
+    {
+        var world = new World();
+        var row = world.Open(7, 4000);
+        world.Sleep(awaited: 100, late: 500);
+        world.Expiry.Expire(row, world.Now);
+        Assert.True(world.Expiry.NextDeadline <= world.Now.Instant);
+        Assert.Equal([7], world.Expired());
+    }
+
+    [Fact]
+    public void A_silent_session_expires_after_its_timeout_and_not_before()
+    {
+        var world = new World();
+        world.Open(7, 4000);
+        Assert.Empty(world.ExpiredAfter(3999));
+        Assert.Equal(At(world.Milliseconds + 1).Instant, world.Expiry.NextDeadline);
+        Assert.Equal([7], world.ExpiredAfter(1));
+    }
+
+    [Fact]
+    public void After_half_a_timeout_of_silence_an_entry_is_requested_once()
+    {
+        var world = new World();
+        var row = world.Open(7, 4000);
+        world.Milliseconds += 1999;
+        Assert.False(world.Expiry.TryTake(world.Now, out _, out _));
+        world.Milliseconds += 1;
+        Assert.True(world.Expiry.TryTake(world.Now, out var session, out var silence));
+        Assert.Equal((7, TimeSpan.FromSeconds(2)), (session.Value, silence));
+        Assert.True(world.Expiry.IsLogged(row));
+        Assert.False(world.Expiry.TryTake(world.Now, out _, out _));
+        world.Expiry.SilenceEnded(row);
+        Assert.True(world.Touch(row));
+        Assert.Empty(world.ExpiredAfter(3999));
+    }
+
+    [Fact]
+    public void A_new_leader_starts_with_the_silence_recorded_in_the_log()
+    {
+        var world = new World();
+        var row = world.Open(7, 4000);
+        world.Sessions.Silence(row, 2500);
+        world.Expiry.Begin(world.Sessions, world.Now);
+        Assert.Empty(world.ExpiredAfter(1499));
+        Assert.Equal([7], world.ExpiredAfter(1));
+    }
+
+    [Fact]
+    public void A_touch_restarts_the_whole_timeout()
+    {
+        var world = new World();
+        var row = world.Open(7, 4000);
+        world.Milliseconds += 3999;
+        Assert.True(world.Touch(row));
+        Assert.Empty(world.ExpiredAfter(3999));
+        Assert.Equal(At(world.Milliseconds + 1).Instant, world.Expiry.NextDeadline);
+        Assert.Equal([7], world.ExpiredAfter(1));
+    }
+
+    [Fact]
+    public void An_expired_session_is_closing_and_refuses_touches()
+    {
+        var world = new World();
+        var row = world.Open(7, 4000);
+        Assert.False(world.Expiry.IsClosing(row));
+        Assert.Equal([7], world.ExpiredAfter(4000));
+        Assert.True(world.Expiry.IsClosing(row));
+        Assert.False(world.Touch(row));
+        Assert.False(world.FirstRequest(row));
+        Assert.Empty(world.ExpiredAfter(100_000));
+        Assert.Equal(Instant.Never, world.Expiry.NextDeadline);
+    }
+
+    [Fact]
+    public void A_session_ended_by_an_operator_is_closed_despite_later_touches()
+    {
+        var world = new World();
+        var row = world.Open(7, 4000);
+        world.Expiry.Expire(row, world.Now);
+        Assert.False(world.Touch(row));
+        Assert.Equal([7], world.ExpiredAfter(0));
+    }
+
+    [Fact]
+    public void An_attach_applied_before_the_close_does_not_reopen_a_closing_session()
+    {
+        var world = new World();
+        var row = world.Open(7, 4000);
+        Assert.Equal([7], world.ExpiredAfter(4000));
+        world.Attach(row, 10_000);
+        Assert.True(world.Expiry.IsClosing(row));
+        Assert.False(world.Touch(row));
+    }
+
+    [Fact]
+    public void A_touch_of_a_row_that_has_another_session_now_is_refused()
+    {
+        var world = new World();
+        var row = world.Open(7, 4000);
+        world.Close(row);
+        Assert.False(world.Expiry.Touch(row, new(7), world.Now));
+        Assert.Equal(row, world.Open(8, 4000));
+        Assert.False(world.Expiry.Touch(row, new(7), world.Now));
+        Assert.True(world.Touch(row));
+        Assert.False(world.Expiry.Touch(1000, new(9), world.Now));
+    }
+
+    [Fact]
+    public void A_shorter_timeout_applies_from_the_first_request_after_the_attach()
+    {
+        var world = new World();
+        var row = world.Open(7, 10_000);
+        world.Milliseconds += 1000;
+        world.Attach(row, 4000);
+        Assert.Empty(world.ExpiredAfter(9999));    // the response may be lost, and the client still relies on ten seconds
+        Assert.Equal([7], world.ExpiredAfter(1));
+
+        world = new World();
+        row = world.Open(7, 10_000);
+        world.Attach(row, 4000);
+        world.Milliseconds += 100;
+        Assert.True(world.FirstRequest(row));
+        Assert.Empty(world.ExpiredAfter(3999));
+        Assert.Equal([7], world.ExpiredAfter(1));
+    }
+
+    [Fact]
+    public void A_longer_timeout_applies_at_once()
+    {
+        var world = new World();
+        var row = world.Open(7, 4000);
+        world.Attach(row, 10_000);
+        Assert.Empty(world.ExpiredAfter(9999));
+        Assert.Equal([7], world.ExpiredAfter(1));
+    }
+
+    [Fact]
+    public void Of_several_attaches_the_longest_timeout_applies_until_the_client_knows_the_last()
+    {
+        var world = new World();
+        var row = world.Open(7, 10_000);
+        world.Attach(row, 4000);
+        world.Attach(row, 6000);
+        Assert.Empty(world.ExpiredAfter(9999));
+        world.FirstRequest(row);
+        Assert.Empty(world.ExpiredAfter(5999));
+        Assert.Equal([7], world.ExpiredAfter(1));
+    }
+
+    [Fact]
+    public void An_election_restarts_all_timeouts_and_forgets_closing_sessions()
+    {
+        var world = new World();
+        var one = world.Open(1, 4000);
+        world.Open(2, 6000);
+        Assert.Equal([1], world.ExpiredAfter(4000));
+        world.Milliseconds += 1999;
+        world.Expiry.Begin(world.Sessions, world.Now);
+        Assert.False(world.Expiry.IsClosing(one));
+        Assert.Empty(world.ExpiredAfter(3999));
+        Assert.Equal([1], world.ExpiredAfter(1));
+        Assert.Equal([2], world.ExpiredAfter(2000));
+    }
+
+    [Fact]
+    public void A_late_host_reads_its_pending_input_before_any_session_expires()
+    {
+        var world = new World();
+        var row = world.Open(1, 4000);
+        world.Open(2, 4000);
+        world.Open(3, 30_000);
+        world.Sleep(awaited: 4000, late: 20_000);       // the pings of the first client wait in the inbox
+        Assert.Empty(world.Expired());
+        Assert.Equal(world.Now.Instant + Expiry.ReadingMax, world.Expiry.NextDeadline);
+        Assert.True(world.Touch(row));
+        Assert.Equal([2], world.ExpiredAfter(1000));
+        Assert.Equal([1], world.ExpiredAfter(3000));
+        Assert.Empty(world.ExpiredAfter(1999));
+        Assert.Equal([3], world.ExpiredAfter(1));
+    }
+
+    /// <summary>An idle server may pause for a long time and still be only a little late for its next deadline.</summary>
+    [Fact]
+    public void A_slightly_late_host_reads_its_pending_input_first_too()
+    {
+        var world = new World();
+        var row = world.Open(1, 4000);
+        world.Sleep(awaited: 4000, late: 20);
+        Assert.Empty(world.Expired());
+        Assert.True(world.Touch(row));
+        Assert.Empty(world.ExpiredAfter(3999));
+        Assert.Equal([1], world.ExpiredAfter(1));
+    }
+
+    [Fact]
+    public void A_host_that_is_late_repeatedly_delays_expiry_and_does_not_prevent_it()
+    {
+        var world = new World();
+        world.Open(1, 4000);
+        var began = world.Milliseconds;
+        long[] expired;
+        do
+        {
+            Assert.True(world.Milliseconds < began + 4000 + 1500, "never");
+            expired = world.ExpiredAfter(50);
+            world.Sleep(awaited: 50, late: 300);
+        }
+        while (expired.Length == 0);
+        Assert.Equal([1], expired);
+    }
+
+    [Theory, InlineData(11), InlineData(60), InlineData(400), InlineData(3000)]
+    public void A_host_that_is_late_for_every_batch_expires_a_session_within_nine_batches(int batch)
+    {
+        var world = new World();
+        world.Open(1, 4000);
+        var due = world.Milliseconds + 4000;
+        while (world.Expired().Length == 0)
+        {
+            Assert.True(world.Milliseconds < due + 9 * Math.Max(batch, 30), "never");
+            world.Sleep(awaited: 0, late: batch);
+        }
+        Assert.True(world.Milliseconds >= due);
+    }
+
+    [Fact]
+    public void A_session_expires_only_after_a_whole_pass_through_the_backlog()
+    {
+        var world = new World();
+        var backlog = new InputPasses();
+        var row = world.Open(1, 4000);
+        world.Open(2, 4000);
+        world.Milliseconds += 4000;
+        Assert.Empty(Batch(taken: 256, served: 0));   // 300 inputs wait
+        Assert.Empty(Batch(taken: 256, served: 16));
+        Assert.Empty(Batch(taken: 256, served: 16));  // they are taken, and 20 connections wait for a turn
+        Assert.Empty(Batch(taken: 256, served: 16));
+        Assert.True(world.Touch(row));
+        Assert.Equal([2], Batch(taken: 256, served: 16));
+
+        long[] Batch(int taken, int served)
+        {
+            world.Milliseconds += 5;
+            world.Expiry.InputsDelivered(backlog.Count(taken, queued: 300, served, scheduled: 20), world.Now);
+            return world.Expired();
+        }
+    }
+
+    [Fact]
+    public void A_touch_allocates_nothing()
+    {
+        var world = new World();
+        var row = world.Open(1, 4000);
+        world.Touch(row);
+        Assert.Equal(0, Allocated.By(() =>
+        {
+            for (var i = 0; i < 1000; i++)
+                world.Touch(row);
+        }));
+    }
+
+    private enum Step { Wait, Oversleep, Open, Close, Touch, Attach, FirstRequest }
+
+    /// <summary>The true state of a session, independent of the leader's view.</summary>
+    private sealed class Truth
+    {
+        public long Heard;
+        /// <summary>The timeouts that the client may assume.</summary>
+        public readonly List<int> Believed = [];
+    }
+
+    [Fact]
+    public void Sessions_expire_neither_early_nor_before_pending_input_is_read_nor_later_than_two_readings()
+    {
+        var act = Gen.Select(Gen.Enum<Step>(), Gen.Int[0, 9], Gen.Int[1, 5000]);
+        act.Array[1, 150].Sample(acts =>
+        {
+            var world = new World();
+            var truths = new SortedDictionary<long, (int Row, Truth Truth)>();
+            var next = 1L;
+            var delays = new List<(long RanAt, long From, long To)>();
+            foreach (var (kind, which, amount) in acts)
+            {
+                var (row, registrations) = truths.Count == 0 ? (0, new Truth()) : truths.Values.ElementAt(which % truths.Count);
+                switch (kind)
+                {
+                    case Step.Wait:
+                        Advance(world.Milliseconds + amount);
+                        break;
+                    case Step.Oversleep:
+                        Oversleep(amount);
+                        break;
+                    case Step.Open:
+                        registrations = new() { Heard = world.Milliseconds, Believed = { amount } };
+                        truths.Add(next, (world.Open(next, amount), registrations));
+                        next++;
+                        break;
+                    case Step.Close when truths.Count > 0:
+                        truths.Remove(world.Sessions[row].Id.Value);
+                        world.Close(row);
+                        break;
+                    case Step.Touch when truths.Count > 0:
+                        Assert.True(world.Touch(row));
+                        registrations.Heard = world.Milliseconds;
+                        break;
+                    case Step.Attach when truths.Count > 0:
+                        world.Attach(row, amount);
+                        registrations.Believed.Add(amount);
+                        registrations.Heard = world.Milliseconds;
+                        break;
+                    case Step.FirstRequest when truths.Count > 0:
+                        Assert.True(world.FirstRequest(row));
+                        registrations.Believed.RemoveRange(0, registrations.Believed.Count - 1);
+                        registrations.Heard = world.Milliseconds;
+                        break;
+                }
+            }
+            Advance(world.Milliseconds + 1_000_000);
+            Assert.Empty(truths);
+
+            void Advance(long until)
+            {
+                while (world.Expiry.NextDeadline is var deadline && Milliseconds(deadline) <= until)
+                {
+                    world.Milliseconds = Math.Max(world.Milliseconds, Milliseconds(deadline));
+                    Judge();
+                }
+                world.Milliseconds = Math.Max(world.Milliseconds, until);
+            }
+
+            void Oversleep(int amount)
+            {
+                if (world.Expiry.NextDeadline == Instant.Never)
+                    return;
+                Advance(Milliseconds(world.Expiry.NextDeadline) - 1);
+                if (world.Expiry.NextDeadline == Instant.Never)
+                    return;
+                var (ranAt, awaited) = (world.Milliseconds, Milliseconds(world.Expiry.NextDeadline));
+                world.Sleep(awaited - ranAt, amount);
+                delays.Add((ranAt, awaited, world.Milliseconds));
+                Judge();
+            }
+
+            void Judge()
+            {
+                foreach (var id in world.Expired())
+                {
+                    var (row, registrations) = truths[id];
+                    var due = registrations.Heard + registrations.Believed.Max();
+                    Assert.True(world.Milliseconds >= due, "early");
+                    Assert.True(Ran(due, world.Milliseconds) <= 2 * Expiry.ReadingMax.TotalMilliseconds, "late");
+                    foreach (var (ranAt, from, to) in delays)
+                        Assert.True(
+                            due <= ranAt || due > to || Ran(to, world.Milliseconds) + Worked(to) >= Reading(from, to),
+                            "judged before the inbox was read");
+                    truths.Remove(id);
+                    world.Close(row);
+                }
+            }
+
+            static long Reading(long from, long to) => Math.Clamp(to - from, 100, 1000);
+
+            // Returns how much of the delays since a time may have been the work of the batch before each.
+            double Worked(long since) => delays.Where(delay => delay.From >= since).Sum(delay =>
+                Math.Clamp(delay.RanAt + Reading(delay.From, delay.To) / 4.0 - delay.From, 0, delay.To - delay.From));
+
+            // Returns how long the host ran between two times.
+            long Ran(long since, long until) =>
+                until - since - delays.Sum(delay => Math.Max(0, Math.Min(until, delay.To) - Math.Max(since, delay.From)));
+        }, iter: 1000);
+    }
+
+    private static long Milliseconds(Instant instant) =>
+        instant == Instant.Never ? long.MaxValue : instant.Ticks / TimeSpan.TicksPerMillisecond;
+
+    private static ClockReading At(long milliseconds) => new(new(milliseconds * TimeSpan.TicksPerMillisecond), new(0));
+}

@@ -1,0 +1,61 @@
+using Quorate.Kernel;
+using Quorate.Kernel.Frontend;
+
+namespace Quorate.Tests.Frontend;
+
+/// <summary>The sessions that a member reports to the leader, and the matching of replies to reports.</summary>
+public class TouchReportsTests
+{
+    private static readonly SessionId Session = new(0x1_0000_0007);
+
+    private readonly TouchReports _reports = new(new(1, 1));
+    private readonly Arena _bytes = new();
+
+    [Fact]
+    public void A_closed_connection_is_not_reported_because_its_session_may_use_another()
+    {
+        var (former, present) = (Carrying(attachment: 4), Carrying(attachment: 5));
+        _reports.Heard(former);
+        former.State = ConnectionState.Gone;
+        _reports.Heard(present);
+        _reports.Write(_bytes, round: 1, atMost: 10, Instant.Origin);
+        var reports = new List<TouchReport>();
+        Assert.True(TouchReports.TryRead(_bytes.Written, out _, reports));
+        Assert.Equal(5u, Assert.Single(reports).Attachment);
+    }
+
+    [Fact]
+    public void A_refusal_concerns_the_reported_connection_and_not_the_present_one()
+    {
+        var (former, present) = (Carrying(attachment: 4), Carrying(attachment: 5));
+        _reports.Heard(former);
+        _reports.Write(_bytes, round: 1, atMost: 10, Instant.Origin);
+        former.State = ConnectionState.Gone;
+        _reports.Heard(present);
+        _reports.Write(_bytes, round: 2, atMost: 10, Instant.Origin);
+        Assert.Equal((true, false), (_reports.IsReported(former), _reports.IsReported(present)));
+        _reports.Answered(isComplete: true);
+        Assert.True(_reports.IsReported(present));
+        _reports.Answered(isComplete: true);
+        Assert.False(_reports.IsReported(present));
+    }
+
+    [Theory]
+    [InlineData(1, 2)]
+    [InlineData(2, 1)]
+    public void Two_runs_of_a_member_never_use_the_same_number_for_a_report(ulong diskId, uint starts)
+    {
+        var former = new TouchReports(new(1, 1));
+        var present = new TouchReports(new(diskId, starts));
+        former.Write(_bytes, round: 1, atMost: 10, Instant.Origin);
+        present.Write(_bytes, round: 1, atMost: 10, Instant.Origin);
+        Assert.NotEqual(former.Number, present.Number);
+    }
+
+    private static Connection Carrying(uint attachment) => new(new(attachment), 0, [], default)
+    {
+        State = ConnectionState.Established,
+        Session = Session,
+        Attachment = attachment,
+    };
+}

@@ -1,0 +1,82 @@
+using Quorate.Kernel.StateMachine;
+
+namespace Quorate.Tests.Frontend;
+
+/// <summary>Pongs and syncs of sessions whose activity cannot be recorded at once. They wait, but not for ever.</summary>
+public class TouchTests
+{
+    private readonly FrontWorld _world = new();
+
+    [Fact]
+    public void A_ping_that_needs_an_entry_is_answered_when_the_log_has_room_for_it()
+    {
+        var client = _world.Client(timeout: 4000);
+        Assert.True(Silence(2000) > TimeSpan.Zero);
+        _world.HasRoom = false;
+        client.Send(RequestFrames.Ping, RequestFrames.Path(1, OpCode.Sync, "/"), RequestFrames.Path(2, OpCode.Sync, "/"));
+        _world.Settle();
+        Assert.False(client.HasReceived);
+        _world.HasRoom = true;
+        _world.Settle();
+        Assert.Equal(["-2 Ok", "1 Ok", "2 Ok"], client.TakeAll());
+    }
+
+    [Fact]
+    public void A_linearizable_read_waits_for_that_room_and_no_longer()
+    {
+        var world = new FrontWorld(new() { LinearizableReads = true });
+        var client = world.Client(timeout: 4000);
+        world.Wait(2000);
+        Assert.True(world.Front.Expiry.TryTake(world.Now, out _, out _));
+        world.HasRoom = false;
+        client.Send(RequestFrames.Read(1, OpCode.Exists, "/"));
+        world.Settle();
+        Assert.False(client.HasReceived);
+        world.HasRoom = true;
+        world.Settle();
+        Assert.Equal(["1 Ok"], client.TakeAll());
+    }
+
+    [Fact]
+    public void A_closing_session_gets_no_pong_unless_another_leader_keeps_it()
+    {
+        var client = _world.Client(timeout: 4000);
+        Assert.True(Silence(2000) > TimeSpan.Zero);
+        Assert.Equal(TimeSpan.Zero, Silence(2000));
+        client.Send(RequestFrames.Ping, RequestFrames.Path(1, OpCode.Sync, "/"));
+        _world.Settle();
+        Assert.False(client.HasReceived);
+        // The request to close is lost with this member's leadership. The new leader was told of the ping.
+        _world.Leads = false;
+        _world.Front.LeaderChanged(_world.Now);
+        Assert.True(_world.Front.TouchReports.HasHeard);
+        _world.Settle();
+        Assert.Equal(["-2 Ok", "1 Ok"], client.TakeAll());
+    }
+
+    [Fact]
+    public void A_new_leader_answers_no_waiting_ping_before_it_has_recorded_the_touch()
+    {
+        var client = _world.Client(timeout: 4000);
+        _world.Leads = false;
+        client.Send(RequestFrames.Ping, RequestFrames.Path(1, OpCode.Sync, "/"));
+        _world.Machine.Sessions.Silence(_world.Machine.Sessions.Find(new(client.Session)), 2500);
+        (_world.Leads, _world.HasRoom) = (true, false);
+        _world.Front.Expiry.Begin(_world.Machine.Sessions, _world.Now);
+        _world.Front.LeaderChanged(_world.Now);
+        _world.Settle();
+        Assert.False(client.HasReceived);
+        _world.HasRoom = true;
+        _world.Settle();
+        Assert.Equal(["-2 Ok", "1 Ok"], client.TakeAll());
+        Assert.Contains(CommandKind.Touched, _world.Proposed);
+    }
+
+    /// <summary>Advances the time while the only session is silent. Returns the silence that the log records.</summary>
+    private TimeSpan Silence(int milliseconds)
+    {
+        _world.Wait(milliseconds);
+        Assert.True(_world.Front.Expiry.TryTake(_world.Now, out _, out var silence));
+        return silence;
+    }
+}

@@ -1,0 +1,91 @@
+using Quorate.Kernel;
+using Quorate.Kernel.Frontend;
+using Quorate.Tests.Kits;
+
+namespace Quorate.Tests.Frontend;
+
+/// <summary>The statistics of a server match the events.</summary>
+public class StatisticsTests
+{
+    [Fact]
+    public void Proposals_commits_and_expired_sessions_are_counted()
+    {
+        var world = World.Serving();
+        var statistics = world.Server.Admin.Statistics;
+        var (proposals, commits) = (statistics.Proposals, statistics.Commits);
+        var (client, silent) = (world.Client(timeout: 40_000), world.Client(timeout: 4000));
+        client.Create("/a").Set("/a", "x").Get("/a").SendAll();
+        world.Wait(5);
+        Assert.True(silent.IsClosedByServer);
+        // Two sessions, two writes, one silence and one expiry; a read is no proposal.
+        Assert.Equal((6, 6, 1), (statistics.Proposals - proposals, statistics.Commits - commits, statistics.SessionsExpired));
+        var sizes = statistics.ProposalSize;
+        Assert.True(sizes.Min > 0 && sizes.Min < sizes.Max);
+    }
+
+    [Fact]
+    public void A_connection_that_ends_before_its_session_counts_as_lost()
+    {
+        var world = World.Serving();
+        var (closing, lost) = (world.Client(), world.Client());
+        closing.CloseSession().SendAll();
+        world.Wait(1);
+        Assert.Equal(0, world.Server.Admin.Statistics.ConnectionsLost);
+        world.Batch(() => world.Deliver(InputKind.ClientClosed, lost.Id.Value, []));
+        Assert.Equal(1, world.Server.Admin.Statistics.ConnectionsLost);
+    }
+
+    [Fact]
+    public void The_duration_of_a_flush_is_from_its_request_to_its_completion()
+    {
+        var world = World.Serving();
+        var client = world.Client();
+        world.Wait(1);
+        var flushes = world.Server.Admin.Statistics.Flushes;
+        var before = flushes.Count;
+        world.SlowDisk = true;
+        client.Create("/a").SendAll();
+        world.Sleep(0.25);
+        world.SlowDisk = false;
+        world.Finish();
+        Assert.Equal((1, TimeSpan.FromMilliseconds(250)), (flushes.Count - before, flushes.Max));
+    }
+
+    [Fact]
+    public void A_snapshot_is_counted_and_timed_and_the_bytes_on_disk_are_those_of_the_files()
+    {
+        var world =
+            World.Serving(new() { SnapshotsKept = 1, SegmentBytes = 20_000 }, new() { SnapshotBytesInFlight = 1, LogRingBytes = 8 << 20 });
+        var client = world.Client(timeout: 40_000);
+        for (var round = 0; round < 3; round++)
+        {
+            for (var i = 0; i < 500; i++)
+                client.Create($"/n{round}-{i}", new string('d', 100));
+            client.SendAll();
+            AssertBytes(world);
+            world.SlowDisk = true;
+            world.Execute(OperatorRequest.Snapshot);
+            world.Sleep(0.1);
+            world.SlowDisk = false;
+            world.Finish();
+            world.Wait(1);
+            AssertBytes(world);
+        }
+        var statistics = world.Server.Admin.Statistics;
+        Assert.Equal(3, statistics.SnapshotTimes.Count);
+        Assert.True(statistics.SnapshotTimes.Min >= TimeSpan.FromMilliseconds(100));
+        Assert.Single(world.Disk.Files, file => file.Kind == DiskFileKind.Snapshot);
+        world.KillAndRestart();
+        AssertBytes(world);
+    }
+
+    private static void AssertBytes(World world)
+    {
+        var (snapshots, journal) = world.Server.Admin.DiskBytes;
+        Assert.Equal(Bytes(DiskFileKind.Snapshot), snapshots);
+        Assert.Equal(Bytes(DiskFileKind.Journal), journal);
+
+        long Bytes(DiskFileKind kind) =>
+            world.Disk.Files.Where(file => file.Kind == kind).Sum(file => (long)world.Disk[kind, file.Number].Length);
+    }
+}

@@ -1,0 +1,272 @@
+using CsCheck;
+using Quorate.Kernel;
+using Quorate.Kernel.Wire;
+
+namespace Quorate.Tests.Frontend;
+
+/// <summary>The events of one-shot child watches on large, much watched directories (kernel/docs/design.md#held-events).</summary>
+public class HeldEventTests
+{
+    private const string Changed = "NodeChildrenChanged /d";
+
+    /// <summary>Consumers read the whole list after each event, as Dubbo's do, while 100 providers start within 5 s.</summary>
+    [Theory]
+    [InlineData(20, 600), InlineData(4, 600), InlineData(300, 600), InlineData(20, 200)]
+    public void In_a_storm_a_consumer_reads_at_most_eight_times_the_final_list(int consumers, int nameBytes)
+    {
+        var registry = new Registry(consumers, children: 0, nameBytes);
+        var (consumer, total, last) = (registry.Watchers[0], 0, 0);
+        for (var time = 0; time < 6000; time += 10)
+        {
+            if (time % 50 == 0 && time < 5000)
+                registry.Add();
+            registry.World.Wait(10);
+            foreach (var watcher in registry.Watchers.Where(static watcher => watcher.TakeAll().Length > 0))
+                if (registry.List(watcher).Body.Length is var length && watcher == consumer)
+                    (total, last) = (total + length, length);
+        }
+        Assert.Equal(4 + 100 * (4 + nameBytes), last);
+        Assert.InRange(total, last, 8 * last);
+    }
+
+    /// <summary>Each waiter watches the children. The directory also has older children that are no contenders.</summary>
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public void The_next_holder_of_a_lock_hears_of_a_release_at_once(bool isEventHeldAlready)
+    {
+        var registry = new Registry(watchers: 6, children: 100);
+        var waiters = registry.Watchers;
+        foreach (var waiter in waiters)
+        {
+            waiter.Send(RequestFrames.Create(1, "/d/lock-", flags: 3));
+            registry.World.Settle();
+        }
+        registry.ListAll();
+        if (isEventHeldAlready)
+            registry.Add();
+        Assert.False(waiters[1].HasReceived);
+        Assert.Equal(ErrorCode.Ok, registry.Writer.Call(RequestFrames.Delete(1, "/d/lock-0000000100")).Error);
+        Assert.Equal([Changed], waiters[1].TakeAll());
+        Assert.DoesNotContain(waiters[2..], static waiter => waiter.HasReceived);
+    }
+
+    [Fact]
+    public void The_first_change_goes_out_at_once_and_so_does_the_first_after_a_quiet_second()
+    {
+        var registry = new Registry().Holding();
+        var watcher = registry.Watchers[0];
+        var zxid = registry.World.Machine.Zxid.Value;
+        registry.World.Wait(1000);
+        var held = watcher.Take();
+        Assert.Equal((Changed, zxid), (held.Event, held.Zxid));
+        registry.ListAll().Add();
+        Assert.Equal([Changed], watcher.TakeAll());
+    }
+
+    [Theory]
+    [InlineData(4, 8, 73), InlineData(8, 8, 147), InlineData(4, 16, 147), InlineData(100, 100, 900)]
+    public void The_time_follows_from_the_size_of_the_list_and_the_watchers(int watchers, int children, int milliseconds)
+    {
+        var registry = new Registry(watchers, children - 1).Holding();
+        Assert.Equal(registry.World.Now.Instant + TimeSpan.FromMilliseconds(milliseconds), registry.World.Front.NextDeadline);
+        registry.World.Wait(milliseconds - 1);
+        Assert.DoesNotContain(registry.Watchers, static watcher => watcher.HasReceived);
+        registry.World.Wait(1);
+        Assert.All(registry.Watchers, static watcher => Assert.Equal([Changed], watcher.TakeAll()));
+        Assert.Equal(Instant.Never, registry.World.Front.NextDeadline);
+    }
+
+    [Theory]
+    [InlineData(200, 100, 20), InlineData(200, 3, 600), InlineData(3, 500, 600)]
+    public void Events_of_a_small_or_little_watched_directory_are_never_held(int watchers, int children, int nameBytes)
+    {
+        var registry = new Registry(watchers, children, nameBytes);
+        for (var change = 0; change < 3; change++)
+        {
+            registry.ListAll().Add();
+            Assert.All(registry.Watchers, static watcher => Assert.Equal([Changed], watcher.TakeAll()));
+        }
+    }
+
+    [Fact]
+    public void A_persistent_watch_and_the_waiter_of_a_lock_get_their_events_at_once()
+    {
+        var registry = new Registry();
+        var (lasting, waiter) = (registry.World.Client(), registry.World.Client());
+        registry.Holding();
+        lasting.Call(RequestFrames.PathInt(1, OpCode.AddWatch, "/d", 0));
+        registry.List(lasting);
+        waiter.Call(RequestFrames.Read(1, OpCode.Exists, registry.Child(0), watch: true));
+        registry.Writer.Call(RequestFrames.Delete(1, registry.Child(0)));
+        Assert.Equal([Changed], lasting.TakeAll());
+        Assert.Equal([$"NodeDeleted {registry.Child(0)}"], waiter.TakeAll());
+        Assert.False(registry.Watchers[0].HasReceived);
+    }
+
+    public static TheoryData<string, byte[]> Requests => new()
+    {
+        { "-2 Ok", RequestFrames.Ping },
+        { "1 Ok", RequestFrames.Read(1, OpCode.Exists, "/") },
+        { "1 Ok", RequestFrames.Read(1, OpCode.GetChildren, "/d") },
+        { "1 NoNode", RequestFrames.Read(1, OpCode.GetData, "/missing") },
+        { "1 Ok", RequestFrames.Create(1, "/other") },
+        { "1 NoNode", RequestFrames.Delete(1, "/missing") },
+        { "1 Ok", RequestFrames.Path(1, OpCode.Sync, "/") },
+        { "-4 Ok", RequestFrames.Auth("digest", "user:secret") },
+        { "-4 AuthFailed", RequestFrames.Auth("unheard-of", "") },
+        { "-8 Ok", RequestFrames.SetWatches(0, [], ["/missing"], []) },
+        { "NodeDeleted /missing", RequestFrames.SetWatches(0, ["/missing"], [], []) },
+        { "1 NoWatcher", RequestFrames.PathInt(1, OpCode.RemoveWatches, "/d", 1) },
+        { "1 NoWatcher", RequestFrames.PathInt(1, OpCode.CheckWatches, "/d", 1) },
+        { "1 Unimplemented", RequestFrames.Request(1, (OpCode)108, static _ => { }) },
+        { "1 Ok", RequestFrames.Close(1) },
+    };
+
+    [Theory]
+    [MemberData(nameof(Requests))]
+    public void Any_reply_sends_the_held_events_of_its_connection_first(string reply, byte[] request)
+    {
+        var registry = new Registry().Holding();
+        var watcher = registry.Watchers[0];
+        watcher.Send(request);
+        registry.World.Settle();
+        Assert.Equal([Changed, reply], watcher.TakeAll().Take(2));
+        Assert.False(registry.Watchers[1].HasReceived);
+        registry.World.Wait(1000);
+        Assert.False(watcher.HasReceived);
+    }
+
+    [Fact]
+    public void Another_event_sends_the_held_events_first()
+    {
+        var registry = new Registry();
+        registry.Watchers[0].Call(RequestFrames.Read(1, OpCode.GetData, "/d", watch: true));
+        registry.Holding().Writer.Call(RequestFrames.SetData(1, "/d", "new"));
+        Assert.Equal([Changed, "NodeDataChanged /d"], registry.Watchers[0].TakeAll());
+    }
+
+    [Fact]
+    public void Events_of_two_directories_are_held_together_and_keep_their_order()
+    {
+        var registry = new Registry();
+        registry.Writer.Call(RequestFrames.Create(1, "/e"));
+        registry.Writer.Call(RequestFrames.Create(1, "/e/" + new string('x', 5000)));
+        registry.ListAll("/e").Writer.Call(RequestFrames.Create(1, "/e/1"));
+        registry.Add();
+        registry.ListAll("/e").ListAll().Add();
+        registry.Writer.Call(RequestFrames.Create(1, "/e/2"));
+        Assert.False(registry.Watchers[0].HasReceived);
+        registry.World.Wait(400);   // the time of /e, which is the shorter
+        Assert.Equal([Changed, "NodeChildrenChanged /e"], registry.Watchers[0].TakeAll());
+    }
+
+    [Fact]
+    public void A_server_that_closes_connections_sends_their_held_events_first()
+    {
+        var registry = new Registry().Holding();
+        registry.World.CloseAll();
+        Assert.All(registry.Watchers, static watcher => Assert.Equal([Changed], watcher.TakeAll()));
+        Assert.Equal(Instant.Never, registry.World.Front.NextDeadline);
+    }
+
+    [Fact]
+    public void The_next_connection_in_the_slot_of_a_lost_one_gets_the_event_only_from_its_setWatches()
+    {
+        var registry = new Registry().Holding();
+        var seen = registry.World.Machine.Zxid.Value - 1;
+        registry.World.Close(registry.Watchers[0]);
+        var next = registry.World.Client();
+        registry.World.Wait(1000);
+        Assert.False(next.HasReceived);
+        Assert.Equal(Changed, next.Call(RequestFrames.SetWatches(seen, [], [], ["/d"])).Event);
+    }
+
+    [Fact]
+    public void Held_events_are_counted_and_beyond_their_limit_events_go_out_at_once()
+    {
+        var registry = new Registry(limits: new() { NotificationBytesPerTransaction = 1000 });
+        registry.Add();
+        registry.ListAll().Add();
+        Assert.InRange(registry.Watchers.Count(static watcher => !watcher.HasReceived), 1, 10);
+        var held = registry.World.Front.RetainedBytes;
+        registry.World.Wait(1000);
+        Assert.InRange(held - registry.World.Front.RetainedBytes, 1000, 1200);
+    }
+
+    [Fact]
+    public void At_any_pace_of_changes_each_watch_fires_once_within_a_second() => Gen.Int[0, 1200].Array[1, 12].Sample(static pauses =>
+    {
+        var registry = new Registry(watchers: 30, children: 20);
+        var (watcher, unseenFor) = (registry.Watchers[0], (int?)null);
+        foreach (var pause in pauses.Append(1000))
+        {
+            registry.Add();
+            unseenFor ??= 0;
+            for (var time = 0; time < pause; time += 50, unseenFor += 50)
+            {
+                if (watcher.HasReceived)
+                {
+                    Assert.Equal([Changed], watcher.TakeAll());
+                    registry.ListAll();
+                    unseenFor = null;
+                }
+                Assert.False(unseenFor >= 1000);
+                registry.World.Wait(50);
+            }
+        }
+        Assert.Null(unseenFor);
+    }, iter: 20);
+
+    /// <summary>The directory /d, and clients that have a watch on its children.</summary>
+    private sealed class Registry
+    {
+        private readonly int _nameBytes;
+        private int _children;
+
+        public Registry(int watchers = 20, int children = 100, int nameBytes = 600, Limits? limits = null)
+        {
+            (World, _nameBytes) = (new(limits: limits), nameBytes);
+            Writer = World.Client();
+            Watchers = [.. Enumerable.Range(0, watchers).Select(_ => World.Client())];
+            Writer.Call(RequestFrames.Create(1, "/d"));
+            while (_children < children)
+                Add();
+            ListAll();
+        }
+
+        public FrontWorld World { get; }
+        public TestClient Writer { get; }
+        public TestClient[] Watchers { get; }
+
+        public string Child(int number) => "/d/" + $"{number}".PadRight(_nameBytes, 'x');
+
+        public void Add() => Assert.Equal(ErrorCode.Ok, Writer.Call(RequestFrames.Create(1, Child(_children++))).Error);
+
+        public ReceivedReply List(TestClient client, string path = "/d")
+        {
+            client.Send(RequestFrames.Read(1, OpCode.GetChildren, path, watch: true));
+            World.Settle();
+            return client.Take();
+        }
+
+        public Registry ListAll(string path = "/d")
+        {
+            foreach (var watcher in Watchers)
+            {
+                watcher.TakeAll();
+                List(watcher, path);
+            }
+            return this;
+        }
+
+        /// <summary>Makes two changes. The events of the first go out, and those of the second are held.</summary>
+        public Registry Holding()
+        {
+            Add();
+            Assert.All(Watchers, static watcher => Assert.Equal([Changed], watcher.TakeAll()));
+            ListAll().Add();
+            Assert.DoesNotContain(Watchers, static watcher => watcher.HasReceived);
+            return this;
+        }
+    }
+}

@@ -1,0 +1,39 @@
+using System.Globalization;
+using System.Text;
+using Quorate.Hosts.Memory;
+using Quorate.Kernel;
+
+namespace Quorate.Tests.Kits;
+
+/// <summary>Helpers for tests that change the members.</summary>
+internal static class ReconfigHelpers
+{
+    public const string Config = "/zookeeper/config";
+
+    /// <summary>Enables reconfig and the superuser super:secret.</summary>
+    public static Settings Settings { get; } = new() { ReconfigEnabled = true, SuperDigest = "super:lK75jTNcA+U9vtVEw5vB51mj/w4=" };
+
+    /// <summary>Formats a server as in a reconfig.</summary>
+    public static string Line(int id, string role = "participant") =>
+        string.Create(CultureInfo.InvariantCulture, $"server.{id}=member-{id}:2888:3888:{role};2181");
+
+    /// <summary>Connects to a member as the superuser.</summary>
+    public static MemoryClient Operator(this Trio trio, MemoryMember member)
+    {
+        var client = trio.Connect(member);
+        client.BecomeSuper();
+        return client;
+    }
+
+    /// <summary>Returns the lines of /zookeeper/config that a client of a member reads.</summary>
+    public static string[] Configuration(this Trio trio, MemoryMember member)
+    {
+        var client = trio.Connect(member);
+        client.Await(client.BeginSync());
+        return Encoding.UTF8.GetString(client.Await(client.BeginGet(Config)).Data).Split('\n');
+    }
+
+    /// <summary>Returns a serving member that is not the leader.</summary>
+    public static MemoryMember Serving(this Trio trio) =>
+        trio.Members.First(member => !member.IsDown && !member.Leads && member.State == ServerState.Serving);
+}

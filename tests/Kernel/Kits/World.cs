@@ -1,0 +1,302 @@
+using System.Security.Cryptography;
+using Quorate.Kernel;
+using Quorate.Tests.Storage;
+
+namespace Quorate.Tests.Kits;
+
+/// <summary>
+/// The real server and driver in a simulated environment. The test controls the time, the disk, and the inputs of each batch. It can stop
+/// the server, cut the power, and start it again.
+/// </summary>
+internal sealed class World : ITrace
+{
+    private readonly Queue<ConnectionId> _gone = new();
+    private readonly IncrementalHash? _effectHash;
+    private Dictionary<ulong, WorldClient> _clients = [];
+    private Driver<Ports> _driver = null!;
+    private ulong _nextConnection;
+    private ulong _starts;
+    private bool _batching;
+
+    private readonly struct Ports(World world) : IPorts
+    {
+        public void Send(ServerId to, ReadOnlySpan<byte> frame) => Assert.Fail("an ensemble of one has no peers");
+        public void Reply(ConnectionId to, ReadOnlySpan<byte> frames) => world.Reply(to, frames);
+        public void Close(ConnectionId connection) => world.ClosedByServer(connection);
+        public void Throttle(ConnectionId connection, bool isThrottled) => world.Throttle(connection, isThrottled);
+        public void Disk(in Effect request, ReadOnlySpan<byte> bytes) => world.Take(request, bytes);
+    }
+
+    public World(Settings? settings = null, Limits? limits = null, ulong seed = 1, MemoryDisk? disk = null, bool taped = false)
+    {
+        Settings = settings ?? new();
+        Limits = limits ?? new() { LogRingBytes = 8 << 20, LogRingEntries = 1 << 12 };
+        Seed = seed;
+        Disk = disk ?? new();
+        _effectHash = taped ? IncrementalHash.CreateHash(HashAlgorithmName.SHA256) : null;
+    }
+
+    public Settings Settings { get; set; }
+    public Limits Limits { get; set; }
+    public ulong Seed { get; }
+    public MemoryDisk Disk { get; }
+    public ClockReading Now { get; private set; } = new(Instant.Origin + TimeSpan.FromHours(1), new(1_700_000_000_000));
+    public Kernel.Server Server => _driver.Server;
+    public List<string> Notes { get; } = [];
+
+    /// <summary>The digest of the state after each entry that was applied since the last start.</summary>
+    public List<(LogIndex Index, Zxid Zxid, Digest Digest)> Applied { get; } = [];
+
+    /// <summary>Whether disk requests complete only with <see cref="Finish"/>.</summary>
+    public bool SlowDisk { get; set; }
+
+    /// <summary>Receives each new disk request.</summary>
+    public Action<Effect>? DiskRequested { get; set; }
+
+    /// <summary>Receives the connection of each reply before it is delivered.</summary>
+    public Action<ConnectionId>? Replied { get; set; }
+
+    /// <summary>The number of times that a connection was throttled.</summary>
+    public int Holds { get; private set; }
+
+    /// <summary>The most bytes of effects that had collected before they were performed.</summary>
+    public int LargestEffects { get; private set; }
+
+    /// <summary>A hash of all effects so far, in order.</summary>
+    public string EffectHash => Convert.ToHexString(_effectHash!.GetCurrentHash());
+
+    bool ITrace.SeesEntries => true;
+
+    void ITrace.Log(LogSeverity level, ulong subject, string text) => Notes.Add($"{level}: {text}");
+
+    bool ITrace.SeesCommits => false;
+
+    void ITrace.RoleChanged(Role role, Term term, ServerId leader) { }
+
+    void ITrace.Committed(LogIndex index, Term term, ulong chain) { }
+
+    void ITrace.Installed(LogIndex index, Zxid zxid, Digest digest) { }
+
+    void ITrace.Applied(in AppliedEntry entry) => Applied.Add((entry.Index, entry.Zxid, entry.Digest));
+
+    /// <summary>Creates a world with a server that serves clients.</summary>
+    public static World Serving(Settings? settings = null, Limits? limits = null, ulong seed = 1)
+    {
+        var world = new World(settings, limits, seed);
+        world.Start();
+        Assert.Equal(ServerState.Serving, world.Server.State);
+        return world;
+    }
+
+    /// <summary>Starts a server with the existing disk.</summary>
+    public World Start()
+    {
+        Applied.Clear();
+        _gone.Clear();
+        _clients = [];
+        _driver = new(new(Settings, Limits, Seed + 1000 * _starts++, this), new(this));
+        Tick();
+        return this;
+    }
+
+    /// <summary>Kills the process and restarts it. Written data remain, and pending requests are lost.</summary>
+    public World KillAndRestart()
+    {
+        Disk.Kill();
+        return AfterEnd();
+    }
+
+    /// <summary>Cuts the power and restarts the server. The function decides which unflushed sectors remain.</summary>
+    public World CrashAndRestart(Func<bool> keeps)
+    {
+        Disk.Crash(keeps);
+        return AfterEnd();
+    }
+
+    /// <summary>Opens a connection.</summary>
+    public WorldClient Open(string address = "10.0.0.1", Action<Kernel.Wire.JuteWriter>? verifiedIdentities = null)
+    {
+        var client = new WorldClient(this, new(++_nextConnection));
+        _clients.Add(client.Id.Value, client);
+        Deliver(InputKind.ClientOpened, client.Id.Value, RequestFrames.Origin(address, verified: verifiedIdentities));
+        Settle();
+        return client;
+    }
+
+    /// <summary>Creates a client with an open session. The disk is fast in the meantime.</summary>
+    public WorldClient Client(int timeout = 8000)
+    {
+        var slow = SlowDisk;
+        SlowDisk = false;
+        var client = Open().Connect(timeout);
+        SlowDisk = slow;
+        return client;
+    }
+
+    /// <summary>Runs all inputs of the action in one batch: with one time, and with the effects at its end.</summary>
+    public void Batch(Action inputs)
+    {
+        Assert.False(_batching);
+        _batching = true;
+        inputs();
+        _batching = false;
+        Settle();
+    }
+
+    /// <summary>Delivers an input. Outside of a batch, the effects are complete only after <see cref="Settle"/>.</summary>
+    public void Deliver(InputKind kind, ulong subject, ReadOnlySpan<byte> bytes, DiskOutcome outcome = DiskOutcome.Done) =>
+        _driver.Deliver(new() { Now = Now, Kind = kind, Subject = subject, Bytes = bytes, Outcome = outcome });
+
+    /// <summary>Ends the batch, and continues until disk and connections have nothing left to do.</summary>
+    public void Settle()
+    {
+        if (_batching)
+            return;
+        do
+        {
+            _driver.EndBatch();
+            while (_gone.TryDequeue(out var id))
+                Leave(id);
+            foreach (var client in _clients.Values.ToArray())
+                client.Feed();
+            while (!SlowDisk && Disk.Waiting > 0)
+                Complete();
+            _driver.EndBatch();
+        }
+        while (_gone.Count > 0 || (!SlowDisk && Disk.Waiting > 0) || _clients.Values.Any(client => client.CanFeed) || IsDue());
+    }
+
+    /// <summary>Returns whether the server has a deadline now, because it left work for the next batch.</summary>
+    private bool IsDue()
+    {
+        if (Server.NextDeadline != Now.Instant)
+            return false;
+        Deliver(InputKind.Tick, 0, default);
+        return true;
+    }
+
+    /// <summary>Completes the oldest requests of the slow disk in one batch.</summary>
+    public void Finish(int requests = int.MaxValue)
+    {
+        for (; requests > 0 && Disk.Waiting > 0; requests--)
+            Complete();
+        Settle();
+    }
+
+    /// <summary>Advances the time. The host ticks at each deadline and is never late.</summary>
+    public void Wait(TimeSpan span)
+    {
+        var end = Now.Instant + span;
+        for (var ticks = 0; Server.NextDeadline <= end; ticks++)
+        {
+            Assert.True(ticks < 1_000_000, "the server asks for ticks without end");
+            MoveTo(Instant.Later(Now.Instant, Server.NextDeadline));
+            Tick();
+        }
+        MoveTo(end);
+        Tick();
+    }
+
+    public void Wait(double seconds) => Wait(TimeSpan.FromSeconds(seconds));
+
+    /// <summary>Advances the time without a tick, as if the host were suspended.</summary>
+    public void Sleep(double seconds) => MoveTo(Now.Instant + TimeSpan.FromSeconds(seconds));
+
+    /// <summary>Changes the wall clock, but not the monotonic clock.</summary>
+    public void SetWallClock(TimeSpan by) => Now = Now with { Wall = new(Now.Wall.Milliseconds + (long)by.TotalMilliseconds) };
+
+    public void Tick()
+    {
+        Deliver(InputKind.Tick, 0, default);
+        Settle();
+    }
+
+    public void Execute(OperatorRequest request, params ReadOnlySpan<byte> bytes)
+    {
+        Deliver(InputKind.Operator, (ulong)request, bytes);
+        Settle();
+    }
+
+    /// <summary>Closes the connection of a client.</summary>
+    public void Close(WorldClient client)
+    {
+        _gone.Enqueue(client.Id);
+        Settle();
+    }
+
+    /// <summary>Checks the consistency of the state, and compares its digest with a complete computation.</summary>
+    public void CheckInvariants() => Server.Machine.Tree.CheckInvariants();
+
+    private World AfterEnd()
+    {
+        foreach (var client in _clients.Values)
+            client.IsGone = true;
+        return Start();
+    }
+
+    private void MoveTo(Instant instant)
+    {
+        var passed = (instant - Now.Instant).Ticks / TimeSpan.TicksPerMillisecond;
+        Now = new(instant, new(Now.Wall.Milliseconds + passed));
+    }
+
+    private void Complete()
+    {
+        var (ticket, outcome, bytes) = Disk.Perform();
+        Deliver(InputKind.DiskDone, ticket.Value, bytes, outcome);
+    }
+
+    private void Leave(ConnectionId id)
+    {
+        if (!_clients.Remove(id.Value, out var client))
+            return;
+        client.IsGone = true;
+        Deliver(InputKind.ClientClosed, id.Value, default);
+    }
+
+    private void Reply(ConnectionId to, ReadOnlySpan<byte> frames)
+    {
+        Record('R', to.Value, frames);
+        Replied?.Invoke(to);
+        if (_clients.TryGetValue(to.Value, out var client))
+            client.Receive(frames);
+    }
+
+    private void ClosedByServer(ConnectionId id)
+    {
+        Record('H', id.Value, default);
+        if (_clients.TryGetValue(id.Value, out var client))
+            client.IsClosedByServer = true;
+        _gone.Enqueue(id);
+    }
+
+    private void Throttle(ConnectionId id, bool isThrottled)
+    {
+        Record(isThrottled ? 'h' : 'r', id.Value, default);
+        Holds += isThrottled ? 1 : 0;
+        if (!_clients.TryGetValue(id.Value, out var client))
+            return;
+        Assert.NotEqual(isThrottled, client.IsHeld);
+        client.IsHeld = isThrottled;
+    }
+
+    private void Take(in Effect request, ReadOnlySpan<byte> bytes)
+    {
+        Record((char)('0' + (int)request.Kind), request.Ticket.Value, bytes);
+        DiskRequested?.Invoke(request);
+        Disk.Take(request, bytes);
+    }
+
+    private void Record(char kind, ulong subject, ReadOnlySpan<byte> bytes)
+    {
+        LargestEffects = Math.Max(LargestEffects, _driver.EffectBytes);
+        if (_effectHash is null)
+            return;
+        Span<byte> head = stackalloc byte[13];
+        head[0] = (byte)kind;
+        BitConverter.TryWriteBytes(head[1..], subject);
+        BitConverter.TryWriteBytes(head[9..], bytes.Length);
+        _effectHash.AppendData(head);
+        _effectHash.AppendData(bytes);
+    }
+}

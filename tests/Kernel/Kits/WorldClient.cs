@@ -1,0 +1,243 @@
+using Quorate.Kernel;
+using Quorate.Kernel.Wire;
+using Quorate.Tests.Frontend;
+
+namespace Quorate.Tests.Kits;
+
+/// <summary>
+/// A client that states its requests and expected replies in one line each. <see cref="SendAll"/> sends the collected requests in one
+/// batch. Replies are described in the words of the request. For each reply it checks that header zxids never decrease
+/// (kernel/docs/design.md#writes-behind-a-sync).
+/// </summary>
+internal sealed class WorldClient(World world, ConnectionId id)
+{
+    private readonly List<byte[]> _pending = [];
+    private readonly Queue<byte[]> _inbox = new();
+    private readonly List<string> _received = [];
+    private readonly Dictionary<int, string> _asked = [];
+    private int _xid;
+    private bool _connecting;
+
+    public ConnectionId Id { get; } = id;
+    public long Session { get; private set; }
+    public byte[] Password { get; private set; } = [];
+    public int Timeout { get; private set; }
+    public bool IsClosedByServer { get; set; }
+    public bool IsGone { get; set; }
+    public bool IsHeld { get; set; }
+
+    /// <summary>Whether the client accepts any reply.</summary>
+    public bool IgnoresReplies { get; set; }
+
+    public long LastZxid { get; private set; }
+
+    /// <summary>Whether the host has frames to deliver.</summary>
+    public bool CanFeed => !IsHeld && !IsGone && _inbox.Count > 0;
+
+    /// <summary>The number of frames that the host does not read, because it throttles the connection.</summary>
+    public int Unread => _inbox.Count;
+
+    /// <summary>The number of received replies and events that the test has not read.</summary>
+    public int Count => _received.Count;
+
+    public WorldClient Connect(int timeout = 8000)
+    {
+        Handshake(0, new byte[16], timeout).SendAll();
+        _received.Clear();
+        Assert.NotEqual(0, Session);
+        return this;
+    }
+
+    /// <summary>Opens a new connection for the same session.</summary>
+    public WorldClient Reattach(int? timeout = null, byte[]? password = null)
+    {
+        var client = world.Open().Handshake(Session, password ?? Password, timeout ?? Timeout, LastZxid);
+        client.LastZxid = LastZxid;
+        client.SendAll();
+        return client;
+    }
+
+    public WorldClient Handshake(long session, byte[] password, int timeout, long lastZxid = 0)
+    {
+        _connecting = true;
+        return Send(RequestFrames.Connect(session, password, timeout, lastZxid));
+    }
+
+    public WorldClient Create(string path, string data = "", int flags = 0) =>
+        Send("create", xid => RequestFrames.Create(xid, path, data, flags));
+
+    public WorldClient Ephemeral(string path) => Create(path, "", 1);
+
+    public WorldClient Delete(string path) => Send("delete", xid => RequestFrames.Delete(xid, path));
+
+    public WorldClient Set(string path, string data) => Send("set", xid => RequestFrames.SetData(xid, path, data));
+
+    public WorldClient Get(string path, bool watch = false) => Send("get", xid => RequestFrames.Read(xid, OpCode.GetData, path, watch));
+
+    public WorldClient Exists(string path, bool watch = false) =>
+        Send("exists", xid => RequestFrames.Read(xid, OpCode.Exists, path, watch));
+
+    public WorldClient Children(string path, bool watch = false) =>
+        Send("children", xid => RequestFrames.Read(xid, OpCode.GetChildren, path, watch));
+
+    public WorldClient Sync(string path) => Send("sync", xid => RequestFrames.Path(xid, OpCode.Sync, path));
+
+    public WorldClient RemoveWatches(string path, int type) =>
+        Send("remove", xid => RequestFrames.PathInt(xid, OpCode.RemoveWatches, path, type));
+
+    public WorldClient CheckWatches(string path, int type) =>
+        Send("check", xid => RequestFrames.PathInt(xid, OpCode.CheckWatches, path, type));
+
+    public WorldClient AddWatch(string path, int mode) => Send("add", xid => RequestFrames.PathInt(xid, OpCode.AddWatch, path, mode));
+
+    public WorldClient CloseSession() => Send("close", RequestFrames.Close);
+
+    public WorldClient Ping()
+    {
+        _asked[-2] = "pong";
+        return Send(RequestFrames.Ping);
+    }
+
+    public WorldClient Auth(string scheme, string credentials)
+    {
+        _asked[-4] = "auth";
+        return Send(RequestFrames.Auth(scheme, credentials));
+    }
+
+    public WorldClient SetWatches(long zxid, params string[] data)
+    {
+        _asked[-8] = "rearm";
+        return Send(RequestFrames.SetWatches(zxid, data, [], []));
+    }
+
+    public WorldClient Request(string name, OpCode op, Action<JuteWriter> record) =>
+        Send(name, xid => RequestFrames.Request(xid, op, record));
+
+    /// <summary>Adds a multi of <see cref="MultiOperations"/>.</summary>
+    public WorldClient Multi(params (OpCode Op, Action<JuteWriter> Record)[] operations) =>
+        Request("multi", OpCode.Multi, w => MultiOperations.Write(w, operations));
+
+    public WorldClient Send(byte[] frame)
+    {
+        _pending.Add(frame);
+        return this;
+    }
+
+    /// <summary>Sends the collected requests in one batch, and waits for all effects.</summary>
+    public WorldClient SendAll()
+    {
+        foreach (var frame in _pending)
+            _inbox.Enqueue(frame);
+        _pending.Clear();
+        Feed();
+        world.Settle();
+        return this;
+    }
+
+    /// <summary>Delivers the received frames, until the connection is throttled.</summary>
+    public void Feed()
+    {
+        while (CanFeed)
+            world.Deliver(InputKind.ClientFrame, Id.Value, _inbox.Dequeue());
+    }
+
+    /// <summary>Asserts that exactly these messages have arrived since the last call, in order.</summary>
+    public WorldClient Expect(params string[] heard)
+    {
+        Assert.Equal<IEnumerable<string>>(heard, _received);
+        _received.Clear();
+        return this;
+    }
+
+    /// <summary>Returns the messages since the last call.</summary>
+    public string[] Take()
+    {
+        var heard = _received.ToArray();
+        _received.Clear();
+        return heard;
+    }
+
+    /// <summary>Sends the collected request and returns its reply.</summary>
+    public string Call()
+    {
+        SendAll();
+        return Assert.Single(Take());
+    }
+
+    public void ExpectClose() => Assert.True(IsClosedByServer, "the server should have hung up");
+
+    public void Receive(ReadOnlySpan<byte> frames)
+    {
+        Assert.False(IsClosedByServer, "something was sent after the hang-up");
+        if (IgnoresReplies)
+            return;
+        var reader = new JuteReader(frames);
+        while (!reader.Rest.IsEmpty)
+            AddReply(reader.Buffer(out _).ToArray());
+        Assert.False(reader.Failed, "the reply is no whole frame");
+    }
+
+    private WorldClient Send(string name, Func<int, byte[]> frame)
+    {
+        _asked[++_xid] = name;
+        return Send(frame(_xid));
+    }
+
+    private void AddReply(byte[] frame)
+    {
+        var reader = new JuteReader(frame);
+        if (_connecting)
+        {
+            _connecting = false;
+            Granted(ref reader);
+            return;
+        }
+        var (xid, zxid, error) = (reader.Int(), reader.Long(), (ErrorCode)reader.Int());
+        Assert.False(reader.Failed);
+        if (zxid > 0)
+        {
+            Assert.True(zxid >= LastZxid, $"a header zxid went back from {LastZxid:x} to {zxid:x}");
+            LastZxid = zxid;
+        }
+        var heard = new ReceivedReply(xid, zxid, error, reader.Rest.ToArray());
+        _received.Add(xid == Notification.Xid ? "! " + heard.Event : Render(_asked.GetValueOrDefault(xid, $"xid {xid}"), heard));
+    }
+
+    private void Granted(ref JuteReader reader)
+    {
+        reader.Int();
+        Timeout = reader.Int();
+        var session = reader.Long();
+        if (session != 0)
+            (Session, Password) = (session, reader.Buffer(out _).ToArray());
+        _received.Add(session == 0 ? "refused" : "granted");
+    }
+
+    private static string Render(string name, ReceivedReply heard)
+    {
+        if (heard.Error != ErrorCode.Ok)
+            return $"{name} {heard.Error}";
+        return name switch
+        {
+            "create" or "get" => $"{name} {heard.Text}",
+            "set" or "exists" => $"{name} v{VersionIn(heard.Body)}",
+            "children" => $"{name} {string.Join(',', Texts(heard.Body))}".TrimEnd(),
+            _ => name,
+        };
+    }
+
+    private static int VersionIn(byte[] body)
+    {
+        var reader = new JuteReader(body);
+        return Stat.Read(ref reader).Version;
+    }
+
+    private static List<string> Texts(byte[] body)
+    {
+        var reader = new JuteReader(body);
+        var texts = new List<string>();
+        for (var left = reader.Int(); left > 0; left--)
+            texts.Add(System.Text.Encoding.UTF8.GetString(reader.Buffer(out _)));
+        return texts;
+    }
+}

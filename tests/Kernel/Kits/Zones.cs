@@ -1,0 +1,102 @@
+using Quorate.Kernel;
+using Quorate.Kernel.Consensus;
+using Quorate.Tests.Consensus;
+
+namespace Quorate.Tests.Kits;
+
+/// <summary>
+/// Complete members in virtual time, with the default settings. A round trip takes 30 ms between members 1 and 2, and 150 ms between all
+/// others.
+/// </summary>
+internal sealed class Zones
+{
+    public static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
+
+    private readonly PriorityQueue<FrameInFlight, (long At, int Order)> _inTransit = new();
+    private readonly Dictionary<(ServerId, ServerId), Instant> _lineFreeAt = [];
+    private int _frames;
+
+    /// <summary>Starts an ensemble that member 3 leads.</summary>
+    public Zones(int[] priorities, int observers = 0, Settings? settings = null, Limits? limits = null)
+    {
+        World = new(
+            priorities.Length - observers, observers, settings ?? new(), limits ?? new(), Noted, line => Replied?.Invoke(line),
+            priorities: priorities);
+        World.Elect(3);
+        Assert.Equal(3, Leader);
+        Leaders.Clear();
+    }
+
+    public ServerWorld World { get; }
+
+    /// <summary>The members that were elected after the start, in order.</summary>
+    public List<int> Leaders { get; } = [];
+
+    /// <summary>The number of transfers of leadership that have begun.</summary>
+    public int Transfers { get; private set; }
+
+    /// <summary>The member that leads; 0 for none.</summary>
+    public int Leader => World.All.FirstOrDefault(static member => member.IsUp && member.Server.Leads)?.Id.Value ?? 0;
+
+    /// <summary>The throughput of each direction of a link.</summary>
+    public double BytesPerSecond { get; set; } = 10_000_000;
+
+    /// <summary>Receives what clients receive.</summary>
+    public Action<string>? Replied { get; set; }
+
+    /// <summary>Returns the further delay of a frame, or null to lose it.</summary>
+    public Func<FrameInFlight, PeerKind, TimeSpan?> Fate { get; set; } = static (_, _) => TimeSpan.Zero;
+
+    public static TimeSpan RoundTrip(int a, int b) => TimeSpan.FromMilliseconds(a + b == 3 ? 30 : 150);
+
+    /// <summary>Opens or closes the link between two members.</summary>
+    public void Link(int a, int b, bool isUp)
+    {
+        World[a].Step(isUp ? InputKind.PeerConnected : InputKind.PeerDisconnected, (ulong)b, default);
+        World[b].Step(isUp ? InputKind.PeerConnected : InputKind.PeerDisconnected, (ulong)a, default);
+    }
+
+    /// <summary>Advances the time until a condition holds, and returns how long that took. Fails after a minute.</summary>
+    public TimeSpan Until(Func<bool> condition)
+    {
+        var start = World.Now;
+        Run(60 * Second, condition);
+        Assert.True(condition(), "It did not come about.");
+        return World.Now - start;
+    }
+
+    /// <summary>Advances the time. Disks take none.</summary>
+    public void Run(TimeSpan span, Func<bool>? until = null)
+    {
+        for (var end = World.Now + span; World.Now < end && until?.Invoke() != true;)
+        {
+            while (World.All.FirstOrDefault(static member => member is { Disk.Waiting: > 0, IsDiskSlow: false }) is { } member)
+                member.FinishDisk();
+            World.Flights.ForEach(Send);
+            World.Flights.Clear();
+            var next = World.All.Select(static member => member.NextDeadline).Append(end).Min();
+            var arrives = _inTransit.TryPeek(out _, out var first) && first.At <= next.Ticks;
+            if (until?.Invoke() == true)
+                return;
+            World.Wait(Instant.Later(arrives ? new(first.At) : next, World.Now) - World.Now);
+            if (arrives && _inTransit.Dequeue() is var flight && World[flight.From.Value].IsUp)
+                World.Deliver(flight);
+        }
+    }
+
+    private void Send(FrameInFlight flight)
+    {
+        var line = (flight.From, flight.To);
+        _lineFreeAt[line] = Instant.Later(_lineFreeAt.GetValueOrDefault(line), World.Now) + flight.Frame.Length / BytesPerSecond * Second;
+        if (Fate(flight, PeerCodec.KindOf(flight.Frame)) is { } delay)
+            _inTransit.Enqueue(flight, ((_lineFreeAt[line] + RoundTrip(flight.From.Value, flight.To.Value) / 2 + delay).Ticks, _frames++));
+    }
+
+    private void Noted(ServerId member, string text)
+    {
+        if (text.StartsWith("leader of term", StringComparison.Ordinal))
+            Leaders.Add(member.Value);
+        else if (text.StartsWith("notes: Transferring", StringComparison.Ordinal))
+            Transfers++;
+    }
+}

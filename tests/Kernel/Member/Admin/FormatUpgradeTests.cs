@@ -1,0 +1,252 @@
+using Quorate.Kernel;
+using Quorate.Kernel.Consensus;
+using Quorate.Kernel.Storage;
+using Quorate.Tests.Kits;
+
+namespace Quorate.Tests.Members;
+
+/// <summary>The commit of a format version. Three voters and an observer began with the old release, and run the new release.</summary>
+public class FormatUpgradeTests
+{
+    private const uint Old = FormatVersion.Newest, New = FormatVersion.ForTests;
+    private const int Observer = 4;
+
+    private static readonly TimeSpan While = TimeSpan.FromSeconds(3);
+
+    private readonly List<string> _output = [];
+    private readonly ServerWorld _world;
+
+    public FormatUpgradeTests()
+    {
+        var settings = new Settings { NewestFormat = Old, SnapshotEveryEntries = 5, SnapshotsKept = 1, SegmentBytes = 4096 };
+        var limits = new Limits { LogRingBytes = 8 << 20, LogRingEntries = 1 << 12 };
+        _world = new(3, 1, settings, limits, (id, text) => _output.Add($"{id} {text}"), _output.Add);
+        RestartAll();
+    }
+
+    [Theory]
+    [InlineData(1), InlineData(2), InlineData(Observer)]
+    public void The_version_changes_only_by_a_commit_and_survives_snapshots_and_a_power_failure(int through)
+    {
+        Write(through, 10);
+        Assert.Equal([Old, Old, Old, Old], Formats());
+        Assert.Empty(Ask(through).UpgradeObstacles);
+        Commit(through);
+        _world.Settle();
+        Assert.Equal([New, New, New, New], Formats());
+        Assert.All(Ask(through).Members, static member => Assert.Equal(New, member.State!.Format));
+        Commit(through);
+        Assert.Equal(0, _world[through].Disk.Waiting);
+        Write(through, 10);
+        RestartAll();
+        Assert.Equal([New, New, New, New], Formats());
+        Assert.All(_world.All, static member => Assert.Equal(New, member.Server.Identity.Format));
+    }
+
+    [Theory]
+    [InlineData(3), InlineData(Observer)]
+    public void A_commit_needs_every_member(int id)
+    {
+        Restart(id, Old);
+        AssertRefused(1, $"Member {id} supports only format version {Old}.");
+        AssertRefused(id, $"Member {id} supports only format version {Old}.");
+        Restart(id, New);
+        AssertRefused(1, $"Member {id} has no leader");
+        _world.Run(While);
+        _world.Cut(id, 1);
+        AssertRefused(1, $"Member {id} did not answer.");
+        _world.Heal();
+        _world.End(id, keeps: null);
+        AssertRefused(1, $"Member {id} is not connected.");
+        Wipe(id);
+        Restart(id, New);
+        _world.Run(While);
+        AssertRefused(1, $"Member {id} has another data folder.");
+        AssertRefused(id, $"Server {id} is not a member");
+    }
+
+    [Fact]
+    public void A_member_that_has_missed_a_change_of_the_members_cannot_commit()
+    {
+        _world.Connect("operator", 1, isOperator: true);
+        _world.Cut(1, 3);
+        _world.Client("operator").Reconfig(joining: null, leaving: $"{Observer}");
+        _world.Settle();
+        AssertRefused(3, "Member 2 has another member list.");
+    }
+
+    [Fact]
+    public void An_answer_from_before_a_restart_does_not_count()
+    {
+        Ask(1);
+        Restart(3, Old);
+        Commit(1);
+        _world.Settle();
+        Assert.DoesNotContain(New, Formats());
+    }
+
+    [Fact]
+    public void A_member_that_is_rolled_back_during_the_commit_gets_no_entries_until_it_is_upgraded()
+    {
+        Ask(1);
+        Commit(1);
+        Restart(3, Old);
+        var end = _world[3].Server.LogEnd;
+        Write(2, 10);
+        _world.Run(While);
+        Assert.Equal([New, New, Old, New], Formats());
+        Assert.Equal((end, ServerState.Looking), (_world[3].Server.LogEnd, _world[3].Server.State));
+        Assert.Equal([false, false, true, false], Ask(1).Members.Select(static member => member.SendsOlderFormat));
+        Restart(3, New);
+        _world.Run(While);
+        Write(3, 1);
+        Assert.Equal([New, New, New, New], Formats());
+    }
+
+    [Fact]
+    public void A_majority_that_is_rolled_back_during_the_commit_continues_and_follows_after_its_upgrade()
+    {
+        Ask(1);
+        Commit(1);
+        _world.End(3, keeps: null);
+        Restart(2, Old);
+        Restart(3, Old);
+        _world.Run(While);
+        Write(2, 10);
+        Assert.Equal([New, Old, Old, New], Formats());
+        RestartAll(leader: 2);
+        Write(1, 1);
+        Assert.Equal([New, New, New, New], Formats());
+        Assert.Equal(_world[2].Server.Machine.Digest, _world[1].Server.Machine.Digest);
+    }
+
+    [Theory]
+    [InlineData(1), InlineData(2)]
+    public void No_entry_is_written_and_no_version_is_reported_before_the_superblock_has_it(int id)
+    {
+        _world.Connect("client", 1);
+        Ask(1);
+        var member = _world[id];
+        member.IsDiskSlow = true;
+        Commit(1);
+        _world.Client("client").Create("/a", "x");
+        _world.Run(_world.Settings.HeartbeatInterval);
+        // A write and a flush for each slot.
+        for (var i = 0; i < 4; i++)
+        {
+            Assert.Equal(Old, member.Server.ReportEnsemble().Format);
+            Effect request;
+            do
+                request = member.FinishDisk();
+            while (request.Place.File.Kind == DiskFileKind.Snapshot);
+            Assert.Equal(DiskFileKind.Superblock, request.Place.File.Kind);
+        }
+        Assert.Equal(New, member.Server.ReportEnsemble().Format);
+        member.IsDiskSlow = false;
+        _world.End(3, keeps: null);
+        Write(1, 1);
+    }
+
+    [Theory]
+    [InlineData(Old), InlineData(New)]
+    public void A_replaced_disk_gets_the_version_of_the_ensemble(uint format)
+    {
+        Ask(1);
+        if (format == New)
+            Commit(1);
+        Write(1, 100);
+        RestartAll();
+        _world.End(3, keeps: null);
+        Wipe(3);
+        Restart(3, New);
+        _world.Run(While);
+        _world.Connect("operator", 1, isOperator: true);
+        _world.Client("operator").Reconfig(joining: "server.3=", leaving: null);
+        _world.Run(2 * While);
+        Assert.Contains(_output, static line => line.StartsWith("3 notes: Installed a snapshot", StringComparison.Ordinal));
+        Assert.Equal([format, format, format, format], Formats());
+    }
+
+    [Theory]
+    [InlineData(Old), InlineData(New)]
+    public void A_new_ensemble_has_the_newest_version_that_all_members_support(uint format)
+    {
+        for (var id = 1; id <= Observer; id++)
+        {
+            _world.End(id, keeps: null);
+            Wipe(id);
+        }
+        for (var id = 1; id <= Observer; id++)
+            Restart(id, id == Observer ? format : New);
+        _world.Run(While);
+        Write(Observer, 1);
+        Assert.Equal([format, format, format, format], Formats());
+    }
+
+    [Theory]
+    [InlineData(1, New), InlineData(0, New + 1), InlineData(0, FormatVersion.First - 1)]
+    public void A_frame_of_another_ensemble_or_of_an_unknown_version_changes_nothing(ulong otherEnsemble, uint format)
+    {
+        var (effects, sender) = (new Effects(), _world[2].Server.Identity);
+        var frame = PeerCodec.Write(effects, PeerKind.StateQuery, new(sender.Ensemble + otherEnsemble, sender.DiskId, format), default, []);
+        _world[1].Step(InputKind.PeerFrame, 2, effects.Arena[frame]);
+        _world.Settle();
+        Assert.Equal([Old, Old, Old, Old], Formats());
+    }
+
+    private void AssertRefused(int through, string reason)
+    {
+        Assert.Contains(Ask(through).UpgradeObstacles, obstacle => obstacle.StartsWith(reason, StringComparison.Ordinal));
+        Commit(through);
+        _world.Settle();
+        Assert.DoesNotContain(New, Formats());
+    }
+
+    private EnsembleReport Ask(int id)
+    {
+        _world[id].Step(InputKind.Operator, (ulong)OperatorRequest.AskMembers, []);
+        _world.Settle();
+        return _world[id].Server.ReportEnsemble();
+    }
+
+    private void Commit(int id) => _world[id].Step(InputKind.Operator, (ulong)OperatorRequest.CommitUpgrade, []);
+
+    /// <summary>Returns the versions in the superblocks, as an older program finds them.</summary>
+    private uint[] Formats() => [.. _world.All.Select(static member => SealedBlock.VersionOf(member.Disk[DiskFileKind.Superblock]))];
+
+    private void Write(int through, int count)
+    {
+        var name = $"c{_output.Count}";
+        _world.Connect(name, through);
+        for (var i = 0; i < count; i++)
+        {
+            _world.Client(name).Create($"/{name}-{i}", "x");
+            _world.Settle();
+        }
+        Assert.Contains(_output, line => line.StartsWith($"{name} <- create /{name}-{count - 1} Ok", StringComparison.Ordinal));
+    }
+
+    private void Wipe(int id)
+    {
+        foreach (var (kind, number) in _world[id].Disk.Files)
+            _world[id].Disk.Remove(kind, number);
+    }
+
+    private void Restart(int id, uint release)
+    {
+        _world.End(id, keeps: null);
+        _world[id].NewestFormat = release;
+        _world.Restart(id);
+        _world.Settle();
+    }
+
+    /// <summary>Starts all members with the new release after a power failure.</summary>
+    private void RestartAll(int leader = 1)
+    {
+        for (var id = 1; id <= Observer; id++)
+            _world.End(id, keeps: static () => false);
+        for (var id = 1; id <= Observer; id++)
+            Restart(id, New);
+        _world.Elect(leader);
+    }
+}

@@ -1,0 +1,124 @@
+using Quorate.Kernel;
+using Quorate.Kernel.Wire;
+using Quorate.Tests.Kits;
+
+namespace Quorate.Tests.Members;
+
+/// <summary>
+/// The settings that affect an entry are recorded when it is appended, so members with different zoo.cfg files have the same state
+/// (kernel/docs/design.md#settings-in-the-log).
+/// </summary>
+public class ReplicatedRulesTests
+{
+    private static readonly Settings Lenient = new() { ExtendedTypes = true, EnforceQuota = false, SkipAcl = true };
+
+    private static readonly Settings Strict = new()
+    {
+        ExtendedTypes = false,
+        EnforceQuota = true,
+        SkipAcl = false,
+        X509Enabled = true,
+        SaslEnabled = true,
+        ReconfigEnabled = true,
+        SuperDigest = "super:x",
+        DigestAlgorithm = "SHA256",
+    };
+
+    private static readonly Limits Small = new()
+    {
+        EphemeralsPerSession = 3,
+        Znodes = 40,
+        MultiOperations = 2,
+        DataBytes = 4000,
+        LogRingBytes = 8 << 20,
+    };
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Members_with_different_settings_apply_the_same_log_to_the_same_state(bool writtenLeniently)
+    {
+        var (own, other) = writtenLeniently ? (Lenient, Strict) : (Strict, Lenient);
+        var world = World.Serving(own, Small);
+        Converse(world);
+        var (index, digest) = (world.Server.Machine.AppliedIndex, world.Server.Machine.Digest);
+
+        foreach (var settings in new[] { own, other })
+        {
+            var recovered = Recovered(world.Disk.Copy(), settings, new());
+            Assert.Equal(index, recovered.Server.Machine.AppliedIndex);
+            Assert.Equal(digest, recovered.Server.Machine.Digest);
+        }
+    }
+
+    [Fact]
+    public void New_limits_reach_the_machine_through_the_log()
+    {
+        var world = World.Serving(limits: new() { Znodes = 16, LogRingBytes = 8 << 20 });
+        var client = world.Client();
+        for (var i = 0; i < 20; i++)
+            client.Create($"/n{i}");
+        client.SendAll();
+        Assert.Equal(8, client.Take().Count(received => received == "create QuotaExceeded"));   // 4 belong to the system
+
+        var digest = world.Server.Machine.Digest;
+        world.Limits = new() { Znodes = 100, LogRingBytes = 8 << 20 };
+        Assert.Equal(digest, Recovered(world.Disk.Copy(), world.Settings, world.Limits).Server.Machine.Digest);
+        world.KillAndRestart();
+        client.Reattach().Create("/more").SendAll().Expect("granted", "create /more");
+    }
+
+    private static void Converse(World world)
+    {
+        var client = world.Client();
+        client.Auth("digest", "me:secret").SendAll();
+        client.Request("ttl", OpCode.CreateTtl, w =>
+        {
+            Create(w, "/ttl", 5, (31, "world", "anyone"));
+            w.Long(1000);
+        });
+        client.Create("/limited").Create("/zookeeper/quota/limited");
+        client.Create("/zookeeper/quota/limited/zookeeper_limits", "count=-1,bytes=-1;byteHardLimit=20;countHardLimit=2");
+        client.Create("/zookeeper/quota/limited/zookeeper_stats", "count=0,bytes=0");
+        for (var i = 0; i < 4; i++)
+            client.Create($"/limited/{i}", "0123456789").Ephemeral($"/e{i}");
+        client.Request("closed", OpCode.Create, w => Create(w, "/closed", 0, (0, "world", "anyone")));
+        client.Create("/closed/child").Set("/closed", "1");
+        client.Request("x509", OpCode.Create, w => Create(w, "/x509", 0, (31, "x509", "CN=me")));
+        client.Request("mine", OpCode.Create, w => Create(w, "/mine", 0, (31, "auth", "")));
+        client.Request("reconfig", OpCode.Reconfig, w =>
+        {
+            RequestFrames.Text(w, "");
+            RequestFrames.Text(w, "");
+            RequestFrames.Text(w, "");
+            w.Long(-1);
+        });
+        var set = MultiOperations.Set("/limited", "m");
+        client.Multi(set, set).Multi(set, set, set);
+        for (var i = 0; i < 40; i++)
+            client.Create($"/many{i}", new string('x', 200));
+        client.SendAll();
+        world.Client(timeout: 4000).Ephemeral("/gone").SendAll();
+        world.Wait(5);
+        Assert.True(client.Count > 50);
+    }
+
+    private static void Create(JuteWriter writer, string path, int flags, (int Permissions, string Scheme, string Id) entry)
+    {
+        RequestFrames.Text(writer, path);
+        RequestFrames.Text(writer, "");
+        RequestFrames.Acl(writer, entry);
+        writer.Int(flags);
+    }
+
+    /// <summary>Creates a server that has read its disk and written nothing yet.</summary>
+    private static World Recovered(Storage.MemoryDisk disk, Settings settings, Limits limits)
+    {
+        var world = new World(settings, limits with { LogRingBytes = 8 << 20 }, seed: 99, disk) { SlowDisk = true };
+        world.Start();
+        while (world.Server.State == ServerState.Recovering)
+            world.Finish(1);
+        Assert.Equal(ServerState.Looking, world.Server.State);
+        return world;
+    }
+}

@@ -1,0 +1,246 @@
+using Quorate.Kernel;
+using Quorate.Kernel.Consensus;
+using Quorate.Tests.Kits;
+
+namespace Quorate.Tests.Members;
+
+/// <summary>The conditions of the autopilot, one by one, with the times that ship. Member 1 leads at first.</summary>
+public sealed class AutopilotTests
+{
+    private readonly List<string> _output = [];
+    private ServerWorld _world = null!;
+    private byte[] _atAddress = [1, 2, 3, 4, 5];
+
+    private Server Leader => _world.All.Single(static member => member.IsUp && member.Server.Leads).Server;
+
+    [Fact]
+    public void A_new_disk_is_accepted_after_ten_seconds_without_a_restart()
+    {
+        Start(3);
+        Wipe(3);
+        Run(9);
+        Restart(3);
+        Run(9);
+        Assert.False(Serves(3));
+        Run(5);
+        Assert.True(Serves(3));
+        Assert.Equal(1, Leader.Admin.ReplacedDisks);
+    }
+
+    [Fact]
+    public void The_next_disk_of_a_member_waits_for_an_hour_also_after_all_have_restarted()
+    {
+        Start(3);
+        Wipe(3);
+        Run(15);
+        Wipe(3);
+        Restart(1);
+        Restart(2);
+        Run(30);
+        Assert.False(Serves(3));
+        Assert.Single(_output, static line => line.Contains("Member 3 has lost its data again", StringComparison.Ordinal));
+        _world.Wait(TimeSpan.FromHours(1));
+        Run(40);
+        Assert.True(Serves(3));
+        Assert.Equal(2, Leader.Admin.ReplacedDisks);
+    }
+
+    [Fact]
+    public void An_empty_server_elsewhere_is_not_accepted()
+    {
+        Start(3);
+        _atAddress = [1, 2];
+        Wipe(3);
+        Run(30);
+        Assert.Equal(0, Leader.Admin.ReplacedDisks);
+    }
+
+    [Fact]
+    public void No_disk_is_accepted_while_another_member_is_linked_with_the_former_one()
+    {
+        Start(3);
+        _world.End(3, keeps: static () => true);
+        _world[3].Disk = new();
+        _world[3].Start();
+        _world[1].Step(InputKind.PeerDisconnected, 3, default);
+        _world[1].Step(InputKind.PeerConnected, 3, default);
+        _world[3].Step(InputKind.PeerConnected, 1, default);
+        Run(30);
+        _world[2].Step(InputKind.PeerDisconnected, 3, default);
+        Run(9);
+        Assert.Equal(0, Leader.Admin.ReplacedDisks);
+        Run(6);
+        Assert.True(Serves(3));
+    }
+
+    [Theory]
+    [InlineData(5, true), InlineData(3, false)]
+    public void Two_lost_disks_are_replaced_only_if_the_others_are_a_majority(int members, bool areReplaced)
+    {
+        Start(members);
+        Wipe(2);
+        Wipe(3);
+        Run(30);
+        Assert.All([1, 2, 3], id => Assert.Equal(areReplaced, Serves(id)));
+    }
+
+    [Fact]
+    public void A_silent_member_stays_until_a_majority_of_the_files_lack_it()
+    {
+        Start(5);
+        _world.End(5, keeps: null);
+        Want([1, 2, 3, 4], at: [1, 2]);
+        AssertMembers("1 2 3 4 5");
+        var version = Leader.Machine.ConfigVersion;
+        Want([], at: [1]);
+        Want([1, 2, 3, 4], at: [3, 4]);
+        AssertMembers("1 2 3 4");
+        Assert.True(Leader.Machine.ConfigVersion > version);
+    }
+
+    [Fact]
+    public void Members_stay_while_the_remaining_voters_do_not_agree_or_a_successor_is_missing()
+    {
+        Start(3);
+        Want([1], at: [2, 3]);
+        AssertMembers("1 2 3");
+        Want([1, 4, 5], at: [1, 2, 3]);
+        AssertMembers("1 2 3");
+        Want([1], at: [1, 2]);
+        AssertMembers("1");
+    }
+
+    [Fact]
+    public void A_server_that_waits_to_join_seeks_another_one_at_its_corrected_address()
+    {
+        Start(5);
+        Want([1, 2, 3], at: [1, 2, 3, 4, 5]);
+        AssertMembers("1 2 3");
+        var corrected = new Membership([.. Leader.Membership.Members, new(new(4), "member-4:2888"), new(new(5), "corrected:2888")], []);
+        _world[4].Step(InputKind.Operator, (ulong)OperatorRequest.WantMembers, corrected.Encode());
+        Assert.Equal("corrected:2888", _world[4].Server.Contacts.First(static server => server.Id.Value == 5).PeerAddress);
+    }
+
+    [Fact]
+    public void A_voter_whose_disk_hangs_is_no_part_of_a_working_majority()
+    {
+        Start(3);
+        _world[2].IsDiskSlow = true;
+        Want([1, 2], at: [1, 2, 3]);
+        AssertMembers("1 2 3");
+        _world[2].IsDiskSlow = false;
+        AssertMembers("1 2");
+    }
+
+    [Fact]
+    public void The_leader_leaves_only_if_the_others_can_elect_one()
+    {
+        Start(3);
+        SetLink(InputKind.PeerDisconnected);
+        Want([2, 3], at: [1, 2, 3]);
+        AssertMembers("1 2 3");
+        SetLink(InputKind.PeerConnected);
+        AssertMembers("2 3");
+
+        void SetLink(InputKind state)
+        {
+            _world[2].Step(state, 3, default);
+            _world[3].Step(state, 2, default);
+        }
+    }
+
+    [Fact]
+    public void A_voter_stays_until_its_successor_has_a_vote()
+    {
+        Start(3, observers: 1);
+        _world[4].IsDiskSlow = true;
+        Want([1, 2, 4], at: [1, 2, 3, 4]);
+        AssertMembers("1 2 3 (4)");
+        Assert.Equal(2, Leader.Admin.PendingMembers);
+        _world[4].IsDiskSlow = false;
+        AssertMembers("1 2 4");
+        Assert.Equal(0, Leader.Admin.PendingMembers);
+    }
+
+    [Fact]
+    public void Observers_are_promoted_before_voters_are_demoted()
+    {
+        Start(3, observers: 2);
+        Want([3, 4, 5], at: [1, 2, 3, 4, 5], observers: [1, 2]);
+        AssertMembers("3 4 5 (1) (2)");
+        Assert.Single(_output, static line => line.Contains("from 1 2 3 4 5 to 3 4 5 (1) (2)", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_changed_address_is_reported_once_and_not_followed()
+    {
+        Start(3);
+        Want([1, 2, 3], at: [1, 2, 3], moved: 3);
+        AssertMembers("1 2 3");
+        Assert.Equal("member-3:2888", Leader.Membership.Find(new(3))!.PeerAddress);
+        Assert.Equal(1, Leader.Admin.PendingMembers);
+        Assert.Single(_output, static line => line.Contains("/etc/members has other addresses for member 3", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("server.3=member-3:2888:3888:observer;2181", null, true)]
+    [InlineData(null, "3", true), InlineData("server.4=member-4:2888:3888;2181", null, true)]
+    [InlineData("server.3=member-3:2999:3888;2181", null, false), InlineData("server.3=", null, false)]
+    public void A_reconfig_can_change_neither_members_nor_roles(string? joining, string? leaving, bool isRefused)
+    {
+        Start(3);
+        _world.Connect("operator", 2, isOperator: true);
+        _world.Client("operator").Reconfig(joining, leaving);
+        Run(1);
+        var reply = Assert.Single(_output, static line => line.StartsWith("operator <- reconfig", StringComparison.Ordinal));
+        Assert.Contains(isRefused ? " ReconfigDisabled" : " Ok", reply, StringComparison.Ordinal);
+        Assert.Equal(isRefused, _output.Exists(static line => line.Contains("/etc/members", StringComparison.Ordinal)));
+    }
+
+    private void Start(int members, int observers = 0)
+    {
+        var settings = new Settings { Autopilot = true, MembersFile = "/etc/members" };
+        _world = new(members, observers, settings, new(), (_, text) => _output.Add(text), _output.Add);
+        _world.Elect(1);
+    }
+
+    private void Run(int seconds)
+    {
+        for (var second = 0; second < seconds; second++)
+        {
+            foreach (var member in _world.All)
+                member.Step(InputKind.Operator, (ulong)OperatorRequest.ConfirmAddresses, _atAddress);
+            _world.Run(TimeSpan.FromSeconds(1));
+        }
+    }
+
+    private void Want(byte[] ids, int[] at, byte[]? observers = null, byte moved = 0)
+    {
+        var wanted = new Membership(Array.ConvertAll(ids, LineOf), Array.ConvertAll(observers ?? [], LineOf));
+        foreach (var id in at)
+            _world[id].Step(InputKind.Operator, (ulong)OperatorRequest.WantMembers, wanted.Encode());
+
+        Member LineOf(byte id) => new(new(id), id == moved ? "elsewhere:2888" : $"member-{id}:2888");
+    }
+
+    private void AssertMembers(string expected)
+    {
+        Run(20);
+        Assert.Equal(expected, Leader.Membership.ToString());
+    }
+
+    private void Wipe(int id)
+    {
+        _world.End(id, keeps: null);
+        _world[id].Disk = new();
+        _world.Restart(id);
+    }
+
+    private void Restart(int id)
+    {
+        _world.End(id, keeps: null);
+        _world.Restart(id);
+    }
+
+    private bool Serves(int id) => _world[id].Server.State is ServerState.Serving;
+}

@@ -1,0 +1,158 @@
+using Quorate.Kernel;
+using Quorate.Kernel.Consensus;
+using Quorate.Tests.Kits;
+using static Quorate.Tests.Kits.Zones;
+
+namespace Quorate.Tests.Members;
+
+/// <summary>Syncs and snapshots over long round trips.</summary>
+public class FarZoneTests
+{
+    [Theory]
+    [InlineData(1, 2, 30 + 30)]
+    [InlineData(1, 3, 150 + 30)]
+    [InlineData(3, 1, 150 + 150)]
+    public void A_sync_at_a_follower_takes_two_round_trips_whatever_else_is_under_way(int leader, int follower, int milliseconds)
+    {
+        var zones = LedBy(leader);
+        var (world, sent, longest) = (zones.World, new Queue<Instant>(), TimeSpan.Zero);
+        world.Connect("syncer", follower);
+        world.Connect("other", 6 - leader - follower);
+        zones.Replied = line =>
+        {
+            if (line.StartsWith("syncer <- sync / Ok", StringComparison.Ordinal))
+                longest = new(Math.Max(longest.Ticks, (world.Now - sent.Dequeue()).Ticks));
+        };
+        for (var i = 0; i < 200; i++)
+        {
+            sent.Enqueue(world.Now);
+            world.Client("syncer").Sync();
+            world.Client("other").Ping();
+            zones.Run(TimeSpan.FromMilliseconds(1 + i % 23));
+        }
+        zones.Until(() => sent.Count == 0);
+        Assert.InRange(longest.TotalMilliseconds, milliseconds, milliseconds + 11);   // each of two members may collect for 5 ms
+    }
+
+    [Theory]
+    [InlineData(0), InlineData(1), InlineData(3)]
+    public void A_close_is_answered_although_the_refusal_of_its_touch_arrives_before_its_entry(int writesBefore)
+    {
+        var (zones, replies) = (LedBy(1), new List<string>());
+        zones.World.Connect("closer", 3);
+        zones.Run(Second);
+        zones.Replied = replies.Add;
+        zones.Fate = static (flight, kind) => flight.To.Value == 3 && kind == PeerKind.Append ? null : TimeSpan.Zero;
+        // The first read is reported at once. The second is reported after the leader has applied the close.
+        zones.World.Client("closer").Get("/");
+        zones.Run(Second / 1000);
+        zones.World.Client("closer").Get("/");
+        for (var i = 0; i < writesBefore; i++)
+        {
+            zones.World.Client("closer").Create($"/last-{i}", "");
+            zones.World.Client("closer").Get($"/last-{i}");
+        }
+        zones.World.Client("closer").CloseSession();
+        zones.Run(0.4 * Second);
+        zones.Fate = static (_, _) => TimeSpan.Zero;
+        zones.Run(3 * Second);
+        Assert.Contains(replies, static line => line.StartsWith("closer <- close / Ok", StringComparison.Ordinal));
+        Assert.Equal(2 * writesBefore, replies.Count(static line => line.Contains(" /last-", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public void The_answer_to_a_later_report_confirms_no_touch_of_a_lost_one()
+    {
+        var zones = LedBy(1);
+        var (answers, reports) = (new List<string>(), 0);
+        zones.World.Connect("lost", 3);
+        zones.World.Connect("later", 3);
+        zones.Run(Second);
+        zones.Replied = answers.Add;
+        zones.Fate = (_, kind) => kind == PeerKind.TouchReport && reports++ == 0 ? null : TimeSpan.Zero;
+        zones.World.Client("lost").Ping();
+        zones.Run(Second / 100);
+        zones.World.Client("later").Ping();
+        zones.Run(0.45 * Second);
+        Assert.Equal((2, 0), (reports, answers.Count));
+        zones.Run(0.25 * Second);
+        Assert.Equal((3, 2), (reports, answers.Count));
+    }
+
+    [Fact]
+    public void A_snapshot_of_25_MB_takes_little_more_than_its_bytes_need()
+    {
+        var zones = WithFarMemberBehind(megabytes: 25);
+        Assert.InRange(Transfer(zones).TotalSeconds, 2.5, 3.1);
+        // Both members flush the file in parts, so that their journals do not wait for all of it.
+        foreach (var member in (int[])[1, 3])
+            Assert.InRange(
+                zones.World[member].Disk.Log.Count(static line => line.StartsWith("DiskFlush Snapshot", StringComparison.Ordinal)), 6, 7);
+    }
+
+    [Fact]
+    public void A_snapshot_on_a_slow_link_costs_no_leader_although_the_majority_needs_its_receiver()
+    {
+        var zones = WithFarMemberBehind(megabytes: 6);
+        zones.BytesPerSecond = 1_000_000;
+        zones.World.End(2, keeps: null);
+        Assert.InRange(Transfer(zones).TotalSeconds, 6, 6.5);
+        Assert.Equal([1], zones.Leaders);
+    }
+
+    [Theory]
+    [InlineData(PeerKind.SnapshotChunk, null)]
+    [InlineData(PeerKind.SnapshotChunk, 60)]
+    [InlineData(PeerKind.SnapshotResponse, null)]
+    [InlineData(PeerKind.SnapshotResponse, 200)]
+    internal void A_snapshot_arrives_although_frames_are_lost_or_overtaken(PeerKind affected, int? milliseconds)
+    {
+        var (zones, frames, bytes) = (WithFarMemberBehind(megabytes: 4), 0, 0);
+        zones.Fate = (flight, kind) =>
+        {
+            bytes += flight.Frame.Length;
+            return kind != affected || ++frames % 9 != 0 ? TimeSpan.Zero : milliseconds * TimeSpan.FromMilliseconds(1);
+        };
+        Transfer(zones);
+        Assert.InRange(bytes, 4_000_000, 16_000_000);
+    }
+
+    private static Zones LedBy(int leader, Settings? settings = null, Limits? limits = null)
+    {
+        var zones = new Zones([0, 0, 0], settings: settings, limits: limits);
+        zones.World[3].Step(InputKind.Operator, (ulong)OperatorRequest.MoveLeadership, [(byte)leader]);
+        zones.World.Run(Second);
+        Assert.Equal(leader, zones.Leader);
+        return zones;
+    }
+
+    private static Zones WithFarMemberBehind(int megabytes)
+    {
+        var zones = LedBy(1, new() { SegmentBytes = 1 << 20, SnapshotsKept = 1 }, new() { LogRingBytes = 4 << 20, LogRingEntries = 16 });
+        var world = zones.World;
+        world.Connect("writer", 1);
+        world.End(3, keeps: null);
+        world.Run(Second);
+        for (var i = 0; i < 300; i++)
+        {
+            world.Client("writer").Create($"/{i}", new('x', i < 10 * megabytes ? 100_000 : 0));
+            world.Settle();
+        }
+        world[1].Step(InputKind.Operator, (ulong)OperatorRequest.Snapshot, default);
+        world.Run(Second);
+        world.Restart(3);
+        return zones;
+    }
+
+    /// <summary>Returns the time from the leader's decision for a snapshot until member 3 has installed it.</summary>
+    private static TimeSpan Transfer(Zones zones)
+    {
+        var (leader, far) = (zones.World[1].Server, zones.World[3]);
+        zones.Until(() => leader.Raft.AwaitsSnapshot(far.Id));
+        // This disk would copy the file whenever it grows.
+        far.Disk[DiskFileKind.Snapshot, 1] = new byte[zones.World[1].Disk[DiskFileKind.Snapshot, 1].Length];
+        var time = zones.Until(() => far.Server.ZnodeCount == leader.ZnodeCount);
+        zones.Until(() => far.Server.Machine.Digest == leader.Machine.Digest);
+        return time;
+    }
+}

@@ -1,0 +1,230 @@
+using Quorate.Kernel;
+using Quorate.Kernel.Primitives;
+using Quorate.Kernel.Storage;
+using Quorate.Tests.Kits;
+
+namespace Quorate.Tests.Members;
+
+/// <summary>
+/// A complete server with a disk that fails, is full, returns damaged data or loses power (kernel/docs/design.md#fault-model).
+/// </summary>
+public class DiskFaultTests
+{
+    private static readonly Settings Small = new() { SegmentBytes = 4096, SnapshotEveryEntries = 6, SnapshotsKept = 1 };
+    private static readonly Limits Few = new() { SnapshotBytesInFlight = 1, LogRingBytes = 8 << 20 };
+
+    /// <summary>
+    /// Runs a workload with several segments, marks, snapshots and deletions of old files. Adds the acknowledged writes to the list.
+    /// </summary>
+    private static WorldClient Work(World world, List<string> answered)
+    {
+        var client = world.Open().Handshake(0, new byte[16], 40_000).SendAll();
+        client.Take();
+        for (var i = 0; i < 24 && !client.IsGone && world.Server.State == ServerState.Serving; i++)
+        {
+            answered.AddRange(client.Create($"/n{i}", new string('d', 300)).Set("/n0", $"{i}").SendAll().Take());
+            world.Wait(0.02);
+        }
+        return client;
+    }
+
+    private static int RequestsOfWork()
+    {
+        var world = new World(Small, Few);
+        var requests = 0;
+        world.Disk.OutcomeOf = _ =>
+        {
+            requests++;
+            return DiskOutcome.Done;
+        };
+        world.Start();
+        Work(world, []);
+        return requests;
+    }
+
+    private static void AssertNothingAcknowledgedIsLost(World world, WorldClient client, List<string> answered)
+    {
+        Assert.Equal(ServerState.Serving, world.Server.State);
+        world.CheckInvariants();
+        var again = client.Session == 0 ? world.Client() : client.Reattach();
+        Assert.Equal(client.Session == 0 ? [] : ["granted"], again.Take());
+        foreach (var path in answered.Where(a => a.StartsWith("create /", StringComparison.Ordinal)).Select(a => a["create ".Length..]))
+            again.Exists(path);
+        again.SendAll();
+        Assert.DoesNotContain("exists NoNode", again.Take());
+        var sets = answered.Count(a => a.StartsWith("set v", StringComparison.Ordinal));
+        if (sets > 0)
+            Assert.True(int.Parse(again.Exists("/n0").Call()["exists v".Length..], null) >= sets);
+        Assert.StartsWith("create /after", again.Create("/after").Call(), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(DiskOutcome.Failed)]
+    [InlineData(DiskOutcome.Full)]
+    public void Any_disk_request_may_fail_without_losing_an_acknowledged_write(DiskOutcome outcome)
+    {
+        var (stopped, wentOn) = (0, 0);
+        for (var failing = RequestsOfWork() - 1; failing >= 0; failing--)
+        {
+            var world = new World(Small, Few);
+            var (requests, failed) = (0, default(Effect));
+            world.Disk.OutcomeOf = effect =>
+            {
+                if (requests++ != failing)
+                    return DiskOutcome.Done;
+                failed = effect;
+                return outcome;
+            };
+            var answered = new List<string>();
+            world.Start();
+            var client = Work(world, answered);
+            world.Wait(0.1);
+
+            // A failed write of a snapshot affects only the snapshot. All other errors stop the server, with a reason and a remedy.
+            var ofSnapshot = failed.Kind != EffectKind.DiskRead && failed.Place.File.Kind == DiskFileKind.Snapshot;
+            Assert.Equal(ofSnapshot ? ServerState.Serving : ServerState.Failed, world.Server.State);
+            Assert.Equal(ofSnapshot, world.Server.Failure is null);
+            Assert.Equal(ofSnapshot, !client.IsGone);
+            (stopped, wentOn) = ofSnapshot ? (stopped, wentOn + 1) : (stopped + 1, wentOn);
+
+            world.Disk.OutcomeOf = _ => DiskOutcome.Done;
+            world.CrashAndRestart(() => false);
+            AssertNothingAcknowledgedIsLost(world, client, answered);
+        }
+        Assert.True(stopped > 50 && wentOn > 10, $"{stopped} stopped, {wentOn} went on");
+    }
+
+    [Fact]
+    public void A_failed_snapshot_is_followed_by_a_successful_one()
+    {
+        var world = World.Serving(Small, Few);
+        world.Disk.OutcomeOf =
+            effect => effect.Place.File is { Kind: DiskFileKind.Snapshot, Number: 1 } ? DiskOutcome.Full : DiskOutcome.Done;
+        Work(world, []);
+        var reason = Assert.Single(world.Notes, note => note.Contains("Writing a snapshot failed", StringComparison.Ordinal));
+        Assert.Contains("no space", reason, StringComparison.Ordinal);
+        Assert.Contains(world.Notes, note => note.Contains("Wrote snapshot 2", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_server_that_fails_while_entries_wait_for_reads_ends_its_batch()
+    {
+        // A batch commits writes with a read between them and contains the failure of another request. Nothing may wait for that read.
+        var world = World.Serving();
+        var client = world.Client();
+        client.Create("/a", "0").SendAll().Take();
+        world.Wait(1);
+        world.SlowDisk = true;
+        client.Set("/a", "1").SendAll();
+        world.Finish();
+        world.Disk.OutcomeOf = effect => effect.Place.File.Kind == DiskFileKind.TailMark ? DiskOutcome.Failed : DiskOutcome.Done;
+        world.Wait(0.011);                                         // the write of the mark is pending, and will fail
+        client.Set("/a", "2").Get("/a").Set("/a", "3").SendAll();
+        world.Disk.PostponeOldest(2);
+        world.Finish();
+        Assert.Equal(ServerState.Failed, world.Server.State);
+        client.ExpectClose();
+    }
+
+    [Fact]
+    public void Power_may_fail_between_any_two_disk_requests()
+    {
+        var total = RequestsOfWork();
+        for (var performed = 0; performed < total; performed++)
+        {
+            var random = new SeededRandom((ulong)performed);
+            var world = new World(Small, Few);
+            var requests = 0;
+            var answered = new List<string>();
+            // From here on no request completes, as if the disk hung until the power fails.
+            world.Disk.OutcomeOf = _ =>
+            {
+                world.SlowDisk = ++requests >= performed;
+                return DiskOutcome.Done;
+            };
+            world.Start();
+            var client = world.Server.State == ServerState.Serving ? Work(world, answered) : null;
+            world.Disk.OutcomeOf = _ => DiskOutcome.Done;
+            world.SlowDisk = false;
+            world.CrashAndRestart(() => random.Below(2) == 0);
+            if (client is null)
+                Assert.Equal(ServerState.Serving, world.Server.State);
+            else
+                AssertNothingAcknowledgedIsLost(world, client, answered);
+        }
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void One_bad_superblock_slot_rolls_nothing_back(int slot)
+    {
+        for (var starts = 1; starts <= 3; starts++)
+        {
+            var world = World.Serving();
+            for (var i = 1; i < starts; i++)
+                world.KillAndRestart();
+            Assert.Equal((uint)starts, world.Server.Machine.Zxid.Epoch.Value);
+            world.Disk.Flip(DiskFileKind.Superblock, 0, slot * SuperblockImage.SlotBytes / Storage.MemoryDisk.SectorBytes);
+            world.KillAndRestart();
+            Assert.Equal(ServerState.Serving, world.Server.State);
+            Assert.Equal((uint)starts + 1, world.Server.Machine.Zxid.Epoch.Value);   // it never votes twice in a term
+
+            // The other slot was repaired at the same time.
+            world.Disk.Flip(DiskFileKind.Superblock, 0, (1 - slot) * SuperblockImage.SlotBytes / Storage.MemoryDisk.SectorBytes);
+            world.KillAndRestart();
+            Assert.Equal((uint)starts + 2, world.Server.Machine.Zxid.Epoch.Value);
+        }
+    }
+
+    [Fact]
+    public void Without_a_valid_superblock_slot_the_server_refuses_to_start_and_says_so()
+    {
+        var world = World.Serving();
+        world.Disk.Flip(DiskFileKind.Superblock, 0, 0);
+        world.Disk.Flip(DiskFileKind.Superblock, 0, SuperblockImage.SlotBytes / Storage.MemoryDisk.SectorBytes);
+        world.KillAndRestart();
+        Assert.Equal(ServerState.Failed, world.Server.State);
+        Assert.Contains("superblock", world.Server.Failure, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_bad_sector_in_the_last_batch_before_a_pause_is_damage_and_no_torn_tail()
+    {
+        var world = World.Serving();
+        var client = world.Client();
+        client.Create("/a", new string('x', 4000)).SendAll().Expect("create /a");
+        world.Wait(3600);
+        var segment = world.Disk.Files.Last(file => file.Kind == DiskFileKind.Journal);
+        var last = world.Disk[segment.Kind, segment.Number].Length / Storage.MemoryDisk.SectorBytes - 1;
+        world.Disk.Flip(segment.Kind, segment.Number, last);
+        world.KillAndRestart();
+        Assert.Equal(ServerState.Failed, world.Server.State);
+        Assert.Contains("segment", world.Server.Failure, StringComparison.OrdinalIgnoreCase);
+    }
+
+    [Fact]
+    public void A_torn_tail_after_a_torn_tail_is_no_damage()
+    {
+        for (ulong seed = 0; seed < 40; seed++)
+        {
+            var random = new SeededRandom(seed);
+            var world = World.Serving();
+            var client = world.Client(timeout: 40_000);
+            client.Create("/a").SendAll().Expect("create /a");
+            for (var round = 0; round < 5; round++)
+            {
+                world.SlowDisk = true;
+                for (var i = 0; i < 5; i++)
+                    client.Create($"/r{round}-{i}", new string('x', (int)random.Below(2000)));
+                client.SendAll();
+                world.Finish((int)random.Below(2));      // written at most, but never flushed
+                world.SlowDisk = false;
+                world.CrashAndRestart(() => random.Below(2) == 0);
+                Assert.Equal(ServerState.Serving, world.Server.State);
+                client = client.Reattach();
+                client.Exists("/a").SendAll().Expect("granted", "exists v0");
+            }
+        }
+    }
+}

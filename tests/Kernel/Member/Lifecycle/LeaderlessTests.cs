@@ -1,0 +1,120 @@
+using System.Text;
+using Quorate.Hosts.Memory;
+using Quorate.Kernel;
+using Quorate.Tests.Kits;
+
+namespace Quorate.Tests.Members;
+
+/// <summary>
+/// The client connections of a member without a leader stay open as long as an election may take. Then the member closes them.
+/// </summary>
+public class LeaderlessTests
+{
+    private static readonly TimeSpan Bound = new Settings().LeaderlessTimeout, Moment = TimeSpan.FromMilliseconds(100);
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void An_isolated_member_closes_all_connections_after_the_limit_and_later_ones_soon(bool isLeader)
+    {
+        using var trio = new Trio();
+        var isolated = isLeader ? trio.Leader : trio.Follower;
+        var (reading, writing) = (trio.Connect(isolated), trio.Connect(isolated));
+        reading.Await(reading.BeginCreate("/x", "1"));
+        trio.Ensemble.Partition(isolated.Id.Value);
+        trio.Until(() => isolated.State is ServerState.Looking);   // the leader first has to notice that its majority is missing
+
+        var write = writing.BeginSet("/x", "2");
+        var arriving = trio.Connect(isolated);
+        trio.Advance(Bound - Moment);
+        Assert.False(reading.IsClosed || writing.IsClosed || arriving.IsClosed);
+        Assert.Equal("1", Encoding.ASCII.GetString(reading.Await(reading.BeginGet("/x")).Data));
+
+        trio.Advance(2 * Moment);
+        Assert.True(reading.IsClosed && writing.IsClosed && arriving.IsClosed);
+        Assert.True(writing.Find(write) is null && !arriving.IsConnected);
+        var late = trio.Connect(isolated);
+        var operators = isolated.Connect();
+        Assert.False(late.IsClosed);                             // a client that is disconnected at once would reconnect at once
+        trio.Advance(Moment);
+        Assert.True(late.IsClosed);
+        Assert.Contains("not currently serving", Word(operators, "srvr"), StringComparison.Ordinal);
+
+        writing.Reconnect(trio.Leader);                          // a healthy member takes over the session
+        Assert.Equal(0, writing.Await(writing.BeginSet("/x", "3")).Error);
+
+        trio.Ensemble.Heal();
+        trio.Until(() => isolated.State is ServerState.Serving);
+        arriving.Reconnect(isolated);
+        trio.Until(() => arriving.IsConnected);
+    }
+
+    /// <summary>If elections take long, a failed one does not close connections.</summary>
+    [Fact]
+    public void After_late_heartbeats_the_limit_is_five_seconds()
+    {
+        using var trio = new Trio();
+        var isolated = trio.Follower;
+        foreach (var milliseconds in (int[])[400, 800, 1200])
+        {
+            trio.Leader.Pause();
+            trio.Advance(TimeSpan.FromMilliseconds(milliseconds));
+            trio.Leader.Resume();
+            trio.Advance(2 * Moment);
+        }
+        var client = trio.Connect(isolated);
+        trio.Until(() => client.IsConnected);
+        trio.Ensemble.Partition(isolated.Id.Value);
+        trio.Until(() => isolated.State is ServerState.Looking);
+        trio.Advance(TimeSpan.FromSeconds(5) - Moment);
+        Assert.False(client.IsClosed);
+        trio.Advance(2 * Moment);
+        Assert.True(client.IsClosed);
+    }
+
+    [Fact]
+    public void An_election_closes_no_connection()
+    {
+        using var trio = new Trio();
+        var leader = trio.Leader;
+        var followers = trio.Members.Where(member => member != leader).ToList();
+        var clients = followers.ConvertAll(member => trio.Connect(member));
+        clients[0].Await(clients[0].BeginCreate("/x"));
+        trio.Ensemble.Partition(leader.Id.Value);                // without notifications, so that the others have to time out
+        clients.AddRange(followers.ConvertAll(member => trio.Connect(member)));
+        trio.Until(() => followers.Exists(static member => member.Leads));
+        Assert.All(clients, client => Assert.Equal(0, client.Await(client.BeginSet("/x", "1")).Error));
+        Assert.DoesNotContain(clients, static client => client.IsClosed);
+    }
+
+    [Fact]
+    public void After_a_start_without_a_majority_the_limit_counts_once_for_all_connections()
+    {
+        using var trio = new Trio();
+        var members = trio.Members;
+        foreach (var member in members)
+            member.Kill();
+        members[0].Restart();
+        trio.Advance(Bound / 2);
+        var early = trio.Connect(members[0]);
+        trio.Advance(Bound / 2 - Moment);
+        var late = trio.Connect(members[0]);
+        Assert.False(early.IsClosed || late.IsClosed);
+        trio.Advance(2 * Moment);
+        Assert.True(early.IsClosed && late.IsClosed);
+
+        members[1].Restart();
+        trio.Until(() => members[0].State is ServerState.Serving);
+        late.Reconnect(members[0]);
+        trio.Until(() => late.IsConnected);
+    }
+
+    private static string Word(MemoryConnection connection, string word)
+    {
+        connection.Send(Encoding.ASCII.GetBytes(word));
+        var text = new StringBuilder();
+        while (connection.TryReceive(out var bytes))
+            text.Append(Encoding.ASCII.GetString(bytes));
+        return text.ToString();
+    }
+}

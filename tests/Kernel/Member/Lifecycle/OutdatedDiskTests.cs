@@ -1,0 +1,155 @@
+using Quorate.Hosts.Memory;
+using Quorate.Kernel;
+using Quorate.Kernel.Consensus;
+using Quorate.Tests.Kits;
+
+namespace Quorate.Tests.Members;
+
+/// <summary>Members whose disk is reset to an older copy.</summary>
+public class OutdatedDiskTests
+{
+    private static void Write(Trio trio, MemoryMember through, string prefix)
+    {
+        var client = trio.Connect(through);
+        for (var i = 0; i < 20; i++)
+            Assert.Equal(0, client.Await(client.BeginCreate($"/{prefix}-{i}")).Error);
+        trio.Advance(TimeSpan.FromMilliseconds(200));   // a heartbeat announces the committed entries
+    }
+
+    private static void IsRefused(Trio trio, MemoryMember member)
+    {
+        trio.Until(() => member.State is ServerState.Failed);
+        Assert.Contains("older copy", member.Failure, StringComparison.Ordinal);
+        Assert.Contains("quorate members replace", member.Failure, StringComparison.Ordinal);
+        member.Restart();
+        trio.Until(() => member.State is ServerState.Failed);
+    }
+
+    [Fact]
+    public void A_follower_with_an_older_copy_of_its_disk_is_refused_now_and_at_its_next_start()
+    {
+        using var trio = new Trio();
+        var outdated = trio.Follower;
+        var copy = outdated.CopyDisk();
+        Write(trio, trio.Leader, "a");
+        outdated.RestartOn(copy);
+        IsRefused(trio, outdated);
+        Write(trio, trio.Leader, "b");
+    }
+
+    [Fact]
+    public void A_forged_notice_does_not_stop_a_member_that_has_just_started()
+    {
+        using var trio = new Trio();
+        var (leader, behind, forger) = (trio.Leader, trio.Follower, trio.OtherFollower);
+        behind.Kill();
+        Write(trio, leader, "a");
+        leader.Pause();
+        forger.Pause();
+        behind.Restart();
+        trio.Advance(TimeSpan.FromMilliseconds(100));
+        var newest = leader.Server.Machine;
+        Assert.True(behind.Server.Machine.AppliedIndex < newest.AppliedIndex);
+        var body = new byte[OutdatedNotice.Bytes];
+        new OutdatedNotice(behind.Server.Identity.DiskId, new(newest.AppliedIndex, newest.AppliedTerm, Tag: 1)).Write(body);
+        var effects = new Effects();
+        var frame = PeerCodec.Write(effects, PeerKind.Outdated, forger.Server.Identity, leader.Server.Term, body);
+        behind.Deliver(InputKind.PeerFrame, forger.Id.Value, effects.Arena[frame]);
+        trio.Advance(TimeSpan.FromMilliseconds(100));
+        Assert.Null(behind.Failure);
+        leader.Resume();
+        forger.Resume();
+        trio.Until(trio.Agree);
+    }
+
+    [Fact]
+    public void A_refused_member_elects_no_leader_that_lacks_acknowledged_writes()
+    {
+        using var trio = new Trio();
+        var (knows, outdated, behind) = (trio.Leader, trio.Follower, trio.OtherFollower);
+        var copy = outdated.CopyDisk();
+        behind.Kill();
+        Write(trio, knows, "a");
+        outdated.RestartOn(copy);
+        IsRefused(trio, outdated);
+        knows.Kill();
+        behind.Restart();
+        trio.Advance(TimeSpan.FromSeconds(10));
+        Assert.Null(trio.Ensemble.Leader);               // the other two lack the writes
+        knows.Restart();
+        trio.Until(() => trio.Ensemble.Leader is not null);
+        var client = trio.Connect(trio.Leader);
+        Assert.Equal(0, client.Await(client.BeginGet("/a-19")).Error);
+    }
+
+    [Fact]
+    public void A_leader_with_an_older_copy_of_its_disk_is_refused_by_its_followers()
+    {
+        using var trio = new Trio();
+        var outdated = trio.Leader;
+        var copy = outdated.CopyDisk();
+        Write(trio, outdated, "a");
+        outdated.RestartOn(copy);
+        IsRefused(trio, outdated);
+        trio.Until(() => trio.Ensemble.Leader is not null);
+        Write(trio, trio.Leader, "b");
+    }
+
+    [Fact]
+    public void A_leader_of_an_earlier_term_still_knows_what_was_acknowledged()
+    {
+        using var trio = new Trio();
+        var (first, outdated, third) = (trio.Leader, trio.Follower, trio.OtherFollower);
+        var copy = outdated.CopyDisk();
+        Write(trio, first, "a");
+        outdated.Kill();
+        trio.Advance(TimeSpan.FromMilliseconds(200));
+        first.Ask(OperatorRequest.TransferLeadership);
+        trio.Until(() => third.Leads);                   // it has received nothing from the member in its term
+        outdated.RestartOn(copy);
+        IsRefused(trio, outdated);
+    }
+
+    [Fact]
+    public void An_outdated_member_is_removed_and_added_again_with_an_empty_disk()
+    {
+        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        var outdated = trio.Follower;
+        var copy = outdated.CopyDisk();
+        Write(trio, trio.Leader, "a");
+        outdated.RestartOn(copy);
+        trio.Until(() => outdated.State is ServerState.Failed);
+        outdated.Kill();
+        outdated.Wipe();
+        outdated.Restart();
+        var client = trio.Operator(trio.Leader);
+        Assert.Equal(0, client.Await(client.BeginReconfig(leaving: $"{outdated.Id}")).Error);
+        Assert.Equal(0, client.Await(client.BeginReconfig(ReconfigHelpers.Line(outdated.Id.Value))).Error);
+        trio.Until(trio.Agree);
+    }
+
+    [Fact]
+    public void A_member_that_acknowledges_before_flushing_may_lose_writes_and_is_accepted_again()
+    {
+        using var trio = new Trio(settings: new() { FlushBeforeReply = false });
+        var member = trio.Follower;
+        var copy = member.CopyDisk();
+        Write(trio, trio.Leader, "a");
+        member.RestartOn(copy);
+        trio.Until(trio.Agree);
+    }
+
+    [Fact]
+    public void A_member_that_has_everything_it_had_flushed_is_accepted()
+    {
+        using var trio = new Trio();
+        foreach (var member in trio.Members)
+        {
+            Write(trio, trio.Leader, $"{member.Id}");
+            member.Kill(power: true);
+            trio.Until(() => trio.Ensemble.Leader is not null);
+            member.Restart();
+            trio.Until(trio.Agree);
+        }
+    }
+}

@@ -1,0 +1,63 @@
+using Quorate.Kernel;
+using Quorate.Tests.Kits;
+
+namespace Quorate.Tests.Members;
+
+/// <summary>The first readiness of member 2 after a restart. Member 1 leads, 3 votes, and 4 observes.</summary>
+public sealed class ReadinessTests
+{
+    private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
+
+    private readonly ServerWorld _world = new(3, 1, new() { TracksReadiness = true }, new(), static (_, _) => { }, static _ => { });
+
+    private bool WasReady => _world[2].Server.Readiness.WasReady;
+
+    [Fact]
+    public void A_member_waits_for_a_voter_that_the_leader_hears_and_stays_ready_when_it_loses_that_link()
+    {
+        RestartWithoutLinkTo(3);
+        Assert.False(WasReady);
+        _world[2].Step(InputKind.PeerConnected, 3, default);
+        Assert.True(WasReady);
+        _world[2].Step(InputKind.PeerDisconnected, 3, default);
+        _world[2].Step(InputKind.Operator, (ulong)OperatorRequest.AskMembers, default);
+        _world.Run(Second);
+        Assert.True(WasReady);
+    }
+
+    [Fact]
+    public void It_does_not_wait_for_a_voter_that_the_leader_has_lost_too()
+    {
+        RestartWithoutLinkTo(3);
+        _world.End(3, keeps: null);
+        _world.Run(Second);
+        Assert.True(WasReady);
+    }
+
+    [Fact]
+    public void It_does_not_wait_for_an_observer()
+    {
+        RestartWithoutLinkTo(4);
+        Assert.True(WasReady);
+    }
+
+    [Fact]
+    public void It_waits_for_two_minutes_at_most()
+    {
+        RestartWithoutLinkTo(3);
+        _world.Run(118 * Second);
+        Assert.False(WasReady);
+        _world.Run(2 * Second);
+        Assert.True(WasReady);
+    }
+
+    private void RestartWithoutLinkTo(byte other)
+    {
+        _world.Elect(1);
+        _world.End(2, keeps: null);
+        _world.Restart(2);
+        _world[2].Step(InputKind.PeerDisconnected, other, default);
+        _world.Run(Second);
+        Assert.Equal(ServerState.Serving, _world[2].Server.State);
+    }
+}

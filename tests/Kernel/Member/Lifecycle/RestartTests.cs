@@ -1,0 +1,48 @@
+using Quorate.Kernel;
+using Quorate.Kernel.Storage;
+using Quorate.Tests.Kits;
+
+namespace Quorate.Tests.Members;
+
+/// <summary>What a single server finds when it starts again.</summary>
+public sealed class RestartTests
+{
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_number_of_files_is_bounded_over_any_number_of_crashes(bool losesPower)
+    {
+        var world = World.Serving(new() { SnapshotsKept = 2 }, new() { LogRingBytes = 8 << 20 });
+        for (var start = 0; start < 150; start++)
+        {
+            world.Wait(0.01);
+            _ = losesPower ? world.CrashAndRestart(static () => false) : world.KillAndRestart();
+            Assert.InRange(world.Disk.Files.Count(), 3, 75);
+        }
+    }
+
+    [Fact]
+    public void The_disk_use_in_a_report_includes_the_reserved_space()
+    {
+        var world = World.Serving(new() { SegmentBytes = 1 << 20 });
+        Assert.Equal(1 << 20, world.Server.ReportEnsemble().Members.Single().State!.DiskBytes);
+    }
+
+    /// <summary>It does not elect itself, and its log may have lost the entries that added other voters.</summary>
+    [Fact]
+    public void The_only_voter_does_not_take_its_log_for_committed_while_it_is_under_repair()
+    {
+        var world = World.Serving();
+        world.Client().Create("/last").SendAll();
+        var (end, file) = (world.Server.Raft.Log.LastPosition, world.Disk[DiskFileKind.Superblock]);
+        SuperblockImage.Read(file, 0, out var image);
+        image = image! with { State = image.State with { RepairTarget = RepairTarget.Until(end with { Index = end.Index.Next }) } };
+        image.Write(file.AsSpan(0, SuperblockImage.SlotBytes));
+        image.Write(file.AsSpan(SuperblockImage.SlotBytes));
+        world.Disk[DiskFileKind.Superblock] = file;
+
+        world.KillAndRestart();
+
+        Assert.Equal((end.Index, end.Index.Previous), (world.Server.LogEnd, world.Server.Machine.AppliedIndex));
+    }
+}

@@ -1,0 +1,388 @@
+using Quorate.Hosts.Memory;
+using Quorate.Kernel;
+using Quorate.Tests.Kits;
+
+namespace Quorate.Tests.Members;
+
+/// <summary>Servers that join, leave, change their role, or return with an empty disk, while the ensemble serves clients.</summary>
+public class MembershipChangeTests
+{
+    private static void Change(Trio trio, MemoryMember through, string? joining = null, string? leaving = null)
+    {
+        var client = trio.Operator(through);
+        var reply = client.Await(client.BeginReconfig(joining, leaving));
+        Assert.Equal(ErrorCode.Ok, (ErrorCode)reply.Error);
+    }
+
+    private static MemoryMember Filled(Trio trio)
+    {
+        var client = trio.Connect(trio.Leader);
+        for (var i = 0; i < 20; i++)
+            client.Await(client.BeginCreate($"/entry-{i}"));
+        return trio.Leader;
+    }
+
+    private static bool Has(Trio trio, MemoryMember member, string path)
+    {
+        var client = trio.Connect(member);
+        return client.Await(client.BeginGet(path)).Error == 0;
+    }
+
+    [Fact]
+    public void A_server_with_an_empty_disk_joins_and_then_votes()
+    {
+        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        Filled(trio);
+        var fourth = trio.Ensemble.Join();
+        trio.Advance(TimeSpan.FromSeconds(1));
+        Assert.Equal(ServerState.Looking, fourth.State);          // it follows the leader, but serves no clients
+        Assert.Equal(trio.Leader.Server.Machine.Digest, fourth.Server.Machine.Digest);
+        Change(trio, trio.Follower, ReconfigHelpers.Line(4));
+        trio.Until(trio.Agree);
+        Assert.True(Has(trio, fourth, "/entry-19"));
+        Assert.Equal("1 2 3 4", fourth.Server.Membership.ToString());
+
+        trio.Follower.Kill();                                     // the remaining three are a majority only with the fourth member
+        var client = trio.Connect(trio.Leader);
+        Assert.Equal(0, client.Await(client.BeginCreate("/with-three")).Error);
+    }
+
+    [Fact]
+    public void A_reconfig_waits_for_an_added_server_that_starts_late()
+    {
+        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        Filled(trio);
+        var client = trio.Operator(trio.Follower);
+        var asked = client.BeginReconfig(ReconfigHelpers.Line(4));
+        trio.Advance(TimeSpan.FromMilliseconds(500));
+        Assert.Null(client.Find(asked));
+        trio.Ensemble.Join();
+        Assert.Equal(0, client.Await(asked).Error);
+    }
+
+    [Fact]
+    public void Writes_do_not_prolong_the_wait_for_a_server_that_never_starts()
+    {
+        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        trio.Ensemble.Join();
+        var (writer, client) = (trio.Connect(trio.Leader), trio.Operator(trio.Leader));
+        var asked = client.BeginReconfig($"{ReconfigHelpers.Line(4)},{ReconfigHelpers.Line(5)}");
+        for (var i = 0; i < 40; i++)
+        {
+            writer.Await(writer.BeginCreate($"/during-{i}"));
+            trio.Advance(TimeSpan.FromMilliseconds(100));
+        }
+        Assert.Equal(0, client.Find(asked)?.Error);
+    }
+
+    [Fact]
+    public void A_voter_that_starts_long_after_it_was_added_counts_from_then_on()
+    {
+        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        Change(trio, Filled(trio), ReconfigHelpers.Line(4));
+        trio.Follower.Kill();                                     // a majority of four is three, and only two are left
+        var client = trio.Connect(trio.Leader);
+        var asked = client.BeginCreate("/with-three");
+        trio.Advance(TimeSpan.FromMilliseconds(50));
+        Assert.Null(client.Find(asked));
+        trio.Members.First(member => member.IsDown).Restart();
+        trio.Until(() => trio.Agree());
+
+        var fourth = trio.Ensemble.Join();
+        trio.Until(trio.Agree);
+        Assert.True(Has(trio, fourth, "/entry-19"));
+        trio.Follower.Kill();
+        client = trio.Connect(trio.Leader);
+        Assert.Equal(0, client.Await(client.BeginCreate("/with-the-fourth")).Error);
+        fourth.Kill();
+        fourth.Wipe();
+        fourth.Restart();
+        trio.Advance(TimeSpan.FromSeconds(10));
+        Assert.Null(trio.Ensemble.Leader);                        // another server with its id does not count
+    }
+
+    [Fact]
+    public void An_observer_that_starts_after_it_was_added_serves()
+    {
+        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        Change(trio, Filled(trio), ReconfigHelpers.Line(4, "observer"));
+        Assert.Equal("1 2 3 (4)", trio.Leader.Server.Membership.ToString());
+        var fourth = trio.Ensemble.Join();
+        trio.Until(trio.Agree);
+        Assert.True(Has(trio, fourth, "/entry-19"));
+    }
+
+    [Fact]
+    public void A_server_that_was_never_added_never_counts()
+    {
+        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        Filled(trio);
+        var fourth = trio.Ensemble.Join();
+        trio.Advance(TimeSpan.FromSeconds(1));
+        foreach (var member in trio.Members.Take(3).Where(member => !member.Leads).ToArray())
+            member.Kill();
+        trio.Advance(TimeSpan.FromSeconds(10));
+        Assert.Null(trio.Ensemble.Leader);
+        Assert.Equal(ServerState.Looking, fourth.State);
+    }
+
+    [Fact]
+    public void The_leader_is_removed_and_another_member_takes_over()
+    {
+        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        var removed = Filled(trio);
+        var its = trio.Connect(removed);
+        trio.Until(() => its.IsConnected);
+        Change(trio, removed, leaving: $"{removed.Id}");          // the reply arrives although this member leaves
+        trio.Until(() => trio.Ensemble.Leader is { } leader && leader != removed);
+        Assert.True(its.IsClosed);
+        Assert.Equal(ServerState.Looking, removed.State);
+        var refused = trio.Connect(removed);
+        trio.Until(() => refused.IsClosed);
+        Assert.True(Has(trio, trio.Leader, "/entry-19"));
+        removed.Kill();
+        var client = trio.Connect(trio.Serving());
+        Assert.Equal(0, client.Await(client.BeginCreate("/without")).Error);
+    }
+
+    [Fact]
+    public void Removed_members_are_not_needed_once_the_reply_is_sent()
+    {
+        using var trio = new Trio(settings: ReconfigHelpers.Settings, members: 5);
+        var leaving = trio.Members.Where(member => !member.Leads).Take(2).ToArray();
+        var client = trio.Operator(trio.Leader);
+        var asked = client.BeginReconfig(leaving: string.Join(',', leaving.Select(member => member.Id)));
+        client.Await(asked);
+        foreach (var member in leaving)
+            member.Kill();
+        trio.Follower.Kill();                                     // two of three are left
+        Assert.Equal(0, client.Await(client.BeginCreate("/after")).Error);
+    }
+
+    [Fact]
+    public void A_membership_applies_when_it_is_appended_and_is_undone_with_its_entry()
+    {
+        var world = new ServerWorld(3, 0, ReconfigHelpers.Settings, new(), static (_, _) => { }, static _ => { });
+        world.Elect(1);
+        world.Connect("operator", 1, isOperator: true);
+        world.Client("operator").Reconfig(null, "2");
+        world.Settle(until: () => world[1].Server.Membership.IsJoint);
+        world.Isolate(1);
+        world.Run(4 * world.Settings.ElectionTimeout);
+        Assert.True(world[1].Server.Membership.IsJoint);
+        world.End(1, keeps: null);                                // otherwise it would request the same from the new leader
+        world.Heal();
+        world.Restart(1);
+        world.Run(4 * world.Settings.ElectionTimeout);
+        Assert.All(world.All, member => Assert.Equal("1 2 3", member.Server.Membership.ToString()));
+    }
+
+    [Fact]
+    public void A_reconfig_that_its_leader_could_not_finish_is_finished_by_the_next()
+    {
+        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        var (old, origin) = (trio.Leader, trio.Follower);
+        var client = trio.Operator(origin);
+        client.Await(client.BeginSync());
+        trio.OtherFollower.HangDisk();
+        origin.HangDisk();
+        var asked = client.BeginReconfig(leaving: $"{old.Id}");   // in all logs, but only on one disk
+        trio.Advance(TimeSpan.FromMilliseconds(50));
+        Assert.Null(client.Find(asked));
+        old.Kill();
+        origin.ReleaseDisk();
+        trio.Members.Last(member => !member.IsDown && member != origin).ReleaseDisk();
+        Assert.Equal(0, client.Await(asked).Error);
+        Assert.Equal(2, trio.Leader.Server.Membership.Members.Count);
+    }
+
+    [Fact]
+    public void An_observer_becomes_a_participant_and_back()
+    {
+        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        var third = trio.OtherFollower;
+        var id = third.Id.Value;
+        Change(trio, third, ReconfigHelpers.Line(id, "observer"));
+        Assert.False(trio.Leader.Server.Membership.IsVoter(third.Id));
+        trio.Until(trio.Agree);
+        Change(trio, third, ReconfigHelpers.Line(id));
+        Assert.True(trio.Leader.Server.Membership.IsVoter(third.Id));
+        trio.Members.First(member => !member.IsDown && !member.Leads && member != third).Kill();
+        var client = trio.Connect(third);
+        Assert.Equal(0, client.Await(client.BeginCreate("/with-its-vote")).Error);
+    }
+
+    [Fact]
+    public void The_leader_becomes_an_observer_and_continues_to_serve()
+    {
+        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        var old = trio.Leader;
+        Change(trio, old, ReconfigHelpers.Line(old.Id.Value, "observer"));
+        trio.Until(() => trio.Ensemble.Leader is { } leader && leader != old);
+        trio.Until(trio.Agree);
+        Assert.True(Has(trio, old, ReconfigHelpers.Config));
+    }
+
+    [Fact]
+    public void A_member_with_a_wiped_disk_does_not_count_until_it_is_removed_and_added_again()
+    {
+        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        var (first, second, wiped) = (Filled(trio), trio.Follower, trio.OtherFollower);
+        wiped.Kill();
+        wiped.Wipe();
+        wiped.Restart();
+        trio.Advance(TimeSpan.FromSeconds(5));
+        Assert.Equal(ServerState.Looking, wiped.State);
+        second.Kill();                                            // now only one of three has its original identity
+        trio.Advance(TimeSpan.FromSeconds(10));
+        Assert.Null(trio.Ensemble.Leader);
+        second.Restart();
+        trio.Until(() => trio.Ensemble.Leader is not null);
+
+        var client = trio.Operator(first);
+        Assert.Equal(ErrorCode.Ok, (ErrorCode)client.Await(client.BeginReconfig(leaving: $"{wiped.Id}")).Error);
+        Assert.Equal(ErrorCode.Ok, (ErrorCode)client.Await(client.BeginReconfig(ReconfigHelpers.Line(wiped.Id.Value))).Error);
+        trio.Until(trio.Agree);
+        Assert.True(Has(trio, wiped, "/entry-19"));
+        second.Kill();
+        Assert.Equal(0, client.Await(client.BeginCreate("/with-the-one-that-is-back")).Error);
+    }
+
+    [Fact]
+    public void One_reconfig_accepts_a_new_disk_while_every_write_is_answered()
+    {
+        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        var (leader, other, wiped) = (Filled(trio), trio.Follower, trio.OtherFollower);
+        wiped.Kill();
+        wiped.Wipe();
+        wiped.Restart();
+        trio.Advance(TimeSpan.FromSeconds(2));
+        var (writer, its) = (trio.Connect(leader), trio.Operator(other));
+        var asked = its.BeginReconfig($"server.{wiped.Id}=");
+        for (var i = 0; wiped.State != ServerState.Serving; i++)
+        {
+            Assert.True(i < 1000, "The member with the new disk does not serve.");
+            var write = writer.BeginCreate($"/during-{i}");
+            trio.Advance(TimeSpan.FromMilliseconds(10));
+            Assert.Equal(0, writer.Find(write)?.Error);
+        }
+        Assert.Equal(0, its.Await(asked).Error);
+        trio.Until(trio.Agree);
+        Assert.Equal(leader, trio.Leader);
+        other.Kill();                                             // now the new disk is needed
+        Assert.Equal(0, writer.Await(writer.BeginCreate("/with-the-new-disk")).Error);
+    }
+
+    [Fact]
+    public void A_new_leader_with_a_dead_link_to_a_replaced_disk_does_not_take_that_disk_back()
+    {
+        var world = new ServerWorld(3, 0, ReconfigHelpers.Settings, new(), static (_, _) => { }, static _ => { });
+        world.Elect(2);
+        world.Connect("operator", 1, isOperator: true);
+        Transfer(from: 2, to: 1);
+        world.End(3, keeps: static () => false);                  // no link is closed when the power fails
+        world[1].Step(InputKind.PeerDisconnected, 3, default);
+        world.Client("operator").Reconfig("server.3=", null);
+        world.Run(world.Settings.HeartbeatInterval);
+        Assert.False(world[1].Server.Membership.IsComplete);
+        Transfer(from: 1, to: 2);
+        Assert.False(world[2].Server.Membership.IsComplete);
+
+        void Transfer(byte from, byte to)
+        {
+            world[from].Step(InputKind.Operator, (ulong)OperatorRequest.MoveLeadership, [to]);
+            world.Settle();
+            Assert.True(world[to].Server.Leads);
+        }
+    }
+
+    [Fact]
+    public void A_new_disk_is_refused_while_the_others_are_no_majority()
+    {
+        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        var (leader, other, wiped) = (Filled(trio), trio.Follower, trio.OtherFollower);
+        var client = trio.Operator(leader);
+        client.Await(client.BeginSync());
+        other.Kill();                                             // the leader and the third member go on
+        client.Await(client.BeginCreate("/only-two-have-it"));
+        wiped.Kill();
+        wiped.Wipe();
+        wiped.Restart();
+        client.BeginReconfig($"server.{wiped.Id}=");
+        trio.Advance(TimeSpan.FromSeconds(5));
+        leader.Kill();
+        other.Restart();
+        trio.Advance(TimeSpan.FromSeconds(10));
+        Assert.Null(trio.Ensemble.Leader);                        // these two have forgotten a write, or never had it
+        leader.Restart();
+        trio.Until(() => trio.Ensemble.Leader is not null);
+        Assert.True(Has(trio, trio.Leader, "/only-two-have-it"));
+    }
+
+    [Fact]
+    public void A_server_that_may_join_receives_the_log_although_reconfig_is_disabled()
+    {
+        using var trio = new Trio(settings: ReconfigHelpers.Settings with { ReconfigEnabled = false });
+        Filled(trio);
+        var fourth = trio.Ensemble.Join();
+        trio.Advance(TimeSpan.FromSeconds(1));
+        Assert.Equal(trio.Leader.Server.Machine.Digest, fourth.Server.Machine.Digest);
+    }
+
+    [Fact]
+    public void An_empty_disk_starts_no_new_ensemble_while_the_other_members_are_down()
+    {
+        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        Filled(trio);
+        var wiped = trio.Follower;
+        foreach (var member in trio.Members)
+            member.Kill();
+        wiped.Wipe();
+        wiped.Restart();
+        var late = trio.Ensemble.Join();                          // with its empty data folder
+        trio.Advance(TimeSpan.FromSeconds(30));
+        Assert.Null(trio.Ensemble.Leader);
+        foreach (var member in trio.Members)
+            if (member.IsDown)
+                member.Restart();
+        trio.Until(() => trio.Ensemble.Leader is not null);
+        Assert.NotEqual(wiped, trio.Leader);
+        Assert.NotEqual(late, trio.Leader);
+        Assert.True(Has(trio, trio.Leader, "/entry-19"));
+    }
+
+    [Fact]
+    public void A_server_that_was_down_when_it_was_removed_learns_of_it_and_disturbs_no_member()
+    {
+        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        var removed = trio.OtherFollower;
+        removed.Kill();
+        Change(trio, trio.Leader, leaving: $"{removed.Id}");
+        var term = trio.Leader.Server.Term;
+        removed.Restart();
+        trio.Advance(TimeSpan.FromSeconds(5));
+        Assert.Equal(ServerState.Looking, removed.State);
+        Assert.Null(removed.Server.Membership.Find(removed.Id));
+        Assert.Equal(term, trio.Leader.Server.Term);
+        Change(trio, trio.Leader, ReconfigHelpers.Line(removed.Id.Value));
+        trio.Until(trio.Agree);
+    }
+
+    [Fact]
+    public void The_membership_survives_snapshots_and_restarts()
+    {
+        using var trio =
+            new Trio(settings: ReconfigHelpers.Settings with { SnapshotEveryEntries = 5, SnapshotsKept = 1, SegmentBytes = 4 << 10 });
+        trio.Ensemble.Join();
+        trio.Advance(TimeSpan.FromSeconds(1));
+        Change(trio, trio.Follower, ReconfigHelpers.Line(4));
+        var configuration = trio.Configuration(trio.Leader);
+        Filled(trio);
+        trio.Until(trio.Agree);
+        foreach (var member in trio.Members)
+            member.Restart();
+        trio.Until(trio.Agree);
+        Assert.Equal(configuration, trio.Configuration(trio.Leader));
+        Assert.All(trio.Members, member => Assert.Equal("1 2 3 4", member.Server.Membership.ToString()));
+    }
+}

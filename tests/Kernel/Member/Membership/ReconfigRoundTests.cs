@@ -1,0 +1,71 @@
+using Quorate.Tests.Kits;
+
+namespace Quorate.Tests.Members;
+
+/// <summary>Reconfigs directly after the power of member 3 has failed. Its links stay up, so the leader has not noticed it.</summary>
+public class ReconfigRoundTests
+{
+    private readonly List<string> _notes = [], _replies = [];
+    private readonly ServerWorld _world;
+
+    public ReconfigRoundTests()
+    {
+        _world = new(3, 0, ReconfigHelpers.Settings, new(), (_, text) => _notes.Add(text), _replies.Add);
+        _world.Elect(1);
+        _world.Connect("operator", 1, isOperator: true);
+        _world.End(3, keeps: static () => false);
+    }
+
+    [Fact]
+    public void A_removal_that_would_leave_no_majority_is_refused()
+    {
+        Reconfig(joining: null, leaving: "2", ErrorCode.NewConfigNoQuorum);
+        Assert.Contains(_notes, static note => note.Contains("no majority of the voters of 1 3 from 1 2 3", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void Voters_that_do_not_run_are_not_added_if_the_others_are_no_majority() =>
+        Reconfig($"{ReconfigHelpers.Line(4)},{ReconfigHelpers.Line(5)}", leaving: null, ErrorCode.NewConfigNoQuorum);
+
+    [Fact]
+    public void The_failed_member_is_removed_without_a_delay()
+    {
+        _world.Client("operator").Reconfig(null, "3");
+        _world.Settle();
+        AssertReply(ErrorCode.Ok);
+    }
+
+    [Fact]
+    public void The_disk_of_the_failed_member_is_given_up()
+    {
+        Reconfig("server.3=", leaving: null, ErrorCode.Ok);
+        Assert.Equal(0ul, _world[1].Server.Membership.Find(new(3))!.DiskId);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void A_running_member_keeps_its_disk(int id)
+    {
+        var before = _world[1].Server.Membership;
+        Reconfig($"server.{id}=", leaving: null, ErrorCode.Ok);
+        Assert.Equal(before, _world[1].Server.Membership);
+    }
+
+    /// <summary>Checks the reply to a reconfig, and that the ensemble still accepts writes.</summary>
+    private void Reconfig(string? joining, string? leaving, ErrorCode expected)
+    {
+        _world.Client("operator").Reconfig(joining, leaving);
+        _world.Run(7 * _world.Settings.ElectionTimeout);
+        AssertReply(expected);
+        _world.Client("operator").Create("/after", "");
+        _world.Settle();
+        AssertReply(ErrorCode.Ok);
+    }
+
+    private void AssertReply(ErrorCode expected)
+    {
+        Assert.Contains($" {expected} ", Assert.Single(_replies), StringComparison.Ordinal);
+        _replies.Clear();
+    }
+}

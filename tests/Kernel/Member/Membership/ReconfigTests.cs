@@ -1,0 +1,176 @@
+using System.Text;
+using Quorate.Tests.Kits;
+
+namespace Quorate.Tests.Members;
+
+/// <summary>All possible replies to a reconfig (kernel/docs/semantics.md#reconfig), and /zookeeper/config.</summary>
+public class ReconfigTests
+{
+    private static ErrorCode Answer(Trio trio, string? joining = null, string? leaving = null, string? members = null, long version = -1)
+    {
+        var client = trio.Operator(trio.Follower);
+        return (ErrorCode)client.Await(client.BeginReconfig(joining, leaving, members, version)).Error;
+    }
+
+    [Fact]
+    public void Reconfig_is_refused_while_it_is_disabled()
+    {
+        using var trio = new Trio(settings: ReconfigHelpers.Settings with { ReconfigEnabled = false });
+        Assert.Equal(ErrorCode.ReconfigDisabled, Answer(trio, leaving: "3"));
+    }
+
+    [Fact]
+    public void A_standalone_server_refuses_reconfig()
+    {
+        using var trio = new Trio(settings: ReconfigHelpers.Settings, members: 1);
+        var client = trio.Operator(trio.Leader);
+        var before = client.Await(client.BeginSync()).Zxid;
+        var reply = client.Await(client.BeginReconfig(ReconfigHelpers.Line(2)));
+        Assert.Equal((ErrorCode.Unimplemented, before + 1), ((ErrorCode)reply.Error, reply.Zxid));
+    }
+
+    [Theory]
+    [InlineData(null, "2,3", null)]                                          // one voter would be left
+    [InlineData("server.2=member-2:2888:3888:observer;2181", "3", null)]     // likewise
+    [InlineData("server.4=member-4:2888;2181", null, null)]                  // two ports
+    [InlineData("server.4=member-4:2888:3888", null, null)]                  // likewise
+    [InlineData("server.4=member-4:2888:3888:king;2181", null, null)]        // an unknown role
+    [InlineData("server.4=member-1:2888:3888;2181", null, null)]             // where member 1 is
+    [InlineData("server.300=member-4:2888:3888;2181", null, null)]           // no id
+    [InlineData("member-4", null, null)]                                     // no line
+    [InlineData(null, null, "server.1=member-1:2888:3888;2181")]             // one voter in all
+    [InlineData(null, null, "group.1=1:2:3")]                                // no hierarchy
+    public void An_impossible_ensemble_is_refused(string? joining, string? leaving, string? members)
+    {
+        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        Assert.Equal(ErrorCode.BadArguments, Answer(trio, joining, leaving, members));
+        Assert.Equal("1 2 3", trio.Leader.Server.Membership.ToString());
+    }
+
+    [Theory]
+    [InlineData("server.x=member-4:2888:3888;2181", null)]
+    [InlineData(null, "x")]
+    public void An_id_that_is_not_a_number_is_invalid(string? joining, string? leaving)
+    {
+        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        Assert.Equal(ErrorCode.MarshallingError, Answer(trio, joining, leaving));
+    }
+
+    [Fact]
+    public void A_reconfig_that_names_an_older_configuration_is_refused()
+    {
+        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        var version = Convert.ToInt64(trio.Configuration(trio.Follower)[^1]["version=".Length..], 16);
+        Assert.Equal(ErrorCode.BadVersion, Answer(trio, leaving: "3", version: version + 1));
+        Assert.Equal(ErrorCode.Ok, Answer(trio, ReconfigHelpers.Line(3), version: version));
+        Assert.Equal(ErrorCode.BadVersion, Answer(trio, leaving: "3", version: version));
+    }
+
+    [Fact]
+    public void Only_clients_that_may_write_the_configuration_can_change_it()
+    {
+        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        var client = trio.Connect(trio.Follower);
+        foreach (var leaving in (string[])["3", "x", "1,2,3"])
+            Assert.Equal(ErrorCode.NoAuth, (ErrorCode)client.Await(client.BeginReconfig(leaving: leaving)).Error);
+        Assert.Equal(ErrorCode.NoAuth, (ErrorCode)client.Await(client.BeginReconfig(leaving: "3", version: 1)).Error);
+        Assert.Equal("1 2 3", trio.Leader.Server.Membership.ToString());
+        using var open = new Trio(settings: ReconfigHelpers.Settings with { SkipAcl = true });
+        var anonymous = open.Connect(open.Follower);
+        Assert.Equal(ErrorCode.Ok, (ErrorCode)anonymous.Await(anonymous.BeginReconfig(leaving: "3")).Error);
+    }
+
+    [Fact]
+    public void A_closed_ensemble_lets_only_the_super_user_change_the_members()
+    {
+        using var trio = new Trio(settings: ReconfigHelpers.Settings with { SkipAcl = true, ClosedRoot = true });
+        var client = trio.Connect(trio.Follower);
+        Assert.Equal(ErrorCode.NoAuth, (ErrorCode)client.Await(client.BeginReconfig(leaving: "3")).Error);
+        Assert.Equal(ErrorCode.Ok, Answer(trio, leaving: "3"));
+    }
+
+    [Fact]
+    public void Absent_voters_can_be_added_while_they_are_not_needed()
+    {
+        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        Assert.Equal(
+            ErrorCode.NewConfigNoQuorum, Answer(trio, string.Join(',', Enumerable.Range(4, 3).Select(id => ReconfigHelpers.Line(id)))));
+        Assert.Equal(ErrorCode.Ok, Answer(trio, $"{ReconfigHelpers.Line(4)},{ReconfigHelpers.Line(5)}"));
+        Assert.Equal("1 2 3 4 5", trio.Leader.Server.Membership.ToString());
+    }
+
+    [Fact]
+    public void New_voters_without_a_running_majority_cannot_take_over()
+    {
+        using var trio = new Trio(settings: ReconfigHelpers.Settings, members: 5);
+        var (leader, down) = (trio.Leader, trio.Members.Where(member => !member.Leads).Take(2).ToArray());
+        foreach (var member in down)
+            member.Kill();
+        var stays = string.Join(',', down.Append(leader).Select(member => ReconfigHelpers.Line(member.Id.Value)));
+        Assert.Equal(ErrorCode.NewConfigNoQuorum, Answer(trio, members: stays));
+    }
+
+    [Fact]
+    public void Only_one_change_runs_at_a_time()
+    {
+        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        var (first, second) = (trio.Operator(trio.Follower), trio.Operator(trio.OtherFollower));
+        var waits = first.BeginReconfig(string.Join(',', Enumerable.Range(4, 3).Select(id => ReconfigHelpers.Line(id))));
+        trio.Advance(TimeSpan.FromMilliseconds(50));
+        Assert.Equal(ErrorCode.ReconfigInProgress, (ErrorCode)second.Await(second.BeginReconfig(leaving: "3")).Error);
+        Assert.Null(first.Find(waits));
+        Assert.Equal(ErrorCode.NewConfigNoQuorum, (ErrorCode)first.Await(waits).Error);
+    }
+
+    [Fact]
+    public void The_reply_and_the_znode_show_the_configuration_in_force_with_the_zxid_of_the_change()
+    {
+        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        Assert.Equal(
+            ["server.1=member-1:2888:3888:participant", "server.2=member-2:2888:3888:participant",
+                "server.3=member-3:2888:3888:participant",
+                $"version={trio.Leader.Server.Term.Value:x}00000000"],
+            trio.Configuration(trio.Follower));
+        var client = trio.Operator(trio.Follower);
+        var before = client.Await(client.BeginSync()).Zxid;
+        var reply = client.Await(client.BeginReconfig(ReconfigHelpers.Line(2), leaving: "3"));
+        var text = Encoding.UTF8.GetString(reply.Data);
+        Assert.Equal(
+            $"server.1=member-1:2888:3888:participant\nserver.2=member-2:2888:3888:participant\nversion={before + 1:x}", text);
+        Assert.Equal(text, Encoding.UTF8.GetString(client.Await(client.BeginGet(ReconfigHelpers.Config)).Data));
+    }
+
+    [Fact]
+    public void Watches_on_the_configuration_fire()
+    {
+        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        var watchers = trio.Members.Select(member => trio.Connect(member)).ToArray();
+        foreach (var watcher in watchers)
+            watcher.Await(watcher.BeginGet(ReconfigHelpers.Config, watch: true));
+        Assert.Equal(ErrorCode.Ok, Answer(trio, ReconfigHelpers.Line(2)));
+        Assert.All(watchers, watcher => Assert.Equal([ReconfigHelpers.Config], watcher.Events));
+    }
+
+    [Fact]
+    public void A_complete_configuration_can_be_given_as_it_was_read()
+    {
+        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        Assert.Equal(ErrorCode.Ok,
+            Answer(trio, members: string.Join(',', ReconfigHelpers.Line(1), ReconfigHelpers.Line(2), ReconfigHelpers.Line(3, "observer"))));
+        var text = string.Join('\n', trio.Configuration(trio.Leader));
+        Assert.Contains("server.3=member-3:2888:3888:observer;0.0.0.0:2181", text, StringComparison.Ordinal);
+        Assert.Equal(ErrorCode.Ok, Answer(trio, members: text));
+    }
+
+    [Fact]
+    public void Later_requests_of_a_session_are_answered_after_its_reconfig()
+    {
+        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        var client = trio.Operator(trio.Follower);
+        int[] asked =
+            [client.BeginCreate("/before"), client.BeginReconfig(leaving: "3"), client.BeginCreate("/behind"), client.BeginGet("/behind")];
+        var replies = asked.Select(client.Await).ToArray();
+        Assert.All(replies, reply => Assert.Equal(0, reply.Error));
+        Assert.Equal(replies.Select(reply => reply.Zxid).Order(), replies.Select(reply => reply.Zxid));
+    }
+}

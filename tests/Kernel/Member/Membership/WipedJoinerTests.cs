@@ -1,0 +1,73 @@
+using Quorate.Tests.Kits;
+
+namespace Quorate.Tests.Members;
+
+/// <summary>Member 3 is removed, wiped and added again. The leader keeps a link with its former process, and gets late frames.</summary>
+public class WipedJoinerTests
+{
+    private readonly ServerWorld _world = new(3, 0, ReconfigHelpers.Settings, new(), static (_, _) => { }, static _ => { });
+
+    public WipedJoinerTests()
+    {
+        _world.Elect(1);
+        _world.Connect("operator", 1, isOperator: true);
+        _world.Client("operator").Reconfig(null, "3");
+        _world.Run(_world.Settings.ElectionTimeout);
+    }
+
+    [Theory]
+    [InlineData("participant", 0)]
+    [InlineData("participant", 1)]
+    [InlineData("observer", 1)]
+    [InlineData("observer", 10)]   // it is added without a disk id, which a local operator cannot do with a voter
+    public void The_new_disk_becomes_the_member(string role, int electionTimeoutsOfLateFrames)
+    {
+        _world.Wait(_world.Settings.HeartbeatInterval);
+        _world.Settle(until: () => _world.Flights.Exists(static flight => flight.From.Value == 3));
+        var late = _world.Flights.First(static flight => flight.From.Value == 3);
+        _world.End(3, keeps: static () => false);
+        foreach (var (kind, number) in _world[3].Disk.Files)
+            _world[3].Disk.Remove(kind, number);
+
+        _world.Client("operator").Reconfig(ReconfigHelpers.Line(3, role), null);
+        _world.Settle();
+        for (var i = 0; i < electionTimeoutsOfLateFrames; i++)
+        {
+            _world.Deliver(late);
+            _world.Client("operator").Create($"/{i}", "");
+            _world.Run(_world.Settings.ElectionTimeout);
+        }
+        _world.Restart(3);
+
+        _world.Run(3 * _world.Settings.ElectionTimeout);   // one hello supplies the disk id, and the next one finds it in the membership
+        AssertMemberServes();
+    }
+
+    [Fact]
+    public void A_server_that_keeps_its_disk_is_added_without_a_delay()
+    {
+        _world.Client("operator").Reconfig(ReconfigHelpers.Line(3), null);
+        _world.Settle();
+        AssertMemberServes();
+    }
+
+    [Fact]
+    public void A_server_that_was_down_and_keeps_its_disk_becomes_the_member()
+    {
+        _world.End(3, keeps: null);
+        _world.Client("operator").Reconfig(ReconfigHelpers.Line(3, "observer"), null);
+        _world.Run(5 * _world.Settings.ElectionTimeout);
+        Assert.Equal(0ul, _world[1].Server.Membership.Find(new(3))!.DiskId);
+
+        _world.Restart(3);
+
+        _world.Run(2 * _world.Settings.ElectionTimeout);
+        AssertMemberServes();
+    }
+
+    private void AssertMemberServes()
+    {
+        Assert.Equal(_world[3].Server.Identity.DiskId, _world[1].Server.Membership.Find(new(3))!.DiskId);
+        _world.Connect("client", 3);
+    }
+}

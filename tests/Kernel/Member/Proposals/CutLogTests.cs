@@ -1,0 +1,90 @@
+using Quorate.Kernel;
+using Quorate.Kernel.Frontend;
+using Quorate.Tests.Kits;
+
+namespace Quorate.Tests.Members;
+
+/// <summary>An isolated leader appends entries, which the log of the next leader replaces.</summary>
+public class CutLogTests
+{
+    private readonly List<string> _answers = [];
+
+    private ServerWorld World() =>
+        new(3, 0, new() { ReconfigEnabled = true, SkipAcl = true }, new(), static (_, _) => { }, _answers.Add);
+
+    [Fact]
+    public void A_leader_that_is_elected_again_does_not_wait_for_entries_that_it_has_lost()
+    {
+        var world = World();
+        world.Elect(1);
+        for (var i = 0; i < 50; i++)
+            world.Connect($"silent-{i}", 1);
+        world.Run(TimeSpan.FromSeconds(20));       // of 30 s: a ping adds an entry that ends the silence
+        world.Isolate(1);
+        for (var i = 0; i < 50; i++)
+        {
+            world.Client($"silent-{i}").Ping();
+            world.Client($"silent-{i}").Close();
+        }
+        var end = world[1].Server.LogEnd;
+        world.Run(4 * world.Settings.ElectionTimeout);     // another member leads
+        world.Heal();
+        world.Run(2 * world.Settings.HeartbeatInterval);
+        world.End(3, keeps: null);
+        world[2].Step(InputKind.Operator, (ulong)OperatorRequest.TransferLeadership, default);
+        world.Run(2 * world.Settings.HeartbeatInterval);
+        Assert.True(world[1].Server.Leads);
+        world.Connect("client", 1);
+        world.Client("client").Sync();
+        world.Run(world.Settings.HeartbeatInterval);
+        Assert.True(world[1].Server.LogEnd < end);
+        Assert.Single(_answers, static answer => answer.Contains("sync / Ok", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_lost_reconfig_is_decided_again_by_the_next_leader(bool clientStays)
+    {
+        var world = World();
+        world.Elect(1);
+        world.Connect("client", 1);
+        world.Client("client").Reconfig(joining: null, leaving: "3");
+        world.Settle(until: () => world[1].Server.Membership.IsJoint);
+        world.Isolate(1);
+        world.Settle();
+        Assert.Empty(_answers);
+        if (!clientStays)
+            world.Client("client").Close();
+        world.Run(4 * world.Settings.ElectionTimeout);     // another member leads
+        world.Heal();
+        world.Run(TimeSpan.FromSeconds(2));
+        Assert.Equal(clientStays ? ["client <- reconfig 3 Ok"] : [], _answers.Select(static answer => answer.Split(" zxid")[0]));
+        Assert.All(world.All, static member => Assert.Equal("1 2", member.Server.Membership.ToString()));
+        Assert.Equal(LargestProposal(world[1]), LargestProposal(world[2]));     // the first decision is not carried along
+    }
+
+    [Fact]
+    public void A_member_that_crashed_and_is_added_again_with_an_empty_disk_takes_part()
+    {
+        var world = World();
+        world.Elect(1);
+        world.Connect("client", 1);
+        world.End(3, keeps: static () => true);    // its links stay open for a while
+        world.Run(4 * world.Settings.ElectionTimeout);
+        world.Client("client").Reconfig(joining: null, leaving: "3");
+        world.Run(world.Settings.ElectionTimeout);
+        world.Client("client").Reconfig(joining: "server.3=member-3:2888:3888:participant;2181", leaving: null);
+        world.Run(TimeSpan.FromSeconds(2));
+        foreach (var (kind, number) in world[3].Disk.Files)
+            world[3].Disk.Remove(kind, number);
+        world.Restart(3);
+        world.Run(TimeSpan.FromSeconds(2));
+        world.End(2, keeps: static () => true);
+        world.Client("client").Create("/x", "");   // this adds member 3
+        world.Run(world.Settings.ElectionTimeout);
+        Assert.Contains(_answers, static answer => answer.Contains("create /x Ok", StringComparison.Ordinal));
+    }
+
+    private static int LargestProposal(ServerMember leader) => leader.Server.Admin.Statistics.ProposalSize.Max;
+}

@@ -1,0 +1,54 @@
+using Quorate.Kernel;
+using Quorate.Kernel.Frontend;
+using Quorate.Kernel.Members;
+
+namespace Quorate.Tests.Members;
+
+/// <summary>Forwarded proposals that wait for space in the leader's log.</summary>
+public sealed class FairProposalQueueTests
+{
+    private static readonly ServerId Leader = new(1), Follower = new(2), Other = new(3);
+
+    private readonly FairProposalQueue _turns = new(Leader, bytesMax: 8);
+
+    [Fact]
+    public void A_duplicate_of_a_waiting_proposal_is_ignored_and_a_missing_one_is_not()
+    {
+        Assert.True(Keep(Follower, 2));
+        Assert.True(Keep(Follower, 2));
+        Assert.True(Keep(Follower, 1));
+        Assert.Equal([2, 1], Taken());
+        Assert.True(Keep(Follower, 2));
+        Assert.Equal([2], Taken());
+    }
+
+    [Fact]
+    public void Members_and_the_leaders_own_clients_take_turns()
+    {
+        for (byte ticket = 1; ticket <= 3; ticket++)
+            Assert.True(Keep(Follower, ticket));
+        _turns.EnqueueSelf();
+        Assert.True(Keep(Other, 7));
+        Assert.Equal([1, 0, 7, 2, 3], Taken());
+    }
+
+    [Fact]
+    public void Only_the_member_that_forwards_too_much_is_refused()
+    {
+        for (byte ticket = 1; ticket <= 8; ticket++)
+            Assert.True(Keep(Follower, ticket));
+        Assert.False(Keep(Follower, 9));
+        Assert.True(Keep(Other, 9));
+    }
+
+    private bool Keep(ServerId from, byte ticket) => _turns.TryEnqueue(from, ticket, [ticket]);
+
+    /// <summary>Returns the tickets in their order; 0 stands for the leader's own clients.</summary>
+    private List<int> Taken()
+    {
+        var tickets = new List<int>();
+        while (_turns.TryTake(out var command))
+            tickets.Add(command.IsEmpty ? 0 : command[0]);
+        return tickets;
+    }
+}

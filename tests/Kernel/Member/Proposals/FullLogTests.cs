@@ -1,0 +1,78 @@
+using Quorate.Kernel;
+using Quorate.Tests.Kits;
+
+namespace Quorate.Tests.Members;
+
+/// <summary>Clients that keep the log full. All waiting clients take turns, and the leader's own entries do not wait for them.</summary>
+public class FullLogTests
+{
+    private const int Ring = 16, Flood = 500;
+
+    private static readonly Limits Small = new() { LogRingBytes = 8 << 20, LogRingEntries = Ring };
+
+    private readonly List<string> _answers = [];
+
+    [Fact]
+    public void A_dead_session_is_closed_before_the_commands_that_wait_for_a_full_log()
+    {
+        var world = World.Serving(limits: Small);
+        var (writer, dead) = (world.Client(timeout: 40_000), world.Client(timeout: 4000));
+        dead.Ephemeral("/e").SendAll().Expect("create /e");
+        writer.Exists("/e", watch: true).SendAll().Expect("exists v0");
+        world.SlowDisk = true;
+        Write(writer);
+        world.Wait(4.1);
+        world.SlowDisk = false;
+        world.Finish();
+        Assert.InRange(Array.IndexOf(writer.Take(), "! NodeDeleted /e"), 0, 2 * Ring);
+    }
+
+    [Fact]
+    public void A_new_session_waits_for_one_request_of_each_other_client()
+    {
+        var world = World.Serving(limits: Small);
+        var writer = world.Client(timeout: 40_000);
+        world.SlowDisk = true;
+        Write(writer);
+        var newcomer = world.Open().Handshake(0, new byte[16], 8000).Create("/newcomer").SendAll();
+        var writesBefore = 0;
+        world.Replied = id => writesBefore = id == newcomer.Id ? writer.Count : writesBefore;
+        world.SlowDisk = false;
+        world.Finish();
+        newcomer.Expect("granted", "create /newcomer");
+        Assert.InRange(writesBefore, 1, 4 * Ring);
+    }
+
+    [Theory]
+    [InlineData(1, 2)]    // the clients of the leader keep the log full
+    [InlineData(2, 1)]    // those of a follower do
+    [InlineData(2, 3)]
+    [InlineData(2, 2)]
+    public void Clients_of_every_member_are_served_while_those_of_one_keep_the_log_full(int busy, int calm)
+    {
+        var world = new ServerWorld(3, 0, new(), Small, (_, _) => { }, _answers.Add);
+        world.Elect(1);
+        world.Connect("busy", busy);
+        foreach (var member in world.All)
+            member.IsDiskSlow = true;
+        for (var i = 0; i < Flood; i++)
+            world.Client("busy").Set("/n", "");
+        world.Settle();
+        var late = new ServerClient("late", world[calm], _answers.Add);    // with a new session
+        late.Create("/a", "");
+        late.Create("/b", "");
+        world.Settle();
+        foreach (var member in world.All)
+            member.IsDiskSlow = false;
+        world.Run(TimeSpan.FromSeconds(10));
+        Assert.Equal(Flood + 2, _answers.Count);
+        Assert.InRange(_answers.FindIndex(answer => answer.StartsWith("late <- create /b Ok", StringComparison.Ordinal)), 1, 8 * Ring);
+    }
+
+    private static void Write(WorldClient writer)
+    {
+        for (var i = 0; i < Flood; i++)
+            writer.Delete("/n");
+        writer.SendAll();
+    }
+}

@@ -1,0 +1,209 @@
+using Quorate.Kernel.Frontend;
+using Quorate.Kernel.Members;
+using Quorate.Kernel.Wire;
+using Quorate.Tests.Kits;
+
+namespace Quorate.Tests.Members;
+
+/// <summary>Events that depend only on time, except for the end of sessions.</summary>
+public class HousekeepingTests
+{
+    private const int SystemZnodes = 4;
+
+    private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
+
+    [Fact]
+    public void All_containers_are_checked_for_the_same_instant_although_one_step_checks_only_some()
+    {
+        var world = World.Serving();
+        var client = world.Client(timeout: 40_000);
+        for (var i = 0; i < 1000; i++)
+        {
+            var path = $"/c{i}";
+            client.Request("container", OpCode.CreateContainer, w => Create(w, path, 4));
+            client.Create(path + "/child").Delete(path + "/child");
+        }
+        client.SendAll().Take();
+        Assert.Equal(1004, world.Server.ZnodeCount);
+        for (var seconds = 0; seconds < 61; seconds += 10)
+        {
+            client.Ping().SendAll();
+            world.Wait(10);
+        }
+        Assert.Equal(4, world.Server.ZnodeCount);
+    }
+
+    [Fact]
+    public void A_ttl_znode_is_deleted_after_its_ttl_and_not_before()
+    {
+        var world = World.Serving(new() { ContainerCheckInterval = TimeSpan.FromSeconds(1) });
+        var client = world.Client(timeout: 40_000);
+        client.Request("ttl", OpCode.CreateTtl, w =>
+        {
+            Create(w, "/t", 5);
+            w.Long(5000);
+        });
+        client.SendAll().Take();
+        world.Wait(4.9);
+        client.Exists("/t", watch: true).SendAll().Expect("exists v0");
+        world.Wait(2);
+        client.Expect("! NodeDeleted /t");
+    }
+
+    [Fact]
+    public void An_empty_container_is_deleted_although_clients_keep_the_log_full()
+    {
+        const int Ring = 16;
+        var world = World.Serving(
+            new() { ContainerCheckInterval = TimeSpan.FromSeconds(5) }, new() { LogRingBytes = 8 << 20, LogRingEntries = Ring });
+        var client = world.Client(timeout: 40_000);
+        client.Request("container", OpCode.CreateContainer, w => Create(w, "/c", 4))
+            .Create("/c/child").Delete("/c/child").Exists("/c", watch: true).SendAll().Take();
+        world.SlowDisk = true;
+        for (var i = 0; i < 500; i++)
+            client.Delete("/n");
+        client.SendAll();
+        world.Wait(6);
+        world.SlowDisk = false;
+        world.Finish();
+        Assert.InRange(Array.IndexOf(client.Take(), "! NodeDeleted /c"), 0, 2 * Ring);
+    }
+
+    /// <summary>No time passes, so no round begins. A client keeps the log full of multis, and each leaves 300 paths behind.</summary>
+    [Theory]
+    [InlineData("/{0}", 12_000, 1 << 30)]
+    [InlineData("/{0}/order/9", 40_000, 1 << 30)]
+    [InlineData("/{0}", 1 << 20, 80_000)]
+    public void Locks_on_fresh_keys_never_fill_the_server(string key, int znodes, int dataBytes)
+    {
+        var world = World.Serving(limits: new() { Znodes = znodes, DataBytes = dataBytes, FrameBytes = 1 << 17, LogRingBytes = 1 << 19 });
+        var client = world.Client();
+        for (var first = 0; first < 30_000; first += 300)
+            LockAndRelease(client, key, first, 300);
+        Assert.Equal(Enumerable.Repeat("multi", 100), client.SendAll().Take());
+        Assert.DoesNotContain(world.Notes, static note => note.Contains("quorate.max", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void Many_empty_containers_do_not_wait_for_a_round_but_a_few_do()
+    {
+        var world = World.Serving();
+        var client = world.Client();
+        const int Half = ContainerCleaner.EmptiedMax / 2;
+        LockAndRelease(client, "/{0}", 0, Half).SendAll();
+        world.Wait(2);
+        Assert.Equal(SystemZnodes + Half, world.Server.ZnodeCount);
+        LockAndRelease(client, "/{0}", Half, Half).SendAll();
+        world.Wait(0);
+        Assert.Equal(SystemZnodes, world.Server.ZnodeCount);
+    }
+
+    [Fact]
+    public void A_new_leader_with_little_room_cleans_within_a_second_but_no_faster_than_configured()
+    {
+        var world = World.Serving(new() { ContainerDeletesPerMinute = 30 });
+        LockAndRelease(world.Client(), "/{0}", 0, 90).SendAll();
+        world.Limits = new() { Znodes = 100 };
+        world.KillAndRestart().Wait(1.1);
+        Assert.Equal(SystemZnodes + 60, world.Server.ZnodeCount);
+        world.Wait(59);
+        Assert.Equal(SystemZnodes + 60, world.Server.ZnodeCount);
+        world.Wait(2);
+        Assert.Equal(SystemZnodes + 30, world.Server.ZnodeCount);
+    }
+
+    [Fact]
+    public void A_write_beyond_a_quota_starts_the_cleaner()
+    {
+        var world = World.Serving(new() { EnforceQuota = true });
+        var client = world.Client().Create("/q").Create("/zookeeper/quota/q")
+            .Create("/zookeeper/quota/q/zookeeper_limits", "count=-1,bytes=-1=;countHardLimit=3")
+            .Create("/zookeeper/quota/q/zookeeper_stats", "count=0,bytes=0");
+        client.Request("container", OpCode.CreateContainer, w => Create(w, "/q/c", 4)).Create("/q/c/k").Delete("/q/c/k");
+        client.Create("/q/a").SendAll().Take();
+        Assert.Contains("QuotaExceeded", client.Create("/q/b").Call(), StringComparison.Ordinal);
+        Assert.DoesNotContain("QuotaExceeded", client.Create("/q/b").Call(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void One_round_deletes_a_nested_path_up_to_a_container_with_written_data()
+    {
+        var world = World.Serving(new() { ContainerCheckInterval = Second });
+        var client = LockAndRelease(world.Client(), "/locks/customer/7/order/9").Set("/locks/customer", "checkpoint").SendAll();
+        world.Wait(1.5);
+        Assert.Equal(SystemZnodes + 2, world.Server.ZnodeCount);
+        client.Set("/locks/customer", "").SendAll();
+        world.Wait(1);
+        Assert.Equal(SystemZnodes, world.Server.ZnodeCount);
+    }
+
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public void A_proposed_deletion_spares_a_container_that_was_written_or_created_again(bool isCreatedAgain)
+    {
+        var world = World.Serving(new() { ContainerCheckInterval = Second });
+        var client = LockAndRelease(world.Client(), "/c").SendAll();
+        world.SlowDisk = true;
+        if (isCreatedAgain)
+            client.Delete("/c").Request("container", OpCode.CreateContainer, w => Create(w, "/c", 4)).SendAll();
+        else
+            client.Set("/c", "checkpoint").SendAll();
+        var written = world.Server.LogEnd;
+        world.Wait(1.5);
+        Assert.Equal(written.Next, world.Server.LogEnd);
+        world.SlowDisk = false;
+        world.Finish();
+        Assert.Equal(SystemZnodes + 1, world.Server.ZnodeCount);
+    }
+
+    [Theory]
+    [InlineData(16), InlineData(1 << 16)]
+    public void A_session_expires_in_time_and_ahead_of_a_backlog_of_containers(int ring)
+    {
+        var world = World.Serving(new() { ContainerCheckInterval = Second }, new() { LogRingEntries = ring });
+        world.Client(timeout: 4000).Ephemeral("/dead").SendAll();
+        var watcher = LockAndRelease(world.Client(timeout: 40_000), "/{0}", 0, 2000).AddWatch("/", mode: 1).SendAll();
+        var writer = world.Client(timeout: 40_000);
+        watcher.Take();
+        world.SlowDisk = true;
+        for (var i = 0; i < 16; i++)
+            writer.Delete("/n").SendAll();
+        world.Wait(4.5);
+        Assert.Contains(world.Notes, static note => note.Contains("has timed out", StringComparison.Ordinal));
+        world.SlowDisk = false;
+        world.Finish();
+        Assert.InRange(Array.IndexOf(watcher.Take(), "! NodeDeleted /dead"), 0, ContainerCleaner.Window);
+    }
+
+    /// <summary>Adds a multi that takes and releases locks. Each path is the key with a number in place of {0}.</summary>
+    private static WorldClient LockAndRelease(WorldClient client, string key, int first = 0, int count = 1)
+    {
+        var operations = new List<(OpCode, Action<JuteWriter>)>();
+        for (var number = first; number < first + count; number++)
+        {
+            var path = key.Replace("{0}", $"{number}", StringComparison.Ordinal) + "/lock";
+            for (var end = path.IndexOf('/', 1); end > 0; end = path.IndexOf('/', end + 1))
+            {
+                var container = path[..end];
+                operations.Add((OpCode.CreateContainer, w => Create(w, container, 4)));
+            }
+            operations.Add((OpCode.Create, w => Create(w, path, 1)));
+            operations.Add((OpCode.Delete, w => Delete(w, path)));
+        }
+        return client.Multi([.. operations]);
+    }
+
+    private static void Delete(JuteWriter writer, string path)
+    {
+        RequestFrames.Text(writer, path);
+        writer.Int(-1);
+    }
+
+    private static void Create(JuteWriter writer, string path, int flags)
+    {
+        RequestFrames.Text(writer, path);
+        RequestFrames.Text(writer, "");
+        RequestFrames.Open(writer);
+        writer.Int(flags);
+    }
+}

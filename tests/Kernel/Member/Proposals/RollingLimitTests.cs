@@ -1,0 +1,91 @@
+using Quorate.Kernel;
+using Quorate.Tests.Kits;
+
+namespace Quorate.Tests.Members;
+
+/// <summary>
+/// jute.maxbuffer is changed on one member after the other, so for a while some members accept requests that others reject.
+/// </summary>
+public class RollingLimitTests
+{
+    private const int BigLength = 600_000;   // exceeds the log buffer, the frames and the snapshot chunks of a small member
+
+    private static readonly Limits s_small = new()
+    {
+        FrameBytes = 1024,
+        IdentityBytes = 256,
+        LogRingBytes = 64 << 10,
+        LogRingEntries = 16,
+        PeerFrameBytes = 64 << 10,
+    };
+
+    private static readonly Limits s_large = s_small with { FrameBytes = 1 << 20, LogRingBytes = 4 << 20, PeerFrameBytes = 2 << 20 };
+
+    private readonly List<string> _output = [];
+
+    /// <summary>Creates a world in which member 1 leads and another member was restarted with larger limits.</summary>
+    private ServerWorld World(int enlarged)
+    {
+        var world = new ServerWorld(
+            3, 0, new Settings { SegmentBytes = 4096 }, s_small, (id, text) => _output.Add($"{id} {text}"), _output.Add);
+        world.End(enlarged, keeps: null);
+        world[enlarged].Limits = s_large;
+        world.Restart(enlarged);
+        world.Settle();
+        world.Elect(1);
+        return world;
+    }
+
+    private IEnumerable<string> AnswersTo(string client) =>
+        _output.Where(line => line.StartsWith($"{client} <- ", StringComparison.Ordinal));
+
+    [Fact]
+    public void A_request_that_only_the_followers_setting_allows_is_refused_and_no_other()
+    {
+        var world = World(enlarged: 2);
+        world.Connect("c", 2);
+        world.Connect("d", 2);
+        world.Client("c").Create("/before", "x");
+        world.Client("c").Create("/big", new string('x', 5000));
+        world.Client("c").Create("/after", "x");
+        world.Client("c").Get("/after");
+        world.Client("d").Create("/other", "x");
+        world.Client("c").Set("/after", new string('x', 5000));
+        world.Run(2 * world.Settings.ElectionTimeout);
+        Assert.Equal(
+            ["create /before Ok", "create /big MarshallingError", "create /after Ok", "get /after Ok", "set /after MarshallingError"],
+            AnswersTo("c").Select(line => string.Join(' ', line.Split(' ')[2..5])));
+        Assert.Single(AnswersTo("d"), line => line.Contains("Ok", StringComparison.Ordinal));
+        // Both members log what to do, but not for each request.
+        Assert.Single(_output, line => line.StartsWith("1 notes: Refused a request of", StringComparison.Ordinal));
+        Assert.Single(_output, line => line.StartsWith("2 notes: The leader refused a request", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void Limits_of_the_leader_apply_to_members_with_smaller_settings()
+    {
+        var world = World(enlarged: 1);
+        world.Connect("c", 1);
+        world.Client("c").Create("/big", new string('x', BigLength));
+        world.Run(4 * world.Settings.HeartbeatInterval);
+        Assert.Contains("create /big Ok", string.Join('\n', AnswersTo("c")), StringComparison.Ordinal);
+
+        // Now a small member leads and sends a snapshot to another one.
+        world.End(3, keeps: null);
+        for (var i = 0; i < 400; i++)
+        {
+            world.Client("c").Set("/big", $"{new string('y', i == 0 ? BigLength : 1)}");
+            world.Settle();
+        }
+        world.Client("c").Set("/big", new string('z', BigLength));
+        world.Run(4 * world.Settings.HeartbeatInterval);
+        world[1].Step(InputKind.Operator, (ulong)OperatorRequest.TransferLeadership, default);
+        world.Settle();
+        Assert.True(world[2].Server.Leads);
+        world[2].Step(InputKind.Operator, (ulong)OperatorRequest.Snapshot, default);
+        world.Run(TimeSpan.FromSeconds(1));
+        world.Restart(3);
+        world.Run(TimeSpan.FromSeconds(5));
+        Assert.All(world.All, member => Assert.Equal(world[2].Server.Machine.Digest, member.Server.Machine.Digest));
+    }
+}

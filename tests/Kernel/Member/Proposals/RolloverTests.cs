@@ -1,0 +1,87 @@
+using Quorate.Kernel;
+using Quorate.Tests.Kits;
+
+namespace Quorate.Tests.Members;
+
+/// <summary>
+/// A term ends when its zxids are used up. Clients notice that only from the zxids (kernel/docs/design.md#counter-rollover).
+/// </summary>
+public class RolloverTests
+{
+    private static readonly Limits Tiny = new() { ZxidCounter = 32, LogRingBytes = 8 << 20, LogRingEntries = 1 << 12 };
+
+    [Fact]
+    public void Clients_notice_only_larger_zxids()
+    {
+        var world = World.Serving(limits: Tiny);
+        var clients = new[] { world.Client(), world.Client(), world.Client() };
+        clients[0].Create("/a").SendAll().Expect("create /a");
+        for (var round = 1; round <= 100; round++)
+        {
+            foreach (var client in clients)
+                client.Set("/a", $"{round}").Get("/a").Ping().Sync("/a").Set("/a", "again").SendAll();
+            foreach (var client in clients)
+                Assert.Equal(["pong", "set", "get", "sync", "set"], Verbs(client.Take()));
+            world.Wait(0.001);
+        }
+        Assert.All(world.Applied, entry => Assert.True(entry.Zxid.Counter < Tiny.ZxidCounter));
+        Assert.True(world.Server.Machine.Zxid.Epoch.Value > 600 / 32, $"{world.Server.Machine.Zxid}");
+        world.CheckInvariants();
+        var before = world.Server.Machine.Zxid;
+        world.KillAndRestart();
+        Assert.True(world.Server.Machine.Zxid > before);
+        clients[0].Reattach().Get("/a").SendAll().Expect("granted", "get again");
+    }
+
+    [Fact]
+    public void A_burst_that_needs_several_terms_is_applied_in_order()
+    {
+        var world = World.Serving(limits: Tiny);
+        var client = world.Client();
+        client.Create("/a").SendAll().Take();
+        for (var i = 0; i < 200; i++)
+            client.Set("/a", $"{i}").Get("/a");
+        client.SendAll();
+        Assert.Equal(Enumerable.Range(0, 200).SelectMany(i => new[] { $"set v{i + 1}", $"get {i}" }), client.Take());
+        Assert.All(world.Applied, entry => Assert.True(entry.Zxid.Counter < Tiny.ZxidCounter));
+    }
+
+    [Fact]
+    public void A_slow_disk_does_not_let_the_counter_wrap()
+    {
+        var world = World.Serving(limits: Tiny);
+        var clients = Enumerable.Range(0, 10).Select(_ => world.Client()).ToArray();
+        world.SlowDisk = true;
+        foreach (var client in clients)
+            for (var i = 0; i < 20; i++)
+                client.Create($"/c{client.Session}-{i}").SendAll();
+        for (var turns = 0; world.Disk.Waiting > 0; turns++)
+        {
+            Assert.True(turns < 10_000);
+            world.Finish(1);
+        }
+        Assert.All(clients, client => Assert.Equal(20, client.Take().Length));
+        Assert.All(world.Applied, entry => Assert.True(entry.Zxid.Counter < Tiny.ZxidCounter));
+    }
+
+    [Fact]
+    public void A_new_term_keeps_the_silence_of_sessions_that_is_in_the_log()
+    {
+        var world = World.Serving(limits: Tiny);
+        var silent = world.Client(timeout: 4000);
+        var busy = world.Client(timeout: 40_000);
+        busy.Create("/a").SendAll().Take();
+        world.Wait(3);
+        for (var i = 0; i < 40; i++)
+            busy.Set("/a", $"{i}").SendAll();
+        // Half of the session timeout, two seconds, is in the log. The third second is lost, because only the former leader knew it.
+        world.Wait(1.9);
+        Assert.False(silent.IsClosedByServer);
+        world.Wait(0.2);
+        silent.ExpectClose();
+    }
+
+    /// <summary>Returns the kinds of the replies, pongs first, because their order is not defined.</summary>
+    private static IEnumerable<string> Verbs(string[] received) =>
+        received.Select(line => line.Split(' ')[0]).OrderByDescending(verb => verb == "pong");
+}

@@ -1,0 +1,128 @@
+using System.Buffers.Binary;
+using Quorate.Kernel;
+using Quorate.Kernel.Members;
+using Quorate.Tests.Kits;
+
+namespace Quorate.Tests.Members;
+
+/// <summary>A silent session outlives its timeout while a member keeps clients waiting, but by at most three timeouts.</summary>
+public class PostponedExpiryTests
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);    // of the clients in a ServerWorld
+    private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
+
+    private readonly ServerWorld _world = new(3, 0, new(), new(), static (_, _) => { }, static _ => { });
+
+    public PostponedExpiryTests()
+    {
+        _world.Elect(1);
+        _world.Connect("client", 2);
+    }
+
+    private ServerMember Leader => _world.All.Single(static member => member.Server.Leads);
+
+    private bool IsOpen => Leader.Server.Machine.Sessions.Find(_world.Client("client").Session) >= 0;
+
+    [Theory]
+    [InlineData(1), InlineData(3)]
+    public void A_session_expires_after_four_timeouts_although_clients_still_wait(int member)
+    {
+        KeepWaiting(member, true);
+        ExpiresAfter(4 * Timeout);
+    }
+
+    [Theory]
+    [InlineData(1), InlineData(3)]
+    public void A_session_expires_soon_after_the_wait_has_ended(int member)
+    {
+        KeepWaiting(member, true);
+        _world.Run(1.5 * Timeout);
+        KeepWaiting(member, false);
+        ExpiresAfter(ExpiryPostponement.Linger);
+    }
+
+    [Fact]
+    public void A_member_that_is_cut_off_postpones_nothing()
+    {
+        KeepWaiting(3, true);
+        _world.Run(Second);
+        _world.Isolate(3);
+        ExpiresAfter(Timeout - Second);
+    }
+
+    [Fact]
+    public void A_session_whose_client_has_returned_can_be_postponed_anew_by_the_next_leader()
+    {
+        KeepWaiting(3, true);
+        _world.Run(3.5 * Timeout);
+        _world.Client("client").Ping();
+        _world.Run(Second);
+        ChangeLeader();
+        ExpiresAfter(4 * Timeout);
+    }
+
+    [Theory]
+    [InlineData(0.2), InlineData(0.9)]
+    public void Leaders_share_the_three_postponements(double timeoutsPerLeader)
+    {
+        KeepWaiting(3, true);
+        _world.Run(Timeout);
+        for (var leaders = 0; leaders < 3; leaders++)
+        {
+            _world.Run(timeoutsPerLeader * Timeout);
+            Assert.True(IsOpen);
+            ChangeLeader();
+        }
+        _world.Run(Second);
+        Assert.False(IsOpen);
+    }
+
+    [Fact]
+    public void A_snapshot_has_the_postponements()
+    {
+        KeepWaiting(1, true);
+        _world.Run(2.5 * Timeout);
+        _world[3].Step(InputKind.Operator, (ulong)OperatorRequest.Snapshot, []);
+        _world.Run(Second);
+        _world.End(3, keeps: null);
+        _world.Restart(3);
+        _world.Run(Second);
+        var machine = _world[3].Server.Machine;
+        Assert.Equal(2, machine.Sessions[machine.Sessions.Find(_world.Client("client").Session)].Postponements);
+        Assert.Equal(Leader.Server.Machine.Digest, machine.Digest);
+    }
+
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public void A_close_is_not_postponed(bool isByOperator)
+    {
+        KeepWaiting(1, true);
+        _world.Run(1.5 * Timeout);
+        var id = new byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64LittleEndian(id, _world.Client("client").Session.Value);
+        if (isByOperator)
+            Leader.Step(InputKind.Operator, (ulong)OperatorRequest.ExpireSession, id);
+        else
+            _world.Client("client").CloseSession();
+        _world.Run(Second / 10);
+        Assert.False(IsOpen);
+    }
+
+    private void KeepWaiting(int member, bool areWaiting) => _world[member].Step(InputKind.ClientsWait, areWaiting ? 1UL : 0, []);
+
+    private void ChangeLeader()
+    {
+        var former = Leader;
+        former.Step(InputKind.Operator, (ulong)OperatorRequest.TransferLeadership, []);
+        _world.Run(Second / 10);
+        Assert.NotSame(former, Leader);
+    }
+
+    private void ExpiresAfter(TimeSpan span)
+    {
+        _world.Run(span - Second / 2);
+        Assert.True(IsOpen);
+        _world.Run(Second);
+        Assert.False(IsOpen);
+    }
+}

@@ -1,0 +1,328 @@
+using CsCheck;
+using Quorate.Kernel;
+using Quorate.Kernel.Primitives;
+using Quorate.Tests.Kits;
+
+namespace Quorate.Tests.Members;
+
+/// <summary>Sessions live at least as long as their clients were told, and not much longer.</summary>
+public class SessionTimeTests
+{
+    [Fact]
+    public void A_silent_session_ends_after_its_timeout_with_its_ephemerals()
+    {
+        var world = World.Serving();
+        var (silent, other) = (world.Client(timeout: 4000), world.Client(timeout: 40_000));
+        silent.Ephemeral("/e").SendAll().Expect("create /e");
+        other.Exists("/e", watch: true).SendAll().Expect("exists v0");
+        world.Wait(3.999);
+        other.Expect();
+        Assert.False(silent.IsClosedByServer);
+        world.Wait(0.002);
+        other.Expect("! NodeDeleted /e");
+        silent.ExpectClose();
+        silent.Reattach().Expect("refused");
+    }
+
+    [Fact]
+    public void Expiry_is_never_early_and_at_most_one_tick_late()
+    {
+        // Random pings, then silence. The session must exist until its timeout after the last ping, and end shortly afterwards.
+        Gen.Select(Gen.Int[4000, 9000], Gen.Int[1, 3900].Array[0, 12], Gen.Int[1, 60_000]).Sample((timeout, pauses, seed) =>
+        {
+            var world = World.Serving(seed: (ulong)seed);
+            var client = world.Client(timeout);
+            foreach (var pause in pauses)
+            {
+                world.Wait(TimeSpan.FromMilliseconds(pause));
+                client.Ping().SendAll().Expect("pong");
+            }
+            world.Wait(TimeSpan.FromMilliseconds(timeout) - TimeSpan.FromTicks(1));
+            Assert.False(client.IsClosedByServer);
+            Assert.Equal(1, world.Server.SessionCount);
+            world.Wait(TimeSpan.FromTicks(1));
+            client.ExpectClose();
+            Assert.Equal(0, world.Server.SessionCount);
+        });
+    }
+
+    [Fact]
+    public void A_shorter_timeout_applies_from_the_first_request_on_the_new_attachment()
+    {
+        var world = World.Serving();
+        var owner = world.Client(timeout: 10_000);
+        owner.Ping().SendAll().Expect("pong");                    // the client may act until 10 s
+        world.Wait(1);
+        var lost = owner.Reattach(timeout: 4000);            // the client never learns of the shorter timeout
+        Assert.Equal(4000, lost.Timeout);
+        world.Close(lost);
+        world.Wait(9.9);
+        Assert.Equal(1, world.Server.SessionCount);
+        world.Wait(0.2);                                     // 10 s after the attach, the last sign of life
+        Assert.Equal(0, world.Server.SessionCount);
+
+        owner = world.Client(timeout: 10_000);
+        var received = owner.Reattach(timeout: 4000);
+        received.Ping().SendAll().Expect("granted", "pong");
+        world.Wait(4.1);
+        Assert.Equal(0, world.Server.SessionCount);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_longer_timeout_survives_a_restart(bool fromSnapshot)
+    {
+        var world = World.Serving();
+        var owner = world.Client(timeout: 10_000);
+        owner.Ping().SendAll().Expect("pong");                    // the client may act until 10 s
+        world.Wait(1);
+        owner.Reattach(timeout: 4000);                       // the reply is lost
+        if (fromSnapshot)
+            world.Execute(OperatorRequest.Snapshot);
+        world.Wait(1);
+        world.KillAndRestart();
+        world.Wait(7.9);                                     // 9.9 s
+        Assert.Equal(1, world.Server.SessionCount);
+        world.Wait(10);
+        Assert.Equal(0, world.Server.SessionCount);
+    }
+
+    [Fact]
+    public void An_appended_write_touches_its_session_before_it_is_committed()
+    {
+        var world = World.Serving();
+        var (client, other) = (world.Client(timeout: 4000), world.Client(timeout: 40_000));
+        world.Wait(3.9);
+        world.SlowDisk = true;
+        client.Create("/a").SendAll();                            // appended at 3.9, committed at 7.8
+        world.Wait(3.9);
+        world.Finish();
+        client.Expect("create /a");
+        world.SlowDisk = false;
+        world.Settle();
+        Assert.Equal(2, world.Server.SessionCount);
+        other.Ping().SendAll().Expect("pong");
+        world.Wait(0.2);
+        Assert.Equal(1, world.Server.SessionCount);
+    }
+
+    [Fact]
+    public void An_attach_touches_its_session_when_it_is_appended()
+    {
+        var world = World.Serving();
+        var client = world.Client(timeout: 4000);
+        world.Wait(3.9);
+        world.SlowDisk = true;
+        var again = client.Reattach();
+        world.Wait(0.2);                                     // the first timer fires before the attach is committed
+        world.SlowDisk = false;
+        world.Settle();
+        again.Expect("granted");
+        Assert.Equal(1, world.Server.SessionCount);
+    }
+
+    [Fact]
+    public void A_wrong_password_does_not_touch_the_session()
+    {
+        var world = World.Serving();
+        var client = world.Client(timeout: 4000);
+        world.Close(client);
+        for (var i = 0; i < 3; i++)
+        {
+            world.Wait(1);
+            client.Reattach(password: new byte[16]).Expect("refused");
+        }
+        world.Wait(1.1);
+        Assert.Equal(0, world.Server.SessionCount);
+    }
+
+    [Fact]
+    public void A_session_gets_no_pong_after_its_close_is_proposed()
+    {
+        var world = World.Serving();
+        var client = world.Client(timeout: 4000);
+        client.Create("/a").SendAll().Take();
+        world.Wait(3.9);
+        world.SlowDisk = true;
+        world.Wait(0.2);                                     // the close is waiting for the disk
+        client.Ping().Sync("/a").Set("/a", "1").SendAll();
+        client.Expect();
+        world.SlowDisk = false;
+        world.Settle();
+        client.Expect();
+        client.ExpectClose();
+        Assert.Equal(0, world.Server.SessionCount);
+    }
+
+    [Fact]
+    public void A_host_that_is_seconds_late_expires_no_session_with_a_pending_ping()
+    {
+        var world = World.Serving();
+        var clients = Enumerable.Range(0, 50).Select(_ => world.Client(timeout: 4000)).ToArray();
+        world.Wait(1);
+        world.Sleep(30);
+        // The host delivers its inputs in several batches, with a tick between them.
+        foreach (var client in clients)
+        {
+            client.Ping().SendAll().Expect("pong");
+            world.Wait(0.01);
+        }
+        Assert.Equal(50, world.Server.SessionCount);
+        Assert.DoesNotContain(world.Notes, note => note.Contains("timed out", StringComparison.Ordinal));
+        world.Wait(4.1);
+        Assert.Equal(0, world.Server.SessionCount);
+    }
+
+    [Theory]
+    [InlineData(2.5)]
+    [InlineData(3.96875)]
+    public void A_pause_that_ends_at_the_deadline_expires_no_session_with_a_pending_ping(double begin)
+    {
+        var world = World.Serving();
+        var client = world.Client(timeout: 4000);
+        world.Wait(begin);
+        world.Sleep(4 - begin);
+        client.Ping().SendAll().Expect("pong");
+    }
+
+    [Fact]
+    public void A_pause_while_expiries_wait_for_room_in_the_log_expires_no_session_with_a_pending_ping()
+    {
+        var world = World.Serving(limits: new() { LogRingBytes = 8 << 20, LogRingEntries = 16 });
+        for (var i = 0; i < 300; i++)
+            world.Client(timeout: 4000);
+        var client = world.Client(timeout: 8000);
+        world.SlowDisk = true;
+        world.Wait(5);
+        world.Sleep(4);
+        world.SlowDisk = false;
+        world.Finish();
+        world.Wait(0.05);   // the completions of the disk are read before the ping
+        client.Ping().SendAll().Expect("pong");
+    }
+
+    [Fact]
+    public void A_delay_is_excused_once_for_any_number_of_inputs()
+    {
+        // The clock advances within a batch, so each input is a little later than the previous one.
+        var world = World.Serving();
+        world.Client(timeout: 4000);
+        var busy = world.Client(timeout: 40_000);
+        world.Wait(1);
+        world.Sleep(10);
+        world.Batch(() =>
+        {
+            for (var i = 0; i < 100; i++)
+            {
+                busy.Ping().SendAll();
+                world.Sleep(0.001);
+            }
+        });
+        Assert.Equal(100, busy.Take().Length);
+        world.Wait(5);
+        Assert.Equal(1, world.Server.SessionCount);
+    }
+
+    [Fact]
+    public void A_stalled_client_keeps_its_session_only_while_it_pings()
+    {
+        var world = World.Serving();
+        var client = world.Client(timeout: 4000);
+        world.Deliver(InputKind.ClientStalled, client.Id.Value, []);
+        for (var second = 0; second < 100; second++)
+        {
+            client.Ping().SendAll();
+            world.Wait(1);
+        }
+        Assert.Equal(1, world.Server.SessionCount);
+        world.Wait(5);
+        Assert.Equal(0, world.Server.SessionCount);
+    }
+
+    [Fact]
+    public void A_stalled_client_is_held_when_its_unread_replies_reach_the_limit_of_requests()
+    {
+        var world = World.Serving(limits: new() { RequestsPerConnection = 4 });
+        var client = world.Client(timeout: 4000);
+        world.Deliver(InputKind.ClientStalled, client.Id.Value, []);
+        for (var i = 1; i <= 4; i++)
+        {
+            client.Ping().SendAll();
+            Assert.Equal(i == 4, client.IsHeld);
+        }
+        world.Deliver(InputKind.ClientDrained, client.Id.Value, []);
+        world.Settle();
+        Assert.False(client.IsHeld);
+    }
+
+    [Fact]
+    public void A_held_connection_keeps_its_session_for_as_long_as_its_client_reads()
+    {
+        var world = World.Serving(limits: new() { RequestsPerConnection = 4, LogRingBytes = 8 << 20 });
+        var client = world.Client(timeout: 4000);
+        world.SlowDisk = true;
+        for (var i = 0; i < 4; i++)
+            client.Create($"/a{i}").SendAll();
+        for (var i = 0; i < 3; i++)
+        {
+            world.Deliver(InputKind.ClientStalled, client.Id.Value, []);
+            world.Wait(20);
+            world.Deliver(InputKind.ClientDrained, client.Id.Value, []);
+        }
+        world.SlowDisk = false;
+        world.Settle();
+        Assert.Equal(1, world.Server.SessionCount);
+    }
+
+    [Fact]
+    public void A_held_connection_keeps_its_session()
+    {
+        var world = World.Serving(limits: new() { RequestsPerConnection = 4, LogRingBytes = 8 << 20 });
+        var client = world.Client(timeout: 4000);
+        world.SlowDisk = true;
+        for (var i = 0; i < 4; i++)
+            client.Create($"/a{i}").SendAll();
+        Assert.True(client.IsHeld);
+        client.Ping().SendAll();
+        Assert.Equal(1, client.Unread);
+        world.Wait(20);                                      // its pings are not read while the disk hangs
+        world.SlowDisk = false;
+        world.Settle();
+        Assert.Equal(1, world.Server.SessionCount);
+        Assert.False(client.IsHeld);
+        client.Expect("create /a0", "create /a1", "create /a2", "create /a3", "pong");
+    }
+
+    [Fact]
+    public void A_held_connection_does_not_keep_its_session_for_ever()
+    {
+        var world = World.Serving(limits: new() { RequestsPerConnection = 4, LogRingBytes = 8 << 20 });
+        var client = world.Client(timeout: 4000);
+        world.SlowDisk = true;
+        for (var i = 0; i < 4; i++)
+            client.Create($"/a{i}").SendAll();
+        world.Wait(world.Settings.MaxSessionTimeout + TimeSpan.FromSeconds(6));
+        world.SlowDisk = false;
+        world.Settle();
+        Assert.Equal(0, world.Server.SessionCount);
+    }
+
+    [Fact]
+    public void Passwords_differ_and_cannot_be_derived_from_ids_or_random_numbers()
+    {
+        var world = World.Serving(seed: 77);
+        var passwords = Enumerable.Range(0, 200).Select(_ => Convert.ToHexString(world.Client().Password)).ToList();
+        Assert.Equal(200, passwords.Distinct().Count());
+
+        // The same session ids have other passwords with another seed.
+        var elsewhere = World.Serving(seed: 78);
+        var others = Enumerable.Range(0, 200).Select(_ => Convert.ToHexString(elsewhere.Client().Password));
+        Assert.Empty(passwords.Intersect(others));
+
+        // Nor are they plain random numbers, which would reveal the generator's state and so all later passwords.
+        var random = new SeededRandom(77);
+        var throws = Enumerable.Range(0, 2000).Select(_ => random.Next().ToString("X16", null)).ToHashSet();
+        Assert.DoesNotContain(passwords, password => throws.Contains(password[..16]) || throws.Contains(password[16..]));
+    }
+}

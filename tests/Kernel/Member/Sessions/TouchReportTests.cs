@@ -1,0 +1,117 @@
+using Quorate.Kernel;
+using Quorate.Kernel.Consensus;
+using Quorate.Tests.Consensus;
+using Quorate.Tests.Kits;
+
+namespace Quorate.Tests.Members;
+
+/// <summary>
+/// Touch reports: a follower tells the leader which sessions are active. Sessions of clients that ping stay open, whatever happens to a
+/// report.
+/// </summary>
+public class TouchReportTests
+{
+    private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(30);    // of the clients in a ServerWorld
+
+    private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
+
+    private static readonly Settings SlowElections =
+        new() { HeartbeatInterval = Second, ElectionTimeout = 60 * Second, LeaderlessTimeout = 120 * Second };
+
+    private readonly List<string> _answers = [];
+
+    [Fact]
+    public void A_lost_touch_report_ends_no_session_although_the_election_timeout_is_longer()
+    {
+        var world = World(SlowElections with { MinSessionTimeout = SessionTimeout });
+        world.Elect(1);
+        world.Connect("client", 2);
+        world.Run(Second);
+        world.Client("client").Ping();
+        Assert.NotEqual(0, world.Flights.RemoveAll(static flight => flight.From.Value == 2));
+        for (var waited = TimeSpan.Zero; waited < SessionTimeout + 10 * Second; waited += Second)
+        {
+            world.Run(Second);
+            world.Client("client").Ping();
+        }
+        Assert.True(IsOpen(world, "client"));
+    }
+
+    [Fact]
+    public void Later_touches_reach_the_leader_while_all_answers_to_reports_are_lost()
+    {
+        var world = World(SlowElections with { MinSessionTimeout = SessionTimeout });
+        world.Elect(1);
+        world.Connect("first", 2);
+        world.Connect("later", 2);
+        world.Client("first").Ping();
+        for (var end = world.Now + 4 * SessionTimeout; world.Now < end; world.Wait(Second))
+        {
+            world.Client("later").Ping();
+            while (world.Flights.Find(static flight => PeerCodec.KindOf(flight.Frame) != PeerKind.Confirmed) is { } flight)
+                world.Deliver(flight);
+            while (world.All.FirstOrDefault(static member => member.Disk.Waiting > 0) is { } member)
+                member.FinishDisk();
+        }
+        Assert.True(IsOpen(world, "later"));
+        Assert.Empty(_answers);
+    }
+
+    [Fact]
+    public void Touch_reports_are_answered_although_an_answer_takes_longer_than_the_first_wait()
+    {
+        var world = World(SlowElections with { MinSessionTimeout = 6 * Second });
+        world.Elect(1);
+        world.Connect("client", 2);
+        world.Client("client").Ping();
+        var sent = new Dictionary<FrameInFlight, Instant>();
+        for (var end = world.Now + 20 * Second; world.Now < end; world.Wait(world.Settings.HeartbeatInterval))
+            foreach (var flight in world.Flights.ToList())
+                if (!sent.TryAdd(flight, world.Now) && world.Now - sent[flight] >= Second)
+                    world.Deliver(flight);
+        Assert.Single(_answers);
+    }
+
+    /// <summary>
+    /// The log has no space for the entry that ends a silence, so the report gets no reply. The report also names a session that needs no
+    /// entry.
+    /// </summary>
+    [Fact]
+    public void A_touch_report_that_must_wait_renews_all_its_sessions()
+    {
+        var world = World(new() { ElectionTimeout = 4 * Second, LeaderlessTimeout = 8 * Second, SegmentBytes = 64 << 20 },
+            new() { LogRingEntries = 1000 });
+        world.Elect(1);
+        for (var i = 0; i < 300; i++)
+            world.Connect($"silent-{i}", 1);
+        foreach (var name in (string[])["before", "lively", "after"])
+            world.Connect(name, 2);
+        world.Run(14 * Second);
+        world.Client("lively").Ping();
+        world.Run(6 * Second);                     // the log says that all others are silent
+        world.Connect("flood", 1);
+        foreach (var member in world.All)
+            member.IsDiskSlow = true;
+        for (var i = 0; i < 999; i++)
+            world.Client("flood").Set("/n", "");
+        for (var i = 0; i < 300; i++)
+            world.Client($"silent-{i}").Ping();
+        foreach (var name in (string[])["before", "lively", "after"])
+            world.Client(name).Ping();
+        world.Run(2 * Second);
+        world.Isolate(2);                          // the leader learns nothing more
+        foreach (var member in world.All)
+            member.IsDiskSlow = false;
+        world.Run(25 * Second);
+        Assert.True(IsOpen(world, "lively"));      // 33 s after the ping before the last
+        Assert.True(IsOpen(world, "before"));
+        world.Run(6 * Second);
+        Assert.False(IsOpen(world, "lively"));
+    }
+
+    private ServerWorld World(Settings settings, Limits? limits = null) =>
+        new(3, 0, settings, limits ?? new(), static (_, _) => { }, _answers.Add);
+
+    private static bool IsOpen(ServerWorld world, string client) =>
+        world[1].Server.Machine.Sessions.Find(world.Client(client).Session) >= 0;
+}

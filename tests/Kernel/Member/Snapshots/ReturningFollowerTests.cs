@@ -1,0 +1,124 @@
+using Quorate.Kernel;
+using Quorate.Tests.Kits;
+using Quorate.Tests.Storage;
+
+namespace Quorate.Tests.Members;
+
+/// <summary>Member 3 returns within one term. It holds the no-op entry of its leader, and lacks later ones.</summary>
+public class ReturningFollowerTests
+{
+    private readonly ServerWorld _world = new(3, 0, ReconfigHelpers.Settings, new(), static (_, _) => { }, static _ => { });
+
+    public ReturningFollowerTests()
+    {
+        _world.Elect(1);
+        _world.Connect("operator", 1, isOperator: true);
+    }
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void It_serves_when_it_has_applied_what_was_committed_before(bool restarts, bool hearsHeartbeatFirst)
+    {
+        _world.Isolate(3);
+        Write();
+        _world.Run(3 * _world.Settings.ElectionTimeout);
+        var committed = _world[1].Server.Raft.Committed;
+        if (restarts)
+        {
+            _world.End(3, keeps: null);
+            Restart(hearsHeartbeatFirst);
+        }
+        _world.Heal();
+
+        RunUntilItServes();
+
+        Assert.Equal(ServerState.Serving, _world[3].Server.State);
+        Assert.InRange(_world[3].Server.Raft.Applied.Value, committed.Value, ulong.MaxValue);
+    }
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void On_a_replaced_disk_it_never_serves(bool isWritten, bool hearsHeartbeatFirst)
+    {
+        var former = ReplaceDisk(3);
+        if (isWritten)
+            Write();
+        _world[3].Disk = former;
+        Restart(hearsHeartbeatFirst);
+
+        RunUntilItServes();
+
+        Assert.Equal(ServerState.Looking, _world[3].Server.State);
+    }
+
+    [Fact]
+    public void On_a_replaced_disk_it_commits_no_entry_that_another_leader_has_overruled()
+    {
+        _world.Connect("client", 3);
+        _world[1].Step(InputKind.Operator, (ulong)OperatorRequest.MoveLeadership, [3]);
+        _world.Run(_world.Settings.HeartbeatInterval);
+        var committed = _world[3].Server.Raft.Committed;
+        _world.Isolate(3);
+        _world.Client("client").Create("/lost", "");
+        _world.Settle();
+        Assert.True(_world[3].Server.LogEnd > committed);
+        var former = ReplaceDisk(3);
+        _world[3].Disk = former;
+        Restart(hearsHeartbeatFirst: true);
+
+        RunUntilItServes();
+
+        Assert.InRange(_world[3].Server.Raft.Committed.Value, 0ul, committed.Value);
+    }
+
+    private void Write()
+    {
+        _world.Client("operator").Create("/written", "");
+        _world.Settle();
+    }
+
+    /// <summary>Lets the ensemble accept an empty disk of a member, and ends that member. Returns its former disk.</summary>
+    private MemoryDisk ReplaceDisk(int id)
+    {
+        _world.End(id, keeps: null);
+        _world.Heal();
+        var former = _world[id].Disk;
+        _world[id].Disk = new();
+        _world.Restart(id);
+        _world.Run(3 * _world.Settings.ElectionTimeout);
+        _world.Connect("operator", 1, isOperator: true);
+        _world.Client("operator").Reconfig($"server.{id}=", null);
+        _world.Run(5 * _world.Settings.ElectionTimeout);
+        Assert.Equal(ServerState.Serving, _world[id].Server.State);
+        _world.End(id, keeps: null);
+        return former;
+    }
+
+    /// <summary>Restarts member 3. Its recovery ends either before the leader's probe arrives, or between that and a heartbeat.</summary>
+    private void Restart(bool hearsHeartbeatFirst)
+    {
+        _world.Heal();
+        _world.Restart(3);
+        if (hearsHeartbeatFirst)
+            _world.Flights.RemoveAll(static flight => flight.To.Value == 3);
+        while (_world[3].Disk.Waiting > 0)
+            _world[3].FinishDisk();
+        _world.Wait(_world.Settings.HeartbeatInterval);
+    }
+
+    private void RunUntilItServes()
+    {
+        bool Serves() => _world[3].Server.State is ServerState.Serving;
+        for (var beats = 0; beats < 50 && !Serves(); beats++)
+        {
+            _world.Wait(_world.Settings.HeartbeatInterval);
+            _world.Settle(until: Serves);
+        }
+    }
+}

@@ -1,0 +1,219 @@
+using System.Runtime.CompilerServices;
+using Quorate.Kernel;
+using Quorate.Kernel.Consensus;
+using Quorate.Tests.Consensus;
+using Quorate.Tests.Kits;
+
+namespace Quorate.Tests.Members;
+
+/// <summary>A follower that installs a snapshot while its journal is still busy with the log before it.</summary>
+public class SnapshotInstallTests
+{
+    [Fact]
+    public void Entries_that_wait_for_the_disk_do_not_enter_the_segments_after_a_received_snapshot()
+    {
+        var settings = new Settings { SegmentBytes = 4096, SnapshotEveryEntries = 20, SnapshotsKept = 1 };
+        var world = new ServerWorld(3, 0, settings, new() { LogRingEntries = 16 }, static (_, _) => { }, static _ => { });
+        world.Elect(1);
+        world.Connect("writer", 1);
+        var follower = world[3];
+        follower.IsSuspended = follower.IsDiskSlow = true;
+        Write(world, 50);
+        var late = new Queue<FrameInFlight>(world.Flights.Where(static flight => PeerCodec.KindOf(flight.Frame) == PeerKind.Append));
+        world.Isolate(3);
+        world.Run(2 * settings.ElectionTimeout);
+        Write(world, 100);
+        world.Heal();
+        follower.IsSuspended = false;
+        world.Run(4 * settings.HeartbeatInterval);
+        Assert.True(world[1].Server.Raft.AwaitsSnapshot(follower.Id));
+
+        // The installer asserts that no segment was opened after the superblock had named the first one.
+        for (var before = follower.Server.Machine; follower.Server.Machine == before; follower.FinishDisk())
+        {
+            world.Deliver(late.Dequeue());
+            world.Settle();
+        }
+        follower.IsDiskSlow = false;
+        world.Run(settings.ElectionTimeout);
+        Assert.Equal(world[1].Server.Machine.Digest, follower.Server.Machine.Digest);
+    }
+
+    [Fact]
+    public void A_member_sends_no_snapshot_for_a_repair_while_it_installs_another()
+    {
+        var settings = new Settings { SegmentBytes = 4096, SnapshotsKept = 1 };
+        var world = new ServerWorld(3, 1, settings, new() { LogRingEntries = 16 }, static (_, _) => { }, static _ => { });
+        var (damaged, observer) = (world[3], world[4]);
+        world.Elect(1);
+        world.Connect("writer", 1);
+        world.Client("writer").Create("/lost", "");
+        world.Run(settings.ElectionTimeout);
+        world.End(3, keeps: null);
+        damaged.Rot("/lost");
+        WriteAndTrim(observer);
+        world.End(4, keeps: null);
+        WriteAndTrim(world[1]);
+
+        world.Restart(4);
+        world.Settle();
+        observer.IsDiskSlow = true;
+        for (var turns = 0; observer.Disk.Waiting == 0 || observer.Disk.Next.Place.File.Kind != DiskFileKind.Superblock; turns++)
+        {
+            Assert.True(turns < 100, "The observer installs no snapshot.");
+            if (observer.Disk.Waiting > 0)
+                observer.FinishDisk();
+            world.Run(settings.HeartbeatInterval);
+        }
+        world.End(1, keeps: null);
+        world.End(2, keeps: null);
+        world.Restart(3);
+        world.Run(2 * settings.ElectionTimeout);
+        observer.IsDiskSlow = false;
+        world.Run(4 * settings.ElectionTimeout);
+        Assert.Equal(observer.Server.Machine.Digest, damaged.Server.Machine.Digest);
+
+        void WriteAndTrim(ServerMember member)
+        {
+            Write(world, 150);
+            member.Step(InputKind.Operator, (ulong)OperatorRequest.Snapshot, default);
+            world.Run(settings.HeartbeatInterval);
+        }
+    }
+
+    [Theory]
+    [InlineData(200_000, true)]
+    [InlineData(2_000_000, false)]
+    public void A_member_releases_its_state_only_if_the_received_one_does_not_fit_beside_it(int stateBytes, bool isReleased)
+    {
+        var world = WithFollowerBehind(stateBytes);
+        var former = TreeOf(world[3]);
+        FinishDiskUntil(world, static follower => follower.Disk.Next.Place.File.Kind == DiskFileKind.Superblock);
+        GC.Collect();
+        Assert.Equal(isReleased, !former.IsAlive);
+        ExpectCatchUp(world);
+    }
+
+    [Fact]
+    public void A_backup_begins_again_when_a_received_snapshot_replaces_its_state()
+    {
+        var settings = new Settings { SegmentBytes = 4096, SnapshotsKept = 1 };
+        var limits = new Limits { LogRingEntries = 16, SnapshotBytesInFlight = 4096 };
+        var world = new ServerWorld(3, 0, settings, limits, static (_, _) => { }, static _ => { });
+        world.Elect(1);
+        world.Connect("writer", 1);
+        var paths = Enumerable.Range(0, 40).Select(static i => $"/large{i}").ToList();
+        paths.ForEach(path => world.Client("writer").Create(path, new('x', 100_000)));
+        world.Run(settings.ElectionTimeout);
+        world[3].IsDiskSlow = true;
+        world[3].Step(InputKind.Operator, (ulong)OperatorRequest.Backup, default);
+        world.Run(settings.HeartbeatInterval);
+        var backup = world[3].Server.Backup;
+        Assert.Equal(BackupStage.Writing, backup.Stage);
+        var abandoned = backup.Snapshot;
+
+        // The leader's snapshot becomes small, so that it overtakes that of the backup.
+        world.Cut(1, 3);
+        paths.ForEach(path => world.Client("writer").Set(path, ""));
+        Write(world, 150);
+        world.Run(2 * settings.ElectionTimeout);
+        world[1].Step(InputKind.Operator, (ulong)OperatorRequest.Snapshot, default);
+        world.Run(settings.HeartbeatInterval);
+        world.Heal();
+        world.Run(4 * settings.HeartbeatInterval);
+        Assert.True(world[1].Server.Raft.AwaitsSnapshot(world[3].Id));
+
+        ExpectCatchUp(world);
+        Assert.Equal(BackupStage.Ready, backup.Stage);
+        Assert.NotEqual(abandoned, backup.Snapshot);
+    }
+
+    [Fact]
+    public void A_member_without_a_state_serves_no_client_and_takes_no_snapshot()
+    {
+        var told = new List<string>();
+        var world = WithFollowerBehind(200_000, told);
+        Assert.DoesNotContain("reader is hung up", told);
+        FinishDiskUntil(world, static follower => follower.Server.HasReleasedState);
+        _ = new ServerClient("late", world[3], told.Add, null, false);
+        world[3].Step(InputKind.Operator, (ulong)OperatorRequest.Snapshot, default);
+        Write(world, 5);
+        world.Run(TimeSpan.FromSeconds(1));
+        Assert.Contains("reader is hung up", told);
+        Assert.Contains("late is hung up", told);
+        Assert.False(world[3].Server.ServesReads);
+        Assert.Equal(1, world[3].Disk.Waiting);   // the read of the snapshot
+        ExpectCatchUp(world);
+    }
+
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public void A_released_state_is_still_on_the_disk_after_a_crash_or_a_damaged_snapshot(bool isDamaged)
+    {
+        var world = WithFollowerBehind(200_000);
+        var logEnd = world[3].Server.LogEnd;
+        FinishDiskUntil(world, static follower => follower.Server.HasReleasedState);
+        if (isDamaged)
+        {
+            world[3].Step(InputKind.DiskDone, world[3].Disk.Next.Ticket.Value, new byte[100]);
+            Assert.Contains("still has the former state", world[3].Server.Failure, StringComparison.Ordinal);
+        }
+        world.End(3, keeps: null);
+        world.Isolate(3);
+        world[3].IsDiskSlow = false;
+        world.Restart(3);
+        world.Settle();
+        Assert.Equal(logEnd, world[3].Server.LogEnd);
+        world.Heal();
+        ExpectCatchUp(world);
+    }
+
+    /// <summary>Returns an ensemble with 150 kB of data, whose member 3 has a client and a slow disk, and receives a snapshot.</summary>
+    private static ServerWorld WithFollowerBehind(int stateBytes, List<string>? told = null)
+    {
+        var settings = new Settings { SegmentBytes = 4096, SnapshotEveryEntries = 20, SnapshotsKept = 1 };
+        var limits = new Limits { LogRingEntries = 16, StateBytes = stateBytes };
+        var world = new ServerWorld(3, 0, settings, limits, static (_, _) => { }, line => told?.Add(line));
+        world.Elect(1);
+        world.Connect("writer", 1);
+        world.Connect("reader", 3);
+        world.Client("writer").Create("/large", new('x', 150_000));
+        world.Run(settings.HeartbeatInterval);
+        world.Cut(1, 3);
+        Write(world, 150);
+        world[3].IsDiskSlow = true;
+        world.Heal();
+        world.Run(4 * settings.HeartbeatInterval);
+        Assert.True(world[1].Server.Raft.AwaitsSnapshot(world[3].Id));
+        return world;
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static WeakReference TreeOf(ServerMember member) => new(member.Server.Machine.Tree);
+
+    private static void FinishDiskUntil(ServerWorld world, Predicate<ServerMember> isReached)
+    {
+        while (!isReached(world[3]))
+        {
+            world[3].FinishDisk();
+            world.Settle();
+        }
+    }
+
+    private static void ExpectCatchUp(ServerWorld world)
+    {
+        world[3].IsDiskSlow = false;
+        world.Run(TimeSpan.FromSeconds(2));
+        Assert.Equal(ServerState.Serving, world[3].Server.State);
+        Assert.Equal(world[1].Server.Machine.Digest, world[3].Server.Machine.Digest);
+    }
+
+    private static void Write(ServerWorld world, int count)
+    {
+        for (var i = 0; i < count; i++)
+        {
+            world.Client("writer").Set("/", $"{i}");
+            world.Settle();
+        }
+    }
+}

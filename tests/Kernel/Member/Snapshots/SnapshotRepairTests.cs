@@ -1,0 +1,116 @@
+using System.Text.RegularExpressions;
+using Quorate.Kernel;
+using Quorate.Kernel.Consensus;
+using Quorate.Tests.Kits;
+
+namespace Quorate.Tests.Members;
+
+/// <summary>
+/// A repair by snapshot without a leader. Voter 1 is down, voter 2 is behind, and voter 3 is damaged. The observers 4 and 5 have the lost
+/// entries only in their snapshots.
+/// </summary>
+public class SnapshotRepairTests
+{
+    private const string Receiving = "Receiving a snapshot";
+
+    private readonly List<(ServerId Member, string Text)> _notes = [];
+    private readonly ServerWorld _world;
+    private readonly int _znodes;
+
+    public SnapshotRepairTests()
+    {
+        var limits = new Limits { FrameBytes = 1024, IdentityBytes = 256, PeerFrameBytes = 8192 };
+        _world = new(3, 2, new() { SegmentBytes = 4096, SnapshotsKept = 1 }, limits, (id, text) => _notes.Add((id, text)), static _ => { });
+        _world.Elect(1);
+        _world.Connect("writer", 1);
+        _world.End(2, keeps: null);
+        for (var i = 0; i < 40; i++)
+        {
+            _world.Client("writer").Create($"/entry-{i}", new('x', 500));
+            _world.Settle();
+        }
+        _world[4].Step(InputKind.Operator, (ulong)OperatorRequest.Snapshot, default);
+        _world[5].Step(InputKind.Operator, (ulong)OperatorRequest.Snapshot, default);
+        _world.Run(_world.Settings.ElectionTimeout);
+        _znodes = _world[1].Server.ZnodeCount;
+        foreach (var id in (int[])[1, 3, 4, 5])
+            _world.End(id, keeps: null);   // a restart empties the log in memory
+        _world[3].Rot("/entry-0");
+        foreach (var id in (int[])[2, 3, 4, 5])
+            _world.Restart(id);
+    }
+
+    private int Transfers => _notes.Count(static note => note.Member.Value == 3 && note.Text.Contains(Receiving));
+
+    [Fact]
+    public void The_audit_log_of_a_restarted_member_may_lack_each_entry_that_a_snapshot_replaces()
+    {
+        _world[3].SeesRequests = true;
+        BeginTransfer();
+        _world.Run(_world.Settings.ElectionTimeout * 4);
+        Assert.Contains(_notes, static note => note.Member.Value == 3 && Regex.IsMatch(note.Text, @"audit log lacks up to 4\d requests"));
+    }
+
+    [Fact]
+    public void Only_the_first_of_two_senders_is_followed()
+    {
+        var first = _world[BeginTransfer()];
+        first.IsDiskSlow = true;   // the portions of the second arrive in the middle
+        _world.Run(_world.Settings.ElectionTimeout);
+        first.IsDiskSlow = false;
+        AssertRepaired();
+        Assert.Equal(1, Transfers);
+    }
+
+    [Fact]
+    public void Another_sender_takes_over_when_the_first_fails()
+    {
+        _world.End(BeginTransfer(), keeps: static () => false);
+        AssertRepaired();
+        Assert.Equal(2, Transfers);
+    }
+
+    [Fact]
+    public void Senders_stop_when_the_damaged_member_is_gone()
+    {
+        BeginTransfer();
+        Assert.Contains(_notes, IsPortion);
+        _world.End(3, keeps: static () => false);
+        _world.Run(5 * _world.Settings.ElectionTimeout);
+        _notes.Clear();
+        _world.Run(5 * _world.Settings.ElectionTimeout);
+        Assert.DoesNotContain(_notes, IsPortion);
+
+        static bool IsPortion((ServerId Member, string Text) note) => note.Text.Contains("snapshotchunk");
+    }
+
+    [Fact]
+    public void An_incomplete_snapshot_is_deleted_when_a_leader_has_sent_the_entries()
+    {
+        BeginTransfer();
+        _world.Isolate(4);
+        _world.Isolate(5);
+        _world.Settle();
+        Assert.Contains(_world[3].Disk.Files, static file => file.Kind == DiskFileKind.Snapshot);
+        _world.Restart(1);
+        _world.Run(8 * _world.Settings.ElectionTimeout);
+        Assert.Equal(_znodes, _world[3].Server.ZnodeCount);
+        Assert.DoesNotContain(_world[3].Disk.Files, static file => file.Kind == DiskFileKind.Snapshot);
+    }
+
+    /// <summary>Delivers the first portion of a snapshot to the damaged member, and returns its sender.</summary>
+    private int BeginTransfer()
+    {
+        _world.Settle();
+        _world.Wait(2 * _world.Settings.ElectionTimeout);
+        _world.Settle(until: () => Transfers > 0);
+        return _notes.Last(static note => note.Text.Contains(Receiving)).Text.Contains("from member 4") ? 4 : 5;
+    }
+
+    private void AssertRepaired()
+    {
+        _world.Run(16 * _world.Settings.ElectionTimeout);
+        Assert.True(_world[3].Server.Leads);
+        Assert.Equal(_znodes, _world[2].Server.ZnodeCount);
+    }
+}

@@ -1,0 +1,163 @@
+using Quorate.Kernel;
+using Quorate.Tests.Kits;
+
+namespace Quorate.Tests.Members;
+
+/// <summary>Snapshots of servers that are busy or idle.</summary>
+public class SnapshotTests
+{
+    private static World Populated(int znodes, Limits? limits = null)
+    {
+        var world = World.Serving(limits: limits ?? new() { SnapshotBytesInFlight = 1, LogRingBytes = 8 << 20 });
+        var client = world.Client(timeout: 40_000);
+        client.Create("/n").SendAll();
+        for (var i = 0; i < znodes; i++)
+            client.Create($"/n/{i}", new string('d', 100));
+        client.SendAll().Take();
+        return world;
+    }
+
+    [Fact]
+    public void A_snapshot_finishes_without_further_writes()
+    {
+        var world = Populated(5000);
+        world.Execute(OperatorRequest.Snapshot);
+        Assert.DoesNotContain(world.Notes, note => note.Contains("Wrote snapshot 1", StringComparison.Ordinal));
+        world.Wait(1);
+        Assert.Contains(world.Notes, note => note.Contains("Wrote snapshot 1", StringComparison.Ordinal));
+        AssertSameAfterRestart(world);
+    }
+
+    [Fact]
+    public void A_session_with_many_ephemerals_may_end_during_a_snapshot()
+    {
+        var world = Populated(500);
+        var client = world.Client(timeout: 40_000);
+        for (var i = 0; i < 5000; i++)
+            client.Ephemeral($"/n/e{i}");
+        client.SendAll().Take();
+        world.Execute(OperatorRequest.Snapshot);
+        world.SlowDisk = true;
+        client.CloseSession().SendAll();
+        for (var turns = 0; world.Disk.Waiting > 0; turns++)
+        {
+            Assert.True(turns < 100_000);
+            world.Finish(1);
+            world.Wait(0.001);
+        }
+        world.SlowDisk = false;
+        world.Wait(1);
+        client.Expect("close");
+        Assert.Contains(world.Notes, note => note.Contains("Wrote snapshot 1", StringComparison.Ordinal));
+        Assert.Equal(0, world.Server.Machine.Tree.EphemeralCount);
+        AssertSameAfterRestart(world);
+    }
+
+    [Fact]
+    public void A_multi_that_is_rolled_back_during_a_snapshot_leaves_it_correct()
+    {
+        var world = Populated(3000);
+        var client = world.Client(timeout: 40_000);
+        world.Execute(OperatorRequest.Snapshot);
+        for (var i = 0; i < 200; i++)
+        {
+            var path = $"/n/{2999 - i}";
+            client.Multi(MultiOperations.Delete(path), MultiOperations.Create(path + "x", "new"), MultiOperations.Check("/n", version: 99))
+                .SendAll();
+            client.Set(path, "later").SendAll();
+        }
+        world.Wait(1);
+        Assert.Contains(world.Notes, note => note.Contains("Wrote snapshot 1", StringComparison.Ordinal));
+        AssertSameAfterRestart(world);
+    }
+
+    [Fact]
+    public void Records_after_a_snapshot_are_kept_if_they_chain_from_it()
+    {
+        var world = Populated(100);
+        world.Execute(OperatorRequest.Snapshot);
+        world.Wait(1);
+        var client = world.Client();
+        client.Create("/later").SendAll().Expect("create /later");
+        AssertSameAfterRestart(world);
+        world.Client().Exists("/later").SendAll().Expect("exists v0");
+    }
+
+    [Fact]
+    public void A_server_without_new_data_stops_at_once()
+    {
+        var world = Populated(10);
+        world.Execute(OperatorRequest.Snapshot);
+        world.Wait(1);
+        world.Execute(OperatorRequest.Stop);
+        Assert.Equal(ServerState.Stopped, world.Server.State);
+    }
+
+    [Fact]
+    public void A_stop_saves_new_data_and_closes_every_connection()
+    {
+        var world = Populated(2000);
+        var client = world.Client();
+        client.Create("/last").SendAll().Expect("create /last");
+        world.Execute(OperatorRequest.Stop);
+        world.Wait(1);
+        Assert.Equal(ServerState.Stopped, world.Server.State);
+        client.ExpectClose();
+        Assert.True(world.Disk.Has(DiskFileKind.Snapshot, 1));
+        world.KillAndRestart();
+        client.Reattach().Exists("/last").SendAll().Expect("granted", "exists v0");
+    }
+
+    /// <summary>The host reads the state after the batch, so a later input of the same batch must not start the server again.</summary>
+    [Fact]
+    public void A_stop_during_the_start_is_final()
+    {
+        for (var completions = 0; ; completions++)
+        {
+            var world = new World { SlowDisk = true }.Start();
+            for (var i = 0; i < completions; i++)
+                world.Finish(1);
+            if (world.Server.State is ServerState.Serving)
+            {
+                Assert.InRange(completions, 3, 100);
+                return;
+            }
+            world.Batch(() =>
+            {
+                world.Execute(OperatorRequest.Stop);
+                world.Finish();
+            });
+            Assert.Equal((completions, ServerState.Stopped), (completions, world.Server.State));
+        }
+    }
+
+    [Fact]
+    public void The_journal_is_bounded_by_the_snapshots()
+    {
+        var world = World.Serving(new() { SegmentBytes = 8192, SnapshotEveryEntries = 50, SnapshotsKept = 2 });
+        var client = world.Client();
+        client.Create("/a").SendAll().Take();
+        for (var i = 0; i < 2000; i++)
+        {
+            client.Set("/a", $"{i}").SendAll();
+            world.Wait(0.002);
+        }
+        Assert.Equal(2, world.Disk.Files.Count(file => file.Kind == DiskFileKind.Snapshot));
+        Assert.InRange(world.Disk.Files.Count(file => file.Kind == DiskFileKind.Journal), 1, 8);
+    }
+
+    private static void AssertSameAfterRestart(World world)
+    {
+        world.CheckInvariants();
+        var (index, digest) = (world.Server.Machine.AppliedIndex, world.Server.Machine.Digest);
+        world.SlowDisk = true;
+        world.KillAndRestart();
+        while (world.Server.State == ServerState.Recovering)
+            world.Finish(1);
+        Assert.Equal((index, digest), (world.Server.Machine.AppliedIndex, world.Server.Machine.Digest));
+        world.SlowDisk = false;
+        world.Settle();
+        Assert.Equal(ServerState.Serving, world.Server.State);
+        world.CheckInvariants();
+    }
+}

@@ -1,0 +1,169 @@
+using CsCheck;
+using Quorate.Kernel;
+using Quorate.Tests.Import;
+using static Quorate.Tests.Members.TakeoverWorld;
+
+namespace Quorate.Tests.Members;
+
+/// <summary>Members whose ZooKeeper servers have different data at one zxid (kernel/docs/design.md#imports-that-differ).</summary>
+public class DifferingImportTests
+{
+    private static readonly Limits Small = new() { FrameBytes = 16 << 10, LogRingBytes = 256 << 10, LogRingEntries = 256 };
+
+    /// <summary>Each letter is the data of a member. The first member has the longest log, and leads.</summary>
+    [Theory]
+    [InlineData("aab", 'a'), InlineData("abb", 'b'), InlineData("abc", 'a'), InlineData("ab", 'a')]
+    [InlineData("abbbc", 'b'), InlineData("abbcc", 'a')]
+    public void Members_take_the_state_of_a_majority_or_else_the_leaders(string states, char expected)
+    {
+        var world = new TakeoverWorld(Math.Max(3, states.Length), 1, Small);
+        var members = states.Select((state, i) => Follow(world, i + 1, state, length: i == 0 ? 140 : 130)).ToArray();
+        var majority = Math.Max(3, states.Length) / 2 + 1;
+        Array.ForEach(members[..majority], static member => member.TakeOver(1));
+        Assert.True(world.Until(() => members[0].Server.Leads));
+        Array.ForEach(members[majority..], static member => member.TakeOver(1));
+
+        Assert.True(world.StepUntil(() => HaveServedOnly(expected, members) && world.Agree()));
+        foreach (var (member, state) in members.Zip(states))
+        {
+            Assert.Equal(state == expected ? 0 : 1, member.Warnings.Count(static text => text.Contains("differs from the ensemble's")));
+            Assert.Equal(state != expected, HasFilesSetAside(member));
+        }
+    }
+
+    [Theory, InlineData(0), InlineData(1)]
+    public void A_late_member_or_observer_sets_a_whole_folder_aside(int observers)
+    {
+        var world = new TakeoverWorld(3, 1, Small, observers);
+        Follow(world, 1, 'a').TakeOver(1);
+        Follow(world, 2, 'a').TakeOver(1);
+        Assert.True(world.Until(world.Agree));
+        var late = Follow(world, 3 + observers, 'b');
+        late.TakeOver(1);
+        Assert.True(world.StepUntil(() => HaveServedOnly('a', [late]) && world.Agree()));
+
+        // The copy is a data folder: a server on it has the old state, and finds the difference again.
+        late.Stop();
+        var files = FilesOf(late);
+        var copies = files.FindAll(static file => file.IsSetAside && file.Kind != DiskFileKind.SetAsideManifest)
+            .ToDictionary(static copy => copy.ToOriginal(), copy => Perform(late, effects => effects.DiskRead(default, copy, 0, 1 << 20)));
+        late.Disk.Wipe();
+        foreach (var (file, bytes) in copies)
+            Perform(late, effects => effects.DiskWrite(default, file, 0, bytes));
+        late.Start();
+        Assert.Equal("b", DataOf(late));
+        Assert.True(world.StepUntil(() => HaveServedOnly('a', [late]) && world.Agree()));
+        Assert.Equal(2, late.Warnings.Count);
+    }
+
+    [Fact]
+    public void A_member_that_needs_a_snapshot_reports_that_its_import_was_not_compared()
+    {
+        var world = new TakeoverWorld(3, 1, Small);
+        Follow(world, 1, 'a', leftToTail: 0).TakeOver(1);
+        Follow(world, 2, 'a', leftToTail: 0).TakeOver(1);
+        Assert.True(world.Until(world.Agree));
+        var late = Follow(world, 3, 'b', length: 10);
+        late.TakeOver(1);
+        Assert.True(world.StepUntil(() => HaveServedOnly('a', [late]) && world.Agree()));
+        Assert.Contains("cannot be compared", Assert.Single(late.Warnings), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Read_only_mode_serves_no_import_before_the_members_have_agreed()
+    {
+        var world = new TakeoverWorld(3, 1, Small) { ReadOnlyMode = true };
+        var first = Follow(world, 1, 'a');
+        first.TakeOver(1);
+        Assert.False(world.Until(() => first.Server.ServesReads));
+
+        var second = Follow(world, 2, 'a');
+        second.TakeOver(1);
+        Assert.True(world.Until(world.Agree));
+        second.Stop();
+        Assert.True(world.Until(() => first.Server is { State: ServerState.Looking, ServesReads: true }));
+    }
+
+    [Fact]
+    public void A_power_failure_at_any_step_leaves_one_state() =>
+        Gen.Select(Gen.ULong[0, 1000], Gen.Int[0, 2], Gen.Select(Gen.Int[0, 120], Gen.Int[0, 2]).Array[1, 3]).Sample(
+            static (seed, choice, failures) =>
+            {
+                var states = ((string[])["aab", "abb", "abc"])[choice];
+                var world = new TakeoverWorld(3, seed, Small);
+                var members = states.Select((state, i) => Follow(world, i + 1, state)).ToArray();
+                Array.ForEach(members, static member => member.TakeOver(1));
+                Assert.True(world.StepUntil(() => members.Any(static member => member.Server.Leads)));
+                var served = new HashSet<string>();
+                foreach (var (steps, victim) in failures)
+                {
+                    var left = steps;
+                    world.StepUntil(() => NoteServed() && left-- == 0);
+                    members[victim].Stop();
+                    members[victim].Start();
+                }
+                Assert.True(world.StepUntil(() => NoteServed() && world.Agree()));
+                Assert.Contains(Assert.Single(served), states == "abc" ? states : states[1..2], StringComparison.Ordinal);
+                Assert.All(members.Zip(states), pair => Assert.True(served.Contains($"{pair.Second}") || HasFilesSetAside(pair.First)));
+
+                bool NoteServed()
+                {
+                    served.UnionWith(members.Where(static member => member.Server.State == ServerState.Serving).Select(DataOf));
+                    return true;
+                }
+            }, iter: 150);
+
+    /// <summary>The ephemeral of an unknown session is created by transaction 3. A member imports up to some point, and follows.</summary>
+    [Fact]
+    public void An_orphaned_ephemeral_leaves_the_same_state_wherever_the_import_ends()
+    {
+        var world = new TakeoverWorld(3, 1, Small);
+        var members = ((int[])[1, 5, 9]).Select((imported, i) =>
+        {
+            var source = new ZooKeeperMember();
+            Txn[] history = [.. Enumerable.Range(1, 10).Select(static it => new Txn(new(new Term(1), (uint)it), it == 3 ? Txn.Orphan : 3))];
+            Array.ForEach(history[..imported], source.Append);
+            var member = world.Follow(i + 1, source, leftToTail: 0);
+            Array.ForEach(history[imported..], source.Append);
+            member.TakeOver(1);
+            return member;
+        }).ToArray();
+        Assert.True(world.Until(world.Agree));
+        Assert.All(members, static member => Assert.Equal((0, 0), (member.Warnings.Count, member.Server.Machine.Tree.EphemeralCount)));
+    }
+
+    /// <summary>Follows a server whose snapshot has one of the znodes /a, /b and /c. The later transactions change only sessions.</summary>
+    private static Follower Follow(TakeoverWorld world, int id, char state, int length = 130, int leftToTail = 4096)
+    {
+        var source = new ZooKeeperMember();
+        source.Append(new(new(new Term(1), 1), 8 * (state - 'a')));
+        source.Snapshot();
+        for (var counter = 2u; counter <= length; counter++)
+            source.Append(new(new(new Term(1), counter), 5 + (int)counter % 2));
+        return world.Follow(id, source, leftToTail);
+    }
+
+    private static string DataOf(Follower member) =>
+        string.Concat("abc".Where(name => member.Server.Machine.Tree.Find([(byte)'/', (byte)name]) >= 0));
+
+    private static bool HaveServedOnly(char state, Follower[] members)
+    {
+        foreach (var member in members.Where(static member => member.Server.State == ServerState.Serving))
+            Assert.Equal($"{state}", DataOf(member));
+        return true;
+    }
+
+    private static bool HasFilesSetAside(Follower member) =>
+        FilesOf(member).Exists(static file => file.Kind == DiskFileKind.SetAsideSuperblock);
+
+    private static List<DiskFile> FilesOf(Follower member) => [.. Perform(member, static effects => effects.DiskList(default)).Chunk(17)
+        .Select(static entry => new DiskFile((DiskFileKind)entry[0], BitConverter.ToUInt64(entry, 1)))];
+
+    private static byte[] Perform(Follower member, Action<Effects> request)
+    {
+        var (effects, found) = (new Effects(), Array.Empty<byte>());
+        request(effects);
+        member.Disk.Run(effects, (_, _, bytes, _) => found = bytes.ToArray());
+        return found;
+    }
+}

@@ -1,0 +1,256 @@
+using Quorate.Hosts.Memory;
+using Quorate.Kernel;
+using Quorate.Kernel.Importing;
+using Quorate.Tests.Import;
+
+namespace Quorate.Tests.Members;
+
+/// <summary>
+/// Members that follow ZooKeeper servers, in virtual time. Those that have taken over are linked with the others of their site. All sites
+/// have the same configuration.
+/// </summary>
+internal sealed class TakeoverWorld(int size, ulong seed, Limits limits, int observers = 0)
+{
+    private readonly List<Follower> _running = [];
+    private ClockReading _now = new(Instant.Origin, new(1_800_000_000_000));
+    private ulong _seeds = seed << 16;
+
+    public IReadOnlyList<Server> Servers => [.. _running.Select(static member => member.Server)];
+
+    public bool ReadOnlyMode { get; init; }
+
+    /// <summary>Imports the files of a ZooKeeper server, and starts a member on them.</summary>
+    public Follower Follow(int id, ZooKeeperMember source, int leftToTail, char site = 'A')
+    {
+        var lines = Enumerable.Range(1, size + observers)
+            .Select(it => new EnsembleMember(new((byte)it), $"m{it}:1:2", IsObserver: it > size));
+        var settings = new Settings
+        {
+            Id = new((byte)id),
+            Ensemble = size + observers == 1 ? [] : [.. lines],
+            ReadOnlyMode = ReadOnlyMode,
+            SnapshotEveryEntries = 25,
+            SegmentBytes = 8 << 10,
+        };
+        var (import, disk, effects) = (source.Import(leftToTail), new MemoryDisk(), new Effects());
+        var tail = import.BeginFollowing(_seeds++, settings, effects);
+        disk.Run(effects, (ticket, outcome, _, next) => import.Completed(ticket, outcome, next));
+        return new(this, source, tail, settings, disk) { Site = site };
+    }
+
+    /// <summary>Lets time pass until a condition is true, or for ten seconds. Returns the condition.</summary>
+    public bool Until(Func<bool> holds)
+    {
+        for (var steps = 0; steps < 500 && !holds(); steps++)
+        {
+            Tick();
+            while (_running.FindAll(static member => member.Settle()).Count > 0) ;
+        }
+        return holds();
+    }
+
+    /// <summary>Like <see cref="Until"/>, but delivers at most one input to each member between two checks of the condition.</summary>
+    public bool StepUntil(Func<bool> holds)
+    {
+        for (var ticks = 0; ticks < 500;)
+        {
+            if (holds())
+                return true;
+            if (_running.FindAll(static member => member.Settle()).Count > 0)
+                continue;
+            Tick();
+            ticks++;
+        }
+        return false;
+    }
+
+    /// <summary>Whether all running members serve clients, with the same state.</summary>
+    public bool Agree() => Agree([.. _running]);
+
+    /// <summary>Whether some members serve clients, with the same state.</summary>
+    public static bool Agree(Follower[] members) => members.All(static member => member.Server.State == ServerState.Serving)
+        && members.DistinctBy(static member => member.Server.Machine.Digest).Count() == 1;
+
+    private void Tick()
+    {
+        _now = new(_now.Instant + TimeSpan.FromMilliseconds(20), new(_now.Wall.Milliseconds + 20));
+        _running.ForEach(static member => member.Post(InputKind.Tick, 0, []));
+    }
+
+    private Server NewServer(Settings settings, ITrace trace) => new(settings, limits, _seeds++, trace);
+
+    internal sealed class Follower : ITrace
+    {
+        private readonly Queue<(InputKind Kind, ulong Subject, byte[] Bytes, DiskOutcome Outcome)> _inputs = new();
+        private readonly Dictionary<ServerId, Follower> _links = [];
+        private readonly TakeoverWorld _world;
+        private readonly ZooKeeperMember _source;
+        private readonly ZooKeeperTail _tail;
+        private readonly Settings _settings;
+        private Driver<Ports> _driver = null!;
+
+        public Follower(TakeoverWorld world, ZooKeeperMember source, ZooKeeperTail tail, Settings settings, MemoryDisk disk)
+        {
+            (_world, _source, _tail, _settings, Disk) = (world, source, tail, settings, disk);
+            Boot(settings with { FollowsZooKeeper = true });
+        }
+
+        public Server Server => _driver.Server;
+
+        public MemoryDisk Disk { get; }
+
+        /// <summary>The site with whose members the next start links this one.</summary>
+        public char Site { get; set; }
+
+        /// <summary>The warnings and errors of all its runs.</summary>
+        public List<string> Warnings { get; } = [];
+
+        public void CatchUp(bool hasEnded = false)
+        {
+            foreach (var found in _source.Read(_tail, hasEnded))
+            {
+                Post(InputKind.Operator, (ulong)OperatorRequest.Import, found);
+                Until(() => Server.LogEnd.Value == (ulong)_tail.Last.Value + 1);
+            }
+            Assert.Null(_tail.Interruption);
+        }
+
+        /// <summary>Takes over. If the power fails, it does so directly afterwards, and the member starts again.</summary>
+        public void TakeOver(uint acceptedEpoch, bool losesPower = false)
+        {
+            CatchUp(hasEnded: true);
+            Assert.NotEqual(ServerState.Serving, Server.State);
+            EndImport(acceptedEpoch);
+            if (losesPower)
+            {
+                Disk.LoseUnflushed();
+                Boot(_settings);
+            }
+            Join();
+        }
+
+        /// <summary>Passes on the end of ZooKeeper directly behind its last transactions, before they are appended.</summary>
+        public void TakeOverAtOnce(uint acceptedEpoch)
+        {
+            Post(InputKind.Operator, (ulong)OperatorRequest.Import, [.. _source.Read(_tail, hasEnded: true).SelectMany(static it => it)]);
+            EndImport(acceptedEpoch);
+            Join();
+        }
+
+        /// <summary>Loses the frames that are on their way to this member.</summary>
+        public void LoseFrames()
+        {
+            var others = _inputs.Where(static input => input.Kind != InputKind.PeerFrame).ToList();
+            _inputs.Clear();
+            others.ForEach(_inputs.Enqueue);
+        }
+
+        /// <summary>Ends the member by a power failure.</summary>
+        public void Stop()
+        {
+            foreach (var other in _links.Values)
+                other.Unlink(_settings.Id);
+            _links.Clear();
+            _world._running.Remove(this);
+            Disk.LoseUnflushed();
+        }
+
+        public void Start()
+        {
+            Boot(_settings);
+            Join();
+        }
+
+        /// <summary>Links two members, in the place of the links that they have for each other's id.</summary>
+        public void Link(Follower other)
+        {
+            foreach (var (one, id) in new[] { (this, other._settings.Id), (other, _settings.Id) })
+                if (one._links.TryGetValue(id, out var former))
+                {
+                    former.Unlink(one._settings.Id);
+                    one.Unlink(id);
+                }
+            (_links[other._settings.Id], other._links[_settings.Id]) = (other, this);
+            other.Post(InputKind.PeerConnected, _settings.Id.Value, []);
+            Post(InputKind.PeerConnected, other._settings.Id.Value, []);
+        }
+
+        void ITrace.Log(LogSeverity level, ulong subject, string text)
+        {
+            if (level is LogSeverity.Warning or LogSeverity.Error)
+                Warnings.Add(text);
+        }
+
+        void ITrace.RoleChanged(Role role, Term term, ServerId leader) { }
+
+        public void Post(InputKind kind, ulong subject, byte[] bytes, DiskOutcome outcome = DiskOutcome.Done) =>
+            _inputs.Enqueue((kind, subject, bytes, outcome));
+
+        /// <summary>Delivers the next input. Returns false if there was none.</summary>
+        public bool Settle()
+        {
+            if (!_inputs.TryDequeue(out var input))
+                return false;
+            _driver.Deliver(
+                new() { Now = _world._now, Kind = input.Kind, Subject = input.Subject, Bytes = input.Bytes, Outcome = input.Outcome });
+            _driver.EndBatch();
+            return true;
+        }
+
+        private void EndImport(uint acceptedEpoch)
+        {
+            Post(InputKind.Operator, (ulong)OperatorRequest.TakeOver, BitConverter.GetBytes(acceptedEpoch));
+            Until(() => !Server.Raft.IsImporting);
+        }
+
+        private void Join()
+        {
+            _world._running.FindAll(other => other.Site == Site).ForEach(Link);
+            _world._running.Add(this);
+        }
+
+        private void Unlink(ServerId id)
+        {
+            _links.Remove(id);
+            Post(InputKind.PeerDisconnected, id.Value, []);
+        }
+
+        private void Boot(Settings settings)
+        {
+            _inputs.Clear();
+            _driver = new(_world.NewServer(settings, this), new(this));
+            Until(() => Server.State != ServerState.Recovering);
+        }
+
+        private void Until(Func<bool> holds)
+        {
+            for (var steps = 0; _inputs.Any(static input => input.Kind == InputKind.Operator) || !holds(); steps++)
+            {
+                Assert.True(steps < 100_000 && Server.Failure is null, Server.Failure ?? "The member makes no progress.");
+                if (!Settle())
+                    Post(InputKind.Tick, 0, []);
+            }
+        }
+
+        private readonly struct Ports(Follower member) : IPorts
+        {
+            public void Send(ServerId to, ReadOnlySpan<byte> frame)
+            {
+                var from = member._settings.Id.Value;
+                member._links.GetValueOrDefault(to)?.Post(InputKind.PeerFrame, from, frame.ToArray());
+            }
+
+            public void Disk(in Effect request, ReadOnlySpan<byte> bytes)
+            {
+                var (outcome, found) = member.Disk.Perform(request, bytes);
+                member.Post(InputKind.DiskDone, request.Ticket.Value, found, outcome);
+            }
+
+            public void Reply(ConnectionId to, ReadOnlySpan<byte> frames) => Assert.Fail("There is no client.");
+
+            public void Close(ConnectionId connection) => Assert.Fail("There is no client.");
+
+            public void Throttle(ConnectionId connection, bool isThrottled) => Assert.Fail("There is no client.");
+        }
+    }
+}

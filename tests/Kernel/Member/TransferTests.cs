@@ -1,0 +1,107 @@
+using Quorate.Kernel;
+using Quorate.Tests.Kits;
+
+namespace Quorate.Tests.Members;
+
+/// <summary>Leadership transfers while the members change.</summary>
+public class TransferTests
+{
+    private static readonly Limits s_small = new()
+    {
+        FrameBytes = 1024,
+        IdentityBytes = 256,
+        LogRingBytes = 64 << 10,
+        LogRingEntries = 256,
+        PeerFrameBytes = 64 << 10,
+    };
+
+    private readonly List<string> _output = [];
+
+    private ServerWorld World(int voters, int observers = 0)
+    {
+        var settings = new Settings { SegmentBytes = 1 << 20, ReconfigEnabled = true, StandaloneEnabled = false, SkipAcl = true };
+        return new(voters, observers, settings, s_small, (id, text) => _output.Add($"{id} {text}"), _output.Add);
+    }
+
+    /// <summary>Member 1 starts a transfer to member 2 while the change that removes the vote of member 2 waits for its disk.</summary>
+    private static ServerWorld Transferring(ServerWorld world, string? joining, string? leaving, OperatorRequest request)
+    {
+        world.Elect(1);
+        world.Connect("c", 1);
+        for (var id = 2; id <= world.All.Count(); id++)
+            world[id].IsDiskSlow = true;
+        world.Client("c").Reconfig(joining, leaving);
+        world.Settle();
+        world[1].Step(InputKind.Operator, (ulong)request, default);
+        for (var id = 2; id <= world.All.Count(); id++)
+            world[id].IsDiskSlow = false;
+        return world;
+    }
+
+    [Theory]
+    [InlineData(null, "2")]
+    [InlineData("server.2=member-2:2888:3888:observer;2181", null)]
+    public void A_leader_that_becomes_the_only_voter_accepts_writes_again(string? joining, string? leaving)
+    {
+        var world = Transferring(World(voters: 2), joining, leaving, OperatorRequest.TransferLeadership);
+        world.Settle();
+        world.Client("c").Create("/a", "x");
+        world.Settle();
+        Assert.True(world[1].Server.Leads);
+        Assert.Contains(_output, line => line.StartsWith("c <- create /a Ok", StringComparison.Ordinal));
+        Assert.True(world[1].NextDeadline > world.Now, "the leader asks to be called at once although there is nothing to do");
+    }
+
+    [Fact]
+    public void A_leader_that_becomes_the_only_voter_while_it_stops_can_stop()
+    {
+        var world = Transferring(World(voters: 2), joining: null, leaving: "2", OperatorRequest.Stop);
+        world.Settle();
+        Assert.Equal(ServerState.Stopped, world[1].Server.State);
+    }
+
+    [Fact]
+    public void A_follower_that_becomes_the_only_member_stops_without_an_election()
+    {
+        var world = World(voters: 2);
+        world.Elect(1);
+        world.Connect("c", 1);
+        world[2].IsDiskSlow = true;
+        world.Client("c").Reconfig(null, "1");
+        for (world.Settle(); !world[2].Server.Raft.IsAlone; world.Settle())
+            world[2].FinishDisk();
+        world.Cut(1, 2);
+        world[2].IsDiskSlow = false;
+        world[2].Step(InputKind.Operator, (ulong)OperatorRequest.Stop, default);
+        world.Run(world.Settings.ElectionTimeout / 2);
+        Assert.Equal(ServerState.Stopped, world[2].Server.State);
+    }
+
+    [Fact]
+    public void A_member_that_is_about_to_lose_its_vote_is_not_chosen_as_successor()
+    {
+        var world = Transferring(World(voters: 3), joining: null, leaving: "2", OperatorRequest.TransferLeadership);
+        world.Settle();
+        Assert.True(world[3].Server.Leads);
+        Assert.Equal("1 3", world[3].Server.Membership.ToString());
+    }
+
+    /// <summary>With an observer, the only voter has deadlines, but it has nothing to do then.</summary>
+    [Fact]
+    public void The_only_voter_waits_for_its_disk_without_a_deadline()
+    {
+        var world = World(voters: 1, observers: 1);
+        world.Elect(1);
+        world.End(1, keeps: null);
+        world.Restart(1);
+        while (world[1].Server.State is ServerState.Recovering)
+            world[1].FinishDisk();
+        world[1].IsDiskSlow = true;
+        for (var turns = 0; turns < 10; turns++)
+            world.Wait(world.Settings.ElectionTimeout);
+        Assert.True(world[1].NextDeadline > world.Now);
+        world[1].IsDiskSlow = false;
+        world.Run(world.Settings.ElectionTimeout);
+        Assert.True(world[1].Server.Leads);
+    }
+}

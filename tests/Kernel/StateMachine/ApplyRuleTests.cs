@@ -1,0 +1,118 @@
+using Quorate.Kernel;
+using Quorate.Kernel.StateMachine;
+using Quorate.Kernel.Trees;
+
+namespace Quorate.Tests.StateMachine;
+
+/// <summary>An entry is applied only if its number is the next one (kernel/docs/design.md#the-apply-rule).</summary>
+public class ApplyRuleTests
+{
+    private readonly MachineDriver _driver = new();
+
+    [Fact]
+    public void A_write_that_is_in_the_log_several_times_is_applied_once()
+    {
+        var session = _driver.OpenSession();
+        var first = _driver.Create(session, 1, "/a");
+        var again = _driver.Create(session, 1, "/a");
+        Assert.Equal((ApplyStatus.Applied, ErrorCode.Ok), (first.Status, first.Error));
+        Assert.Equal(ApplyStatus.Duplicate, again.Status);
+        Assert.Equal(first.Zxid, _driver.Machine.Zxid);
+    }
+
+    [Fact]
+    public void A_write_that_precedes_an_earlier_one_is_skipped_without_a_zxid()
+    {
+        var session = _driver.OpenSession();
+        var before = _driver.Machine.Zxid;
+        Assert.Equal(ApplyStatus.Gap, _driver.Create(session, 2, "/b").Status);
+        Assert.Equal(before, _driver.Machine.Zxid);
+        Assert.Equal(Tree.None, _driver.Machine.Tree.Find("/b"u8));
+    }
+
+    [Fact]
+    public void A_refused_write_counts_as_applied()
+    {
+        var session = _driver.OpenSession();
+        Assert.Equal(ErrorCode.NoNode, _driver.Create(session, 1, "/none/a").Error);
+        Assert.Equal(ErrorCode.Ok, _driver.Create(session, 2, "/a").Error);
+    }
+
+    [Fact]
+    public void A_write_of_an_older_attachment_fails_with_SessionMoved_and_takes_a_zxid()
+    {
+        var session = _driver.OpenSession();
+        Assert.Equal(2u, _driver.MemberProposal(CommandKind.Attach, session, default).Attachment);
+        var before = _driver.Machine.Zxid;
+        Assert.Equal(ErrorCode.SessionMoved, _driver.Create(session, 1, "/a").Error);
+        Assert.Equal(before.Counter + 1, _driver.Machine.Zxid.Counter);
+        Assert.Equal(ErrorCode.Ok, _driver.Create(session, 1, "/a", attachment: 2).Error);
+    }
+
+    [Fact]
+    public void A_write_of_an_ended_session_fails_with_SessionExpired()
+    {
+        var session = _driver.OpenSession();
+        _driver.Apply(new() { Kind = CommandKind.ExpireSession, Session = session });
+        Assert.Equal(ErrorCode.SessionExpired, _driver.Create(session, 1, "/a").Error);
+    }
+
+    [Fact]
+    public void A_session_is_created_once_although_its_proposal_was_sent_twice()
+    {
+        Assert.Equal(ApplyStatus.Applied, _driver.MemberProposal(CommandKind.CreateSession, default, 1, number: 1).Status);
+        var zxid = _driver.Machine.Zxid;
+        Assert.Equal(ApplyStatus.Duplicate, _driver.MemberProposal(CommandKind.CreateSession, default, 1, number: 1).Status);
+        Assert.Equal(1, _driver.Machine.Sessions.Count);
+        Assert.Equal(zxid, _driver.Machine.Zxid);
+    }
+
+    [Fact]
+    public void A_restarted_member_counts_from_one_again_and_its_older_proposals_are_ignored()
+    {
+        _driver.MemberProposal(CommandKind.CreateSession, default, 1, number: 1, new(77, 1));
+        Assert.Equal(ApplyStatus.Applied, _driver.MemberProposal(CommandKind.CreateSession, default, 1, number: 1, new(77, 2)).Status);
+        Assert.Equal(ApplyStatus.Duplicate, _driver.MemberProposal(CommandKind.CreateSession, default, 1, number: 2, new(77, 1)).Status);
+    }
+
+    [Fact]
+    public void A_wrong_password_attaches_nothing_and_takes_no_zxid()
+    {
+        var session = _driver.OpenSession(password: 42);
+        var before = (_driver.Machine.Zxid, _driver.Machine.Sessions.Digest);
+        Assert.Equal(ErrorCode.SessionExpired, _driver.MemberProposal(CommandKind.Attach, session, 43).Error);
+        Assert.Equal(before, (_driver.Machine.Zxid, _driver.Machine.Sessions.Digest));
+        Assert.Equal(ErrorCode.Ok, _driver.MemberProposal(CommandKind.Attach, session, 42).Error);
+    }
+
+    [Fact]
+    public void Closing_a_session_deletes_its_ephemerals_with_one_zxid()
+    {
+        var session = _driver.OpenSession();
+        _driver.Create(session, 1, "/e1", flags: 1);
+        _driver.Create(session, 2, "/e2", flags: 1);
+        var outcome = _driver.Apply(new() { Kind = CommandKind.CloseSession, Session = session, Attachment = 1, Sequence = 3 });
+        Assert.Equal(outcome.Zxid, _driver.Machine.Zxid);
+        Assert.Equal(2, _driver.Changes.Count);
+        Assert.Equal(0, _driver.Machine.Tree.EphemeralCount);
+        Assert.Equal(0, _driver.Machine.Sessions.Count);
+    }
+
+    [Fact]
+    public void An_opening_entry_restarts_the_counter_in_its_epoch()
+    {
+        _driver.OpenSession();
+        _driver.Apply(new() { Kind = CommandKind.NoOp }, new Term(7));
+        Assert.Equal(new Zxid(new Term(7), 0), _driver.Machine.Zxid);
+    }
+
+    [Fact]
+    public void Limits_that_change_outcomes_come_from_the_log()
+    {
+        var driver = new MachineDriver(new() { Sessions = 1, EphemeralsPerSession = 1 });
+        var session = driver.OpenSession();
+        Assert.Equal(ErrorCode.SessionExpired, driver.MemberProposal(CommandKind.CreateSession, default, 0).Error);
+        Assert.Equal(ErrorCode.Ok, driver.Create(session, 1, "/e1", flags: 1).Error);
+        Assert.Equal(ErrorCode.QuotaExceeded, driver.Create(session, 2, "/e2", flags: 1).Error);
+    }
+}

@@ -1,0 +1,45 @@
+using Quorate.Kernel;
+using Quorate.Kernel.StateMachine;
+
+namespace Quorate.Tests.StateMachine;
+
+/// <summary>A new ensemble starts in a term that its clients have not seen, whatever servers they were connected to before.</summary>
+public sealed class BootstrapTermTests
+{
+    private static readonly DateTimeOffset Begin = new(2026, 7, 1, 0, 0, 0, TimeSpan.Zero);
+
+    [Fact]
+    public void The_term_follows_from_the_wall_clock()
+    {
+        Assert.Equal(new(0), At(Begin.AddYears(-3)));
+        Assert.Equal(new(43_200), At(Begin.AddDays(1)));
+        Assert.True(At(Begin.AddYears(1)) > At(Begin.AddYears(1).AddSeconds(-2)));
+    }
+
+    [Fact]
+    public void After_a_century_and_with_any_wrong_clock_half_a_billion_elections_are_left()
+    {
+        Assert.True(At(Begin.AddYears(100)).Value < int.MaxValue - 500_000_000);
+        Assert.Equal(At(DateTimeOffset.MaxValue), At(Begin.AddYears(200)));
+        Assert.True(At(DateTimeOffset.MaxValue).Value < int.MaxValue - 500_000_000);
+    }
+
+    [Fact]
+    public void The_term_is_never_older_than_that_of_the_folder() => Assert.Equal(new(50_000), At(Begin.AddDays(1), least: 50_000));
+
+    [Fact]
+    public void Two_ensembles_with_the_same_term_have_different_zxids()
+    {
+        var first = Begin.AddDays(1).AddMilliseconds(100);
+        Assert.Equal(At(first), At(first.AddMilliseconds(1500)));
+        Assert.True(Counter(first.AddMilliseconds(1500)) > Counter(first) + 1_000_000);
+        Assert.True(Counter(first.AddSeconds(60)) < uint.MaxValue / 2);   // the election took long
+        Assert.Equal(0u, BootstrapTerm.FirstCounter(new(1), new(Begin.AddYears(-3).ToUnixTimeMilliseconds())));
+        Assert.Equal(0u, BootstrapTerm.FirstCounter(new(1), new(Begin.AddYears(3).ToUnixTimeMilliseconds())));
+
+        uint Counter(DateTimeOffset opened) => BootstrapTerm.FirstCounter(At(first).Next, new(opened.ToUnixTimeMilliseconds()));
+    }
+
+    private static Term At(DateTimeOffset clock, uint least = 0) =>
+        BootstrapTerm.Choose(new(clock.ToUnixTimeMilliseconds()), new(least), hasInitialState: false);
+}

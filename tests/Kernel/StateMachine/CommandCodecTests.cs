@@ -1,0 +1,29 @@
+using Quorate.Kernel.StateMachine;
+
+namespace Quorate.Tests.StateMachine;
+
+public class CommandCodecTests
+{
+    /// <summary>
+    /// If a leader loses an entry, the next leader proposes the command again and makes a new decision, without parts of the first one.
+    /// </summary>
+    [Theory]
+    [InlineData("")]
+    [InlineData("a decision")]
+    public void A_command_without_its_decision_has_the_bytes_that_its_origin_encoded(string decision)
+    {
+        var command = new Command
+        {
+            Kind = CommandKind.Write,
+            Op = OpCode.Reconfig,
+            Session = new(7),
+            Body = "body"u8,
+            Identities = "identities"u8,
+        };
+        var encoded = new byte[CommandCodec.Length(command)];
+        CommandCodec.Write(encoded, command, default, ticket: 3);
+        var decided = new byte[encoded.Length + decision.Length];
+        CommandCodec.AddDecision(decided, encoded, System.Text.Encoding.ASCII.GetBytes(decision));
+        Assert.Equal(encoded, CommandCodec.WithoutDecision(decided));
+    }
+}

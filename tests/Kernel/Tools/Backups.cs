@@ -1,0 +1,102 @@
+using System.Collections.Concurrent;
+using Quorate.Hosts.Memory;
+using Quorate.Kernel;
+using Quorate.Kernel.Storage;
+using Quorate.Tests.Import;
+
+namespace Quorate.Tests.Tools;
+
+/// <summary>Backups of in-memory servers, restored to in-memory disks, as the commands do with files.</summary>
+internal static class Backups
+{
+    private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(10);
+
+    /// <summary>Requests a backup from a member and waits until the snapshot is complete. It is kept until <see cref="End"/>.</summary>
+    public static byte[] Begin(MemoryEnsemble ensemble, int member, MemoryDisk disk)
+    {
+        var asked = ensemble.Members[member];
+        asked.Ask(OperatorRequest.Backup);
+        for (var steps = 0; asked.Server.Backup.Stage != BackupStage.Ready; steps++)
+        {
+            Assert.True(steps < 1000 && asked.Server.Backup.Stage != BackupStage.Failed, asked.Server.Backup.Failure);
+            ensemble.Advance(Step);
+        }
+        return [.. asked.Server.Backup.HeaderBytes, .. FileOf(disk, asked.Server.Backup.Snapshot)];
+    }
+
+    public static void End(MemoryEnsemble ensemble, int member) => ensemble.Members[member].Ask(OperatorRequest.EndBackup);
+
+    /// <summary>Returns a complete backup.</summary>
+    public static byte[] Take(MemoryEnsemble ensemble, int member, MemoryDisk disk)
+    {
+        var backup = Begin(ensemble, member, disk);
+        End(ensemble, member);
+        return backup;
+    }
+
+    /// <summary>Returns the content of a snapshot file, empty if there is none.</summary>
+    public static byte[] FileOf(MemoryDisk disk, ulong snapshot)
+    {
+        var effects = new Effects();
+        effects.DiskRead(new(1), new(DiskFileKind.Snapshot, snapshot), 0, int.MaxValue);
+        return disk.Perform(effects[0], []).Found;
+    }
+
+    public static BackupReader Read(ReadOnlySpan<byte> backup, uint newestFormat = FormatVersion.Newest)
+    {
+        var reading = new BackupReader(newestFormat);
+        while (reading.Wanted > 0)
+        {
+            var part = backup[..Math.Min(reading.Wanted, backup.Length)];
+            backup = backup[part.Length..];
+            reading.Give(part);
+        }
+        return reading;
+    }
+
+    /// <summary>Restores a backup to a new disk.</summary>
+    public static MemoryDisk Restore(byte[] backup, ulong seed = 7, bool keepsSessions = true, uint newestFormat = FormatVersion.Newest)
+    {
+        var reading = Read(backup, newestFormat);
+        Assert.Null(reading.Refusal);
+        var restore = new FolderRestore(reading, seed, now: default, keepsSessions);
+        Assert.Null(restore.Refusal);
+        var (disk, effects) = (new MemoryDisk(), new Effects());
+        restore.Begin(effects);
+        disk.Run(effects, (ticket, outcome, _, next) => restore.Completed(ticket, outcome, next));
+        Assert.True(restore.IsDurable);
+        return disk;
+    }
+}
+
+/// <summary>Records the log of servers.</summary>
+internal sealed class RecordedNotes : ITrace
+{
+    private readonly ConcurrentQueue<string> _notes = new();
+
+    public event Action<Role, ServerId>? RoleChange;
+
+    public bool SeesEntries => false;
+
+    public bool SeesCommits => false;
+
+    public bool Contains(string words) => _notes.Any(note => note.Contains(words, StringComparison.Ordinal));
+
+    public override string ToString() => string.Join('\n', _notes);
+
+    public void Log(LogSeverity level, ulong subject, string text) => _notes.Enqueue(text);
+
+    public void RoleChanged(Role role, Term term, ServerId leader) => RoleChange?.Invoke(role, leader);
+
+    public void Committed(LogIndex index, Term term, ulong chain)
+    {
+    }
+
+    public void Installed(LogIndex index, Zxid zxid, Digest digest)
+    {
+    }
+
+    public void Applied(in AppliedEntry entry)
+    {
+    }
+}

@@ -1,0 +1,138 @@
+using CsCheck;
+using Quorate.Hosts.Memory;
+using Quorate.Kernel;
+using Quorate.Tests.Import;
+
+namespace Quorate.Tests.Tools;
+
+/// <summary>Zxids grow over any series of restores, exports and imports, from whichever earlier copy each of them starts.</summary>
+public sealed class CutoverTests
+{
+    private static readonly DateTimeOffset Today = new(2027, 1, 1, 0, 0, 0, TimeSpan.Zero);
+
+    private readonly List<byte[]> _backups = [];
+    private readonly List<(string Name, byte[] Bytes)> _exports = [];
+    private DateTimeOffset _now = Today;
+    private Zxid _seen;
+
+    private enum Way
+    {
+        Restore,
+        RestoreAmongThree,
+        RestoreOnAllThree,
+        Export,
+        Import,
+    }
+
+    private WallTime Now => new(_now.ToUnixTimeMilliseconds());
+
+    [Fact]
+    public void Zxids_never_go_back() => Gen.Select(
+        Gen.Int[0, 10], Gen.Select(Gen.Enum<Way>(), Gen.Int[0, 100], Gen.OneOf(Gen.Int[0, 2_000], Gen.Int[0, 86_400_000])).Array[2, 6])
+        .Sample(static (restarts, steps) =>
+        {
+            var service = new CutoverTests();
+            MemoryDisk[] original = [new()];
+            for (var start = 0; start <= restarts; start++)   // faster than the clock gives terms
+                service.Serve(original);
+            foreach (var (way, copy, pause) in steps)
+            {
+                service._now += TimeSpan.FromMilliseconds(pause);
+                service.Take(way, copy);
+            }
+        }, iter: 30, threads: 1);
+
+    [Fact]
+    public void A_restore_waits_for_the_clock_if_the_restored_ensemble_had_quick_elections()
+    {
+        Serve([new()]);
+        MemoryDisk[] restored = [Restore(0)];
+        for (var start = 0; start < 8; start++)
+            Serve(restored);
+        Take(Way.Restore, _backups.Count - 1);
+        Take(Way.Restore, 0);
+    }
+
+    [Fact]
+    public void A_backup_that_is_far_ahead_of_the_clock_gives_later_zxids_each_time()
+    {
+        _now = Today.AddYears(5);
+        Serve([new()]);
+        _now = Today;
+        Assert.False(new FolderRestore(Backups.Read(_backups[0]), seed: 1, Now).Cutover!.FollowsClock);
+        Take(Way.Restore, 0);
+        Take(Way.Restore, 0);
+        Take(Way.Export, 0);
+    }
+
+    [Fact]
+    public void A_copy_of_a_restored_folder_that_starts_later_has_later_zxids()
+    {
+        Serve([new()]);
+        var (earlier, later) = (Restore(0), Restore(0));
+        Serve([later]);
+        _now += TimeSpan.FromSeconds(4);
+        Serve([earlier]);
+    }
+
+    private void Take(Way way, int copy)
+    {
+        if (way == Way.Export || (way == Way.Import && _exports.Count == 0))
+            Export(copy);
+        else
+            Serve(way switch
+            {
+                Way.Restore => [Restore(copy)],
+                Way.RestoreAmongThree => [new(), Restore(copy), new()],
+                Way.RestoreOnAllThree => [Restore(copy), Restore(copy), Restore(copy)],
+                _ => [Import(copy)],
+            });
+    }
+
+    private MemoryDisk Restore(int copy)
+    {
+        var restore = new FolderRestore(Backups.Read(_backups[copy % _backups.Count]), (ulong)_now.Ticks, Now);
+        var (disk, effects) = (new MemoryDisk(), new Effects());
+        restore.Begin(effects);
+        disk.Run(effects, (ticket, outcome, _, next) => restore.Completed(ticket, outcome, next));
+        _now += restore.Cutover!.Wait;
+        return disk;
+    }
+
+    private void Export(int copy)
+    {
+        var export = new FolderExport(Backups.Read(_backups[copy % _backups.Count]), Now);
+        _exports.Add((export.SnapshotName, export.Next().ToArray()));
+        _now += export.Cutover!.Wait;
+        // A standalone ZooKeeper continues the epoch of its snapshot, and an ensemble begins the next one.
+        Grows(export.Summary!.LastZxid, new(export.Summary.LastZxid.Epoch.Next, 100));
+    }
+
+    private MemoryDisk Import(int copy)
+    {
+        var (name, bytes) = _exports[copy % _exports.Count];
+        var import = new FolderImport([name], [], new() { TrustSnapshot = true });
+        import.Give(bytes);
+        var disk = MemoryFolder.WriteImport(import, Now);
+        _now += import.CutoverAt(Now).Wait;
+        return disk;
+    }
+
+    /// <summary>Runs an ensemble that takes a write and a backup. The backup has no sessions, which would lengthen the wait.</summary>
+    private void Serve(MemoryDisk[] disks)
+    {
+        var time = new ManualTime(_now);
+        using var ensemble = MemoryEnsemble.Start(new() { Disk = disks[0], Disks = disks, Time = time }, disks.Length);
+        using var client = new RawSession(new ConnectionStream(ensemble.Members[0].Connect()), 30_000);
+        client.Ask(OpCode.CloseSession, static _ => { });
+        Grows(new(client.Id.Value), ensemble.Members[0].Server.Machine.Zxid);
+        _backups.Add(Backups.Take(ensemble, 0, disks[0]));
+        _now = time.Provider.GetUtcNow();
+    }
+
+    private void Grows(Zxid first, Zxid last)
+    {
+        Assert.True(first > _seen, $"{first} is not after {_seen}");
+        _seen = last;
+    }
+}

@@ -1,0 +1,195 @@
+using CsCheck;
+using Quorate.Kernel;
+using Quorate.Kernel.StateMachine;
+using Quorate.Kernel.Storage;
+using Quorate.Kernel.Wire;
+using Quorate.Tests.Kits;
+using Quorate.Tests.Storage;
+
+namespace Quorate.Tests.Tools;
+
+/// <summary>An inspection finds the same state as a start, and changes nothing.</summary>
+public class InspectionTests
+{
+    private static readonly Settings SmallSegments = new() { SegmentBytes = 8192, SnapshotsKept = 2 };
+
+    [Fact]
+    public void The_inspected_state_is_that_of_the_server()
+    {
+        var world = ServerWithHistory();
+        var inspection = Inspect(world.Disk);
+        var state = inspection.State!;
+        Assert.Equal((world.Server.Machine.Digest, world.Server.Machine.AppliedIndex), (state.Digest, state.Index));
+        Assert.Equal((world.Server.ZnodeCount, 1, 2), (state.Znodes, state.Ephemerals, state.Sessions));
+        Assert.Equal(state.Znodes, inspection.Znodes.Count);
+        Assert.Equal(["/", "/zookeeper"], inspection.Znodes.Take(2).Select(znode => znode.Path));
+        var ephemeral = Assert.Single(inspection.Znodes, znode => znode.Stat.EphemeralOwner != SessionId.None);
+        Assert.Equal("/n/e", ephemeral.Path);
+        Assert.Equal(1, inspection.Sessions.Single(session => session.Id == ephemeral.Stat.EphemeralOwner).Ephemerals);
+        Assert.Null(inspection.Refusal);
+    }
+
+    [Fact]
+    public void An_empty_folder_has_no_state()
+    {
+        var inspection = Inspect(new());
+        Assert.True(inspection.IsDone);
+        Assert.Null(inspection.Refusal);
+        Assert.Null(inspection.State);
+        Assert.Empty(inspection.Znodes);
+    }
+
+    /// <summary>With any damaged sector, the inspection refuses a folder exactly if a start does, and throws no exception.</summary>
+    [Fact]
+    public void Damage_is_reported_as_a_start_would_report_it()
+    {
+        var history = ServerWithHistory();
+        history.Disk.Kill();
+        var sectors = history.Disk.Files
+            .SelectMany(file => Enumerable.Range(0, history.Disk[file.Kind, file.Number].Length / MemoryDisk.SectorBytes + 1)
+                .Select(sector => (file.Kind, file.Number, Sector: sector)))
+            .ToArray();
+        Gen.Int[0, sectors.Length - 1].Array[1, 2].Sample(damaged =>
+        {
+            var disk = history.Disk.Copy();
+            foreach (var (kind, number, sector) in damaged.Select(at => sectors[at]))
+                disk.Flip(kind, number, sector);
+            var inspection = Inspect(disk);
+            var world = new World(SmallSegments, disk: disk).Start();
+            Assert.Equal(world.Server.State == ServerState.Failed, inspection.Refusal is not null);
+            if (inspection.Refusal is { } refusal)
+                Assert.Equal(world.Server.Failure, refusal);
+            else
+                Assert.Equal(world.Server.ZnodeCount, inspection.State!.Znodes);
+        }, iter: 400);
+    }
+
+    [Fact]
+    public void The_state_before_a_damaged_record_is_shown()
+    {
+        var world = World.Serving();
+        var client = world.Client();
+        for (var i = 0; i < 20; i++)
+            client.Create($"/n{i}").SendAll();
+        world.Wait(1);
+        var records = Segment(world.Disk, 1).Records;
+        var victim = records[^5];
+        Flip(world.Disk, 1, victim.Offset + 70);
+        var inspection = Inspect(world.Disk);
+        Assert.Contains($"offset {victim.Offset}", inspection.Refusal, StringComparison.Ordinal);
+        Assert.Equal(records[^6].Position.Index, inspection.State!.Index);
+        var statuses = Worth(world.Disk, inspection).ClassifyRecords(Segment(world.Disk, 1));
+        Assert.Equal(records.Count, statuses.Length);
+        Assert.Equal(records.Count - 5, Array.FindIndex(statuses, classifier => classifier != RecordStatus.Valid));
+        Assert.Equal(RecordStatus.Damaged, Assert.Single(statuses, classifier => classifier != RecordStatus.Valid));
+    }
+
+    [Fact]
+    public void A_torn_tail_is_no_damage_and_is_superseded_after_the_next_start()
+    {
+        var world = World.Serving();
+        var client = world.Client();
+        client.Create("/a").SendAll();
+        world.Wait(1);
+        world.SlowDisk = true;
+        client.Create("/b", new string('b', 2000)).SendAll();
+        var sector = 0;
+        while (world.Disk.Waiting > 0 && !IsFlush(world.Disk))
+            world.Disk.Perform();
+        world.Disk.Crash(keeps: () => ++sector % 3 != 2);
+        var inspection = Inspect(world.Disk);
+        Assert.Null(inspection.Refusal);
+        Assert.NotNull(inspection.TornAt);
+        Assert.Contains(RecordStatus.Torn, Worth(world.Disk, inspection).ClassifyRecords(Segment(world.Disk, 1)));
+        Assert.DoesNotContain(RecordStatus.Damaged, Worth(world.Disk, inspection).ClassifyRecords(Segment(world.Disk, 1)));
+
+        world.SlowDisk = false;
+        world.Start();
+        world.Client().Create("/c").SendAll();
+        world.Wait(1);
+        inspection = Inspect(world.Disk);
+        Assert.Null(inspection.TornAt);
+        var statuses = Worth(world.Disk, inspection).ClassifyRecords(Segment(world.Disk, 1));
+        Assert.Equal(RecordStatus.Superseded, statuses[^1]);
+        Assert.DoesNotContain(RecordStatus.Damaged, statuses);
+    }
+
+    [Fact]
+    public void Records_show_their_command_and_path()
+    {
+        var world = World.Serving();
+        var client = world.Client();
+        client.Create("/a").Set("/a", "x").Delete("/a").Multi((OpCode.Create, Made), (OpCode.Check, Checked)).CloseSession().SendAll();
+        var file = world.Disk[DiskFileKind.Journal, 1];
+        var commands = Segment(world.Disk, 1).Records.Select(record => CommandReport.Of(DataFolderReport.Body(file, record))!).ToArray();
+        Assert.Equal(
+            ["Open ", "Limits ", "CreateSession ", "Create /a", "SetData /a", "Delete /a", "Multi Create /m, Check /m", "CloseSession "],
+            commands.Select(command => $"{command.Op?.ToString() ?? command.Kind.ToString()} {command.Path}"));
+        Assert.All(commands[3..], command => Assert.Equal(client.Session, command.Session.Value));
+        Assert.Equal([1UL, 2UL, 3UL, 4UL, 5UL], commands[3..].Select(command => command.Sequence));
+
+        static void Made(JuteWriter w)
+        {
+            RequestFrames.Text(w, "/m");
+            RequestFrames.Text(w, "d");
+            RequestFrames.Open(w);
+            w.Int(0);
+        }
+
+        static void Checked(JuteWriter w)
+        {
+            RequestFrames.Text(w, "/m");
+            w.Int(0);
+        }
+    }
+
+    /// <summary>Creates a server with segments, snapshots, sessions and an ephemeral znode.</summary>
+    private static World ServerWithHistory()
+    {
+        var world = World.Serving(SmallSegments);
+        var (client, other) = (world.Client(timeout: 40_000), world.Client(timeout: 40_000));
+        client.Create("/n").SendAll();
+        for (var i = 0; i < 60; i++)
+        {
+            other.Create($"/n/{i}", new string('d', 100)).SendAll();
+            if (i % 25 == 24)
+                world.Execute(OperatorRequest.Snapshot);
+        }
+        client.Ephemeral("/n/e").SendAll();
+        world.Wait(1);
+        return world;
+    }
+
+    private static FolderInspection Inspect(MemoryDisk disk)
+    {
+        var before = disk.Contents();
+        var (inspection, effects) = (new FolderInspection(), new Effects());
+        inspection.Begin(effects);
+        for (disk.Take(effects); disk.Waiting > 0; disk.Take(effects))
+        {
+            var (ticket, outcome, bytes) = disk.Perform();
+            inspection.Completed(ticket, outcome, bytes, effects);
+            for (var i = 0; i < effects.Count; i++)
+                Assert.True(effects[i].Kind is EffectKind.DiskRead or EffectKind.DiskList);
+        }
+        Assert.True(inspection.IsDone);
+        Assert.Equal(before, disk.Contents());
+        return inspection;
+    }
+
+    private static JournalSegmentReport Segment(MemoryDisk disk, ulong number) => DataFolderReport.Segment(
+        number, DataFolderReport.Superblock(disk[DiskFileKind.Superblock])[0].State.DiskId, disk[DiskFileKind.Journal, number]);
+
+    private static JournalClassifier Worth(MemoryDisk disk, FolderInspection inspection) => new(
+        [.. disk.Files.Where(file => file.Kind == DiskFileKind.Journal).Select(file => Segment(disk, file.Number))],
+        firstSegment: 0, inspection.State!.Index, inspection.TornAt);
+
+    private static void Flip(MemoryDisk disk, ulong segment, long offset)
+    {
+        var bytes = disk[DiskFileKind.Journal, segment];
+        bytes[offset] ^= 1;
+        disk[DiskFileKind.Journal, segment] = bytes;
+    }
+
+    private static bool IsFlush(MemoryDisk disk) => disk.Next.Kind == EffectKind.DiskFlush;
+}
