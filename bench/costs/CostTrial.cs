@@ -97,7 +97,7 @@ internal sealed class CostTrial
         var changes = _case.Request == CostRequest.CloseSession ? _case[Dimension.Leaves] : 2 * Operations;
         var decision = 4 * IdentitiesOf(Dimension.WatcherIdentities) + AclBytes() + Expansion() / Operations * 4;
         var watcher = _case[Dimension.WatchedLevels] * (Item + _case.PathBytes) + 2 * decision;
-        return Math.Min(changes * watcher * _case[Dimension.Watchers], WatchManager.WorkMax + _paidForWatches);
+        return Math.Min(changes * watcher * _case[Dimension.Watchers], WatchTrigger.WorkMax + _paidForWatches);
     }
 
     /// <summary>Returns the allowance of getEphemerals, which may look at each ephemeral of its session.</summary>

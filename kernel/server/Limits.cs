@@ -12,6 +12,9 @@ namespace Quorate.Kernel;
 /// </remarks>
 public sealed record Limits
 {
+    /// <summary>The number of reads of a new connection that are admitted at once.</summary>
+    internal const int InitialReadWindow = 2;
+
     /// <summary>The maximum of <see cref="FrameBytes"/>.</summary>
     public const int FrameBytesMax = 256 << 20;
 
@@ -267,7 +270,7 @@ public sealed record Limits
         Demand(WriteWindowFloor >= 1, "WriteWindowFloor must be at least 1");
         Demand(UnflushedBytes >= 0, "UnflushedBytes must not be negative");
         Demand(RequestsPerConnection >= 1, "RequestsPerConnection must be at least 1");
-        Demand(AnswerBytesPerBatch >= 1 && ReadWindowMax >= Frontend.ReadWindow.InitialWindow,
+        Demand(AnswerBytesPerBatch >= 1 && ReadWindowMax >= InitialReadWindow,
             "AnswerBytesPerBatch must be at least 1, ReadWindowMax at least 2");
         Demand(RequestsOutstanding >= RequestsPerConnection, "RequestsOutstanding must be at least RequestsPerConnection");
         Demand(Connections >= 1 && Sessions >= 1 && Znodes >= 16, "Connections, Sessions and Znodes must be positive");

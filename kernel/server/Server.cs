@@ -136,7 +136,7 @@ public sealed class Server : IReplica
     /// <summary>What <see cref="ITrace.RoleChanged"/> last told. A new leader has its role before it <see cref="Leads"/>.</summary>
     internal (Role Role, ServerId Leader) Leadership => (_raft.Role, _raft.Leader);
 
-    internal int ReadyReads => _context.Front?.ReadyReads ?? 0;
+    internal int ReadyReads => _context.Front?.Pipeline.ReadyReads ?? 0;
 
     /// <summary>Whether committed entries wait for earlier reads of their sessions (docs/design.md#reads-before-later-writes).</summary>
     internal bool HasBlockedEntries => _applier.HasBlockedEntries && IsActive;
@@ -162,13 +162,13 @@ public sealed class Server : IReplica
     internal byte[]? HostReportOf(ServerId id) => _context.IsRecovered ? _reporter.StateOf(id)?.HostReport : null;
 
     /// <summary>The number of open client connections.</summary>
-    internal int ConnectionCount => _context.Front?.ConnectionCount ?? 0;
+    internal int ConnectionCount => _context.Front?.Connections.Count ?? 0;
 
     /// <summary>The memory of the clients; null until recovery has ended.</summary>
     internal ClientBudget? ClientBudget => _context.Front?.Budget;
 
     /// <summary>Whether reads wait until the host reports less in <see cref="InputKind.HostBuffers"/>.</summary>
-    internal bool ReadsAwaitMemory => _context.Front?.ReadsAwaitMemory ?? false;
+    internal bool ReadsAwaitMemory => _context.Front?.Pipeline.ReadsAwaitMemory ?? false;
 
     /// <inheritdoc cref="Front.HasLoggedIn"/>
     internal bool? HasLoggedIn(ConnectionId id) => _context.Front?.HasLoggedIn(id);
@@ -271,7 +271,7 @@ public sealed class Server : IReplica
         if (!_context.IsRecovered)
             return;
         _deadline.CheckLateness();
-        _raft.IsSaturated = _context.Front.HasWaitingBulk;
+        _raft.IsSaturated = _context.Front.WaitingToPropose.HasBulk;
         if (!HasReleasedState)
             _raft.Tick(_context.Now, effects);
         _context.Front.Tick(_context.Now, effects);
@@ -403,7 +403,7 @@ public sealed class Server : IReplica
         if (Backup.Advance())
             _checkpointer.Request();
         _housekeeping.ProposeDeletes();                  // before clients take the room that applied entries have left
-        _context.Front.Pump(effects);              // may open the write window
+        _context.Front.UpdateFlowControl(effects);              // may open the write window
         _proposer.ProposeWaiting(effects);
         _proposer.EndTermIfNecessary();
         _context.HardState.Keep(_context, effects);   // after everything that can change the term or the vote
@@ -464,7 +464,8 @@ public sealed class Server : IReplica
         var next = State is ServerState.Stopped ? Instant.Never : _context.Front.NextDeadline;
         if (HasReleasedState)
             return next;
-        if (_applier.HasMore || ReadyReads > 0 || HasBlockedEntries || _context.Front.AnyReadWaits || _context.Front.HasUnusedWatches)
+        if (_applier.HasMore || ReadyReads > 0 || HasBlockedEntries
+            || _context.Front.Pipeline.AnyReadWaits || _context.Front.HasUnusedWatches)
             next = now;
         _applier.BeginBatch();
         foreach (var deadline in (ReadOnlySpan<Instant>)[

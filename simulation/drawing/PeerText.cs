@@ -140,7 +140,7 @@ internal static class PeerText
     {
         var refused = new List<SessionId>();
         var deferred = new List<SessionId>();
-        return TouchReports.TryReadAnswer(body, out var number, out var applied, refused, deferred)
+        return TouchReports.TryReadResponse(body, out var number, out var applied, refused, deferred)
             ? $"touch report {Ordinal(number)} confirmed\nonce {applied} is applied"
                 + (refused.Count == 0 ? "" : $", not for {string.Join(", ", refused)}")
                 + (deferred.Count == 0 ? "" : $", not yet for {string.Join(", ", deferred)}")

@@ -27,7 +27,7 @@ internal sealed class AdmissionGate
     private readonly AdmissionLimits _limits;
     private readonly AdmissionWindow _window = new();
     private readonly AcceptPacer _pacer = new();
-    private readonly WaitingLine _begun = new(), _plain = new(), _needingSlots = new();
+    private readonly ConnectionsWaitingForAdmission _begun = new(), _plain = new(), _needingSlots = new();
     private readonly AddressShares<PendingConnection> _unopened = new(), _room = new(), _slots = new();
     private readonly List<PendingConnection> _inTlsStep = [], _inPlainStep = [];
     private readonly Queue<PendingConnection> _toReview = new();
@@ -189,7 +189,7 @@ internal sealed class AdmissionGate
     private static bool HasKeptWaiting(PendingConnection applicant, TimeSpan time) =>
         (applicant.ClientTicks - 1) * TickInterval.Ticks >= time.Ticks;
 
-    private WaitingLine LineOf(PendingConnection applicant) => applicant.Steps switch
+    private ConnectionsWaitingForAdmission LineOf(PendingConnection applicant) => applicant.Steps switch
     {
         0 when applicant.NeedsSlot => _needingSlots,
         > 0 and < PreferredSteps => _begun,
@@ -207,7 +207,7 @@ internal sealed class AdmissionGate
     }
 
     /// <summary>Under overload the oldest client is the one that gives up next, and the work for it would be in vain.</summary>
-    private PendingConnection? ChooseNew(WaitingLine line) =>
+    private PendingConnection? ChooseNew(ConnectionsWaitingForAdmission line) =>
         HasWorker(forTls: line == _needingSlots) ? line.Choose(newestFirst: IsOverloaded, _mayBegin) : null;
 
     /// <summary>Plain connections have a worker of their own, because a step of TLS can take long, or hang on a file.</summary>

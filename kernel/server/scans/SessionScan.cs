@@ -57,12 +57,12 @@ internal sealed class SessionScan(SessionOrder order, int count, string search) 
 
     private void Visit(in Session session, Machine machine, Front front)
     {
-        var connection = front.ConnectionOf(session.Id);
+        var connection = front.Connections.FindBySession(session.Id);
         if (!IsWanted(session.Id, connection))
             return;
         _total++;
         var ephemerals = machine.Tree.EphemeralCountOf(session.Id);
-        int? watches = connection is null ? null : front.WatchCountOf(connection);
+        int? watches = connection is null ? null : front.Watches.CountOf(connection);
         var requests = connection?.Statistics.Received;
         var score = order switch
         {

@@ -85,7 +85,7 @@ public class WorkTests
         for (var xid = 201; xid <= 210; xid++)
             client.Send(RequestFrames.Path(xid, OpCode.GetEphemerals, "/none"));
         world.AnswerReads();
-        Assert.Equal((0, true), (world.Front.ReadyReads, world.Front.AnyReadWaits));
+        Assert.Equal((0, true), (world.Front.Pipeline.ReadyReads, world.Front.Pipeline.AnyReadWaits));
     }
 
     [Fact]

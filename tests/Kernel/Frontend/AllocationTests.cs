@@ -118,15 +118,15 @@ public class AllocationTests
         {
             do
             {
-                _front.Pump(_effects);
-                while (_front.HasWaitingConnections)
+                _front.UpdateFlowControl(_effects);
+                while (_front.WaitingToPropose.HasNext)
                     _front.ProposeNext(_effects);
                 Apply();
                 _front.Confirmed(_round, _effects);
                 _front.BeginReadBatch(_now, _effects);
                 _front.AnswerReads(int.MaxValue, long.MaxValue, _now, _effects);
             }
-            while (_front.ReadyReads > 0 || _front.AnyReadWaits || _applied < _entries.Count);
+            while (_front.Pipeline.ReadyReads > 0 || _front.Pipeline.AnyReadWaits || _applied < _entries.Count);
             _log.Clear();
             _entries.Clear();
             _applied = 0;
@@ -138,8 +138,9 @@ public class AllocationTests
             while (_applied < _entries.Count)
             {
                 var command = CommandCodec.Read(_log[_entries[_applied]]);
-                if (!_front.MayApply(command))
+                if (!_front.Pipeline.MayApply(command))
                     return;
+                _front.Touches.BeforeApply(command);
                 _reply.Clear();
                 var outcome = _machine.Apply(new(new(++_index), new(1), _now.Wall), command, _changes, new(_reply));
                 _front.Applied(command, outcome, _changes, _reply[outcome.Body], _now, _effects);

@@ -62,7 +62,7 @@ internal sealed class FrontWorld : IProposer
         Proposed.Add(command.Kind);
         Log(command);
         if (Leads)
-            Front.Appended(command, Now);
+            Front.Touches.Appended(command, Now);
         if (command.Op != OpCode.Reconfig)
             return;
         var bytes = _log.Last();
@@ -131,8 +131,9 @@ internal sealed class FrontWorld : IProposer
         if (_log.Count == 0)
             return false;
         var command = CommandCodec.Read(_log.Peek());
-        if (!Front.MayApply(command))
+        if (!Front.Pipeline.MayApply(command))
             return false;
+        Front.Touches.BeforeApply(command);
         _reply.Clear();
         var outcome = Machine.Apply(new(new(++_index), new(1), Now.Wall), command, _changes, new(_reply));
         Front.Applied(command, outcome, _changes, _reply[outcome.Body], Now, _effects);
@@ -181,9 +182,9 @@ internal sealed class FrontWorld : IProposer
 
     public void Pump()
     {
-        Front.RetryTouches(Now);
-        Front.Pump(_effects);
-        while (MayPropose && Front.HasWaitingConnections)
+        Front.Touches.RetryUnrecorded(Now);
+        Front.UpdateFlowControl(_effects);
+        while (MayPropose && Front.WaitingToPropose.HasNext)
             Front.ProposeNext(_effects);
         Perform();
     }
@@ -204,7 +205,7 @@ internal sealed class FrontWorld : IProposer
             AnswerReads();
             Pump();
         }
-        while (Front.ReadyReads > 0 || Front.AnyReadWaits || _log.Count > 0);
+        while (Front.Pipeline.ReadyReads > 0 || Front.Pipeline.AnyReadWaits || _log.Count > 0);
     }
 
     public void Wait(int milliseconds)

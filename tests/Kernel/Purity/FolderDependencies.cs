@@ -47,7 +47,7 @@ internal static class FolderDependencies
 
         [Consensus] = ["log", "quorum", "messages", "tracker", "timing"],
 
-        [Frontend] = ["statistics", "connections", "auth", "sessions", "flow", "watches", "requests", "admin"],
+        [Frontend] = ["statistics", "watches/table", "connections", "auth", "sessions", "flow", "watches", "requests", "admin"],
 
         [Member] = ["context", "sessions", "proposals", "snapshots", "membership", "autopilot", "apply", "lifecycle", "takeover", "admin"],
     };

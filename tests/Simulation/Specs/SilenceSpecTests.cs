@@ -108,7 +108,7 @@ public class SilenceSpecTests(ITestOutputHelper output)
                     _touches.Heard(_connection, _now);
                     break;
                 case "Retry":
-                    _touches.RecordRest(_now);
+                    _touches.RetryUnrecorded(_now);
                     break;
                 case "Confirm":
                     _touches.Confirm(_round);

@@ -66,7 +66,7 @@ internal sealed class FourLetterWords(Settings settings, Limits limits)
             case "wchc": DataWatches(view, maySee).WriteBySession(text, default); text.Line(); break;
             case "wchp": DataWatches(view, maySee).WriteByPath(text); text.Line(); break;
             case "crst": view.ResetConnectionStatistics(); text.Add("Connection stats reset."u8).Line(); break;
-            case "srst": view.Statistics.Reset(); text.Add("Server stats reset."u8).Line(); break;
+            case "srst": Metrics.Reset(view.Statistics); text.Add("Server stats reset."u8).Line(); break;
             case "gtmk": text.Add(view.TraceMask); break;
             case "stmk": SetTraceMask(argument, view, text); break;
             case "hash": Digests(view, text); break;

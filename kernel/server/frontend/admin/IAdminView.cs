@@ -93,39 +93,3 @@ internal readonly record struct EnsembleStatus(
     /// <summary>On a leader, the time since it was elected.</summary>
     public TimeSpan LeaderUptime { get; init; }
 }
-
-/// <summary>The receiver of the lists of an <see cref="IAdminView"/>. It implements what the lists that it asks for contain.</summary>
-internal interface IAdminListing
-{
-    /// <summary>Whether nothing more is wanted.</summary>
-    bool IsFull { get; }
-    void Connection(in ConnectionView connection) { }
-    /// <summary>Adds a session with its expiry time.</summary>
-    void Session(SessionId session, Instant deadline) { }
-    /// <summary>Adds a path that a session owns or watches.</summary>
-    void Path(SessionId session, ReadOnlySpan<byte> path) { }
-    /// <summary>Counts what was not listed, because <see cref="IsFull"/> was true.</summary>
-    void LeaveOut(int count) { }
-}
-
-/// <summary>The data of a connection that cons shows. Latencies are in milliseconds.</summary>
-internal readonly ref struct ConnectionView
-{
-    public required ConnectionId Id { get; init; }
-    /// <summary>Address and port.</summary>
-    public required ReadOnlySpan<byte> Endpoint { get; init; }
-    /// <summary>Whether the server has stopped reading from the connection.</summary>
-    public required bool IsHeld { get; init; }
-    /// <summary>The number of unanswered requests.</summary>
-    public required int Outstanding { get; init; }
-    public required ConnectionStatistics Statistics { get; init; }
-    /// <summary>
-    /// The deadline of the handshake, or the expiry time of the session; <see cref="Instant.Never"/> on a member that has no session
-    /// timers.
-    /// </summary>
-    public required Instant Deadline { get; init; }
-    /// <summary>The session; none before the handshake is complete. Then the following properties have no meaning.</summary>
-    public required SessionId Session { get; init; }
-    public int TimeoutMilliseconds { get; init; }
-    public WallTime Established { get; init; }
-}

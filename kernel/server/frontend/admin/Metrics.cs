@@ -6,7 +6,7 @@ namespace Quorate.Kernel;
 
 /// <summary>
 /// The table of metrics. The four-letter words mntr and srst read it, and the meters of hosts. A new counter needs a row here, a field in
-/// <see cref="ServerStatistics"/> below, and the code that increases it.
+/// <see cref="ServerStatistics"/>, and the code that increases it.
 /// </summary>
 internal static class Metrics
 {
@@ -145,6 +145,13 @@ internal static class Metrics
         return values;
     }
 
+    /// <summary>Resets all statistics (srst).</summary>
+    public static void Reset(ServerStatistics statistics)
+    {
+        foreach (var metric in All)
+            metric.Reset(statistics);
+    }
+
     private static Metric Gauge(
         string name, string? instrument, string description, Func<IAdminView, long> read, string? unit = null, bool isOwn = false) =>
         new(MetricKind.Gauge, name, instrument, description, unit, view => new(read(view))) { IsOwn = isOwn };
@@ -196,52 +203,4 @@ internal static class Metrics
     private static bool Applies(IAdminView view, bool onlyLeader) => !onlyLeader || view.Mode == "leader";
 
     private static long Milliseconds(TimeSpan time) => time.Ticks / TimeSpan.TicksPerMillisecond;
-}
-
-/// <summary>The statistics of a server since its start or the last srst. They are for monitoring; no decision depends on them.</summary>
-internal sealed class ServerStatistics
-{
-    // The table Metrics above says what each of them counts.
-    public long PacketsReceived;
-    public long BytesReceived;
-    public long PacketsSent;
-    public long BytesSent;
-    public long ConnectionsRejected;
-    public long ConnectionsLost;
-    public long ConnectionsAbandoned;
-    public long ConnectRequests;
-    public long HandshakesExpired;
-    public long SessionsExpired;
-    public long AuthFailures;
-    public long Proposals;
-    public long Commits;
-    public long LeadersLost;
-    public long ResumeRequests;
-    public long ForwardedResumes;
-    public SizeStatistics ResponseSize;
-    public SizeStatistics ProposalSize;
-    public readonly Latencies Requests = new();
-    public readonly Latencies Reads = new();
-    public readonly Latencies Updates = new();
-    public readonly Latencies Flushes = new();
-    public readonly Latencies SnapshotTimes = new();
-    public readonly Latencies Elections = new();
-
-    /// <summary>The last report of the host's admission gate.</summary>
-    public AdmissionReport Admission { get; private set; }
-
-    /// <summary>Adds what the gate has counted since its last report.</summary>
-    public void Count(in AdmissionReport report)
-    {
-        ConnectionsAbandoned += report.Abandoned - Admission.Abandoned;
-        HandshakesExpired += report.TimedOut - Admission.TimedOut;
-        Admission = report;
-    }
-
-    /// <summary>Resets all statistics (srst).</summary>
-    public void Reset()
-    {
-        foreach (var metric in Metrics.All)
-            metric.Reset(this);
-    }
 }

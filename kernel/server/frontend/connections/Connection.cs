@@ -125,13 +125,13 @@ internal sealed class Connection(ConnectionId id, int slot, byte[] endpoint, Wal
     /// <summary>The number of reads among <see cref="Proposed"/>.</summary>
     public int AdmittedReads { get; set; }
     /// <summary>The maximum number of reads admitted at once.</summary>
-    public int Window { get; set; } = ReadWindow.InitialWindow;
+    public int Window { get; set; } = Limits.InitialReadWindow;
     /// <summary>The last batch in which a read was answered.</summary>
     public ulong ReadBatch { get; set; }
     public int ReadBatchBytes { get; set; }
     /// <summary>Whether the connection has used its read bytes of the batch.</summary>
     public bool HasUsedReadBatch { get; set; }
-    /// <summary>Whether its next read is among the <see cref="WaitingReads"/>.</summary>
+    /// <summary>Whether its next read is among the <see cref="ReadsWaitingForMemory"/>.</summary>
     public bool AwaitsMemory { get; set; }
     /// <summary>Whether its next read has had its turn there.</summary>
     public bool HasAwaitedMemory { get; set; }

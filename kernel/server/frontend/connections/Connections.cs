@@ -250,6 +250,13 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
     public void Reply(Connection connection, int start, Effects effects) =>
         Reply(connection, new Slice(start, effects.Arena.Length - start), effects);
 
+    /// <summary>Resets the statistics of every connection.</summary>
+    public void ResetStatistics()
+    {
+        foreach (var connection in _slots)
+            connection?.Statistics = ConnectionStatistics.Fresh;
+    }
+
     public void CountReceived(Connection connection, int bytes)
     {
         connection.Statistics.Received++;

@@ -12,9 +12,6 @@ namespace Quorate.Kernel.Frontend;
 /// </remarks>
 internal sealed class ReadWindow(Limits limits)
 {
-    /// <summary>The window of a new connection.</summary>
-    public const int InitialWindow = 2;
-
     /// <summary>The bytes touched that count as a byte of an answer.</summary>
     public const int WorkPerByte = 8;
 

@@ -10,7 +10,7 @@ namespace Quorate.Kernel.Frontend;
 /// "no such session" is decided when the entry is applied (docs/design.md#handshake-order).
 /// </remarks>
 internal sealed class Handshake(
-    FrontContext context, SeededRandom random, Connections connections, Touches touches, WaitingConnections waiting,
+    FrontContext context, SeededRandom random, Connections connections, Touches touches, ConnectionsWaitingToPropose waiting,
     WriteWindow writeWindow, ClientBudget budget)
 {
     private const int PasswordKeyLength = 32;
@@ -66,7 +66,7 @@ internal sealed class Handshake(
             Propose(connection);
             return;
         }
-        touches.TouchReported(connection.Session, connection.Password, connections.Now);
+        touches.AttachPostponed(connection.Session, connection.Password, connections.Now);
         waiting.Enqueue(connection, effects);
     }
 

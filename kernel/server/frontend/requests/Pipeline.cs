@@ -18,14 +18,14 @@ namespace Quorate.Kernel.Frontend;
 /// </para>
 /// </remarks>
 internal sealed class Pipeline(
-    FrontContext context, Connections connections, Touches touches, Throttle throttle, WaitingConnections waiting, Reads reads,
+    FrontContext context, Connections connections, Touches touches, Throttle throttle, ConnectionsWaitingToPropose waiting, Reads reads,
     WatchRequests watchRequests, WriteWindow writeWindow, ClientBudget budget)
 {
     /// <summary>The bytes of <see cref="_records"/>. Further records stay with their connections, whose buffers have a limit.</summary>
     private const int RecordBytesMax = 1 << 20;
 
     private readonly ReadWindow _readWindow = new(context.Limits);
-    private readonly WaitingReads _waitingReads = new(context.Limits, budget, connections);
+    private readonly ReadsWaitingForMemory _waitingReads = new(context.Limits, budget, connections);
     private readonly Ring<Connection> _ready = new(int.MaxValue);   // each connection once for each of its ready reads
     private readonly ByteQueue _records = new(4 << 20);             // of the reads that were ready at once, in the same order
 

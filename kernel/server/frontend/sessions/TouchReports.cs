@@ -15,18 +15,18 @@ internal readonly record struct TouchReport(SessionId Session, uint Attachment, 
 /// (docs/design.md#confirmed-pongs).
 /// </summary>
 /// <remarks>
-/// Several reports can be outstanding. Each has a number that no other start of this member uses. Only an answer to the oldest one counts,
+/// Several reports can be outstanding. Each has a number that no other start of this member uses. Only a response to the oldest one counts,
 /// since the round of a report also covers the touches of all reports before it (docs/design.md#numbered-touch-reports). A report without
-/// an answer is repeated. This is safe, because a late touch only lengthens a session's life.
+/// a response is repeated. This is safe, because a late touch only lengthens a session's life.
 /// <para>
 /// The format of a report, little-endian: number (8 bytes), count (4), then for each touch the session (8), the attachment (4), and 1 if it
-/// is the first (1). The format of an answer: number (8), the index that must be applied first (8), the count of refused sessions (4),
+/// is the first (1). The format of a response: number (8), the index that must be applied first (8), the count of refused sessions (4),
 /// their ids (8 each), and up to its end the ids of the sessions whose touches do not count yet (8 each).
 /// </para>
 /// </remarks>
 internal sealed class TouchReports(Incarnation incarnation)
 {
-    public const int HeaderLength = 12, ReportLength = 13, AnswerLength = 20;
+    public const int HeaderLength = 12, ReportLength = 13, ResponseLength = 20;
 
     private readonly List<Connection> _heard = [];
     private readonly List<Connection> _underWay = [];   // of all outstanding reports, in order
@@ -87,8 +87,8 @@ internal sealed class TouchReports(Incarnation incarnation)
     }
 
     /// <summary>
-    /// Writes the only outstanding report again, with the same number, so that an answer to any copy counts. Sessions that were heard since
-    /// follow its own, to keep them alive. Their pongs still wait for the next report.
+    /// Writes the only outstanding report again, with the same number, so that a response to any copy counts. Sessions that were heard
+    /// since follow its own, to keep them alive. Their pongs still wait for the next report.
     /// </summary>
     public void Repeat(Arena to, int atMost, Instant now)
     {
@@ -131,7 +131,7 @@ internal sealed class TouchReports(Incarnation incarnation)
         _underWay.RemoveRange(0, count);
     }
 
-    /// <summary>Ends all outstanding reports, whose answers will not count. Their sessions go into the next report.</summary>
+    /// <summary>Ends all outstanding reports, whose responses will not count. Their sessions go into the next report.</summary>
     public void GiveUp()
     {
         _outstanding.Clear();
@@ -159,11 +159,11 @@ internal sealed class TouchReports(Incarnation incarnation)
         return true;
     }
 
-    /// <summary>Writes a leader's answer.</summary>
-    public static void WriteAnswer(
+    /// <summary>Writes a leader's response.</summary>
+    public static void WriteResponse(
         Arena to, ulong number, LogIndex applied, ReadOnlySpan<SessionId> refused, ReadOnlySpan<SessionId> deferred)
     {
-        var bytes = to[to.Reserve(AnswerLength)];
+        var bytes = to[to.Reserve(ResponseLength)];
         BinaryPrimitives.WriteUInt64LittleEndian(bytes, number);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[8..], applied.Value);
         BinaryPrimitives.WriteInt32LittleEndian(bytes[16..], refused.Length);
@@ -173,19 +173,19 @@ internal sealed class TouchReports(Incarnation incarnation)
             BinaryPrimitives.WriteInt64LittleEndian(to[to.Reserve(sizeof(long))], session.Value);
     }
 
-    /// <summary>Decodes a leader's answer; returns false if it is malformed.</summary>
-    public static bool TryReadAnswer(
+    /// <summary>Decodes a leader's response; returns false if it is malformed.</summary>
+    public static bool TryReadResponse(
         ReadOnlySpan<byte> bytes, out ulong number, out LogIndex applied, List<SessionId> refused, List<SessionId> deferred)
     {
         (number, applied) = (0, LogIndex.Zero);
         refused.Clear();
         deferred.Clear();
-        if (bytes.Length < AnswerLength)
+        if (bytes.Length < ResponseLength)
             return false;
         number = BinaryPrimitives.ReadUInt64LittleEndian(bytes);
         applied = new(BinaryPrimitives.ReadUInt64LittleEndian(bytes[8..]));
         var count = BinaryPrimitives.ReadInt32LittleEndian(bytes[16..]);
-        bytes = bytes[AnswerLength..];
+        bytes = bytes[ResponseLength..];
         if (count < 0 || count > bytes.Length / sizeof(long) || bytes.Length % sizeof(long) != 0)
             return false;
         for (; !bytes.IsEmpty; bytes = bytes[sizeof(long)..])

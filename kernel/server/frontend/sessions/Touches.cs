@@ -20,9 +20,9 @@ internal sealed class Touches(IProposer proposer, Machine machine, Expiry expiry
     private readonly Ring<Waiter> _pongs = new(int.MaxValue), _syncs = new(int.MaxValue);   // each in the order of rounds
     private readonly Ring<Waiter> _unrecorded = new(int.MaxValue);
     private ulong _confirmed, _confirmedForPongs;
-    private int _notedRow = Sessions.None, _notedTimeout;
+    private int _rowBeforeApply = Sessions.None, _timeoutBeforeApply;
 
-    /// <summary>Whether pongs or syncs wait for <see cref="RecordRest"/>.</summary>
+    /// <summary>Whether pongs or syncs wait for <see cref="RetryUnrecorded"/>.</summary>
     public bool HasUnrecorded => _unrecorded.Count > 0;
 
     /// <summary>Records a touch of an established session: on the leader at once, on other members for the next report.</summary>
@@ -46,32 +46,30 @@ internal sealed class Touches(IProposer proposer, Machine machine, Expiry expiry
     }
 
     /// <summary>
-    /// Touches a session whose client's request was appended to the log, in the same step, before expiry is checked again
+    /// Touches the session whose request this leader has appended to the log, in the same step, before expiry is checked again
     /// (docs/design.md#touches-at-append). When the entry is applied, it also ends the session's silence in the log, so this touch never
     /// needs a second entry.
     /// </summary>
+    /// <remarks>An attach needs the right password: a client that only knows the session id must not keep the session alive.</remarks>
     /// <returns>Whether the entry ends such a silence. Then no other touch of the session counts before it is applied.</returns>
-    public bool Appended(SessionId session, ClockReading now)
+    public bool Appended(in Command command, ClockReading now)
     {
-        var row = machine.Sessions.Find(session);
+        var isFromOwner = command.Kind is CommandKind.Write or CommandKind.CloseSession || IsAttachOfOwner(command);
+        if (!isFromOwner)
+            return false;
+        var row = machine.Sessions.Find(command.Session);
         var endsSilence = expiry.IsLogged(row) && !expiry.IsClosing(row);
         if (endsSilence)
             expiry.SilenceEnded(row);
-        expiry.Touch(row, session, now);
+        expiry.Touch(row, command.Session, now);
         return endsSilence;
     }
 
-    /// <summary>
-    /// Touches the session of an attach that was appended, if the password is right. A client that only knows the session id must not keep
-    /// the session alive.
-    /// </summary>
-    public bool Appended(SessionId session, UInt128 password, ClockReading now) => IsOwner(session, password) && Appended(session, now);
-
     /// <summary>Keeps the session of an appended attach alive until its entry is applied, if the password is right.</summary>
-    public void AwaitAttach(SessionId session, UInt128 password, LogIndex entry)
+    public void AwaitAttach(in Command attach, LogIndex entry)
     {
-        if (IsOwner(session, password))
-            expiry.AwaitAttach(machine.Sessions.Find(session), entry);
+        if (IsOwner(attach.Session, PasswordOf(attach)))
+            expiry.AwaitAttach(machine.Sessions.Find(attach.Session), entry);
     }
 
     /// <summary>Handles a touch that another member reports for a session attached to it.</summary>
@@ -96,7 +94,7 @@ internal sealed class Touches(IProposer proposer, Machine machine, Expiry expiry
             Heard(connection, now);
             return IsRecorded(connection);
         });
-        RecordRest(now);
+        RetryUnrecorded(now);
     }
 
     /// <summary>Takes the pongs and syncs of sessions out of their rounds, because the leader has deferred their touches.</summary>
@@ -107,7 +105,7 @@ internal sealed class Touches(IProposer proposer, Machine machine, Expiry expiry
     }
 
     /// <summary>Tries again to record the touches that did not count.</summary>
-    public void RecordRest(ClockReading now)
+    public void RetryUnrecorded(ClockReading now)
     {
         for (var left = _unrecorded.Count; left > 0; left--)
         {
@@ -120,8 +118,15 @@ internal sealed class Touches(IProposer proposer, Machine machine, Expiry expiry
         }
     }
 
-    /// <summary>Touches the session of an attach that waits for space in the log.</summary>
-    public void TouchReported(SessionId session, UInt128 password, ClockReading now)
+    /// <summary>Handles a forwarded command that waits for space in the log.</summary>
+    public void Postponed(in Command command, ClockReading now)
+    {
+        if (command.Kind == CommandKind.Attach)
+            AttachPostponed(command.Session, PasswordOf(command), now);
+    }
+
+    /// <summary>Touches the session of an attach that waits for space in the log, so that the session does not expire meanwhile.</summary>
+    public void AttachPostponed(SessionId session, UInt128 password, ClockReading now)
     {
         if (proposer.Leads && IsOwner(session, password))
             Touch(machine.Sessions.Find(session), session, first: false, now);
@@ -134,26 +139,28 @@ internal sealed class Touches(IProposer proposer, Machine machine, Expiry expiry
             expiry.Opened(machine.Sessions.Find(session), session, now);
     }
 
-    /// <summary>Keeps the data that the timer needs, before an entry that attaches or ends a session is applied.</summary>
-    public void BeforeSessionChange(SessionId session)
+    /// <summary>Saves the row and the timeout of a session, if the entry that is applied next overwrites them.</summary>
+    public void BeforeApply(in Command command)
     {
-        _notedRow = machine.Sessions.Find(session);
-        _notedTimeout = _notedRow == Sessions.None ? 0 : machine.Sessions[_notedRow].TimeoutMilliseconds;
+        if (command.Kind is not (CommandKind.Attach or CommandKind.CloseSession or CommandKind.ExpireSession))
+            return;
+        _rowBeforeApply = machine.Sessions.Find(command.Session);
+        _timeoutBeforeApply = _rowBeforeApply == Sessions.None ? 0 : machine.Sessions[_rowBeforeApply].TimeoutMilliseconds;
     }
 
-    /// <summary>Updates the timer of the session given to <see cref="BeforeSessionChange"/>, which was attached again.</summary>
+    /// <summary>Updates the timer of the session that <see cref="BeforeApply"/> has saved, and that was attached again.</summary>
     public void Attached(ClockReading now)
     {
-        ref readonly var session = ref machine.Sessions[_notedRow];
+        ref readonly var session = ref machine.Sessions[_rowBeforeApply];
         if (proposer.Leads)
-            expiry.Attached(_notedRow, session.Id, _notedTimeout, session.TimeoutMilliseconds, now);
+            expiry.Attached(_rowBeforeApply, session.Id, _timeoutBeforeApply, session.TimeoutMilliseconds, now);
     }
 
-    /// <summary>Removes the timer of the session given to <see cref="BeforeSessionChange"/>, which has ended.</summary>
+    /// <summary>Removes the timer of the session that <see cref="BeforeApply"/> has saved, and that has ended.</summary>
     public void Ended()
     {
-        if (_notedRow != Sessions.None)
-            expiry.Closed(_notedRow);
+        if (_rowBeforeApply != Sessions.None)
+            expiry.Closed(_rowBeforeApply);
     }
 
     /// <summary>Registers the pong of a ping.</summary>
@@ -205,7 +212,7 @@ internal sealed class Touches(IProposer proposer, Machine machine, Expiry expiry
     }
 
     /// <summary>Lists the sessions whose timers this member has, until the list is full.</summary>
-    public void List(IAdminListing to)
+    public void ListSessions(IAdminListing to)
     {
         if (!proposer.Leads)
             return;
@@ -227,8 +234,15 @@ internal sealed class Touches(IProposer proposer, Machine machine, Expiry expiry
         _unrecorded.Clear();
     }
 
-    private bool IsOwner(SessionId session, UInt128 password) =>
-        machine.Sessions.Find(session) is var row && row != Sessions.None && machine.Sessions[row].Password == password;
+    private static UInt128 PasswordOf(in Command attach) => SessionCommand.Read(attach.Body).Password;
+
+    private bool IsAttachOfOwner(in Command command) => command.Kind == CommandKind.Attach && IsOwner(command.Session, PasswordOf(command));
+
+    private bool IsOwner(SessionId session, UInt128 password)
+    {
+        var row = machine.Sessions.Find(session);
+        return row != Sessions.None && machine.Sessions[row].Password == password;
+    }
 
     /// <summary>
     /// Touches a session. If the log says that it is silent, the touch needs an entry that ends the silence

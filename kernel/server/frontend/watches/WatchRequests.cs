@@ -4,9 +4,9 @@ namespace Quorate.Kernel.Frontend;
 
 /// <summary>The requests that read or change the watch table (docs/design.md#watch-requests-in-read-order).</summary>
 internal sealed class WatchRequests(
-    WatchManager watches, WatchTable table, WatchReplay replay, Connections connections, Machine machine, ClientBudget budget)
+    ClientWatches watches, WatchTable table, WatchReplay replay, Connections connections, Machine machine, ClientBudget budget)
 {
-    public WatchManager Watches => watches;
+    public ClientWatches Watches => watches;
 
     public static bool Covers(OpCode op) => Operations.Of(op).Kind == OperationKind.Watches;
 

@@ -91,19 +91,19 @@ internal sealed class AdminView(
     public StateSize StateLimits => StateSize.Of(context.Machine.Limits);
 
     /// <inheritdoc/>
-    public int ConnectionCount => context.Front.ConnectionCount;
+    public int ConnectionCount => context.Front.Connections.Count;
 
     /// <inheritdoc/>
-    public int OutstandingRequests => context.Front.OutstandingRequests;
+    public int OutstandingRequests => context.Front.Connections.Unanswered;
 
     /// <inheritdoc/>
-    public int WatchCount => context.Front.WatchCount;
+    public int WatchCount => context.Front.Watches.Count;
 
     /// <inheritdoc/>
     public ClientMemoryUsage ClientMemory => context.Front.Budget.Usage;
 
     /// <inheritdoc/>
-    public (int Connections, int Paths, int Watches) DataWatches => context.Front.DataWatches;
+    public (int Connections, int Paths, int Watches) DataWatches => context.Front.Watches.DataWatches;
 
     /// <inheritdoc/>
     public (long Snapshots, long Journal) DiskBytes => (context.SnapshotFiles.Bytes, context.Journal.Bytes);
@@ -118,16 +118,16 @@ internal sealed class AdminView(
     public long TraceMask { get; set; } = 306;
 
     /// <inheritdoc/>
-    public void ResetConnectionStatistics() => context.Front.ResetConnectionStatistics();
+    public void ResetConnectionStatistics() => context.Front.Connections.ResetStatistics();
 
     /// <inheritdoc/>
     public void ListConnections(IAdminListing to) => context.Front.ListConnections(to);
 
     /// <inheritdoc/>
-    public void ListSessions(IAdminListing to) => context.Front.ListSessions(to);
+    public void ListSessions(IAdminListing to) => context.Front.Touches.ListSessions(to);
 
     /// <inheritdoc/>
-    public void ListDataWatches(IAdminListing to) => context.Front.ListDataWatches(to);
+    public void ListDataWatches(IAdminListing to) => context.Front.Watches.ListData(to);
 
     /// <inheritdoc/>
     public void ListEphemerals(IAdminListing to)

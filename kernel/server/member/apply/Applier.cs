@@ -51,11 +51,12 @@ internal sealed class Applier(
                 return;
             }
             incarnation.Review(command, effects);
-            if (!context.Front.MayApply(command))
+            if (!context.Front.Pipeline.MayApply(command))
             {
                 HasBlockedEntries = true;
                 return;
             }
+            context.Front.Touches.BeforeApply(command);
             Apply(entry, command, effects);
             _entriesInBatch++;
         }

@@ -51,7 +51,7 @@ internal sealed class LeaderTracker(
         forwarder.Restart();
         nonMembers.Recheck();
         if (leader != default)
-            context.Front.LeaderChanged(context.Now);
+            context.Front.Touches.LeaderChanged(context.Now);
     }
 
     private void CountElection()

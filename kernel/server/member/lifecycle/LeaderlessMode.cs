@@ -82,7 +82,7 @@ internal sealed class LeaderlessMode(ServerContext context)
         var now = context.Now.Instant;
         if (!_isLeaderless)
             (_isLeaderless, _lostLeaderAt, Deadline) = (true, now, now + ConnectionTimeout);
-        else if (Deadline == Instant.Never && context.Front.ConnectionCount > 0)
+        else if (Deadline == Instant.Never && context.Front.Connections.Count > 0)
             Deadline = now + RefusalPause;
         if (now < Deadline)
             return;

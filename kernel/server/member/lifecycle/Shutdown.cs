@@ -44,7 +44,7 @@ internal sealed class Shutdown(ServerContext context, Checkpointer checkpointer)
             return;
         if (!_hasLastSnapshot)
         {
-            if (_raft.Applied < LastToApply || context.Front.ReadyReads > 0 || context.Front.AnyReadWaits)
+            if (_raft.Applied < LastToApply || context.Front.Pipeline.ReadyReads > 0 || context.Front.Pipeline.AnyReadWaits)
                 return;
             _hasLastSnapshot = true;
             checkpointer.RequestLast();

@@ -8,7 +8,7 @@ namespace Quorate.Kernel.Members;
 /// The proposals of a member stay in order, because the machine accepts them only in order. The queue is only in memory: if this member
 /// stops leading, the forwarding members send their proposals to the next leader.
 /// </remarks>
-/// <param name="self">This member, which stands for its own clients; they wait in <see cref="Frontend.WaitingConnections"/>.</param>
+/// <param name="self">This member, which stands for the <see cref="Frontend.ConnectionsWaitingToPropose"/> of its own clients.</param>
 /// <param name="bytesMax">The size of a member's queue, in bytes, from which on no more of its proposals are accepted.</param>
 internal sealed class FairProposalQueue(ServerId self, long bytesMax)
 {

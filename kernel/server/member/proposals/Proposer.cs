@@ -148,8 +148,8 @@ internal sealed class Proposer(
     private void NoteTouch(in Command command)
     {
         if (command.Kind == CommandKind.Attach)
-            context.Front.AwaitAttach(command, _raft.Log.Last);
-        if (context.Front.Appended(command, context.Now))
+            context.Front.Touches.AwaitAttach(command, _raft.Log.Last);
+        if (context.Front.Touches.Appended(command, context.Now))
             NoteSilenceEnd(command.Session);
     }
 
@@ -232,7 +232,7 @@ internal sealed class Proposer(
         if (forwarded.Kind == CommandKind.Attach)
             context.Front.Statistics.ForwardedResumes++;
         if (!MayPropose)
-            context.Front.Postponed(forwarded, context.Now);
+            context.Front.Touches.Postponed(forwarded, context.Now);
     }
 
     private static bool IsForwardable(ReadOnlySpan<byte> bytes, ServerId from, ulong diskId) =>
@@ -253,13 +253,13 @@ internal sealed class Proposer(
     {
         if (!_raft.IsEstablishedLeader)
         {
-            while (context.Front.HasWaitingConnections && forwarder.HasRoom && !IsHeld)
+            while (context.Front.WaitingToPropose.HasNext && forwarder.HasRoom && !IsHeld)
                 context.Front.ProposeNext(effects);
             return;
         }
         while (MayPropose)
         {
-            if (context.Front.HasWaitingConnections && HasTakenOver && !IsHeld)
+            if (context.Front.WaitingToPropose.HasNext && HasTakenOver && !IsHeld)
                 _queue.EnqueueSelf();
             if (!_queue.TryTake(out var command))
                 return;

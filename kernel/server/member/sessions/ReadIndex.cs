@@ -48,7 +48,7 @@ internal sealed class ReadIndex(ServerContext context)
     public int Pending => _requests.Count + _reportsToAnswer.Count;
 
     /// <summary>When the touches that did not count are tried again.</summary>
-    public Instant RetryDeadline => context.Front.HasUnrecordedTouches ? _retryAt : Instant.Never;
+    public Instant RetryDeadline => context.Front.Touches.HasUnrecorded ? _retryAt : Instant.Never;
 
     /// <summary>When the next touch report is due, or an answer is overdue.</summary>
     public Instant Deadline
@@ -101,11 +101,11 @@ internal sealed class ReadIndex(ServerContext context)
     private void RetryTouches()
     {
         var now = context.Now.Instant;
-        if (context.Front.HasUnrecordedTouches)
+        if (context.Front.Touches.HasUnrecorded)
         {
             if (_raft.Applied <= _retryAfter && now < _retryAt)
                 return;
-            context.Front.RetryTouches(context.Now);
+            context.Front.Touches.RetryUnrecorded(context.Now);
         }
         (_retryAfter, _retryAt) = (_raft.Applied, now + _settings.HeartbeatInterval);
     }
@@ -142,7 +142,7 @@ internal sealed class ReadIndex(ServerContext context)
         _refused.Clear();
         _deferred.Clear();
         foreach (var report in _reported)
-            switch (context.Front.TouchReported(report, context.Now))
+            switch (context.Front.Touches.TouchReported(report, context.Now))
             {
                 case TouchReportResult.Refused:
                     _refused.Add(report.Session);
@@ -158,7 +158,7 @@ internal sealed class ReadIndex(ServerContext context)
     {
         Invariant.Holds(_raft.IsEstablishedLeader && report.Index <= _raft.Committed);
         context.PeerBody.Clear();
-        TouchReports.WriteAnswer(context.PeerBody, report.Number, report.Index, report.Refused, report.Deferred);
+        TouchReports.WriteResponse(context.PeerBody, report.Number, report.Index, report.Refused, report.Deferred);
         context.SendPeer(report.From, PeerKind.Confirmed, context.PeerBody.Written, effects);
     }
 
@@ -166,15 +166,15 @@ internal sealed class ReadIndex(ServerContext context)
     public void AnswerReceived(ReadOnlySpan<byte> body, Effects effects)
     {
         var reports = context.Front.TouchReports;
-        if (!TouchReports.TryReadAnswer(body, out var number, out var index, _refused, _deferred))
+        if (!TouchReports.TryReadResponse(body, out var number, out var index, _refused, _deferred))
             return;
         if (number == 0 || number != reports.Number)
             return;   // the answer is late, or an earlier report has none
         foreach (var session in _refused)
-            context.Front.Refused(session, effects);
+            context.Front.TouchRefused(session, effects);
         if (_deferred.Count > 0)
         {
-            context.Front.Deferred(_deferred);
+            context.Front.Touches.Deferred(_deferred);
             _retryAfter = index;
         }
         if (reports.Round != 0)

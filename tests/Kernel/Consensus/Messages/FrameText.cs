@@ -98,7 +98,7 @@ internal static class FrameText
     }
 
     private static string OfConfirmed(ReadOnlySpan<byte> body) =>
-        TouchReports.TryReadAnswer(body, out _, out var applied, [], []) ? $" applied={applied}" : "";
+        TouchReports.TryReadResponse(body, out _, out var applied, [], []) ? $" applied={applied}" : "";
 
     private static string Round(ulong round) => round == 0 ? "" : $" round={round}";
 }

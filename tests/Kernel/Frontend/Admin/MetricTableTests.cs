@@ -41,7 +41,7 @@ public class MetricTableTests
         var before = Mntr();
         Count(typeof(ServerStatistics).GetField(name)!);
         Assert.NotEqual(before, Mntr());
-        _view.Statistics.Reset();
+        Metrics.Reset(_view.Statistics);
         Assert.Equal(before, Mntr());
     }
 

@@ -14,7 +14,7 @@ public class ReadWindowTests
         Gets(client, 40);
         foreach (var ready in (int[])[2, 4, 8, 8])
         {
-            Assert.Equal(ready, _world.Front.ReadyReads);
+            Assert.Equal(ready, _world.Front.Pipeline.ReadyReads);
             _world.AnswerReads();
             Assert.Equal(ready, client.TakeAll().Length);
         }
@@ -28,7 +28,7 @@ public class ReadWindowTests
         Gets(greedy, 20, "/big");
         Gets(modest, 1, "/big");
         var batches = 0;
-        for (; _world.Front.ReadyReads > 0 || _world.Front.AnyReadWaits; batches++)
+        for (; _world.Front.Pipeline.ReadyReads > 0 || _world.Front.Pipeline.AnyReadWaits; batches++)
         {
             _world.AnswerReads();
             Assert.InRange(greedy.TakeAll().Length, batches == 0 ? 2 : 0, 2);
@@ -65,7 +65,7 @@ public class ReadWindowTests
         _world.Settle();
         Assert.Equal(["1 Ok", "2 Ok"], client.TakeAll());
         _world.Settle();
-        Assert.Equal((0, 0), (_world.Front.ReadyReads, _world.Pending));
+        Assert.Equal((0, 0), (_world.Front.Pipeline.ReadyReads, _world.Pending));
         Assert.False(client.HasReceived);
         _world.Drained(client);
         _world.Settle();
@@ -94,9 +94,9 @@ public class ReadWindowTests
             _world.Front.Stalled(told.Id);
         }
         Gets(client, 3);
-        Assert.Equal(0, _world.Front.OutstandingRequests);   // only requests of clients that read count towards the global limit
+        Assert.Equal(0, _world.Front.Connections.Unanswered);   // only requests of clients that read count towards the global limit
         _world.Drained(client);
-        Assert.Equal(3, _world.Front.OutstandingRequests);
+        Assert.Equal(3, _world.Front.Connections.Unanswered);
         _world.Settle();
         Assert.Equal(3, client.TakeAll().Length);
     }
@@ -113,7 +113,7 @@ public class ReadWindowTests
         world.Close(stalled);
         world.Settle();
         Assert.Equal(["1 Ok"], other.TakeAll());
-        Assert.Equal(0, world.Front.OutstandingRequests);
+        Assert.Equal(0, world.Front.Connections.Unanswered);
     }
 
     [Fact]
@@ -137,9 +137,9 @@ public class ReadWindowTests
         client.Call(RequestFrames.Create(1, "/big", new('d', 3000)));
         Gets(client, 20, "/big");
         _world.AnswerReads();
-        Assert.True(_world.Front.AnyReadWaits);
+        Assert.True(_world.Front.Pipeline.AnyReadWaits);
         _world.CloseAll();
-        Assert.False(_world.Front.AnyReadWaits);
+        Assert.False(_world.Front.Pipeline.AnyReadWaits);
         _world.Settle();
     }
 

@@ -78,7 +78,7 @@ public class HandshakeTests
         _world.Settle();
         client.TakeGrant();
         Assert.Equal(["-4 Ok", "1 Ok", "-2 Ok", "2 Ok"], client.TakeAll().OrderBy(reply => reply == "2 Ok"));
-        Assert.Equal(0, _world.Front.OutstandingRequests);
+        Assert.Equal(0, _world.Front.Connections.Unanswered);
     }
 
     [Fact]
@@ -102,7 +102,7 @@ public class HandshakeTests
         old.Call(RequestFrames.Auth("digest", "bob:pw"));
         var client = Reattach(old);
         Assert.True(old.IsClosedByServer);
-        Assert.Equal(0, _world.Front.WatchCount);
+        Assert.Equal(0, _world.Front.Watches.Count);
         Assert.Equal(1, Identities(client.Call(RequestFrames.Request(1, OpCode.WhoAmI, _ => { }))));
     }
 
@@ -221,7 +221,7 @@ public class HandshakeTests
         _world.Wait(1);
         Assert.True(silent.IsClosedByServer);
         Assert.False(speaking.IsClosedByServer);
-        Assert.Equal(1, _world.Front.ConnectionCount);
+        Assert.Equal(1, _world.Front.Connections.Count);
     }
 
     [Fact]

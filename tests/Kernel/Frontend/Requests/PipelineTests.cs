@@ -53,9 +53,9 @@ public class PipelineTests
     {
         var client = _world.Client();
         client.Send(RequestFrames.Create(1, "/a"), RequestFrames.Read(2, OpCode.Exists, "/a"));
-        Assert.Equal(0, _world.Front.ReadyReads);
+        Assert.Equal(0, _world.Front.Pipeline.ReadyReads);
         _world.Apply();
-        Assert.Equal(1, _world.Front.ReadyReads);
+        Assert.Equal(1, _world.Front.Pipeline.ReadyReads);
     }
 
     [Fact]
@@ -363,7 +363,7 @@ public class PipelineTests
         _world.CloseAll();
         Assert.True(a.IsClosedByServer && b.IsClosedByServer && c.IsClosedByServer);
         var front = _world.Front;
-        Assert.Equal((0, 0, 0, 0), (front.ReadyReads, front.ConnectionCount, front.OutstandingRequests, front.WatchCount));
+        Assert.Equal((0, 0, 0, 0), (front.Pipeline.ReadyReads, front.Connections.Count, front.Connections.Unanswered, front.Watches.Count));
         _world.Settle();
         Assert.False(a.HasReceived || b.HasReceived || c.HasReceived);
         Assert.NotEqual(0, _world.Client().Session);
@@ -379,7 +379,7 @@ public class PipelineTests
         _world.Close(client);
         _world.Settle();
         Assert.Equal(["1 Ok"], client.TakeAll());
-        Assert.Equal((0, 0, 0), (_world.Front.ConnectionCount, _world.Front.OutstandingRequests, _world.Front.WatchCount));
+        Assert.Equal((0, 0, 0), (_world.Front.Connections.Count, _world.Front.Connections.Unanswered, _world.Front.Watches.Count));
         Assert.Equal(1, _world.Machine.Sessions.Count);
     }
 

@@ -92,7 +92,7 @@ public class ReadTests
     {
         var reply = _client.Call(RequestFrames.Read(1, op, "/closed", watch: true));
         Assert.Equal((ErrorCode.NoAuth, 0), (reply.Error, reply.Body.Length));
-        Assert.Equal(0, _world.Front.WatchCount);
+        Assert.Equal(0, _world.Front.Watches.Count);
     }
 
     [Theory]
@@ -160,7 +160,7 @@ public class ReadTests
         Assert.Equal(["x", "y"], Strings(ref reader).Order());
         Assert.True(MultiHeader.Read(ref reader).Done);
         Assert.True(reader.Rest.IsEmpty && !reader.Failed);
-        Assert.Equal(0, _world.Front.WatchCount);
+        Assert.Equal(0, _world.Front.Watches.Count);
     }
 
     /// <summary>A hundred znodes with names of a megabyte once ended a server: a single list of them used up its memory.</summary>

@@ -48,7 +48,7 @@ public class TouchTests
         Assert.False(client.HasReceived);
         // The request to close is lost with this member's leadership. The new leader was told of the ping.
         _world.Leads = false;
-        _world.Front.LeaderChanged(_world.Now);
+        _world.Front.Touches.LeaderChanged(_world.Now);
         Assert.True(_world.Front.TouchReports.HasHeard);
         _world.Settle();
         Assert.Equal(["-2 Ok", "1 Ok"], client.TakeAll());
@@ -63,7 +63,7 @@ public class TouchTests
         _world.Machine.Sessions.Silence(_world.Machine.Sessions.Find(new(client.Session)), 2500);
         (_world.Leads, _world.HasRoom) = (true, false);
         _world.Front.Expiry.Begin(_world.Machine.Sessions, _world.Now);
-        _world.Front.LeaderChanged(_world.Now);
+        _world.Front.Touches.LeaderChanged(_world.Now);
         _world.Settle();
         Assert.False(client.HasReceived);
         _world.HasRoom = true;

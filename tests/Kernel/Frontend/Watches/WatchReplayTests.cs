@@ -82,7 +82,7 @@ public class WatchReplayTests
             w.Null();
         }));
         Assert.Equal(ErrorCode.MarshallingError, reply.Error);
-        Assert.Equal(0, _world.Front.WatchCount);
+        Assert.Equal(0, _world.Front.Watches.Count);
     }
 
     [Theory]

@@ -49,7 +49,7 @@ public class WatchTests
     public void Exists_on_a_path_with_a_null_character_watches_nothing()
     {
         Assert.Equal(ErrorCode.BadArguments, _watcher.Call(RequestFrames.Read(1, OpCode.Exists, "/x\0", watch: true)).Error);
-        Assert.Equal(0, _world.Front.WatchCount);
+        Assert.Equal(0, _world.Front.Watches.Count);
     }
 
     [Fact]
@@ -70,7 +70,7 @@ public class WatchTests
         Watch(OpCode.GetChildren, "/");
         Write(RequestFrames.Delete(1, "/a"));
         Assert.Equal(["NodeDeleted /a", "NodeChildrenChanged /"], _watcher.TakeAll());
-        Assert.Equal(0, _world.Front.WatchCount);
+        Assert.Equal(0, _world.Front.Watches.Count);
     }
 
     [Fact]
@@ -186,7 +186,7 @@ public class WatchTests
         _watcher.Send(RequestFrames.Read(1, OpCode.GetData, "/a", watch: true), RequestFrames.PathInt(2, OpCode.RemoveWatches, "/a", 2));
         _world.AnswerReads();
         Assert.Equal(["1 Ok", "2 Ok"], _watcher.TakeAll());
-        Assert.Equal(0, _world.Front.WatchCount);
+        Assert.Equal(0, _world.Front.Watches.Count);
     }
 
     [Fact]
@@ -272,7 +272,7 @@ public class WatchTests
         client.Send(RequestFrames.Read(1, OpCode.Exists, "/z", watch: true));
         world.Settle();
         Assert.True(client.IsClosedByServer);
-        Assert.Equal(0, world.Front.WatchCount);
+        Assert.Equal(0, world.Front.Watches.Count);
     }
 
     [Fact]
@@ -282,7 +282,7 @@ public class WatchTests
         _watcher.Send(RequestFrames.SetWatches(0, [], paths, []));
         _world.Settle();
         _world.Close(_watcher);
-        Assert.InRange(_world.Front.WatchCount, 1, paths.Length - 1);
+        Assert.InRange(_world.Front.Watches.Count, 1, paths.Length - 1);
         var next = _world.Client();
         next.Call(RequestFrames.Read(1, OpCode.Exists, paths[0], watch: true));
         next.Call(RequestFrames.Read(1, OpCode.Exists, paths[^1], watch: true));
@@ -300,8 +300,8 @@ public class WatchTests
         var other = _world.Client();
         other.Call(RequestFrames.Read(1, OpCode.Exists, "/a", watch: true));
         other.Call(RequestFrames.Read(1, OpCode.GetChildren, "/a", watch: true));
-        Assert.Equal((2, 2, 3), _world.Front.DataWatches);
-        Assert.Equal(6, _world.Front.WatchCount);
+        Assert.Equal((2, 2, 3), _world.Front.Watches.DataWatches);
+        Assert.Equal(6, _world.Front.Watches.Count);
     }
 
     /// <summary>Compares events with a simple model of plain sets.</summary>

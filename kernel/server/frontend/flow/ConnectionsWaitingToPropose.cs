@@ -6,16 +6,16 @@ namespace Quorate.Kernel.Frontend;
 /// has waited longest, not to the one whose request was just answered. While the <see cref="WriteWindow"/> is full, bulk writers keep their
 /// places, and all others pass them.
 /// </remarks>
-internal sealed class WaitingConnections(IProposer proposer, Throttle throttle, WriteWindow window)
+internal sealed class ConnectionsWaitingToPropose(IProposer proposer, Throttle throttle, WriteWindow window)
 {
     private readonly Ring<(Connection Connection, ulong Arrival)> _light = new(int.MaxValue), _bulk = new(int.MaxValue);
     private ulong _arrivals;
 
-    /// <summary>Whether no connection waits for anything but the write window.</summary>
-    public bool IsEmpty => _light.Count == 0 && !HasAdmittedBulk;
+    /// <summary>Whether a connection can take the next turn. Bulk writers cannot while the write window is full.</summary>
+    public bool HasNext => _light.Count > 0 || HasAdmittedBulk;
 
     /// <summary>Whether a connection may propose at once: none waits, and consensus accepts proposals.</summary>
-    public bool MayProposeAtOnce => IsEmpty && proposer.MayPropose;
+    public bool MayProposeAtOnce => !HasNext && proposer.MayPropose;
 
     /// <summary>Whether bulk writers wait.</summary>
     public bool HasBulk => _bulk.Count > 0;
@@ -48,7 +48,7 @@ internal sealed class WaitingConnections(IProposer proposer, Throttle throttle, 
     /// <summary>Takes the connection that has waited longest; returns false if none waits.</summary>
     public bool TryTake(out Connection connection)
     {
-        while (!IsEmpty)
+        while (HasNext)
         {
             var isBulkNext = HasAdmittedBulk && (_light.Count == 0 || _bulk[0].Arrival < _light[0].Arrival);
             (connection, _) = isBulkNext ? _bulk.Dequeue() : _light.Dequeue();

@@ -13,12 +13,11 @@ namespace Quorate.Kernel.Frontend;
 /// many of its watches match, and a single NodeDeleted for data and child watches together. A frame is written once and shared by all
 /// connections that get it.
 /// </remarks>
-internal sealed class WatchManager(WatchTable table, Connections connections, Machine machine, Settings settings, Limits limits)
+internal sealed class WatchTrigger(WatchTable table, Connections connections, Machine machine, Settings settings, Limits limits)
 {
     private const WatchKinds ForData = WatchKinds.Data | WatchKinds.Persistent | WatchKinds.Recursive;
     private const WatchKinds ForChildren = WatchKinds.Child | WatchKinds.Persistent;
 
-    private const WatchKinds ForDataEvents = WatchKinds.All & ~WatchKinds.Child;
 
     /// <summary>
     /// The work for the watches of one transaction. It limits what sends no notification: watches of other kinds, several watches of a
@@ -39,61 +38,8 @@ internal sealed class WatchManager(WatchTable table, Connections connections, Ma
 
     private long Work => table.Work.Bytes + machine.Access.Work.Bytes;
 
-    /// <summary>
-    /// Sets a watch that the <see cref="ClientBudget"/> has admitted. The connection is closed if it has too many.
-    /// </summary>
-    public void Set(Connection connection, ReadOnlySpan<byte> path, WatchKinds kinds, Effects effects)
-    {
-        if (connection.IsGone)
-            return;
-        if (table.CountOf(connection.Slot) >= limits.WatchesPerConnection && table.KindsOf(connection.Slot, path) == WatchKinds.None)
-        {
-            connections.Refuse(
-                connection, $"it has {limits.WatchesPerConnection} watches, the limit (quorate.maxWatchesPerConnection)", effects);
-            return;
-        }
-        var bytesBefore = table.Bytes;
-        table.Set(connection.Slot, path, kinds);
-        connection.AddedWatchBytes += table.Bytes - bytesBefore;
-        connection.MostWatchBytes = Math.Max(connection.MostWatchBytes, table.BytesOf(connection.Slot));
-    }
-
-    /// <summary>Returns whether a znode exists that a client may not read. That a znode is missing is no secret: exists tells it.</summary>
-    public bool IsHidden(Connection connection, ReadOnlySpan<byte> path) =>
-        machine.Tree.Find(path) is var slot and not Tree.None
-        && !machine.Access.Allows(machine.Tree.Acls, machine.Tree.AclOf(slot), Permissions.Read, connection.Identities, settings.SkipAcl);
-
-    /// <summary>Lists every watch on data with its session, until the list is full.</summary>
-    /// <remarks>
-    /// The connections with the most watches come first, so that a list that is cut still shows a leak. After half a list, a connection
-    /// yields to all others.
-    /// </remarks>
-    public void ListData(IAdminListing to)
-    {
-        var left = table.DataCount;
-        var watchers = new PriorityQueue<int, int>();
-        for (var slot = 0; slot < connections.Slots; slot++)
-            if (connections[slot] is not null && table.CountOf(slot) > 0)
-                watchers.Enqueue(table.FirstOf(slot), -table.CountOf(slot));
-        while (!to.IsFull && watchers.TryDequeue(out var watch, out _))
-        {
-            for (var share = Math.Max(1, limits.ListingLines / 2); share > 0 && watch != WatchTable.None && !to.IsFull; share--)
-            {
-                if ((table[watch].Kinds & ForDataEvents) != 0)
-                {
-                    to.Path(connections[table[watch].Connection]!.Session, table.PathOf(watch));
-                    left--;
-                }
-                watch = table[watch].NextOfConnection;
-            }
-            if (watch != WatchTable.None)
-                watchers.Enqueue(watch, 0);
-        }
-        to.LeaveOut(to.IsFull ? left : 0);   // some may belong to closed connections
-    }
-
     /// <summary>Sends the notifications for all changes of an entry.</summary>
-    public void Trigger(Changes changes, Effects effects)
+    public void Fire(Changes changes, Effects effects)
     {
         _aclEntriesUntil = machine.Access.EntriesRead + limits.AclEntriesPerTransaction;
         (_notifications, _notificationBytes, _workUntil) = (0, 0, Work + WorkMax);

@@ -5,7 +5,7 @@ namespace Quorate.Kernel.Admission;
 /// A stranger with many connections would always have the newest. So, as in FQ-CoDel, an address that comes with one connection is
 /// served by its arrival, and all others in rotation. The two groups alternate.
 /// </remarks>
-internal sealed class WaitingLine
+internal sealed class ConnectionsWaitingForAdmission
 {
     /// <summary>The number of addresses of each group that one search examines.</summary>
     private const int SearchMax = 16;

@@ -1,0 +1,46 @@
+using Quorate.Kernel.Admission;
+using Quorate.Kernel.Frontend;
+using Quorate.Kernel.StateMachine;
+
+namespace Quorate.Kernel;
+
+/// <summary>The statistics of a server since its start or the last srst. They are for monitoring; no decision depends on them.</summary>
+internal sealed class ServerStatistics
+{
+    // The table Metrics says what each of them counts.
+    public long PacketsReceived;
+    public long BytesReceived;
+    public long PacketsSent;
+    public long BytesSent;
+    public long ConnectionsRejected;
+    public long ConnectionsLost;
+    public long ConnectionsAbandoned;
+    public long ConnectRequests;
+    public long HandshakesExpired;
+    public long SessionsExpired;
+    public long AuthFailures;
+    public long Proposals;
+    public long Commits;
+    public long LeadersLost;
+    public long ResumeRequests;
+    public long ForwardedResumes;
+    public SizeStatistics ResponseSize;
+    public SizeStatistics ProposalSize;
+    public readonly Latencies Requests = new();
+    public readonly Latencies Reads = new();
+    public readonly Latencies Updates = new();
+    public readonly Latencies Flushes = new();
+    public readonly Latencies SnapshotTimes = new();
+    public readonly Latencies Elections = new();
+
+    /// <summary>The last report of the host's admission gate.</summary>
+    public AdmissionReport Admission { get; private set; }
+
+    /// <summary>Adds what the gate has counted since its last report.</summary>
+    public void Count(in AdmissionReport report)
+    {
+        ConnectionsAbandoned += report.Abandoned - Admission.Abandoned;
+        HandshakesExpired += report.TimedOut - Admission.TimedOut;
+        Admission = report;
+    }
+}
