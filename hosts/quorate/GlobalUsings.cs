@@ -11,6 +11,7 @@ global using System.Text.Json;
 global using System.Text.RegularExpressions;
 global using Microsoft.Extensions.Logging;
 global using Quorate.Cli.Data;
-global using Quorate.Cli.Operator;
+global using Quorate.Cli.Operating;
+global using Quorate.Hosts.Embedded;
 global using Quorate.Hosts.Tcp;
 global using Quorate.Kernel;

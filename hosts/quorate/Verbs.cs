@@ -18,13 +18,13 @@ internal static class Verbs
         ]);
         VerbGroup[] groups =
         [
-            new("Get started", [Serve.Command(), Ensemble.Command(), ShellCommand.Command(root), Play.Command()]),
+            new("Get started", [Serve.Command(), Ensemble.Command(), ShellCommand.Command(root), PlayCommand.Command()]),
             znodes,
             new("Coordinate any program",
                 [JobCommands.Lock(), JobCommands.Elect(), Register.Command(), WitnessCommand.Command(), DnsCommand.Command()]),
             new("Operate servers",
-                [Status.Command(), Top.Command(), Members.Command(), Leader.Command(), Upgrade.Command(), LogLevelCommand.Command()]),
-            new("Back up and migrate", [Snapshot.Command(), Restore.Command(), Import.Command(), Export.Command()]),
+                [Status.Command(), Top.Command(), MembersCommand.Command(), Leader.Command(), Upgrade.Command(), LogLevelCommand.Command()]),
+            new("Back up and migrate", [Snapshot.Command(), Restore.Command(), ImportCommand.Command(), Export.Command()]),
             new("Investigate", [Rankings.Sessions(), Rankings.Subtrees(), Inspect.Command(), History.Command(), Simulate.Command()]),
             new("About this program", [Help.Command(root), Version(root), Completion.Command()]),
         ];

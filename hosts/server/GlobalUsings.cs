@@ -13,4 +13,5 @@ global using System.Text;
 global using System.Text.RegularExpressions;
 global using Microsoft.Extensions.Logging;
 global using Microsoft.Win32.SafeHandles;
+global using Quorate.Hosts.Tcp;
 global using Quorate.Kernel;

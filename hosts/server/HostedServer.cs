@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Hosting;
 
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>
 /// The server as a hosted service of an application. It starts before the application's other services and stops after them, since they may

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Hosting;
 
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>A server over TCP as a hosted service: it starts and stops with the application.</summary>
 /// <remarks>
@@ -87,7 +87,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     private async Task Start(CancellationToken cancellationToken)
     {
         foreach (var note in options.Notes)
-            HostLog.Note(log, note.Level, note.Text);
+            HostLog.Message(log, note.Level, note.Text);
 
         FileDescriptors.RaiseLimit();
         FolderAccess.RefuseNewOfRoot(options.DataLogDir, options.DataDir);
@@ -103,7 +103,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
                 options.DataDir, options.DataLogDir ?? options.DataDir, isMember: options.Peers is not null, options.ImageDataDir);
         _folder = new(options.DataDir, options.DataLogDir ?? options.DataDir, options.ConfigFile, options.Peers is not null);
         foreach (var note in _folder.Notes)
-            HostLog.Note(log, note.Level, note.Text);
+            HostLog.Message(log, note.Level, note.Text);
         await WaitForOwnMachine(cancellationToken);   // with the folder locked, so that commands find the server starting
         var poller = OperatingSystem.IsLinux() ? new SocketPoller() : null;
         _mailbox = new(MailboxInputs, Math.Min(options.Limits.QueuedRequestBytes, MemoryBudgets.Available / 32), poller);
@@ -137,7 +137,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         }
         if (Audit is { Queue: null, Notice: { } notice })
         {
-            HostLog.Note(log, LogLevel.Error, notice);
+            HostLog.Message(log, LogLevel.Error, notice);
             Audit.Reported();
         }
         var trace = new LoggerTrace(log, _clientLog, Leaders, options.AuditsRequests ? Audit : null);
@@ -187,7 +187,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
             if (!mayPass)
                 throw new StartRefusedException(mistake);
             if (!waits)
-                HostLog.Note(log, LogLevel.Error, mistake);
+                HostLog.Message(log, LogLevel.Error, mistake);
             await Task.Delay(TimeSpan.FromSeconds(1), cancellationToken);
         }
     }

@@ -11,7 +11,7 @@ internal static class HostConnector
     public const string NoNameServer = "no name server answers";
 
     /// <summary>How long a name server or an address may be silent before the last answer or the next address is used.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(250);
+    public static readonly TimeSpan AttemptDelay = TimeSpan.FromMilliseconds(250);
 
     private static readonly ConcurrentDictionary<string, IPAddress[]> Former = new(StringComparer.OrdinalIgnoreCase);
     private static readonly ConcurrentDictionary<string, CachedLookup<IPAddress[]>> Names = new(StringComparer.OrdinalIgnoreCase);
@@ -42,7 +42,7 @@ internal static class HostConnector
                     attempts.Add(Attempt(endpoint, race.Token));
                 }
                 var first = Task.WhenAny(attempts);
-                if (untried.Count > 0 && await Task.WhenAny(first, Task.Delay(Patience, cancel)).ConfigureAwait(false) != first)
+                if (untried.Count > 0 && await Task.WhenAny(first, Task.Delay(AttemptDelay, cancel)).ConfigureAwait(false) != first)
                     continue;
                 var ended = await first.ConfigureAwait(false);
                 attempts.Remove(ended);
@@ -79,7 +79,7 @@ internal static class HostConnector
         var lookup = Resolve(host, cancel);
         _ = lookup.ContinueWith(static lookup => lookup.Exception, TaskScheduler.Default);
         // The task ends in the pool, but the thread of the lookup records the addresses itself.
-        while (Task.WaitAny([lookup], (int)Patience.TotalMilliseconds, cancel) < 0)
+        while (Task.WaitAny([lookup], (int)AttemptDelay.TotalMilliseconds, cancel) < 0)
         {
             var hasNoAddress = Names[host].Last is [];
             if (!hasNoAddress && Former.TryGetValue(host, out var former))
@@ -96,7 +96,7 @@ internal static class HostConnector
     {
         if (IPAddress.TryParse(host, out var literal))
             return [literal];
-        var lookup = Names.GetOrAdd(host, static name => new(() => OnOwnThread(() => AddressesOf(name)), Patience));
+        var lookup = Names.GetOrAdd(host, static name => new(() => OnOwnThread(() => AddressesOf(name)), AttemptDelay));
         return InOrder(await lookup.Get(TimeSpan.Zero, cancel).ConfigureAwait(false));
     }
 

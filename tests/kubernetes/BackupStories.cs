@@ -7,7 +7,7 @@ public sealed class BackupStories
     public async Task A_scheduled_backup_is_restored_once_and_only_after_the_longest_session()
     {
         await using var release = await Release.Start("restore", "--set config.maxSessionTimeout=150000");
-        var clients = await Clients.Start(release);
+        var clients = await Workload.Start(release);
         await release.Quorate("create /kept backup");
         await release.Upgrade("--set 'backup.schedule=* * * * *,backup.keep=1,backup.member=1'");
         await StartBackupFiles(release);

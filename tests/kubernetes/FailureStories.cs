@@ -9,7 +9,7 @@ public sealed partial class FailureStories
     public async Task A_lost_volume_is_replaced_and_while_a_member_is_out_no_upgrade_takes_another()
     {
         await using var release = await Release.Start("lost-volume");
-        var clients = await Clients.Start(release);
+        var clients = await Workload.Start(release);
         await release.LoseVolume(0);
         await release.AwaitHealthy(3);
         await clients.AssertUndisturbed();

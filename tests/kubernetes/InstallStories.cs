@@ -7,7 +7,7 @@ public sealed class InstallStories
     public async Task An_install_passes_its_test_and_outlasts_a_deleted_leader_and_an_uninstall()
     {
         await using var release = await Release.Start("install", @"--set 'config.admin\.serverPort=2170'");
-        var clients = await Clients.Start(release);
+        var clients = await Workload.Start(release);
         await release.Home.Type("helm test quorate");
         await release.Quorate("create /kept yes --server quorate:2181");
         var http = $"kubectl get --raw /api/v1/namespaces/{release.Home.Name}/pods/quorate-0:8080/proxy";

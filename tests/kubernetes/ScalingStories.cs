@@ -7,7 +7,7 @@ public sealed class ScalingStories
     public async Task One_member_grows_to_three_and_five_shrinks_to_three_and_one_and_grows_on_the_kept_volumes()
     {
         await using var release = await Release.Start("scale", "--set members=1");
-        var clients = await Clients.Start(release);
+        var clients = await Workload.Start(release);
         foreach (var members in (int[])[3, 5, 3, 1, 3])
         {
             await release.Upgrade($"--set members={members}");
@@ -28,7 +28,7 @@ public sealed class ScalingStories
     {
         await using var release = await Release.Start("shrink", "--set members=5");
         await release.Home.Enforce("privileged");   // for the Java of the node
-        var clients = await Clients.Start(release, release.Home);
+        var clients = await Workload.Start(release, release.Home);
         await release.AwaitHealthy(5);
         await release.Quorate("leader move 5");
 

@@ -7,7 +7,7 @@ public sealed class UpgradeStories
     public async Task Ten_rolling_upgrades_disturb_no_client()
     {
         await using var release = await Release.Start("rolling");
-        var clients = await Clients.Start(release);
+        var clients = await Workload.Start(release);
         for (var upgrade = 1; upgrade <= 10; upgrade++)
         {
             var before = await Pods();

@@ -1,6 +1,6 @@
 using Quorate.Simulation;
 
-namespace Quorate.Planted;
+namespace Quorate.PlantedBugs;
 
 /// <summary>
 /// Planted bugs. Each repeats an incident or violates a rule of the design, in a line or two of code. The patches below patches/ add them

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.IO;
 using System.Text;
 
-namespace Quorate.Planted;
+namespace Quorate.PlantedBugs;
 
 /// <summary>
 /// The record of the seeds that reveal the planted bugs: <c>tests/planted-bugs/catches.txt</c>, with a line for each bug. The table in

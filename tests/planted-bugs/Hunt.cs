@@ -4,7 +4,7 @@ using Quorate.Simulation.Checking;
 using Quorate.Simulation.Costs;
 using Outcome = Quorate.Simulation.Outcome;
 
-namespace Quorate.Planted;
+namespace Quorate.PlantedBugs;
 
 /// <summary>A search for planted bugs with the swarm, seed by seed.</summary>
 /// <remarks>

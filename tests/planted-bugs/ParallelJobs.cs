@@ -1,6 +1,6 @@
 using System.Threading;
 
-namespace Quorate.Planted;
+namespace Quorate.PlantedBugs;
 
 /// <summary>Runs a job for several items on several threads.</summary>
 internal static class ParallelJobs

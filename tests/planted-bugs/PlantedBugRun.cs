@@ -5,7 +5,7 @@ using Quorate.Simulation.Shrinking;
 using Command = System.CommandLine.Command;
 using Outcome = Quorate.Simulation.Outcome;
 
-namespace Quorate.Planted;
+namespace Quorate.PlantedBugs;
 
 /// <summary>The commands that run one scenario with a planted bug. Exit code 0: the bug was found. 1: it was not.</summary>
 internal static class PlantedBugRun

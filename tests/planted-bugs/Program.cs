@@ -1,6 +1,6 @@
 using System.CommandLine;
 
-namespace Quorate.Planted;
+namespace Quorate.PlantedBugs;
 
 /// <summary>
 /// Searches for planted bugs with the swarm. Exit code 0: all bugs were found, and their seeds pass without them. 1: this is not so. 2: the

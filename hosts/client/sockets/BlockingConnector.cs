@@ -63,7 +63,7 @@ internal sealed class BlockingConnector
     private static Socket? TakeConnected(List<Socket> attempts)
     {
         List<Socket> writable = [.. attempts], failed = [.. attempts];
-        Socket.Select(null, writable, failed, HostConnector.Patience);
+        Socket.Select(null, writable, failed, HostConnector.AttemptDelay);
         if (writable.Concat(failed).FirstOrDefault() is not { } ended)
             return null;
         var error = (int)ended.GetSocketOption(SocketOptionLevel.Socket, SocketOptionName.Error)!;

@@ -1,4 +1,4 @@
-using static Quorate.Hosts.Tcp.JvmOptions;
+using static Quorate.Hosts.Embedded.JvmOptions;
 
 namespace Quorate.Cli;
 
@@ -29,7 +29,7 @@ internal static class DryRun
         problems.AddRange(import.Summary!.UnusableIdentities
             .Where(it => !(options.Settings.SaslEnabled && it.Identity.StartsWith("sasl:", StringComparison.Ordinal)))
             .Select(static it => $"No client could use the ACL entry {it.Identity}, as in {it.Example}."));
-        Import.PrintSummary(import.Summary);
+        ImportCommand.PrintSummary(import.Summary);
         foreach (var problem in problems.DefaultIfEmpty("none"))
             ReportRows.Write("problem", problem);
         return problems.Count == 0;

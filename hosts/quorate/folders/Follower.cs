@@ -80,7 +80,7 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
                 var import = source.Read(options with { TrustSnapshot = true });
                 if (import.Refusal is { } refusal)
                     throw new StartRefusedException(refusal);
-                Cli.Import.PrintNotes(import.Summary!);
+                ImportCommand.PrintNotes(import.Summary!);
                 return import;
             }
             catch (StartRefusedException) when (attempt < Attempts)
@@ -92,7 +92,7 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
     private async Task Follow(RecoveredServer server, CancellationToken cancel)
     {
         await CatchUp(server, hasEnded: false, cancel);
-        _takeover.NoteCaughtUp();
+        _takeover.RecordCaughtUp();
         if (_source.Processes() is [])
             Console.WriteLine("Warning: No ZooKeeper process was found for this folder. If this member has taken over before, it must not "
                 + "do so again: it has forgotten writes that it acknowledged. Then move everything but myid out of the folder, start "

@@ -1,4 +1,4 @@
-namespace Quorate.Cli.Operator;
+namespace Quorate.Cli.Operating;
 
 /// <summary>quorate leader: moves the leadership to another member.</summary>
 internal static class Leader

@@ -1,4 +1,4 @@
-namespace Quorate.Cli.Operator;
+namespace Quorate.Cli.Operating;
 
 /// <summary>quorate log-level: changes what a running server logs.</summary>
 internal static class LogLevelCommand

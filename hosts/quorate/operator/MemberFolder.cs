@@ -1,4 +1,4 @@
-namespace Quorate.Cli.Operator;
+namespace Quorate.Cli.Operating;
 
 /// <summary>Finds the data folder of the server that an operator means.</summary>
 internal static class MemberFolder

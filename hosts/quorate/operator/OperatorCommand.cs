@@ -1,4 +1,4 @@
-namespace Quorate.Cli.Operator;
+namespace Quorate.Cli.Operating;
 
 /// <summary>A command for the operator of a running server, through the socket in its data folder.</summary>
 internal static class OperatorCommand

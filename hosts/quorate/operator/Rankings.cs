@@ -1,6 +1,6 @@
 using Quorate.Kernel.Scans;
 
-namespace Quorate.Cli.Operator;
+namespace Quorate.Cli.Operating;
 
 /// <summary>quorate sessions and quorate du: show who and what uses the most.</summary>
 internal static class Rankings

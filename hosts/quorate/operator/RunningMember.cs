@@ -47,8 +47,8 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
     }
 
     /// <summary>Returns what speaks against a server as a new member, if it is connected with this one.</summary>
-    public async Task<CandidateStatus> Examine(int id, CancellationToken cancel) =>
-        JsonSerializer.Deserialize(await Call($"examine {id}", cancel), ControlJson.Default.CandidateStatus)!;
+    public async Task<NewcomerStatus> Examine(int id, CancellationToken cancel) =>
+        JsonSerializer.Deserialize(await Call($"examine {id}", cancel), ControlJson.Default.NewcomerStatus)!;
 
     /// <summary>Ranks the sessions whose id or address contains a text.</summary>
     /// <exception cref="StartRefusedException">The server does not answer, or serves no clients. The message says why.</exception>

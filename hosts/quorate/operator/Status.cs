@@ -1,4 +1,4 @@
-namespace Quorate.Cli.Operator;
+namespace Quorate.Cli.Operating;
 
 /// <summary>quorate status: shows the members of an ensemble, and what is wrong.</summary>
 internal static class Status
@@ -18,7 +18,7 @@ internal static class Status
             var keys = Array.ConvertAll(parsed.GetValue<string[]>("--changing") ?? [], ChangingKey);
             var status = await member.Status(cancel);
             var idle = keys.Except(status.Problems.SelectMany(static problem => problem.ExpectedWhileChanging)).ToList();
-            var exempt = status.Problems.Where(problem => !RestartRules.HoldsUpRestart(problem, keys)).ToList();
+            var exempt = status.Problems.Where(problem => !RestartRules.ForbidsRestart(problem, keys)).ToList();
             status = status with { Problems = [.. status.Problems.Except(exempt)] };
             if (idle.Count > 0 && status.Problems.Any(static problem => problem.ExpectedWhileChanging.Count > 0))
                 await Console.Error.WriteLineAsync($"Note: --changing exempts nothing for: {string.Join(", ", idle)}.");

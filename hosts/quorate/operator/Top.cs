@@ -1,4 +1,4 @@
-namespace Quorate.Cli.Operator;
+namespace Quorate.Cli.Operating;
 
 /// <summary>quorate top: shows the requests of a server's clients as they come.</summary>
 internal static class Top

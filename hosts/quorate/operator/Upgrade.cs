@@ -1,4 +1,4 @@
-namespace Quorate.Cli.Operator;
+namespace Quorate.Cli.Operating;
 
 /// <summary>quorate upgrade: shows and commits the format version of an ensemble.</summary>
 internal static class Upgrade

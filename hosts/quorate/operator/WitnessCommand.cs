@@ -1,6 +1,6 @@
 using System.Threading.Channels;
 
-namespace Quorate.Cli.Operator;
+namespace Quorate.Cli.Operating;
 
 /// <summary>quorate witness: closes the sessions of this machine's processes when they end.</summary>
 internal static class WitnessCommand

@@ -1,6 +1,6 @@
 using Quorate.Kernel.Consensus;
 
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>What the autopilot needs from its host: the file of wanted members, and which servers answer at their addresses.</summary>
 internal sealed class AutopilotInputs(string? file, PeerLinks links, Mailbox<QueuedInput> mailbox, ILogger log)
@@ -44,7 +44,7 @@ internal sealed class AutopilotInputs(string? file, PeerLinks links, Mailbox<Que
         {
             var problem = EnsembleRules.MembersFileUnusable(e.Message);
             if (problem.Text != Problem?.Text)
-                HostLog.Note(log, LogLevel.Warning, problem.Text);
+                HostLog.Message(log, LogLevel.Warning, problem.Text);
             Problem = problem;
             LastRead = null;
         }

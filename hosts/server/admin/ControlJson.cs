@@ -1,14 +1,14 @@
 using System.Text.Json.Serialization;
 using Quorate.Kernel.Scans;
 
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>The JSON of the control socket.</summary>
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(ServerStatus))]
 [JsonSerializable(typeof(HostStatus))]
-[JsonSerializable(typeof(CandidateStatus))]
+[JsonSerializable(typeof(NewcomerStatus))]
 [JsonSerializable(typeof(ProbeFailure))]
 [JsonSerializable(typeof(TrafficSample))]
 [JsonSerializable(typeof(SessionRanking))]

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Quorate.Kernel.Scans;
 
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>
 /// A socket in the data folder for the commands of an operator on the same machine. There is no authentication: a user who can open the
@@ -17,7 +17,7 @@ namespace Quorate.Hosts.Tcp;
 /// <see cref="SubtreeRanking"/> as JSON. The last word is escaped as in a URL.</para>
 /// <para><c>move ID</c>: leadership is transferred to this member, or with 0 to the most advanced one. The reply is <c>ready</c>.</para>
 /// <para><c>probe ID ADDRESS</c>: the reply is <c>ready</c> if that server answers at the peer address, otherwise the reason.</para>
-/// <para><c>examine ID</c>: the reply is a <see cref="CandidateStatus"/> as JSON.</para>
+/// <para><c>examine ID</c>: the reply is a <see cref="NewcomerStatus"/> as JSON.</para>
 /// <para><c>commit-upgrade</c>: the upgrade is committed if the last status had no obstacles. The reply is <c>ready</c>.</para>
 /// <para><c>stop-writes</c>: the reply is <c>ready</c> if the ensemble has stopped all writes, otherwise <c>pending</c>.</para>
 /// <para><c>log-level NAME</c>: the log has messages of this level and above. The reply is <c>ready</c>.</para>
@@ -176,7 +176,7 @@ internal sealed class ControlSocket : IDisposable
         ["probe", var id, var address] when byte.TryParse(id, out var of) =>
             JsonSerializer.Serialize(await _queries.Probe(new(of), address), ControlJson.Default.ProbeFailure!),
         ["examine", var id] when byte.TryParse(id, out var of) =>
-            JsonSerializer.Serialize(await _queries.Examine(new(of)), ControlJson.Default.CandidateStatus),
+            JsonSerializer.Serialize(await _queries.Examine(new(of)), ControlJson.Default.NewcomerStatus),
         ["sessions", var by, var rows, var search] when Enum.TryParse(by, out SessionOrder order) && int.TryParse(rows, out var count) =>
             JsonSerializer.Serialize(
                 await _queries.RankSessions(order, count, Uri.UnescapeDataString(search)), ControlJson.Default.SessionRanking),

@@ -1,4 +1,4 @@
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>The path of the control socket: in the data folder, so only users with access to that folder can connect.</summary>
 /// <remarks>

@@ -1,4 +1,4 @@
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>
 /// Reads certificates and secrets again when their files have changed. Lets connections check whether their credentials still count.

@@ -2,7 +2,7 @@ using System.Text.Json;
 using Quorate.Kernel.Members;
 using Quorate.Kernel.StateMachine;
 
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>Reports on the disks, certificates and ports of this server. The kernel passes that on to members that ask.</summary>
 internal sealed class HostReporter(
@@ -131,7 +131,7 @@ internal sealed class HostReporter(
         var applied = listeners.AppliedClients;   // first, so that the rest of the report is not older
         _free = FreeBytes(folder);
         if (FileDescriptors.AreUsedUp(options.Limits.ReservedDescriptors))
-            clients.NoteShortage();
+            clients.RecordShortage();
 
         var obstacle = FindObstacle();
         Problem?[] problems =
@@ -140,11 +140,11 @@ internal sealed class HostReporter(
             .. ports.Select(ProblemOf),
             FindRefusedCertificate(),
             Autopilot?.Problem,
-            HostRules.Judge(clients.Shortage),
-            HostRules.JudgeQueueDelay(admission.Report.QueueDelay),
+            HostRules.CheckShortage(clients.Shortage),
+            HostRules.CheckQueueDelay(admission.Report.QueueDelay),
             audit.IsStalled ? HostRules.AuditStalled() : null,
-            DiskRules.JudgeSetAside(DiskFiles.SetAsideFolders(folder.Path, folder.LogPath)),
-            .. files.Warnings().Select(HostRules.Judge),
+            DiskRules.CheckSetAside(DiskFiles.SetAsideFolders(folder.Path, folder.LogPath)),
+            .. files.Warnings().Select(HostRules.Describe),
         ];
         var forClients = HasRemoteMembers ? listeners.Clients : [];
         return new(_free, files.FirstExpiry, [.. problems.OfType<Problem>()])
@@ -202,14 +202,14 @@ internal sealed class HostReporter(
         var fault = port.FindLostAddress();
         if (fault is null && HasRemoteMembers)
             fault = port.FindLoopbackName();
-        return fault is null ? null : HostRules.Judge(fault);
+        return fault is null ? null : HostRules.Describe(fault);
     }
 
     private Problem? FindRefusedCertificate()
     {
         if (links?.Tls is not { } tls || (tls.FindRefusal() ?? tls.FindRevocation()) is not { } warning)
             return null;
-        return HostRules.Judge(warning with { Remedy = warning.Remedy + tls.Certificates.Reminder });
+        return HostRules.Describe(warning with { Remedy = warning.Remedy + tls.Certificates.Reminder });
     }
 
     private Problem? FindInaccessibleFolder()
@@ -228,9 +228,9 @@ internal sealed class HostReporter(
             return DiskRules.WriteFailed($"{failure}");
 
         var largestFile = options.Settings.SegmentBytes + 2 * Math.Min(options.Limits.DataBytes, options.Limits.StateBytes);
-        if (DiskRules.JudgeFileSizeLimit(FileDescriptors.FileBytesMax, largestFile, Environment.ProcessId) is { } limit)
+        if (DiskRules.CheckFileSizeLimit(FileDescriptors.FileBytesMax, largestFile, Environment.ProcessId) is { } limit)
             return limit;
-        if (DiskRules.JudgeNextSegment(_free, options.Settings.SegmentBytes) is { } lackOfSpace)
+        if (DiskRules.CheckNextSegment(_free, options.Settings.SegmentBytes) is { } lackOfSpace)
             return lackOfSpace;
 
         var obstacle = FolderAccess.FindObstacle(folder.Path) ?? FolderAccess.FindObstacle(folder.LogPath);

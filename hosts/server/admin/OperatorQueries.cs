@@ -1,6 +1,6 @@
 using Quorate.Kernel.Scans;
 
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>Answers the commands of an operator on this machine.</summary>
 internal sealed class OperatorQueries(KernelQueries queries, Mailbox<QueuedInput> mailbox, DataFolder folder, StatusCollector collector)
@@ -19,7 +19,7 @@ internal sealed class OperatorQueries(KernelQueries queries, Mailbox<QueuedInput
     public Task<ProbeFailure?> Probe(ServerId id, string address) => collector.Probe(id, address);
 
     /// <inheritdoc cref="StatusCollector.Examine"/>
-    public Task<CandidateStatus> Examine(ServerId id) => collector.Examine(id);
+    public Task<NewcomerStatus> Examine(ServerId id) => collector.Examine(id);
 
     /// <summary>Ranks the sessions whose id or address contains a text.</summary>
     /// <exception cref="InvalidOperationException">The member serves no reads.</exception>

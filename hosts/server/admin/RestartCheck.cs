@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Members;
 
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>The comparison of a running server with the configuration that its next start would read.</summary>
 internal sealed class RestartCheck(ServerOptions now, ServerOptions next, MemberList? list)
@@ -112,9 +112,9 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
     /// <summary>Finds each way in which clients would lose a port.</summary>
     public IEnumerable<Problem> LostClientPorts(bool hasRemoteMembers) =>
     [
-        .. RestartRules.JudgeClientPort(
+        .. RestartRules.CheckClientPort(
             MemberListPorts.Clients(now, list), MemberListPorts.Clients(next, list), "clientPort", hasRemoteMembers),
-        .. RestartRules.JudgeClientPort(now.SecureClients, next.SecureClients, "secureClientPort", hasRemoteMembers),
+        .. RestartRules.CheckClientPort(now.SecureClients, next.SecureClients, "secureClientPort", hasRemoteMembers),
     ];
 
     /// <summary>Returns the settings that decide which certificates are read, and whether they can be used. Compare by Equals.</summary>

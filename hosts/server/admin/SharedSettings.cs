@@ -1,4 +1,4 @@
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>The settings that must be alike on all members, because the safety, the members or the clients depend on them.</summary>
 internal static class SharedSettings

@@ -1,4 +1,4 @@
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>Asks the kernel, the members and the machine for the facts of a status, and lets the rules judge them.</summary>
 internal sealed class StatusCollector(
@@ -37,7 +37,7 @@ internal sealed class StatusCollector(
     }
 
     /// <summary>Asks a connected server for its disks and settings. It need not be a member.</summary>
-    public async Task<CandidateStatus> Examine(ServerId id)
+    public async Task<NewcomerStatus> Examine(ServerId id)
     {
         await Ask(id, server => links?.IsLinked(id) != true || server.HostReportOf(id) is not null);
         var report = HostReporter.Parse(await queries.Ask(server => server.HostReportOf(id)));
@@ -122,22 +122,22 @@ internal sealed class StatusCollector(
         UnlistedCall[] calls = [.. links?.UnlistedCalls() ?? []];
         Problem?[] problems =
         [
-            .. EnsembleRules.JudgeSetup(status, options, list, listening, report.OfOtherEnsemble),
-            .. EnsembleRules.Judge(status, report.JoinObstacle, awaited),
+            .. EnsembleRules.CheckSetup(status, options, list, listening, report.OfOtherEnsemble),
+            .. EnsembleRules.Check(status, report.JoinObstacle, awaited),
             status.Self is null && own.CannotWrite ? DiskRules.CannotWrite(status.Id, "This server") : null,
-            .. EnsembleRules.JudgeUnlisted(calls, list, hasMajority: report.Missing is null),
-            .. EnsembleRules.JudgeStrangers(status, list, [.. report.OfOtherEnsemble, .. calls.Select(static call => call.Id)]),
+            .. EnsembleRules.CheckUnlisted(calls, list, hasMajority: report.Missing is null),
+            .. EnsembleRules.CheckStrangers(status, list, [.. report.OfOtherEnsemble, .. calls.Select(static call => call.Id)]),
             .. ofMachine.Select(AtThisServer),
             SettingRules.RefusedSecret(status.Members),
             .. SettingRules.Differences(status.Members),
-            .. EnsembleRules.JudgeLimits(report.Used, report.Limits, status.Members, nextLimits),
-            .. CapacityRules.JudgeState(report.Used, report.Limits),
-            .. CapacityRules.JudgeClients(status.Members),
-            CapacityRules.JudgeLossOfMember(status.Members),
+            .. EnsembleRules.CheckLimits(report.Used, report.Limits, status.Members, nextLimits),
+            .. CapacityRules.CheckState(report.Used, report.Limits),
+            .. CapacityRules.CheckClients(status.Members),
+            CapacityRules.CheckLossOfMember(status.Members),
             isStopped ? EnsembleRules.WritesStopped() : null,
             // With a problem on this machine, the configuration may not have been read again.
             ofMachine.Count == 0 ? AtThisServer(FindOutdatedLines(next, list)) : null,
-            AtThisServer(EnsembleRules.JudgeWantedMembers(status, host.Autopilot?.LastRead)),
+            AtThisServer(EnsembleRules.CheckWantedMembers(status, host.Autopilot?.LastRead)),
             AtThisServer(host.Note),
         ];
         var found = problems.OfType<Problem>().DistinctBy(static problem => (problem.Code, problem.Member, problem.Text)).ToList();
@@ -179,7 +179,7 @@ internal sealed class StatusCollector(
 
     private Task<(HostStatus Own, long UsedBytes)> ExamineMachine()
     {
-        Problem[] ifHanging = [DiskRules.FolderHangs(), .. files.Warnings().Select(HostRules.Judge)];
+        Problem[] ifHanging = [DiskRules.FolderHangs(), .. files.Warnings().Select(HostRules.Describe)];
         var hanging = new HostStatus(null, files.FirstExpiry, ifHanging, CannotWrite: true);
         return InTime(
             _examining, HostReporter.DiskTimeout, (hanging, 0L), () => (host.Examine(), DiskSpace.OfFolders(folder.Path, folder.LogPath)));

@@ -1,4 +1,4 @@
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>The problems that threaten the data of this server, for its log and a metric. Nobody may run quorate status in time.</summary>
 internal sealed class StorageAlarm(ServerId id, ILogger log)
@@ -20,5 +20,5 @@ internal sealed class StorageAlarm(ServerId id, ILogger log)
             Log(LogLevel.Information, $"The problem {ended} is over.");
     }
 
-    private void Log(LogLevel level, string text) => HostLog.Note(log, level, text);
+    private void Log(LogLevel level, string text) => HostLog.Message(log, level, text);
 }

@@ -1,4 +1,4 @@
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>The requests of a server's clients in a short time.</summary>
 /// <remarks>It lists the clients and the znodes with the most requests. For znodes, requests in transactions do not count.</remarks>

@@ -1,4 +1,4 @@
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>A server that would listen on all addresses of another member's machine.</summary>
 /// <remarks>With a copy of a member's data folder, it would take that member's place, and make the original an older copy.</remarks>

@@ -1,4 +1,4 @@
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>The output of the four-letter word conf, with the names and the order of ZooKeeper.</summary>
 internal static class ConfCommand

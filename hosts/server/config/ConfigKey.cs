@@ -1,4 +1,4 @@
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>A configuration key that Quorate supports.</summary>
 /// <param name="Name">The key as ZooKeeper spells it, without the prefix zookeeper.</param>

@@ -1,4 +1,4 @@
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>The configuration keys that Quorate supports, with their readers.</summary>
 internal static class ConfigKeys

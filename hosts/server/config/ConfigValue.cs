@@ -1,4 +1,4 @@
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>A value of a configuration key. Its methods throw with a one-line message if the key does not allow the value.</summary>
 /// <param name="Key">The key as ZooKeeper spells it, without the prefix zookeeper.</param>

@@ -1,7 +1,7 @@
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Members;
 
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>Builds the options of an ensemble: the members, which of them this server is, and how they authenticate.</summary>
 internal sealed class EnsembleOptionsBuilder

@@ -1,4 +1,4 @@
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>
 /// The output of the four-letter word envi after zookeeper.version. It has all names of ZooKeeper in the same order, since scripts search

@@ -1,4 +1,4 @@
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>Options of the HTTP ports for operators. The command quorate opens them (hosts/http).</summary>
 internal sealed record HttpOptions

@@ -1,4 +1,4 @@
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>Builds the options of the HTTP ports from ZooKeeper's keys. Without any of them the ports stay closed.</summary>
 internal sealed class HttpOptionsBuilder

@@ -1,6 +1,6 @@
 using System.IO.Enumeration;
 
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>The ZooKeeper keys that have no effect in Quorate, each with the reason for the log.</summary>
 internal static class IgnoredKeys

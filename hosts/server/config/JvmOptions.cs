@@ -1,6 +1,6 @@
 using System.Collections;
 
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>A system property among the options for a JVM.</summary>
 /// <param name="Setting">Its key, value and origin.</param>

@@ -1,4 +1,4 @@
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>The ports of a server according to the ensemble's member list, and where its configuration differs from that.</summary>
 internal static class MemberListPorts

@@ -1,6 +1,6 @@
 using System.Collections;
 
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>What the container image or the systemd unit tells the server. Its variables are no keys, so they override nothing.</summary>
 /// <param name="ImageDataDir">The default of dataDir in the image; null outside of the image.</param>
@@ -49,11 +49,11 @@ internal sealed record Package(string? ImageDataDir, string[] TemporaryFolders)
         if (!IsImage && TemporaryFolders is [])
             return null;
         var resolved = this with { TemporaryFolders = Array.ConvertAll(TemporaryFolders, Mount.Resolve) };
-        return resolved.Judge(key, Mount.Resolve(folder), Mount.Of(folder));
+        return resolved.Check(key, Mount.Resolve(folder), Mount.Of(folder));
     }
 
     /// <summary>As <see cref="Check"/>, for paths without links, and the mount that has the folder.</summary>
-    public string? Judge(string key, string folder, Mount? mount)
+    public string? Check(string key, string folder, Mount? mount)
     {
         var volume = mount is { IsInMemory: false, Point: not "/" } ? mount.Point : null;
         var remedy = IsImage

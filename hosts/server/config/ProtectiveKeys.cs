@@ -1,4 +1,4 @@
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>Refuses keys without effect if a server would be less protected than they ask for, or would count another quorum.</summary>
 internal static class ProtectiveKeys

@@ -1,4 +1,4 @@
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>A server that has read its data but has no ports yet, as <see cref="ServerOptions.BeforeServing"/> gets it.</summary>
 /// <param name="Queries">Reads the state of the kernel.</param>

@@ -1,4 +1,4 @@
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>Finds secrets in the configuration that other users of this machine can read, and credentials that they can change.</summary>
 internal static class SecretExposure

@@ -1,4 +1,4 @@
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>A server.N line of a configuration, which describes one member.</summary>
 /// <param name="Id">The id N.</param>

@@ -1,4 +1,4 @@
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>Options of a server over TCP. Set them directly, or read them with <see cref="ZooConfig"/>.</summary>
 public sealed record ServerOptions

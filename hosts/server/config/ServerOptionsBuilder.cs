@@ -1,4 +1,4 @@
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>Builds the options from the values of all keys; null means that a key is not set.</summary>
 internal sealed class ServerOptionsBuilder

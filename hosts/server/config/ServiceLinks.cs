@@ -1,4 +1,4 @@
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>The variables that Kubernetes makes for each Service. A Service named quorate-client gives QUORATE_CLIENT_PORT.</summary>
 internal static partial class ServiceLinks

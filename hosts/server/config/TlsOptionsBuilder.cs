@@ -1,4 +1,4 @@
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>Builds the TLS options of a kind of connection from the configuration.</summary>
 /// <param name="prefix">The prefix of the keys.</param>

@@ -3,7 +3,7 @@ using System.Text.Unicode;
 using Microsoft.Extensions.Configuration;
 using Quorate.Kernel.Consensus;
 
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>
 /// Reads the configuration of a server. The keys are those of ZooKeeper. The sources are a zoo.cfg, the section Quorate of an

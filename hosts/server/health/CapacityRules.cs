@@ -1,6 +1,6 @@
 using Quorate.Kernel.StateMachine;
 
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>What the connections and watches of a member take, and from where on it refuses more, in bytes.</summary>
 internal readonly record struct ClientLoad(long Bytes, long LimitBytes);
@@ -11,7 +11,7 @@ internal static class CapacityRules
     private const int NearPercent = 80;
 
     /// <summary>Finds the limits on the state that are near. One that is reached is a problem of its own.</summary>
-    public static IEnumerable<Problem> JudgeState(StateSize used, StateSize limits) =>
+    public static IEnumerable<Problem> CheckState(StateSize used, StateSize limits) =>
         from use in used.Against(limits).Except(used.Reached(limits))
         where IsNear(use.Used, use.Limit)
         select ProblemKinds.StateNearLimit.With(
@@ -19,7 +19,7 @@ internal static class CapacityRules
             "Look for a leak, or give all members more room.");
 
     /// <summary>Finds the members whose memory for clients is nearly full.</summary>
-    public static IEnumerable<Problem> JudgeClients(IEnumerable<MemberStatus> members)
+    public static IEnumerable<Problem> CheckClients(IEnumerable<MemberStatus> members)
     {
         foreach (var member in members)
             if (member.Host?.ClientLoad is { } load && IsNear(load.Bytes, load.LimitBytes))
@@ -29,8 +29,8 @@ internal static class CapacityRules
                     "Look for a client that leaks them, or give the member more memory.");
     }
 
-    /// <summary>Judges whether the clients of all serving members would fit without the member that has the most room.</summary>
-    public static Problem? JudgeLossOfMember(IEnumerable<MemberStatus> members)
+    /// <summary>Checks whether the clients of all serving members would fit without the member that has the most room.</summary>
+    public static Problem? CheckLossOfMember(IEnumerable<MemberStatus> members)
     {
         var serving = members.Where(static member => member.Mode is "leader" or "follower" or "observer").ToList();
         var loads = serving.Select(static member => member.Host?.ClientLoad).OfType<ClientLoad>().ToList();

@@ -1,7 +1,7 @@
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Members;
 
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>Why a change of the members is not complete yet.</summary>
 internal sealed record ChangeObstacle(string Detail, string NextStep = "")
@@ -76,7 +76,7 @@ internal static class ChangeRules
             + $"If it runs, run quorate status on its machine. {IfAlone}");
 
     /// <summary>Says why a server must not become a member or a voter; null if it has reported no reason.</summary>
-    public static ChangeObstacle? JudgeCandidate(ServerSpec server, CandidateStatus candidate, bool isMember)
+    public static ChangeObstacle? CheckNewcomer(ServerSpec server, NewcomerStatus candidate, bool isMember)
     {
         var id = server.Member.Id;
         if (candidate.IsStuck && !server.IsObserver)
@@ -89,7 +89,7 @@ internal static class ChangeRules
     }
 
     /// <summary>Says why a member must not get an address at which another server answers; null if it may.</summary>
-    public static ChangeObstacle? JudgeNewAddress(ServerStatus status, Member server, PeerFault? fault)
+    public static ChangeObstacle? CheckNewAddress(ServerStatus status, Member server, PeerFault? fault)
     {
         if (fault is PeerFault.WrongMember && status.Members.All(member => member.PeerAddress != server.PeerAddress))
             return new(
@@ -133,12 +133,12 @@ internal static class ChangeRules
     }
 
     /// <summary>Says why a member that was added does not take part in full; null if it does.</summary>
-    public static ChangeObstacle? JudgeAdded(ServerStatus status, MemberStatus member)
+    public static ChangeObstacle? CheckAdded(ServerStatus status, MemberStatus member)
     {
         var hasOtherData = member.HasOtherDisk || member.HasOtherEnsemble || member.SharesDiskIdWith is not null;
         var lacksLinks = member is { IsConnected: false } or { NotConnectedTo: [_, ..] } or { NotReachedBy: [_, ..] };
         if (hasOtherData || lacksLinks)
-            return MemberRules.Judge(member, status) is { } problem
+            return MemberRules.Check(member, status) is { } problem
                 ? ChangeObstacle.Of(problem)
                 : new($"Member {member.Id} is not connected to all others.");
         if (member.Host?.IsStuck() == true)
@@ -148,7 +148,7 @@ internal static class ChangeRules
 
     /// <summary>Says why a member that was added does not listen for clients where its line says; null if it does.</summary>
     /// <remarks>The member itself tells where it listens: a firewall may close its client port to this machine.</remarks>
-    public static ChangeObstacle? JudgeClientPort(ServerStatus status, Member server)
+    public static ChangeObstacle? CheckClientPort(ServerStatus status, Member server)
     {
         var host = Find(status, server)?.Host;
         if (host is null && status.Upgrade is { IsMixed: false })

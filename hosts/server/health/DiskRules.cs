@@ -1,4 +1,4 @@
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>The rules for the disks and the folders of a server.</summary>
 internal static class DiskRules
@@ -19,13 +19,13 @@ internal static class DiskRules
         [
             .. own.Problems?.Where(static problem => Array.Exists(Threats, problem.Is)) ?? [],
             own.CannotWrite ? CannotWrite(member, "This server") : null,
-            JudgeSpace(member, own.FreeBytes, used: null, "the data of this server"),
+            CheckSpace(member, own.FreeBytes, used: null, "the data of this server"),
         ];
         return [.. problems.OfType<Problem>()];
     }
 
-    /// <summary>Judges the free space of a member, which needs room for another copy of its data.</summary>
-    public static Problem? JudgeSpace(int member, long? free, long? used, string place)
+    /// <summary>Checks the free space of a member, which needs room for another copy of its data.</summary>
+    public static Problem? CheckSpace(int member, long? free, long? used, string place)
     {
         if (free is not { } bytes || bytes >= Math.Max(FreeBytesMin, used ?? 0))
             return null;
@@ -33,8 +33,8 @@ internal static class DiskRules
             member, $"Only {Wording.Bytes(bytes)} are free for {place}. A server that cannot write stops.", "Make room.");
     }
 
-    /// <summary>Judges whether the next segment of the journal fits. <see cref="JudgeSpace"/> reports less than the minimum.</summary>
-    public static Problem? JudgeNextSegment(long? free, long segmentBytes)
+    /// <summary>Checks whether the next segment of the journal fits. <see cref="CheckSpace"/> reports less than the minimum.</summary>
+    public static Problem? CheckNextSegment(long? free, long segmentBytes)
     {
         if (free is not { } bytes || bytes < FreeBytesMin || bytes >= segmentBytes)
             return null;
@@ -44,8 +44,8 @@ internal static class DiskRules
             "Make room, or lower preAllocSize, which is in kilobytes, and restart the server.");
     }
 
-    /// <summary>Judges the limit of a process on the size of files, which is null if there is none.</summary>
-    public static Problem? JudgeFileSizeLimit(long? limit, long largestFile, int processId)
+    /// <summary>Checks the limit of a process on the size of files, which is null if there is none.</summary>
+    public static Problem? CheckFileSizeLimit(long? limit, long largestFile, int processId)
     {
         if (limit is not { } bytes || bytes >= largestFile)
             return null;
@@ -55,8 +55,8 @@ internal static class DiskRules
             + $"prlimit --pid {processId} --fsize=unlimited");
     }
 
-    /// <summary>Judges the folders with files that a repair has set aside.</summary>
-    public static Problem? JudgeSetAside(IReadOnlyList<string> folders)
+    /// <summary>Checks the folders with files that a repair has set aside.</summary>
+    public static Problem? CheckSetAside(IReadOnlyList<string> folders)
     {
         if (folders.Count == 0)
             return null;

@@ -2,23 +2,23 @@ using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Members;
 using Quorate.Kernel.StateMachine;
 
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>The rules for an ensemble as a whole, and for the place of this server in it.</summary>
 internal static class EnsembleRules
 {
-    /// <summary>Judges the state of all members. There is no problem only if every member has answered that it works.</summary>
+    /// <summary>Checks the state of all members. There is no problem only if every member has answered that it works.</summary>
     /// <param name="status">The state of the server.</param>
     /// <param name="joinObstacle">What keeps a server without an ensemble from those it is connected with.</param>
     /// <param name="awaited">The servers in the configuration of such a server with which it is not connected.</param>
-    public static List<Problem> Judge(ServerStatus status, string? joinObstacle, IReadOnlyList<MemberStatus> awaited)
+    public static List<Problem> Check(ServerStatus status, string? joinObstacle, IReadOnlyList<MemberStatus> awaited)
     {
         var members = status.Members.Concat(awaited).ToList();
 
         // The cause comes first: a wrong secret or certificate also looks like a lost majority.
         List<Problem?> problems = [.. members.Select(static member => member.Obstacle)];
         problems.Add(joinObstacle is null ? OwnProblem(status) : ProblemKinds.CannotJoin.At(status.Id, joinObstacle));
-        problems.AddRange(members.Where(static member => member.Obstacle is null).Select(member => MemberRules.Judge(member, status)));
+        problems.AddRange(members.Where(static member => member.Obstacle is null).Select(member => MemberRules.Check(member, status)));
         if (status.FailuresSurvived is null && problems.TrueForAll(static problem => problem is null))
             problems.Add(NoLeader());
 
@@ -27,11 +27,11 @@ internal static class EnsembleRules
             if (member.Id == status.Id || member.Host is not { } host)
                 continue;
             var place = $"the data or the journal of member {member.Id}";
-            problems.Add(DiskRules.JudgeSpace(member.Id, host.FreeBytes, member.DiskBytes, place));
+            problems.Add(DiskRules.CheckSpace(member.Id, host.FreeBytes, member.DiskBytes, place));
             problems.AddRange(MemberRules.ReportedBy(member.Id, host));
         }
         var folders = status.DataLogDir is null ? status.DataDir : $"{status.DataDir} or {status.DataLogDir}";
-        problems.Add(DiskRules.JudgeSpace(status.Id, status.FreeBytes, status.Self?.DiskBytes, folders));
+        problems.Add(DiskRules.CheckSpace(status.Id, status.FreeBytes, status.Self?.DiskBytes, folders));
         return [.. problems.OfType<Problem>()];
     }
 
@@ -41,21 +41,21 @@ internal static class EnsembleRules
     /// <param name="list">Its member list; null if it has none yet.</param>
     /// <param name="listening">The endpoint on which it listens for members; null if there is none, or they share its machine.</param>
     /// <param name="foreign">See <see cref="EnsembleReport.OfOtherEnsemble"/>.</param>
-    public static IEnumerable<Problem> JudgeSetup(
+    public static IEnumerable<Problem> CheckSetup(
         ServerStatus status, ServerOptions options, MemberList? list, IPEndPoint? listening, IReadOnlyList<ServerId> foreign)
     {
         Problem?[] problems =
         [
             TwoEnsembles(status, foreign) ?? ServesAlone(status, options, list),
             ListensOnLoopback(status, options, list, listening),
-            .. status.Members.Select(member => SettingRules.JudgeClientAddress(member, options, list)),
+            .. status.Members.Select(member => SettingRules.CheckClientAddress(member, options, list)),
         ];
         return problems.OfType<Problem>();
     }
 
-    /// <summary>Judges the callers of a member whose list may be outdated: it has only founders, or lacks a majority.</summary>
+    /// <summary>Checks the callers of a member whose list may be outdated: it has only founders, or lacks a majority.</summary>
     /// <remarks>With TLS they get no link, so the kernel cannot learn whether they have the data of a former ensemble.</remarks>
-    public static IEnumerable<Problem> JudgeUnlisted(IEnumerable<UnlistedCall> calls, MemberList? list, bool hasMajority)
+    public static IEnumerable<Problem> CheckUnlisted(IEnumerable<UnlistedCall> calls, MemberList? list, bool hasMajority)
     {
         if (list is null || (list.IsReconfigured && hasMajority))
             return [];
@@ -68,7 +68,7 @@ internal static class EnsembleRules
     }
 
     /// <summary>Finds the servers that call other members, except the <paramref name="known"/> ones, which call this one.</summary>
-    public static IEnumerable<Problem> JudgeStrangers(ServerStatus status, MemberList? list, IEnumerable<ServerId> known)
+    public static IEnumerable<Problem> CheckStrangers(ServerStatus status, MemberList? list, IEnumerable<ServerId> known)
     {
         var expected = status.Members.Select(static member => member.Id).Concat(known.Select(static id => (int)id.Value)).ToHashSet();
         foreach (var member in status.Members)
@@ -89,7 +89,7 @@ internal static class EnsembleRules
     /// <param name="limits">The limits that the leader has set.</param>
     /// <param name="members">The members, with their own limits.</param>
     /// <param name="next">The limits in the changed configuration of this server; the default if they have not changed.</param>
-    public static IEnumerable<Problem> JudgeLimits(StateSize used, StateSize limits, IEnumerable<MemberStatus> members, StateSize next)
+    public static IEnumerable<Problem> CheckLimits(StateSize used, StateSize limits, IEnumerable<MemberStatus> members, StateSize next)
     {
         var reached = used.Reached(limits);
         foreach (var limit in reached)
@@ -102,7 +102,7 @@ internal static class EnsembleRules
     }
 
     /// <summary>Compares the members with those that this server wants; null if they agree, or if it has no usable file.</summary>
-    public static Problem? JudgeWantedMembers(ServerStatus status, Membership? inFile)
+    public static Problem? CheckWantedMembers(ServerStatus status, Membership? inFile)
     {
         if (inFile is null || status.Members.Count == 0)
             return null;

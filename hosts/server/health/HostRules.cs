@@ -1,4 +1,4 @@
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>The rules for the ports, the certificates and the log of a server.</summary>
 internal static class HostRules
@@ -6,7 +6,7 @@ internal static class HostRules
     /// <summary>The words for --changing that are no keys: other files in the configuration, and the renewal of certificates.</summary>
     public const string ConfigFile = "zoo.cfg", Certificates = "certificates";
 
-    public static Problem Judge(PortFault fault)
+    public static Problem Describe(PortFault fault)
     {
         var (kind, port, address) = fault;
         if (kind is PortFaultKind.AddressLost)
@@ -27,7 +27,7 @@ internal static class HostRules
             $"If that lasts, correct /etc/hosts, or {listenOnAll} in the configuration of this server and restart it.");
     }
 
-    public static Problem? Judge(ConnectionShortage shortage)
+    public static Problem? CheckShortage(ConnectionShortage shortage)
     {
         if (shortage is ConnectionShortage.None)
             return null;
@@ -38,12 +38,12 @@ internal static class HostRules
             .WhileChanging("maxCnxns");
     }
 
-    /// <summary>Judges the longest wait at the admission gate. The text has no numbers, so that the report seldom changes.</summary>
-    public static Problem? JudgeQueueDelay(TimeSpan delay) => delay <= TimeSpan.FromSeconds(1) ? null : ProblemKinds.ClientsWait.With(
+    /// <summary>Checks the longest wait at the admission gate. The text has no numbers, so that the report seldom changes.</summary>
+    public static Problem? CheckQueueDelay(TimeSpan delay) => delay <= TimeSpan.FromSeconds(1) ? null : ProblemKinds.ClientsWait.With(
         "New connections wait for more than a second until the server admits them.",
         "Restart nothing while it catches up. If that lasts, give the members more CPU, or find the clients that keep connecting.");
 
-    public static Problem Judge(FileWarning warning)
+    public static Problem Describe(FileWarning warning)
     {
         var (fault, what, remedy) = warning;
         return fault switch

@@ -1,6 +1,6 @@
 using Quorate.Kernel.StateMachine;
 
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>What a server knows about its machine. Members send it to each other as JSON.</summary>
 /// <param name="FreeBytes">The free space on the device of the data folder, or of the journal if that has less, in whole MiB.</param>

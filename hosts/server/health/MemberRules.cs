@@ -1,4 +1,4 @@
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>The rules for one member, as this server and the other members see it.</summary>
 internal static class MemberRules
@@ -6,12 +6,12 @@ internal static class MemberRules
     private const long LagMax = 10_000;
 
     /// <summary>Returns the most basic problem of a member; null if it has none.</summary>
-    public static Problem? Judge(MemberStatus member, ServerStatus status) =>
+    public static Problem? Check(MemberStatus member, ServerStatus status) =>
         member.Obstacle ?? Absence(member, status) ?? Weakness(member, status.Id);
 
     /// <summary>Describes the problem of a member for the message of a command; null if it has none.</summary>
     public static string? Explain(MemberStatus member, ServerStatus status) =>
-        Judge(member, status) is { } problem ? $"{problem.Detail} {problem.Advice}" : null;
+        Check(member, status) is { } problem ? $"{problem.Detail} {problem.Advice}" : null;
 
     /// <summary>Passes on what another member has found on its machine, also with a code that this release does not know.</summary>
     public static IEnumerable<Problem> ReportedBy(int member, HostStatus host) =>

@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>What a server knows about a member.</summary>
 internal sealed record MemberStatus

@@ -1,4 +1,4 @@
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>The rules for what a caller who may not see settings learns from the status.</summary>
 internal static class PrivacyRules

@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>Whether a problem makes quorate status fail.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<Severity>))]

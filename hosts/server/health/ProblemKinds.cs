@@ -1,4 +1,4 @@
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>The catalogue of problems. Situations with the same remedy share a kind.</summary>
 internal static class ProblemKinds

@@ -1,13 +1,13 @@
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Members;
 
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>The rules for the restart of a member: what it would change, and whether it may happen now.</summary>
 internal static class RestartRules
 {
     /// <summary>Whether a problem forbids the next restart of a rolling change of some keys.</summary>
-    public static bool HoldsUpRestart(Problem problem, params IEnumerable<string> changing) =>
+    public static bool ForbidsRestart(Problem problem, params IEnumerable<string> changing) =>
         problem.Severity is not Severity.Note && !problem.ExpectedWhileChanging.Intersect(changing).Any();
 
     /// <summary>Whether a check of the configuration would only find a problem again, and give worse advice.</summary>
@@ -48,7 +48,7 @@ internal static class RestartRules
     }
 
     /// <summary>Finds each way in which clients would lose a port. One must not hide another, since --changing can exempt it.</summary>
-    public static IEnumerable<Problem> JudgeClientPort(ListenAddress? now, ListenAddress? next, string key, bool hasRemoteMembers)
+    public static IEnumerable<Problem> CheckClientPort(ListenAddress? now, ListenAddress? next, string key, bool hasRemoteMembers)
     {
         if (now is null)
             yield break;

@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>The state of a server and what it knows about its ensemble. The control socket sends it as JSON.</summary>
 internal sealed record ServerStatus

@@ -1,4 +1,4 @@
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>The ids by which members compare their settings. A setting that one key sets has that key as its id.</summary>
 internal static class SettingIds

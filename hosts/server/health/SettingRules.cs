@@ -1,4 +1,4 @@
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>The rules for the settings and secrets that must be alike on all members.</summary>
 internal static class SettingRules
@@ -53,7 +53,7 @@ internal static class SettingRules
     }
 
     /// <summary>Compares where a member listens for clients with its address in the member list.</summary>
-    public static Problem? JudgeClientAddress(MemberStatus member, ServerOptions options, MemberList? list)
+    public static Problem? CheckClientAddress(MemberStatus member, ServerOptions options, MemberList? list)
     {
         if (!PeerAddress.TryParse(member.Host?.Clients ?? member.Host?.SecureClients ?? "", out var open)
             || !PeerAddress.TryParse(member.ClientAddress, out var listed))

@@ -1,4 +1,4 @@
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>The progress of an upgrade.</summary>
 /// <param name="Format">The format version that the ensemble has committed.</param>

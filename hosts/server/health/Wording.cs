@@ -1,4 +1,4 @@
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>The words that several messages for operators share.</summary>
 internal static class Wording

@@ -1,7 +1,7 @@
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Members;
 
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>A port that can be replaced while the server runs. Connections through the previous port stay open.</summary>
 /// <remarks>

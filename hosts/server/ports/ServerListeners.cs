@@ -1,4 +1,4 @@
-namespace Quorate.Hosts.Tcp;
+namespace Quorate.Hosts.Embedded;
 
 /// <summary>
 /// The listeners of a server: for members, for clients, and for clients with TLS. The configuration sets their ports. A reconfig can
@@ -102,7 +102,7 @@ internal sealed class ServerListeners(
             }
             var disagreement = MemberListPorts.Disagreement(options, list);
             if (disagreement is not null && disagreement != _disagreement)
-                HostLog.Note(log, LogLevel.Warning, disagreement);
+                HostLog.Message(log, LogLevel.Warning, disagreement);
             _disagreement = disagreement;
         }
     }

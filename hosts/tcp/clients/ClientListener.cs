@@ -72,7 +72,7 @@ internal sealed class ClientListener(
         var shortage = FileDescriptors.Refuse(socket, services.ReservedDescriptors);
         if (shortage is not null)
         {
-            limiter.NoteShortage();
+            limiter.RecordShortage();
             Refuse(socket, remote, shortage);
             return;
         }

@@ -42,7 +42,7 @@ internal sealed class TakeoverFiles(string dataDir, string dataLogDir)
     }
 
     /// <summary>Records that the follower has reached the end of ZooKeeper's logs.</summary>
-    public void NoteCaughtUp() => Note(CaughtUp);
+    public void RecordCaughtUp() => Note(CaughtUp);
 
     /// <summary>Makes the folder the member's own. It must be durable, and the member must not have voted or served yet.</summary>
     public void Commit(Zxid last)

@@ -20,7 +20,7 @@ internal sealed class BatchRunner : IBatchRunner
     private readonly SocketGate _gate;
     private readonly SaslExchanges? _sasl;
     private readonly ClientMemory _memory;
-    private readonly Clients _clients = new();
+    private readonly ClientTable _clients = new();
     private readonly Peers _peers = new();
     private readonly LoadDetector _load = new();
     private readonly ClientsToFlush _unflushed = new();

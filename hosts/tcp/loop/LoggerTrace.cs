@@ -20,7 +20,7 @@ internal sealed class LoggerTrace(ILogger log, ILogger clientLog, LeaderHistory 
     public void Log(LogSeverity level, ulong subject, string text)
     {
         var logLevel = LevelOf(level);
-        HostLog.Note(subject == 0 ? log : clientLog, logLevel, text);
+        HostLog.Message(subject == 0 ? log : clientLog, logLevel, text);
     }
 
     // The kernel also writes a text for everything that an operator should know.

@@ -9,7 +9,7 @@ namespace Quorate.Hosts.Tcp;
 /// <param name="budget">The limit for unsent replies.</param>
 /// <param name="sockets">The count of what the system holds for the connections.</param>
 internal readonly struct TcpPorts(
-    Clients clients, ClientScheduler<BatchRunner.ClientPorts> scheduler, ClientsToFlush unflushed, Peers peers, DiskThreads disk,
+    ClientTable clients, ClientScheduler<BatchRunner.ClientPorts> scheduler, ClientsToFlush unflushed, Peers peers, DiskThreads disk,
     OutputBudget budget, SocketMemory sockets) : IPorts
 {
     public void Send(ServerId to, ReadOnlySpan<byte> frame) => peers.Send(to, frame);

@@ -51,7 +51,7 @@ internal static partial class HostLog
     public static partial void ConnectionBroke(ILogger log, Exception exception, EndPoint client);
 
     [LoggerMessage(EventId = 14, Message = "{Note}")]
-    public static partial void Note(ILogger log, LogLevel level, string note);
+    public static partial void Message(ILogger log, LogLevel level, string note);
 
     [LoggerMessage(15, LogLevel.Information, "Listening for other members on {Address}.")]
     public static partial void PeersExpected(ILogger log, string address);

@@ -241,7 +241,7 @@ internal sealed class TlsCertificates
     }
 
     /// <summary>Notes that the trust store has accepted a certificate, which its intermediate certificates follow.</summary>
-    public void NoteTrusted(X509Certificate2[] chain)
+    public void RecordTrusted(X509Certificate2[] chain)
     {
         _lastTrusted = Array.ConvertAll(chain, static it => it.RawDataMemory);
         _distrustsLast = false;

@@ -85,7 +85,7 @@ internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificate
             && !await HostConnector.OnOwnThread(() => NamesHostOf(shown, client)).WaitAsync(cancel))
             throw Refuse(About($"names neither {client} nor the host name of that address (ssl.clientHostnameVerification)")!);
         if (Certificate is not null)
-            _certificates.NoteTrusted(_chain);
+            _certificates.RecordTrusted(_chain);
     }
 
     /// <summary>Ends the connection when the other side's certificate is revoked, or its authority is no longer trusted.</summary>
@@ -104,7 +104,7 @@ internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificate
         var former = Interlocked.Exchange(ref _certificates, source.Current);
         if (former != _certificates && _certificates.Verify(_chain).HasFlag(X509ChainStatusFlags.UntrustedRoot))
             return Task.FromResult(About($"is no longer from a trusted authority ({_certificates.TrustKey})"));
-        _certificates.NoteTrusted(_chain);
+        _certificates.RecordTrusted(_chain);
         return FindRevoked(AgeForExisting, TimeSpan.FromSeconds(1), isDoubtEnough: false, CancellationToken.None);
     }
 

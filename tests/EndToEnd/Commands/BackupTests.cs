@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Quorate.Hosts.Tcp;
+using Quorate.Hosts.Embedded;
 
 namespace Quorate.Tests.Processes;
 

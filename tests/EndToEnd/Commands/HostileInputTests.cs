@@ -3,6 +3,7 @@ using System.Globalization;
 using System.IO.Compression;
 using System.Text;
 using System.Text.RegularExpressions;
+using Quorate.Hosts.Embedded;
 using Quorate.Hosts.Tcp;
 using Quorate.Tests.Hosts;
 

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Quorate.Hosts.Embedded;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Quorate.Hosts.Embedded;
 using Quorate.Hosts.Tcp;
 using Quorate.Tests.Hosts;
 using Quorate.Tests.Processes;
@@ -231,7 +232,7 @@ public sealed class DisagreementTests : IAsyncDisposable
             Change(machine, former, next);   // the order does not matter
         await DiffersIn("ssl.quorum.keyStore.location");
         await _operator.Until(async () =>
-            (await _operator[1].Status()).Problems.Any(static it => !RestartRules.HoldsUpRestart(it, "ssl.quorum.keyStore.location")));
+            (await _operator[1].Status()).Problems.Any(static it => !RestartRules.ForbidsRestart(it, "ssl.quorum.keyStore.location")));
         foreach (var machine in Three.Take(2))
         {
             machine.Files.Write("key", Certificates.Pem(next.Issue("CN=member")));
@@ -369,7 +370,7 @@ public sealed class DisagreementTests : IAsyncDisposable
         _operator[3].Files.Write("trust", $"{issuer.Authority.ExportCertificatePem()}\n{other.Authority.ExportCertificatePem()}");
         _operator[3].Files.Write("key", Certificates.Pem(other.Issue("CN=member")));
         Assert.Contains((await _operator[3].Status()).Problems, static it => it.Is(ProblemKinds.FileNotInUse)
-            && RestartRules.HoldsUpRestart(it, PeerOptions.TrustStoreKey, "ssl.quorum.keyStore.location"));
+            && RestartRules.ForbidsRestart(it, PeerOptions.TrustStoreKey, "ssl.quorum.keyStore.location"));
     }
 
     [Fact]
@@ -442,7 +443,7 @@ public sealed class DisagreementTests : IAsyncDisposable
         }
         await _operator.SetUp();
         _operator[3].Files.Write("shared", "the-secret-of-one-member");
-        Assert.Contains((await _operator[3].Status()).Problems, static it => RestartRules.HoldsUpRestart(it, "quorate.peerSecretFile"));
+        Assert.Contains((await _operator[3].Status()).Problems, static it => RestartRules.ForbidsRestart(it, "quorate.peerSecretFile"));
         await _operator.Finds(at: 3, "secret-refused");
     }
 

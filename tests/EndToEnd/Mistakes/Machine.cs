@@ -1,4 +1,5 @@
 using System.Globalization;
+using Quorate.Hosts.Embedded;
 using Quorate.Hosts.Tcp;
 using Quorate.Tests.Hosts;
 

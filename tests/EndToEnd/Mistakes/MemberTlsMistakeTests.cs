@@ -1,4 +1,4 @@
-using Quorate.Hosts.Tcp;
+using Quorate.Hosts.Embedded;
 using Quorate.Tests.Hosts;
 
 namespace Quorate.Tests.Mistakes;
@@ -105,7 +105,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
             foreach (var machine in Three)
             {
                 SetStep(machine, step);
-                await _operator.Until(async () => (await machine.Status()).Problems.All(it => !RestartRules.HoldsUpRestart(it, key)));
+                await _operator.Until(async () => (await machine.Status()).Problems.All(it => !RestartRules.ForbidsRestart(it, key)));
                 await machine.Start();
             }
             await _operator.Recovers(at: 1);
@@ -142,7 +142,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
             _operator[3].Config, [$"ssl.quorum.keyStore.location={path}"], TestContext.Current.CancellationToken);
         await _operator.Until(async () => (await _operator[3].Status()).Problems.Any(it => it.Code == code
             && it.Text.Contains("does not name the host of the member's")
-            && RestartRules.HoldsUpRestart(it, "ssl.quorum.hostnameVerification")));
+            && RestartRules.ForbidsRestart(it, "ssl.quorum.hostnameVerification")));
     }
 
     [Fact]

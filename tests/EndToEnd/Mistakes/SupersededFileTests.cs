@@ -1,4 +1,4 @@
-using Quorate.Hosts.Tcp;
+using Quorate.Hosts.Embedded;
 using Quorate.Tests.Hosts;
 
 namespace Quorate.Tests.Mistakes;
@@ -86,7 +86,7 @@ public sealed class SupersededFileTests : IAsyncLifetime
 
     private Task GateReports(Machine machine, string words) => _operator.Until(async () => (await machine.Status()).Problems.Any(it =>
         it.Text.Contains(words, StringComparison.Ordinal) && it.Member == machine.Id
-        && RestartRules.HoldsUpRestart(it, "zoo.cfg")));
+        && RestartRules.ForbidsRestart(it, "zoo.cfg")));
 
     private async Task RestartAtGate(params IEnumerable<Machine> machines)
     {

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
-using Quorate.Hosts.Tcp;
+using Quorate.Hosts.Embedded;
 using Quorate.Tests.Processes;
 
 namespace Quorate.Tests.Hosts;

@@ -8,6 +8,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Quorate.Hosts.Embedded;
 using Quorate.Hosts.Memory;
 using Quorate.Hosts.Tcp;
 

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text.RegularExpressions;
+using Quorate.Hosts.Embedded;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 using static Quorate.Tests.Health.Facts;
@@ -19,74 +20,74 @@ public sealed class CatalogueTests
     /// <summary>For each code, what a rule finds in facts that have only this problem.</summary>
     private static readonly Dictionary<string, Func<IEnumerable<Problem?>>> Examples = new()
     {
-        ["no-ensemble"] = static () => Judge(Healthy with { Members = [] }),
-        ["cannot-join"] = static () => EnsembleRules.Judge(Healthy with { Members = [] }, Message, []),
-        ["not-a-member"] = static () => Judge(Healthy with { Id = 4, Leader = null }),
-        ["ensembles-mixed"] = static () => EnsembleRules.JudgeSetup(Healthy, new(), null, null, foreign: [new(4)]),
-        ["serves-alone"] = static () => EnsembleRules.JudgeSetup(Healthy, WithLines(), new([Lines[0]], false), null, []),
-        ["no-majority"] = static () => Judge(Healthy with { Leader = null, Missing = "A majority is missing." }),
-        ["no-leader"] = static () => Judge(Healthy with { FailuresSurvived = null }),
-        ["stranger-calls"] = static () => EnsembleRules.JudgeUnlisted([new(new(4), "host4", default)], new(Lines, false), true),
-        ["limit-reached"] = static () => EnsembleRules.JudgeLimits(new(99, 0, 0, 0), new(100, 0, 0, 0), Healthy.Members, default),
-        ["state-near-limit"] = static () => CapacityRules.JudgeState(new(79, 99, 0, 800), new(100, 100, 0, 1000)),
-        ["clients-near-limit"] = static () => CapacityRules.JudgeClients(WithLoads(new(79, 100), new(80, 100))),
-        ["clients-need-all-members"] = static () => [CapacityRules.JudgeLossOfMember(WithLoads(new(67, 100), new(67, 100), new(67, 900)))],
+        ["no-ensemble"] = static () => Check(Healthy with { Members = [] }),
+        ["cannot-join"] = static () => EnsembleRules.Check(Healthy with { Members = [] }, Message, []),
+        ["not-a-member"] = static () => Check(Healthy with { Id = 4, Leader = null }),
+        ["ensembles-mixed"] = static () => EnsembleRules.CheckSetup(Healthy, new(), null, null, foreign: [new(4)]),
+        ["serves-alone"] = static () => EnsembleRules.CheckSetup(Healthy, WithLines(), new([Lines[0]], false), null, []),
+        ["no-majority"] = static () => Check(Healthy with { Leader = null, Missing = "A majority is missing." }),
+        ["no-leader"] = static () => Check(Healthy with { FailuresSurvived = null }),
+        ["stranger-calls"] = static () => EnsembleRules.CheckUnlisted([new(new(4), "host4", default)], new(Lines, false), true),
+        ["limit-reached"] = static () => EnsembleRules.CheckLimits(new(99, 0, 0, 0), new(100, 0, 0, 0), Healthy.Members, default),
+        ["state-near-limit"] = static () => CapacityRules.CheckState(new(79, 99, 0, 800), new(100, 100, 0, 1000)),
+        ["clients-near-limit"] = static () => CapacityRules.CheckClients(WithLoads(new(79, 100), new(80, 100))),
+        ["clients-need-all-members"] = static () => [CapacityRules.CheckLossOfMember(WithLoads(new(67, 100), new(67, 100), new(67, 900)))],
         ["writes-stopped"] = static () => [EnsembleRules.WritesStopped()],
-        ["member-unreachable"] = static () => Judge(Absent),
-        ["name-unknown"] = static () => Judge(Absent with { DialError = DialError.UnknownName }),
-        ["name-server-silent"] = static () => Judge(Absent with { DialError = DialError.NoNameServer }),
-        ["member-connecting"] = static () => Judge(Absent with { Obstacle = MemberRules.Connecting(Absent, runs: true) }),
+        ["member-unreachable"] = static () => Check(Absent),
+        ["name-unknown"] = static () => Check(Absent with { DialError = DialError.UnknownName }),
+        ["name-server-silent"] = static () => Check(Absent with { DialError = DialError.NoNameServer }),
+        ["member-connecting"] = static () => Check(Absent with { Obstacle = MemberRules.Connecting(Absent, runs: true) }),
         ["handshake-failed"] = static () =>
             [MemberRules.HandshakeFailed(Absent, new(Second, PeerFaults.Describe(PeerFault.SecretMismatch), PeerFaults.ShareSecret))],
         ["member-misplaced"] = static () => [MemberRules.Misplaced(Follower, "host4")],
-        ["other-ensemble"] = static () => Judge(Follower with { HasOtherEnsemble = true }),
-        ["other-disk"] = static () => Judge(Follower with { HasOtherDisk = true }),
-        ["copied-folder"] = static () => Judge(Follower with { SharesDiskIdWith = 3 }),
-        ["older-release"] = static () => Judge(Follower with { SendsOlderFormat = true }),
-        ["member-silent"] = static () => Judge(Follower with { Mode = null }),
-        ["report-missing"] = static () => Judge(WithSecond(Follower with { Host = null }) with { Upgrade = new(4, 4, [], []) }),
-        ["not-serving"] = static () => Judge(Follower with { Mode = "" }),
-        ["link-missing"] = static () => Judge(Follower with { NotConnectedTo = [3] }),
-        ["member-behind"] = static () => Judge(Follower with { IsBehind = true }),
+        ["other-ensemble"] = static () => Check(Follower with { HasOtherEnsemble = true }),
+        ["other-disk"] = static () => Check(Follower with { HasOtherDisk = true }),
+        ["copied-folder"] = static () => Check(Follower with { SharesDiskIdWith = 3 }),
+        ["older-release"] = static () => Check(Follower with { SendsOlderFormat = true }),
+        ["member-silent"] = static () => Check(Follower with { Mode = null }),
+        ["report-missing"] = static () => Check(WithSecond(Follower with { Host = null }) with { Upgrade = new(4, 4, [], []) }),
+        ["not-serving"] = static () => Check(Follower with { Mode = "" }),
+        ["link-missing"] = static () => Check(Follower with { NotConnectedTo = [3] }),
+        ["member-behind"] = static () => Check(Follower with { IsBehind = true }),
         ["address-unreached"] = static () =>
-            Judge(Follower with { NotReachedBy = [3], LastAttempt = new(3, 2, Second, new(Second, "it does not answer", null)) }),
+            Check(Follower with { NotReachedBy = [3], LastAttempt = new(3, 2, Second, new(Second, "it does not answer", null)) }),
         ["settings-differ"] = static () =>
             SettingRules.Differences(WithSettings(new() { ["skipACL"] = "no" }, new() { ["skipACL"] = "yes" })),
         ["secret-refused"] = static () => [SettingRules.RefusedSecret(
             WithSettings(new() { [SettingIds.OwnSecret] = "#1" }, new() { [SettingIds.AcceptedSecrets] = "#2,#3" }))],
         ["client-address-differs"] = static () =>
-            [SettingRules.JudgeClientAddress(Follower with { Host = new(null, null, [], SecureClients: "*:2281") }, new(), null)],
+            [SettingRules.CheckClientAddress(Follower with { Host = new(null, null, [], SecureClients: "*:2281") }, new(), null)],
         ["server-lines-differ"] = static () => [SettingRules.LinesDiffer(Message)],
         ["members-pending"] = static () =>
-            [EnsembleRules.JudgeWantedMembers(Healthy with { MembersFile = "/etc/quorate/members" }, new([new(new(1))], []))],
+            [EnsembleRules.CheckWantedMembers(Healthy with { MembersFile = "/etc/quorate/members" }, new([new(new(1))], []))],
         ["members-file-unusable"] = static () => [EnsembleRules.MembersFileUnusable(Message)],
-        ["disk-space-low"] = static () => Judge(Healthy with { FreeBytes = 1 << 20 }),
-        ["disk-fails"] = static () => Judge(Follower with { Host = new(null, null, [], CannotWrite: true) }),
+        ["disk-space-low"] = static () => Check(Healthy with { FreeBytes = 1 << 20 }),
+        ["disk-fails"] = static () => Check(Follower with { Host = new(null, null, [], CannotWrite: true) }),
         ["folder-hangs"] = static () => [DiskRules.FolderHangs()],
         ["folder-unusable"] = static () => [DiskRules.NotExamined("Input/output error.")],
         ["folder-lost"] = static () => [DiskRules.FolderLost(Message)],
         ["write-failed"] = static () => [DiskRules.WriteFailed("No space left on device")],
-        ["file-size-limit"] = static () => [DiskRules.JudgeFileSizeLimit(1 << 20, largestFile: 1 << 30, processId: 77)],
+        ["file-size-limit"] = static () => [DiskRules.CheckFileSizeLimit(1 << 20, largestFile: 1 << 30, processId: 77)],
         ["file-damaged"] = static () => [DiskRules.FileTruncated("/data/journal-1")],
         ["file-missing"] = static () => [DiskRules.FileMissing("/data/journal-1")],
         ["journal-mismatch"] = static () => [DiskRules.JournalMismatch(Message)],
         ["myid-changed"] = static () => [DiskRules.MyidChanged(new(1), "/data/myid")],
-        ["files-set-aside"] = static () => [DiskRules.JudgeSetAside(["/data/damaged"])],
+        ["files-set-aside"] = static () => [DiskRules.CheckSetAside(["/data/damaged"])],
         ["port-unavailable"] = static () => [HostRules.PortUnavailable(Message)],
-        ["address-lost"] = static () => [HostRules.Judge(new PortFault(PortFaultKind.AddressLost, Port, IPAddress.Parse("203.0.113.1")))],
-        ["loopback-name"] = static () => [HostRules.Judge(new PortFault(PortFaultKind.NameIsLoopback, Port, IPAddress.Loopback))],
-        ["clients-refused"] = static () => [HostRules.Judge(ConnectionShortage.Descriptors)],
-        ["clients-wait"] = static () => [HostRules.JudgeQueueDelay(TimeSpan.FromSeconds(2))],
+        ["address-lost"] = static () => [HostRules.Describe(new PortFault(PortFaultKind.AddressLost, Port, IPAddress.Parse("203.0.113.1")))],
+        ["loopback-name"] = static () => [HostRules.Describe(new PortFault(PortFaultKind.NameIsLoopback, Port, IPAddress.Loopback))],
+        ["clients-refused"] = static () => [HostRules.CheckShortage(ConnectionShortage.Descriptors)],
+        ["clients-wait"] = static () => [HostRules.CheckQueueDelay(TimeSpan.FromSeconds(2))],
         ["audit-log-stalled"] = static () => [HostRules.AuditStalled()],
         ["audit-lines-dropped"] = static () => [HostRules.AuditDropped(12)],
-        ["certificate-expires"] = static () => Judge(FileFault.ExpiresSoon),
-        ["certificate-unfit"] = static () => Judge(FileFault.Unfit),
-        ["file-not-in-use"] = static () => Judge(FileFault.NotInUse),
-        ["file-read-hangs"] = static () => Judge(FileFault.ReadHangs),
-        ["file-superseded"] = static () => Judge(FileFault.Superseded),
+        ["certificate-expires"] = static () => Check(FileFault.ExpiresSoon),
+        ["certificate-unfit"] = static () => Check(FileFault.Unfit),
+        ["file-not-in-use"] = static () => Check(FileFault.NotInUse),
+        ["file-read-hangs"] = static () => Check(FileFault.ReadHangs),
+        ["file-superseded"] = static () => Check(FileFault.Superseded),
         ["restart-would-fail"] = static () => [RestartRules.WouldFail(Message)],
         ["restart-unchecked"] = static () => [RestartRules.CheckTimedOut()],
-        ["restart-moves-port"] = static () => RestartRules.JudgeClientPort(Port, Port with { Port = 2182 }, "clientPort", true),
+        ["restart-moves-port"] = static () => RestartRules.CheckClientPort(Port, Port with { Port = 2182 }, "clientPort", true),
         ["restart-wrong-line"] = static () => [RestartRules.WrongLine(Lines[1], "it does not answer", isOwn: false)],
         ["restart-changes-certificate"] = static () => [RestartRules.ChangesCertificate(new(Message, MayBePlanned: true))],
         ["further-problems"] = static () => PrivacyRules.WithoutSettings(Healthy with { Problems = [DiskRules.FolderHangs()] }).Problems,
@@ -105,10 +106,10 @@ public sealed class CatalogueTests
         Unreached("host2", SocketError.TryAgain),
         Unreached("HOST2.", SocketError.ConnectionRefused),
         .. SettingRules.Differences(WithSettings(OwnSecret("#1"), OwnSecret("#1"), OwnSecret("#2"), OwnSecret(""))),
-        .. EnsembleRules.JudgeLimits(new(16, 0, 0, 0), default, [], next: new(16, 0, 0, 0)),
-        DiskRules.JudgeNextSegment(free: 280 << 20, segmentBytes: 300 << 20)!,
-        HostRules.Judge(ConnectionShortage.Connections)!,
-        HostRules.Judge(new PortFault(PortFaultKind.NameMoved, Port, IPAddress.Parse("203.0.113.1"))),
+        .. EnsembleRules.CheckLimits(new(16, 0, 0, 0), default, [], next: new(16, 0, 0, 0)),
+        DiskRules.CheckNextSegment(free: 280 << 20, segmentBytes: 300 << 20)!,
+        HostRules.CheckShortage(ConnectionShortage.Connections)!,
+        HostRules.Describe(new PortFault(PortFaultKind.NameMoved, Port, IPAddress.Parse("203.0.113.1"))),
         RestartRules.MovesPeerPort(new(1), IPEndPoint.Parse("203.0.113.1:2888"), new("host1", 2889, "server.1")),
     ];
 
@@ -118,7 +119,7 @@ public sealed class CatalogueTests
         typeof(ProblemKinds).GetFields().Select(static kind => ((ProblemKind)kind.GetValue(null)!).Code);
 
     [Fact]
-    public void Healthy_members_have_no_problem() => Assert.Empty(Judge(Healthy));
+    public void Healthy_members_have_no_problem() => Assert.Empty(Check(Healthy));
 
     [Fact]
     public void Each_code_has_facts_that_lead_to_it() =>
@@ -180,7 +181,7 @@ public sealed class CatalogueTests
 
     private static Dictionary<string, string> OwnSecret(string hash) => new() { [SettingIds.OwnSecret] = hash };
 
-    /// <summary>Judges member 2, for which member 3 has reported an attempt at a host.</summary>
+    /// <summary>Checks member 2, for which member 3 has reported an attempt at a host.</summary>
     private static Problem Unreached(string host, SocketError error)
     {
         var tried = new PeerAddress(host, 2888);
@@ -189,7 +190,7 @@ public sealed class CatalogueTests
         var report = HostReporter.Serialize(new(null, null, [], Attempts: [new(3, 1, new("host1", 1), null), new(3, 2, tried, failure)]));
         var status = Healthy with { Members = [Follower with { Id = 3, Host = HostReporter.Parse(report) }] };
         var member = Follower with { NotReachedBy = [3] };
-        return MemberRules.Judge(member with { LastAttempt = MemberRules.LastAttempt(member, status) }, status)!;
+        return MemberRules.Check(member with { LastAttempt = MemberRules.LastAttempt(member, status) }, status)!;
     }
 
     private static IEnumerable<string> Describe(Problem problem)
@@ -202,11 +203,11 @@ public sealed class CatalogueTests
             yield return $"  changing  {string.Join(", ", problem.ExpectedWhileChanging)}";
     }
 
-    private static List<Problem> Judge(ServerStatus status) => EnsembleRules.Judge(status, joinObstacle: null, awaited: []);
+    private static List<Problem> Check(ServerStatus status) => EnsembleRules.Check(status, joinObstacle: null, awaited: []);
 
-    private static List<Problem> Judge(MemberStatus second) => Judge(WithSecond(second));
+    private static List<Problem> Check(MemberStatus second) => Check(WithSecond(second));
 
-    private static List<Problem> Judge(FileFault fault) => [HostRules.Judge(new FileWarning(fault, Message))];
+    private static List<Problem> Check(FileFault fault) => [HostRules.Describe(new FileWarning(fault, Message))];
 
     private static ServerOptions WithLines()
     {

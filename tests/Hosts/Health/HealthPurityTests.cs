@@ -1,4 +1,4 @@
-using Quorate.Hosts.Tcp;
+using Quorate.Hosts.Embedded;
 using Quorate.Tests.Purity;
 
 namespace Quorate.Tests.Health;

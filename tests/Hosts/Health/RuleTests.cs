@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
+using Quorate.Hosts.Embedded;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Members;
@@ -17,7 +18,7 @@ public sealed class RuleTests
     {
         var failure = LinkFailure.Of(new("host2", 2888), new SocketException((int)error, "no name server answers"), wasEndedByPeer: false);
         var status = Facts.WithSecond(MemberRules.Unreached(Facts.Absent, failure));
-        Assert.Equal(code, Assert.Single(EnsembleRules.Judge(status, null, [])).Code);
+        Assert.Equal(code, Assert.Single(EnsembleRules.Check(status, null, [])).Code);
     }
 
     [Theory]
@@ -27,7 +28,7 @@ public sealed class RuleTests
     {
         Assert.Equal(ErrorCode.Ok, ServerSpec.Parse($"server.3={third}", out var line));
         var wanted = Reconfiguration.Apply(new([new(new(1), "host1:2888:3888"), new(new(2), "host2:2888:3888")], []), [line], []);
-        var problem = EnsembleRules.JudgeWantedMembers(Facts.Healthy, wanted);
+        var problem = EnsembleRules.CheckWantedMembers(Facts.Healthy, wanted);
         Assert.Equal(words is null, problem is null);
         Assert.Contains(words ?? "", problem?.Detail ?? "", StringComparison.Ordinal);
     }
@@ -35,16 +36,16 @@ public sealed class RuleTests
     [Fact]
     public void Clients_that_just_fit_on_the_other_members_or_have_a_single_server_cause_no_note()
     {
-        Assert.Null(CapacityRules.JudgeLossOfMember(Facts.WithLoads(new(70, 100), new(70, 100), new(60, 100))));
-        Assert.Null(CapacityRules.JudgeLossOfMember(Facts.WithLoads(new ClientLoad(70, 100))));
+        Assert.Null(CapacityRules.CheckLossOfMember(Facts.WithLoads(new(70, 100), new(70, 100), new(60, 100))));
+        Assert.Null(CapacityRules.CheckLossOfMember(Facts.WithLoads(new ClientLoad(70, 100))));
     }
 
     [Fact]
     public void A_leader_that_has_just_lost_its_majority_advises_no_change_of_the_members()
     {
         var status = Facts.WithSecond(Facts.Follower with { HasOtherDisk = true });
-        Assert.Contains("members replace", string.Concat(EnsembleRules.Judge(status, null, [])), StringComparison.Ordinal);
-        var problems = EnsembleRules.Judge(status with { FailuresSurvived = null }, null, []);
+        Assert.Contains("members replace", string.Concat(EnsembleRules.Check(status, null, [])), StringComparison.Ordinal);
+        var problems = EnsembleRules.Check(status with { FailuresSurvived = null }, null, []);
         Assert.Equal(["no-leader", "other-disk"], problems.Select(static problem => problem.Code));
         Assert.DoesNotMatch("replace|remove", string.Concat(problems));
     }
@@ -52,13 +53,13 @@ public sealed class RuleTests
     [Theory]
     [InlineData(false, "link-missing"), InlineData(true, "member-unreachable")]
     public void A_member_that_keeps_up_with_the_leader_is_not_to_be_started(bool isBehind, string code) =>
-        Assert.Equal(code, MemberRules.Judge(Facts.Absent with { IsBehind = isBehind }, Facts.Healthy with { Id = 3 })?.Code);
+        Assert.Equal(code, MemberRules.Check(Facts.Absent with { IsBehind = isBehind }, Facts.Healthy with { Id = 3 })?.Code);
 
     [Fact]
     public void The_full_disk_of_another_member_is_a_problem()
     {
         var status = Facts.WithSecond(Facts.Follower with { Host = new(FreeBytes: 1 << 20, null, null) });
-        Assert.True(EnsembleRules.Judge(status, null, []) is [{ Code: "disk-space-low", Member: 2 }]);
+        Assert.True(EnsembleRules.Check(status, null, []) is [{ Code: "disk-space-low", Member: 2 }]);
     }
 
     [Theory]
@@ -68,17 +69,17 @@ public sealed class RuleTests
     public void A_member_passes_on_an_unknown_code_with_the_severity_of_its_sender(string json, bool holdsUpRestart)
     {
         var host = HostReporter.Parse(Encoding.UTF8.GetBytes($"{{\"problems\":[{json}]}}"));
-        var problem = Assert.Single(EnsembleRules.Judge(Facts.WithSecond(Facts.Follower with { Host = host }), null, []));
+        var problem = Assert.Single(EnsembleRules.Check(Facts.WithSecond(Facts.Follower with { Host = host }), null, []));
         Assert.True(problem is { Code: "of-a-newer-release", Member: 2 });
-        Assert.Equal(holdsUpRestart, RestartRules.HoldsUpRestart(problem));
+        Assert.Equal(holdsUpRestart, RestartRules.ForbidsRestart(problem));
     }
 
     [Fact]
     public void The_change_that_explains_a_problem_reaches_the_other_members()
     {
-        var report = HostReporter.Serialize(new(null, null, [HostRules.Judge(ConnectionShortage.Connections)!]));
+        var report = HostReporter.Serialize(new(null, null, [HostRules.CheckShortage(ConnectionShortage.Connections)!]));
         var problem = Assert.Single(MemberRules.ReportedBy(2, HostReporter.Parse(report)!));
-        Assert.False(RestartRules.HoldsUpRestart(problem, "maxCnxns"));
+        Assert.False(RestartRules.ForbidsRestart(problem, "maxCnxns"));
     }
 
     [Theory]
@@ -88,7 +89,7 @@ public sealed class RuleTests
     public void Only_a_key_of_a_setting_explains_that_members_differ_in_it(string id, string changing, bool holdsUpRestart)
     {
         var problem = Assert.Single(SettingRules.Differences(Facts.WithSettings(new() { [id] = "a" }, new() { [id] = "b" })));
-        Assert.Equal(holdsUpRestart, RestartRules.HoldsUpRestart(problem, changing));
+        Assert.Equal(holdsUpRestart, RestartRules.ForbidsRestart(problem, changing));
     }
 
     [Fact]
@@ -105,7 +106,7 @@ public sealed class RuleTests
     {
         var members = Facts.WithSettings(new() { ["skipACL"] = "yes" }, new() { ["skipACL"] = "no" });
         var status = Facts.WithSecond(Facts.Absent with { Unreached = "host2:2888: Connection refused" });
-        status = status with { Problems = [.. EnsembleRules.Judge(status, null, []), .. SettingRules.Differences(members)] };
+        status = status with { Problems = [.. EnsembleRules.Check(status, null, []), .. SettingRules.Differences(members)] };
         var shown = PrivacyRules.WithoutSettings(status);
         Assert.True(shown.Problems is [{ Code: "member-unreachable", Member: 2, Detail: "" }, { Code: "further-problems" }]);
         Assert.DoesNotMatch("skipACL|refused|/data", JsonSerializer.Serialize(shown, ControlJson.Default.ServerStatus));
@@ -115,16 +116,16 @@ public sealed class RuleTests
     public void A_member_whose_line_is_being_changed_need_not_be_at_its_former_address()
     {
         MemberStatus moved = new() { Id = 2, PeerAddress = "", ClientAddress = "", IsConnected = true, Mode = "follower" };
-        var problem = MemberRules.Judge(moved with { NotReachedBy = [1] }, new() { Id = 1, DataDir = "", Members = [moved] })!;
-        Assert.False(RestartRules.HoldsUpRestart(problem, "server.2"));
-        Assert.True(RestartRules.HoldsUpRestart(problem, "server.1", "server.22"));
-        problem = MemberRules.Judge(moved with { NotReachedBy = [1], IsBehind = true }, new() { Id = 1, DataDir = "", Members = [] })!;
-        Assert.True(RestartRules.HoldsUpRestart(problem, "server.2"));
+        var problem = MemberRules.Check(moved with { NotReachedBy = [1] }, new() { Id = 1, DataDir = "", Members = [moved] })!;
+        Assert.False(RestartRules.ForbidsRestart(problem, "server.2"));
+        Assert.True(RestartRules.ForbidsRestart(problem, "server.1", "server.22"));
+        problem = MemberRules.Check(moved with { NotReachedBy = [1], IsBehind = true }, new() { Id = 1, DataDir = "", Members = [] })!;
+        Assert.True(RestartRules.ForbidsRestart(problem, "server.2"));
     }
 
     [Fact]
     public void The_advice_to_make_room_names_the_folder_of_the_journal_too() => Assert.Contains(
-        EnsembleRules.Judge(
+        EnsembleRules.Check(
             new() { Id = 1, DataDir = "/data", DataLogDir = "/journal", Members = [], FreeBytes = 0 }, joinObstacle: null, awaited: []),
         static problem => problem.Detail.Contains("/journal", StringComparison.Ordinal));
 
@@ -133,10 +134,10 @@ public sealed class RuleTests
     {
         MemberStatus follower = new() { Id = 1, PeerAddress = "", ClientAddress = "", IsConnected = true, Mode = "follower" };
         ServerStatus status = new() { Id = 1, Leader = 2, DataDir = "", Members = [follower, follower with { Id = 2 }] };
-        var problem = Assert.Single(EnsembleRules.Judge(status, joinObstacle: null, awaited: []));
+        var problem = Assert.Single(EnsembleRules.Check(status, joinObstacle: null, awaited: []));
         Assert.Equal("no-leader", problem.Code);
         status = status with { Members = [follower, follower with { Id = 2, Mode = "leader" }], FailuresSurvived = 0 };
-        Assert.Empty(EnsembleRules.Judge(status, joinObstacle: null, awaited: []));
+        Assert.Empty(EnsembleRules.Check(status, joinObstacle: null, awaited: []));
     }
 
     [Fact]
@@ -144,7 +145,7 @@ public sealed class RuleTests
     {
         var observer = new MemberStatus { Id = 4, PeerAddress = "a:1:2", ClientAddress = "", IsObserver = true, IsConnected = true };
         var status = new ServerStatus { Id = 4, DataDir = "/data", Members = [observer with { Id = 1 }], IsConfiguredAsObserver = true };
-        var problem = EnsembleRules.Judge(status, joinObstacle: null, awaited: [])[0];
+        var problem = EnsembleRules.Check(status, joinObstacle: null, awaited: [])[0];
         Assert.Contains(":observer;", problem.NextStep, StringComparison.Ordinal);
     }
 
@@ -154,7 +155,7 @@ public sealed class RuleTests
     {
         MemberStatus member = new() { Id = 2, PeerAddress = "", ClientAddress = "", IsConnected = true, Mode = "follower" };
         ServerStatus status = new() { Id = 1, DataDir = "", Members = [member], Upgrade = new(3, 4, [], [new(2, 3, format)]) };
-        Assert.Equal(isProblem, MemberRules.Judge(member, status) is not null);
+        Assert.Equal(isProblem, MemberRules.Check(member, status) is not null);
     }
 
     /// <summary>Member 1 leads. Members 2 and 3 are not connected to each other.</summary>

@@ -3,8 +3,8 @@ using System.Net.Sockets;
 using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
+using Quorate.Hosts.Embedded;
 using Quorate.Hosts.Http;
-using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts;
 

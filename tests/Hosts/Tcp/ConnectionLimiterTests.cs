@@ -59,7 +59,7 @@ public class ConnectionLimiterTests
     {
         var limiter = new ConnectionLimiter(0, 1);
         Assert.Equal(ConnectionShortage.None, limiter.Shortage);
-        limiter.NoteShortage();
+        limiter.RecordShortage();
         Assert.Equal(ConnectionShortage.Descriptors, limiter.Shortage);
     }
 }

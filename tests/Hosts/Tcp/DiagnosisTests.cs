@@ -1,6 +1,7 @@
 using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Quorate.Hosts.Embedded;
 using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts;
@@ -71,7 +72,7 @@ public sealed class DiagnosisTests : IDisposable
             Host = new(null, null, [], Settings: SharedSettings.Of(new(), [], [IPEndPoint.Parse(open)]), Clients: open),
         }).ToArray();
         Assert.Equal(["clientPortAddress"], Assert.Single(SettingRules.Differences(members)).ExpectedWhileChanging);
-        var problems = EnsembleRules.JudgeSetup(new() { Id = 1, DataDir = "", Members = members }, new(), new([], false), null, []);
+        var problems = EnsembleRules.CheckSetup(new() { Id = 1, DataDir = "", Members = members }, new(), new([], false), null, []);
         Assert.True(Assert.Single(problems) is { Code: "client-address-differs", Member: 2 });
     }
 
@@ -119,7 +120,7 @@ public sealed class DiagnosisTests : IDisposable
     public void A_host_name_with_a_loopback_address_is_a_problem(string host, string address, bool isProblem)
     {
         var waiting = new ServerStatus { Id = 1, DataDir = _folder.Path, Members = [] };
-        Assert.Equal(isProblem, EnsembleRules.JudgeSetup(waiting, FirstOfThree(host), list: null, IPEndPoint.Parse(address), []).Any());
+        Assert.Equal(isProblem, EnsembleRules.CheckSetup(waiting, FirstOfThree(host), list: null, IPEndPoint.Parse(address), []).Any());
     }
 
     [Theory]
@@ -146,7 +147,7 @@ public sealed class DiagnosisTests : IDisposable
             Host = new(0, null, null, Clients: bound),
         };
         var status = new ServerStatus { Id = 1, DataDir = _folder.Path, Members = [second] };
-        Assert.Equal(isProblem, EnsembleRules.JudgeSetup(status, options, new([], isChanged), listening: null, []).Any());
+        Assert.Equal(isProblem, EnsembleRules.CheckSetup(status, options, new([], isChanged), listening: null, []).Any());
     }
 
     private ServerOptions FirstOfThree(string host)

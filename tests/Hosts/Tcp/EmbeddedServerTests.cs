@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Hosting;
+using Quorate.Hosts.Embedded;
 using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts;

@@ -1,6 +1,7 @@
 using System.Collections;
 using System.Security.Authentication;
 using Microsoft.Extensions.Logging;
+using Quorate.Hosts.Embedded;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Microsoft.Extensions.Logging;
+using Quorate.Hosts.Embedded;
 using Quorate.Hosts.Http;
 using Quorate.Hosts.Tcp;
 
@@ -112,7 +113,7 @@ public sealed class PackagedServerTests : IDisposable
     {
         string? warning = null;
         var image = new Package("/data/quorate", ["/tmp"]);
-        var refusal = Record.Exception(() => warning = image.Judge("dataDir", folder, Mount.Find(folder, Mounts)));
+        var refusal = Record.Exception(() => warning = image.Check("dataDir", folder, Mount.Find(folder, Mounts)));
         Assert.Equal((words == Refused, words == Warned), (Has(refusal?.Message, Refused), Has(warning, Warned)));
 
         static bool Has(string? text, string part) => text?.Contains(part, StringComparison.Ordinal) == true;
@@ -133,15 +134,15 @@ public sealed class PackagedServerTests : IDisposable
     [InlineData("/srv/data", "add ReadWritePaths=/srv/data below")]
     [InlineData("/home/data", "add ProtectHome=read-only and ReadWritePaths=/home/data below")]
     public void A_folder_that_the_unit_forbids_leads_to_its_settings(string folder, string advice) =>
-        Assert.Contains(advice, ServiceSandbox.Judge(folder, Mount.Find(folder, Mounts)), StringComparison.Ordinal);
+        Assert.Contains(advice, ServiceSandbox.Check(folder, Mount.Find(folder, Mounts)), StringComparison.Ordinal);
 
     [Fact]
     public void The_unit_warns_of_a_folder_in_memory_and_refuses_one_that_systemd_deletes()
     {
         var unit = Package.Of(Variables([$"{Package.TemporaryFoldersVariable}=/tmp", "RUNTIME_DIRECTORY=/run/quorate"]));
-        Assert.Contains("kept in memory", unit.Judge("dataDir", "/dev/shm/a", Mount.Find("/dev/shm/a", Mounts)), StringComparison.Ordinal);
-        Assert.Null(unit.Judge("dataDir", "/srv/a", Mount.Find("/srv/a", Mounts)));
-        Assert.Throws<StartRefusedException>(() => unit.Judge("dataDir", "/run/quorate", mount: null));
+        Assert.Contains("kept in memory", unit.Check("dataDir", "/dev/shm/a", Mount.Find("/dev/shm/a", Mounts)), StringComparison.Ordinal);
+        Assert.Null(unit.Check("dataDir", "/srv/a", Mount.Find("/srv/a", Mounts)));
+        Assert.Throws<StartRefusedException>(() => unit.Check("dataDir", "/run/quorate", mount: null));
     }
 
     [Fact]
@@ -169,7 +170,7 @@ public sealed class PackagedServerTests : IDisposable
 
     [Fact]
     public void A_file_system_that_has_become_read_only_is_no_fault_of_the_unit() =>
-        Assert.Null(ServiceSandbox.Judge("/failed/data", Mount.Find("/failed/data", Mounts)));
+        Assert.Null(ServiceSandbox.Check("/failed/data", Mount.Find("/failed/data", Mounts)));
 
     [Theory]
     [InlineData(null), InlineData("0.0.0.0")]

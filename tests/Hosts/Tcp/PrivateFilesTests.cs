@@ -1,3 +1,4 @@
+using Quorate.Hosts.Embedded;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 

@@ -7,6 +7,7 @@ using System.Text;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Quorate.Hosts.Embedded;
 using Quorate.Hosts.Tcp;
 using Quorate.Tests.Processes;
 using Quorate.Tests.Transcripts;

@@ -33,14 +33,14 @@ public sealed class RateLimitedLoggerTests
         var interval = TimeSpan.FromSeconds(2);   // each burst must fit into it, also on a busy machine
         var limited = new RateLimitedLogger(lines, linesMax: 2, interval);
         foreach (var line in Enumerable.Range(0, 10).Select(static i => $"line {i}"))
-            HostLog.Note(limited, LogLevel.Information, line);
+            HostLog.Message(limited, LogLevel.Information, line);
         Assert.Equal(["Information: line 0", "Information: line 1"], lines.All);
         Assert.StartsWith("Information: Omitted 8 more lines", await lines.Has("more lines", Cancel), StringComparison.Ordinal);
         await Task.Delay(interval / 10, Cancel);
-        HostLog.Note(limited, LogLevel.Information, "later");
+        HostLog.Message(limited, LogLevel.Information, "later");
         await lines.Has("later", Cancel);
         for (var level = LogLevel.Information; level <= LogLevel.Error; level++)
-            HostLog.Note(limited, level, "again");
+            HostLog.Message(limited, level, "again");
         await lines.Has("Error: Omitted 2 more lines", Cancel);
     }
 

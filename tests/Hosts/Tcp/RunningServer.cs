@@ -1,8 +1,8 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Quorate.Hosts.Embedded;
 using Quorate.Hosts.Http;
-using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 
 namespace Quorate.Tests.Hosts;

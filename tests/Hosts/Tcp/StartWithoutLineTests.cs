@@ -1,4 +1,5 @@
 using System.Net;
+using Quorate.Hosts.Embedded;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 using Quorate.Tests.Kits;

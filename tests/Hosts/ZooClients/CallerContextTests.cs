@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Hosting;
+using Quorate.Hosts.Embedded;
 using Quorate.Hosts.Memory;
 using Quorate.Hosts.Tcp;
 

@@ -1,3 +1,4 @@
+using Quorate.Hosts.Embedded;
 using Quorate.Hosts.Memory;
 using Quorate.Hosts.Tcp;
 using Quorate.Simulation;

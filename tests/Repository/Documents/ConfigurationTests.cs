@@ -1,4 +1,4 @@
-using Quorate.Hosts.Tcp;
+using Quorate.Hosts.Embedded;
 
 namespace Quorate.Tests.Documents;
 

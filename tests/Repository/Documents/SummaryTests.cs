@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Quorate.Hosts.Embedded;
 using Quorate.Hosts.Memory;
 using Quorate.Hosts.Tcp;
 using Quorate.Simulation;

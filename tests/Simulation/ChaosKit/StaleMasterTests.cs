@@ -11,23 +11,23 @@ public class StaleMasterTests
     [Fact]
     public void The_naive_job_is_found_and_the_message_says_how_to_repeat_it()
     {
-        var found = Assert.Throws<ChaosException>(() => Chaos.Check(seeds: 50, world => Jobs.World(world, Jobs.Naive, Faults.All, Storm)));
+        var found = Assert.Throws<ChaosException>(() => Chaos.Check(seeds: 50, world => BatchJobs.World(world, BatchJobs.Naive, Faults.All, Storm)));
         TestContext.Current.TestOutputHelper!.WriteLine(found.Message);
         Assert.Equal("StaleMaster", found.Verdict);
         Assert.Contains($"QUORATE_SEED={found.Seed}", found.Message, StringComparison.Ordinal);
         Assert.Contains("client 1 program=job-", found.Message, StringComparison.Ordinal);
         Assert.True(File.Exists(found.Page));
         var again = Assert.Throws<ChaosException>(
-            () => Chaos.Replay(found.Seed, world => Jobs.World(world, Jobs.Naive, Faults.All, Storm)));
+            () => Chaos.Replay(found.Seed, world => BatchJobs.World(world, BatchJobs.Naive, Faults.All, Storm)));
         Assert.Equal(found.Message.Split("To repeat it")[0], again.Message.Split("To repeat it")[0]);
         var small = Assert.Throws<ChaosException>(
-            () => Chaos.Replay(found.Scenario!, world => Jobs.World(world, Jobs.Naive, Faults.All, Storm)));
+            () => Chaos.Replay(found.Scenario!, world => BatchJobs.World(world, BatchJobs.Naive, Faults.All, Storm)));
         Assert.Equal("StaleMaster", small.Verdict);
     }
 
     [Fact]
     public void The_careful_job_has_one_leader_at_a_time_under_any_faults() =>
-        Chaos.Check(seeds: 20, world => Jobs.World(world, Jobs.Careful, Faults.All, Storm));
+        Chaos.Check(seeds: 20, world => BatchJobs.World(world, BatchJobs.Careful, Faults.All, Storm));
 
     /// <summary>The example of <c>simulation/docs/chaos-kit.md</c>, unchanged.</summary>
     [Fact]
@@ -68,7 +68,7 @@ public class StaleMasterTests
     [Fact]
     public void A_world_with_application_code_is_a_function_of_its_seed()
     {
-        static Task World(ChaosWorld world) => Jobs.World(world, Jobs.Careful, Faults.All, TimeSpan.FromMinutes(1));
+        static Task World(ChaosWorld world) => BatchJobs.World(world, BatchJobs.Careful, Faults.All, TimeSpan.FromMinutes(1));
         static Outcome Run(ulong seed) => new ChaosRun(World, seed).Run();
         for (ulong seed = 1; seed <= 5; seed++)
         {

@@ -15,13 +15,13 @@ internal sealed class SimulatedSocket : Stream
     private readonly Pipe _received = new(Unlimited);
     private readonly CancellationTokenSource _ended = new();
     private readonly ApplicationProcess _process;
-    private readonly Wire _wire;
+    private readonly TcpDirection _outgoing;
     private SimulatedSocket _peer = null!;
     private bool _isDisposed, _isReset;
 
-    private SimulatedSocket(ApplicationProcess process, Wire wire)
+    private SimulatedSocket(ApplicationProcess process, TcpDirection outgoing)
     {
-        (_process, _wire) = (process, wire);
+        (_process, _outgoing) = (process, outgoing);
         process.Sockets.Open.Add(this);
     }
 
@@ -44,7 +44,7 @@ internal sealed class SimulatedSocket : Stream
 
     /// <summary>Creates the two ends of a connection.</summary>
     public static (SimulatedSocket Client, SimulatedSocket Server) Pair(
-        ApplicationProcess client, Wire toServer, ApplicationProcess server, Wire toClient)
+        ApplicationProcess client, TcpDirection toServer, ApplicationProcess server, TcpDirection toClient)
     {
         var near = new SimulatedSocket(client, toServer);
         near._peer = new(server, toClient) { _peer = near };
@@ -55,7 +55,7 @@ internal sealed class SimulatedSocket : Stream
     public void Reset()
     {
         ReceiveReset();
-        _wire.Send(_peer.ReceiveReset);
+        _outgoing.Send(_peer.ReceiveReset);
     }
 
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
@@ -71,7 +71,7 @@ internal sealed class SimulatedSocket : Stream
         if (IsClosed || buffer.IsEmpty)
             return;   // the next read reports a broken connection
         var bytes = buffer.ToArray();
-        _wire.Send(() => _peer.Receive(bytes));
+        _outgoing.Send(() => _peer.Receive(bytes));
     }
 
     public override void Write(byte[] buffer, int offset, int count) => Write(buffer.AsSpan(offset, count));
@@ -100,14 +100,14 @@ internal sealed class SimulatedSocket : Stream
             return;
         _isDisposed = true;
         _process.Sockets.Open.Remove(this);
-        _wire.Send(() => _peer.EndInput(null));
+        _outgoing.Send(() => _peer.EndInput(null));
         EndInput(new IOException("The connection was closed.", new SocketException((int)SocketError.OperationAborted)));
     }
 
     private void Receive(byte[] bytes)
     {
         if (IsClosed)
-            _wire.Send(_peer.ReceiveReset);
+            _outgoing.Send(_peer.ReceiveReset);
         else
             _process.Queue(() => _ = _received.Writer.WriteAsync(bytes).AsTask());
     }

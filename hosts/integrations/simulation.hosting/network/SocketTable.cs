@@ -27,8 +27,8 @@ internal sealed class SocketTable(ApplicationProcess process) : IConnectionListe
     public async ValueTask<Stream> ConnectAsync(DnsEndPoint server, CancellationToken cancellationToken)
     {
         var computer = Resolve(server.Host);
-        var toServer = new Wire(process.Computer, computer);
-        var toClient = new Wire(computer, process.Computer);
+        var toServer = new TcpDirection(process.Computer, computer);
+        var toClient = new TcpDirection(computer, process.Computer);
         var answer = new TaskCompletionSource<Stream?>();
         using var cancelling = cancellationToken.Register(() => answer.TrySetCanceled(cancellationToken));
         toServer.Send(() =>
@@ -44,7 +44,7 @@ internal sealed class SocketTable(ApplicationProcess process) : IConnectionListe
     }
 
     /// <summary>Accepts a connection, as the system does even for a paused process. Returns the client's end, or null.</summary>
-    private SimulatedSocket? Accept(int port, ApplicationProcess client, Wire toServer, Wire toClient)
+    private SimulatedSocket? Accept(int port, ApplicationProcess client, TcpDirection toServer, TcpDirection toClient)
     {
         if (_listeners.Find(listener => listener.ListensOn(port, isLocal: client == process)) is not { } found)
             return null;

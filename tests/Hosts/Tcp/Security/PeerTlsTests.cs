@@ -1,4 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
+using Quorate.Hosts.Embedded;
 using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 

@@ -1,5 +1,6 @@
 using System.Collections;
 using CsCheck;
+using Quorate.Hosts.Embedded;
 using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts;

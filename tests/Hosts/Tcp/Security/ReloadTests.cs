@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.RegularExpressions;
+using Quorate.Hosts.Embedded;
 using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts;
@@ -187,7 +188,7 @@ public sealed class ReloadTests : IDisposable
             "server.pem", Certificates.Pem(changed is "authority" ? stranger.Issue("CN=next") : port.Authority.Issue("CN=next", "other")));
         port.Server.Server.ReloadFiles();
         var problem = Assert.Single((await port.Server.Server.Operators!.Status()).Problems, static it => it.Text.Contains("CN=next"));
-        Assert.Equal(isExempt, !RestartRules.HoldsUpRestart(problem, "ssl.keyStore.location"));
+        Assert.Equal(isExempt, !RestartRules.ForbidsRestart(problem, "ssl.keyStore.location"));
     }
 
     [Theory]
@@ -205,7 +206,7 @@ public sealed class ReloadTests : IDisposable
         var inUse = TlsCertificates.Read(options with { OwnHosts = static () => ["own"], MemberHosts = ["own", "other"] }, "ssl.");
         _folder.Write("key", Certificates.Pem(issuer.Issue("CN=next", host)) + (hasChain ? chain : ""));
         var problem = RestartRules.ChangesCertificate(inUse.FaultOf(TlsCertificates.Read(options, "ssl.").Current)!);
-        Assert.Equal(isExempt, !RestartRules.HoldsUpRestart(problem, "ssl.keyStore.location"));
+        Assert.Equal(isExempt, !RestartRules.ForbidsRestart(problem, "ssl.keyStore.location"));
         Assert.NotEqual(hasChain, problem.Text.Contains("without the intermediate certificate CN=issuer", StringComparison.Ordinal));
     }
 
@@ -462,7 +463,7 @@ public sealed class ReloadTests : IDisposable
             _folder.Write("second", text);
             await Task.Run(() => files.ReadChanged(isRequested: true), Cancel);
             Assert.Equal((text, 2), (sound.Current, reads));
-            var problem = HostRules.Judge(Assert.Single(files.Warnings()));
+            var problem = HostRules.Describe(Assert.Single(files.Warnings()));
             Assert.Equal("file-read-hangs", problem.Code);
             Assert.Contains($"stuck={first}", problem.Detail, StringComparison.Ordinal);
         }

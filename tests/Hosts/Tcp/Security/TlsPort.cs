@@ -2,7 +2,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
-using Quorate.Hosts.Tcp;
+using Quorate.Hosts.Embedded;
 
 namespace Quorate.Tests.Hosts;
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using System.Text;
+using Quorate.Hosts.Embedded;
 using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts;

@@ -3,8 +3,8 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Text;
 using System.Text.RegularExpressions;
+using Quorate.Hosts.Embedded;
 using Quorate.Hosts.Http;
-using Quorate.Hosts.Tcp;
 using Quorate.Tests.Processes;
 
 namespace Quorate.Tests.Hosts;

@@ -4,7 +4,7 @@ namespace Quorate.Simulation.Applications;
 
 /// <summary>One direction of a TCP connection on the simulated network. Its segments arrive in order.</summary>
 /// <remarks>While the direction is cut or the receiver has no power, the sender tries again, until it loses power itself.</remarks>
-internal sealed class Wire(Computer from, Computer to) : IEventTarget
+internal sealed class TcpDirection(Computer from, Computer to) : IEventTarget
 {
     private const int Retransmits = 0, Arrives = 1;
 

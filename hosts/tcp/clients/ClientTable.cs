@@ -5,7 +5,7 @@ namespace Quorate.Hosts.Tcp;
 /// An id consists of a serial number, which is never reused, and an index in the table, which is. So the id of a closed connection finds
 /// nothing.
 /// </remarks>
-internal sealed class Clients
+internal sealed class ClientTable
 {
     private const int PositionBits = 20;
     private const int PositionMask = (1 << PositionBits) - 1;

@@ -1,10 +1,10 @@
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Members;
 
-namespace Quorate.Cli.Operator;
+namespace Quorate.Cli.Operating;
 
 /// <summary>quorate members: lists, adds, removes and replaces the members of an ensemble.</summary>
-internal static class Members
+internal static class MembersCommand
 {
     private const int ChangeSeconds = 15, ReplaceSeconds = 600;
 
@@ -148,10 +148,10 @@ internal static class Members
         if (!isVoter)
         {
             var candidate = await member.Examine(server.Id.Value, cancel);
-            if (ChangeRules.JudgeCandidate(line, candidate, isMember: listed is not null) is { } unfitness)
+            if (ChangeRules.CheckNewcomer(line, candidate, isMember: listed is not null) is { } unfitness)
                 return unfitness;
         }
-        return ChangeRules.JudgeNewAddress(status, server, failure?.Fault);
+        return ChangeRules.CheckNewAddress(status, server, failure?.Fault);
     }
 
     /// <summary>Removes new members that are unfit: with TLS, a server can report only once it is added.</summary>
@@ -165,7 +165,7 @@ internal static class Members
         foreach (var server in added.Where(server => ChangeRules.Find(before, server.Member) is null))
         {
             var candidate = await member.Examine(IdOf(server), cancel);
-            if (ChangeRules.JudgeCandidate(server, candidate, isMember: false) is not { } reason)
+            if (ChangeRules.CheckNewcomer(server, candidate, isMember: false) is not { } reason)
                 continue;
             unfit.Add(IdOf(server));
             reasons.Add(reason);
@@ -205,10 +205,10 @@ internal static class Members
             if (await member.Probe(server.Id.Value, server.PeerAddress, cancel) is { } failure)
                 return Attempt.Blocked(ChangeRules.AddedMemberUnreached(status, server, failure));
         foreach (var listed in status.Members.IntersectBy(joining.Select(IdOf), static listed => listed.Id))
-            if (ChangeRules.JudgeAdded(status, listed) is { } obstacle)
+            if (ChangeRules.CheckAdded(status, listed) is { } obstacle)
                 return Attempt.Blocked(obstacle);
         foreach (var server in servers)
-            if (ChangeRules.JudgeClientPort(status, server) is { } obstacle)
+            if (ChangeRules.CheckClientPort(status, server) is { } obstacle)
                 return Attempt.Blocked(obstacle);
 
         var differences = status.Problems

@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Quorate.Tests.Kubernetes;
 
 /// <summary>kazoo and Curator, which write all along, and a job under quorate lock. All use the address that Helm has printed.</summary>
-internal sealed class Clients(Space space)
+internal sealed class Workload(Space space)
 {
     /// <summary>Half of kazoo's session timeout. It allows for one attempt at an address that no longer answers.</summary>
     private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(5);
@@ -13,7 +13,7 @@ internal sealed class Clients(Space space)
     private DateTimeOffset _checkedUntil = Now;
 
     /// <summary>Starts the clients, by default in the namespace of the applications, and waits until all work.</summary>
-    public static async Task<Clients> Start(Release release, Space? space = null)
+    public static async Task<Workload> Start(Release release, Space? space = null)
     {
         space ??= release.Applications;
         var servers = release.Servers;

@@ -1,7 +1,7 @@
 namespace Quorate.Cli;
 
 /// <summary>quorate import: imports the data of a ZooKeeper server into a new data folder.</summary>
-internal static class Import
+internal static class ImportCommand
 {
     private const int Refused = 1;
 

@@ -6,7 +6,7 @@ using Quorate.Hosts.Http;
 namespace Quorate.Cli;
 
 /// <summary>quorate play: serves the page on which the simulator runs in a browser.</summary>
-internal static class Play
+internal static class PlayCommand
 {
     private const int Refused = 1;
 

@@ -3,7 +3,7 @@ using Quorate.Simulation;
 namespace Quorate.Tests.Simulation.ChaosKit;
 
 /// <summary>Batch jobs with their own election: the client with the lowest ephemeral sequential znode is the master.</summary>
-internal static class Jobs
+internal static class BatchJobs
 {
     private const string Root = "/batch";
 
