@@ -73,7 +73,11 @@ internal sealed class ClientOperation<T>(OperationPool<T> pool) : ClientOperatio
 
     public void Begin(OpCode op, string? path, ReplyReader<T> reader, ErrorCode accepted)
     {
-        (Op, Path, IsSequential, _reader, _accepted) = (op, path, false, reader, accepted);
+        Op = op;
+        Path = path;
+        IsSequential = false;
+        _reader = reader;
+        _accepted = accepted;
         HasLostLock = false;
         _holders = Holders;
         _isCompleted = 0;
@@ -91,7 +95,8 @@ internal sealed class ClientOperation<T>(OperationPool<T> pool) : ClientOperatio
     {
         if (cancel.CanBeCanceled)
         {
-            (_client, _cancel) = (client, cancel);
+            _client = client;
+            _cancel = cancel;
             _registration = cancel.UnsafeRegister(static operation => ((ClientOperation<T>)operation!).GiveUp(), this);
         }
         return _core.Version;
@@ -161,7 +166,13 @@ internal sealed class ClientOperation<T>(OperationPool<T> pool) : ClientOperatio
         if (Interlocked.Decrement(ref _holders) > 0)
             return;
         _registration.Dispose();   // waits for a GiveUp that is running
-        (_registration, _cancel, _client, _problem, _result, Granted, RequiredLock) = (default, default, null, null, default!, null, null);
+        _registration = default;
+        _cancel = default;
+        _client = null;
+        _problem = null;
+        _result = default!;
+        Granted = null;
+        RequiredLock = null;
         Record.Clear();
         _core.Reset();
         pool.Return(this);

@@ -31,14 +31,16 @@ public sealed record ConnectionString(IReadOnlyList<ServerAddress> Servers, stri
 
     private static ServerAddress ParseServer(string part, string text)
     {
-        var (host, port) = (part, "");
+        var host = part;
+        var port = "";
         var bracket = part.LastIndexOf(']');
         var colon = part.LastIndexOf(':');
         if (bracket >= 0 || part[0] == '[')
         {
             if (part[0] != '[' || bracket < 0 || (bracket != part.Length - 1 && colon != bracket + 1))
                 throw Wrong(text, $"'{part}' has a bracket in the wrong place", "[::1]:2181");
-            (host, port) = (part[1..bracket], part[(bracket + 1)..].TrimStart(':'));
+            host = part[1..bracket];
+            port = part[(bracket + 1)..].TrimStart(':');
         }
         else if (colon >= 0 && part.IndexOf(':', StringComparison.Ordinal) == colon)
             (host, port) = (part[..colon], part[(colon + 1)..]);

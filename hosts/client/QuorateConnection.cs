@@ -44,7 +44,8 @@ public sealed partial class QuorateConnection : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(options);
         var servers = ConnectionString.Parse(options.ConnectionString);
-        (Options, _chroot) = (options with { Transport = options.TransportTo(servers) }, servers.Chroot);
+        Options = options with { Transport = options.TransportTo(servers) };
+        _chroot = servers.Chroot;
         Callbacks = new(options.CallbackFailed, Options.Transport);
         _prepare = prepare;
         _random = new(options.Seed ?? BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));
@@ -219,7 +220,9 @@ public sealed partial class QuorateConnection : IAsyncDisposable
         var session = new SessionNode(client);
         lock (_gate)
         {
-            (former, attempt, LastError) = (_session, _attempt, null);
+            former = _session;
+            attempt = _attempt;
+            LastError = null;
             _attempt = NewAttempt();
             Volatile.Write(ref _session, session);
         }
@@ -236,7 +239,8 @@ public sealed partial class QuorateConnection : IAsyncDisposable
         TaskCompletionSource<ZooClient> attempt;
         lock (_gate)
         {
-            (attempt, LastError) = (_attempt, problem);
+            attempt = _attempt;
+            LastError = problem;
             _attempt = NewAttempt();
         }
         attempt.FailObserved(problem);

@@ -3,7 +3,7 @@ namespace Quorate;
 // The end of a session from outside, by another process than its owner.
 public sealed partial class ZooClient
 {
-    /// <summary>The session's password: 16 bytes. A client with it and the id can take the session over, or close it.</summary>
+    /// <summary>The session's password: 16 bytes. A client with it and the id can resume the session, or close it.</summary>
     public ReadOnlyMemory<byte> SessionPassword => Ask(static client => client.Password.ToArray());
 
     /// <summary>Closes the session of another client, which deletes its ephemeral znodes at once.</summary>

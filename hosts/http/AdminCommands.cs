@@ -203,7 +203,8 @@ internal sealed class AdminCommands(ServerOptions options)
 
     private void Statistics(Server server, Utf8JsonWriter json)
     {
-        var (view, all) = (server.Admin, server.Admin.Statistics);
+        var view = server.Admin;
+        var all = server.Admin.Statistics;
         var latency = all.Requests.Summary();
         json.WriteString("version", options.Settings.Version);
         json.WriteBoolean("read_only", view.IsReadOnly);

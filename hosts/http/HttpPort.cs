@@ -44,7 +44,9 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IListener
         var socket = address.Bind(backlog: 512);
         socket.NoDelay = true;   // accepted sockets inherit both
         socket.SendBufferSize = 4 * WriteBytes;
-        (_find, _log, _unreadMax) = (find, log, limits.ClientBytes / 16);
+        _find = find;
+        _log = log;
+        _unreadMax = limits.ClientBytes / 16;
         _slots = new(limits.HttpConnections);
         Endpoint = (IPEndPoint)socket.LocalEndPoint!;
         _isLocal = IPAddress.IsLoopback(Endpoint.Address);
@@ -79,7 +81,7 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IListener
 
     async Task IHttpApplication<HttpContext>.ProcessRequestAsync(HttpContext context)
     {
-        // Kestrel would go on with the hundreds of requests that a caller has sent before it hung up or was evicted.
+        // Kestrel would go on with the hundreds of requests that a caller has sent before it closed or was evicted.
         if (context.RequestAborted.IsCancellationRequested)
         {
             context.Response.Headers.Connection = "close";

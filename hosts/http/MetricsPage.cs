@@ -82,7 +82,9 @@ internal sealed class MetricsPage(ServerOptions options, QuorateServer server)
 
     private static void Write(PrometheusText text, Metric metric, MetricValue value)
     {
-        var (name, about, latency) = (metric.Name, metric.Description, value.Latency);
+        var name = metric.Name;
+        var about = metric.Description;
+        var latency = value.Latency;
         switch (metric.Kind)
         {
             case MetricKind.Counter:

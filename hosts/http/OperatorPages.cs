@@ -39,7 +39,8 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
             return Page.Text(
                 StatusCodes.Status403Forbidden,
                 $"{request.Host.Host} is not a known name of this server. Use its IP address, or add the name to quorate.httpHostNames.");
-        var (caller, gone) = (CallerOf(request), request.HttpContext.RequestAborted);
+        var caller = CallerOf(request);
+        var gone = request.HttpContext.RequestAborted;
         if (hasCommands && (BrowserPage.Find(path) ?? await FindData(path, request.Query, caller, gone)) is { } page)
             return page;
         if (hasCommands && path.StartsWith(_commandPath, StringComparison.Ordinal))
@@ -49,7 +50,8 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
                 return _commands.List();
             if (rest[0] == '/')
             {
-                var (name, hostLines) = (rest[1..], MntrLines.Text);
+                var name = rest[1..];
+                var hostLines = MntrLines.Text;
                 Page Run(Server state) => _commands.Run(name, hostLines, state, caller);
                 Page Without(bool _) => _commands.NotServing(name);
                 return await (name is "ruok" or "monitor" or "mntr" ? Ask<Page>(Run, Without) : AskInTurn(Run, Without, gone));

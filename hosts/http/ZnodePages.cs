@@ -40,7 +40,8 @@ internal sealed class ZnodePages(ServerOptions options)
             json.WriteEndArray();
             json.WriteNumber("childCount", tree.ChildCountOf(slot));
             json.WriteStartArray("children");
-            var (left, bytes) = (ChildrenMax, ListBytesMax);
+            var left = ChildrenMax;
+            var bytes = ListBytesMax;
             for (var child = tree.FirstChild(slot); child != Tree.None && left > 0; child = tree.NextSibling(child), left--)
             {
                 if ((bytes -= tree.NameOf(child).Length) < 0)

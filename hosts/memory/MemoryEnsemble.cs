@@ -247,8 +247,11 @@ public sealed class MemoryEnsemble : IDisposable
             if (other != member && !_cut.Contains((member.Id.Value, other.Id.Value)))
                 other.Deliver(InputKind.PeerDisconnected, member.Id.Value, default);
         for (var waiting = _frames.Count; waiting > 0; waiting--)
-            if (_frames.Dequeue() is var frame && frame.From != member.Id && frame.To != member.Id)
+        {
+            var frame = _frames.Dequeue();
+            if (frame.From != member.Id && frame.To != member.Id)
                 _frames.Enqueue(frame);
+        }
     }
 
     /// <summary>Links all members with each other, and waits for a leader.</summary>

@@ -45,7 +45,10 @@ public sealed class MemoryMember
     internal MemoryMember(MemoryEnsemble ensemble, Settings settings, MemoryOptions options, MemoryDisk disk)
     {
         Id = settings.Id;
-        (_ensemble, _settings, _options, Disk) = (ensemble, settings, options, disk);
+        _ensemble = ensemble;
+        _settings = settings;
+        _options = options;
+        Disk = disk;
         (_driver, _scheduler) = NewProcess();
     }
 
@@ -210,7 +213,8 @@ public sealed class MemoryMember
         _completions.Clear();
         _heldDiskRequests.Clear();
         _pausedInputs.Clear();
-        (IsDown, IsPaused) = (true, false);
+        IsDown = true;
+        IsPaused = false;
     }
 
     private (Driver<Ports>, ClientScheduler<Ports>) NewProcess() => (

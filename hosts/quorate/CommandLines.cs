@@ -32,7 +32,8 @@ internal static class CommandLines
         if (parsed.Action is ParseErrorAction mistake && parsed.Tokens.Count > 0)
             mistake.ShowHelp = false;
         // The parser would suggest the very option that it has refused.
-        if (parsed.Action is ParseErrorAction && parsed.CommandResult.Command is var verb
+        var verb = parsed.CommandResult.Command;
+        if (parsed.Action is ParseErrorAction
             && parsed.UnmatchedTokens.FirstOrDefault(token => verb.Options.Any(it => it.Name == token.Split('=')[0])) is { } early
             && parsed.Tokens.TakeWhile(it => it.Value != early).All(it => it.Value != verb.Name))
             return Fail($"{early.Split('=')[0]} is an option of {verb.Name}. Put it after that word.", FailureOf(parsed, Refused));

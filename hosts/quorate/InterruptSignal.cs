@@ -29,7 +29,7 @@ internal sealed class InterruptSignal : IDisposable
     /// <summary>The exit code of the program; null if it was not interrupted.</summary>
     public int? ExitCode => Volatile.Read(ref _number) is var number and not 0 ? Signalled + number : null;
 
-    /// <summary>Notes that this process has received a signal.</summary>
+    /// <summary>Records that this process has received a signal.</summary>
     public static void Received(int signal) => Interlocked.Or(ref _received, UnixProcess.SetOf(signal));
 
     /// <summary>Ends this process by SIGHUP, SIGINT or SIGTERM, if it has received that signal and the exit code stands for it.</summary>

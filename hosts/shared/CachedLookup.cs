@@ -3,8 +3,8 @@ namespace Quorate.Hosts;
 /// <summary>The answer of another server, such as a name server. While that server is slow or down, its last answer is used.</summary>
 /// <remarks>One query runs at a time. It continues when its caller gives up, so that the next caller has the answer.</remarks>
 /// <param name="query">Asks the server.</param>
-/// <param name="patience">How long a caller waits for a new answer if there is an older one.</param>
-internal sealed class CachedLookup<T>(Func<Task<T>> query, TimeSpan patience)
+/// <param name="timeout">How long a caller waits for a new answer if there is an older one.</param>
+internal sealed class CachedLookup<T>(Func<Task<T>> query, TimeSpan timeout)
     where T : class
 {
     private readonly Lock _gate = new();
@@ -25,7 +25,8 @@ internal sealed class CachedLookup<T>(Func<Task<T>> query, TimeSpan patience)
                 || (_latest.IsCompleted && now - _askedAt >= ageMax.TotalMilliseconds))
             {
                 _ = _latest?.Exception;   // its callers may have given up
-                (_latest, _askedAt) = (Ask(), now);
+                _latest = Ask();
+                _askedAt = now;
             }
             return (_latest, TimeSpan.FromMilliseconds(now - _askedAt));
         }
@@ -37,7 +38,7 @@ internal sealed class CachedLookup<T>(Func<Task<T>> query, TimeSpan patience)
         var latest = Refresh(ageMax).Query;
         if (_answer is null)
             return await latest.WaitAsync(cancel).ConfigureAwait(false);
-        await ((Task)latest.WaitAsync(patience, cancel)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ((Task)latest.WaitAsync(timeout, cancel)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return _answer;
     }
 

@@ -33,11 +33,13 @@ internal sealed class EmulatedBootClock(Func<long> monotonic, Func<long> wall)
     {
         lock (_gate)
         {
-            var (monotonicNow, wallNow) = (monotonic(), wall());
+            var monotonicNow = monotonic();
+            var wallNow = wall();
             var step = (wallNow - _wall) - (monotonicNow - _monotonic);
             if (step >= LeastNanoseconds)
                 _stepped += step;
-            (_monotonic, _wall) = (monotonicNow, wallNow);
+            _monotonic = monotonicNow;
+            _wall = wallNow;
             return monotonicNow + _stepped;
         }
     }

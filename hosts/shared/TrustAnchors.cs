@@ -14,7 +14,8 @@ internal static class TrustAnchors
     /// <remarks>A chain without a trusted certificate has the fault UntrustedRoot.</remarks>
     public static (X509ChainStatusFlags Faults, int Length) Verify(X509Chain chain)
     {
-        var (faults, length) = (X509ChainStatusFlags.NoError, 0);
+        var faults = X509ChainStatusFlags.NoError;
+        var length = 0;
         foreach (var element in chain.ChainElements)
         {
             length++;

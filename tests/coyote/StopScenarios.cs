@@ -73,10 +73,10 @@ public class StopScenarios
             if (batch[0].Kind != InputKind.ClientFrame)
                 continue;
             frames += batch[0].Length;
-            client.Hold(PauseReasons.Kernel, true);
-            client.Hold(PauseReasons.QueuedRequests, true);
-            client.Hold(PauseReasons.Kernel, false);
-            client.Hold(PauseReasons.QueuedRequests, false);
+            client.SetPaused(PauseReasons.Kernel, true);
+            client.SetPaused(PauseReasons.QueuedRequests, true);
+            client.SetPaused(PauseReasons.Kernel, false);
+            client.SetPaused(PauseReasons.QueuedRequests, false);
         }
         client.Close();
         await running;

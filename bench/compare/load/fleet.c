@@ -78,7 +78,7 @@ static void connect_to_next(Session *session)
         disconnect(session);
 }
 
-// Takes note of the replies and events that have arrived, and sends the next request.
+// Records the replies and events that have arrived, and sends the next request.
 static void proceed(Session *session)
 {
     Connection *connection = &session->connection;

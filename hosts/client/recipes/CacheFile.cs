@@ -19,7 +19,8 @@ internal sealed class CacheFile : IDisposable
     /// <param name="time">The clock.</param>
     public CacheFile(string directory, string connectionString, string list, TimeProvider time)
     {
-        (_directory, _time) = (directory, time);
+        _directory = directory;
+        _time = time;
         // The file is read when no server answers, so only their addresses can tell staging from production.
         var (servers, chroot) = ConnectionString.Parse(connectionString);
         var addresses = servers.Select(static server => server.ToString().ToUpperInvariant()).Distinct().Order(StringComparer.Ordinal);
@@ -95,7 +96,8 @@ internal sealed class CacheFile : IDisposable
                 _isSaving = _confirmed is not null && (_isUnsaved || (isFirst && IsCurrent() && !_isDisposed));
                 if (!_isSaving)
                     return;
-                (list, _isUnsaved) = (_confirmed!, false);
+                list = _confirmed!;
+                _isUnsaved = false;
             }
             Write(list);
         }

@@ -24,7 +24,8 @@ internal sealed class ContenderHandle
     /// <param name="timeout">How long to wait; null for no limit.</param>
     public ContenderHandle(ZooClient client, string queue, LockMode mode, LeaseOptions options, TimeSpan? timeout)
     {
-        (Client, _queue) = (client, queue);
+        Client = client;
+        _queue = queue;
         Contender = new(options.Settings(client, queue, mode, timeout), client.NewSeed());
     }
 

@@ -78,6 +78,11 @@ internal static class CuratorEntries
         string Field(string name) =>
             Member(document, name) is { } field ? TextOf(field) : throw new JsonException($"It has neither 'endpoint' nor '{name}'.");
 
-        string Host() => Field("address") is var address && address.Contains(':') && address[0] != '[' ? $"[{address}]" : address;
+        string Host()
+        {
+            var address = Field("address");
+            var isBareIPv6 = address.Contains(':') && address[0] != '[';
+            return isBareIPv6 ? $"[{address}]" : address;
+        }
     }
 }

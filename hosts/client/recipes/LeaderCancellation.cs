@@ -11,7 +11,8 @@ internal sealed class LeaderCancellation : IAsyncDisposable
     public LeaderCancellation(ContenderHandle lease, CancellationToken stopping)
     {
         // A client leaves a silent server a third of the timeout before the deadline. It keeps most of that time to find another server.
-        (_lease, _margin) = (lease, lease.Client.SessionTimeout / 10);
+        _lease = lease;
+        _margin = lease.Client.SessionTimeout / 10;
         _stopping = stopping.UnsafeRegister(_ => lease.Client.CancelHere(lease.Work), null);
         _timer = lease.Client.CreateDeadline(Check);
         Check();

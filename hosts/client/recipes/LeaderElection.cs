@@ -77,7 +77,8 @@ public sealed partial class LeaderElection : IAsyncDisposable
         lock (_gate)
         {
             _isDisposed = true;
-            (candidacy, leadership) = (_contender, _leadership);
+            candidacy = _contender;
+            leadership = _leadership;
         }
         _disposing.Cancel();
         if (candidacy is not null)

@@ -29,7 +29,8 @@ internal static class LeaseTelemetry
         LeaseKind kind, string path, TimeProvider time, Func<Task<ContenderHandle?>> wait)
     {
         using var activity = Start("acquire", kind, path);
-        var (begun, outcome) = (time.GetTimestamp(), "canceled");
+        var begun = time.GetTimestamp();
+        var outcome = "canceled";
         try
         {
             var handle = await wait().ConfigureAwait(IsSimulated);
@@ -62,7 +63,8 @@ internal static class LeaseTelemetry
 
         void End()
         {
-            var (tags, ending) = (Tags(kind, path), NameOf(lease.Loss));
+            var tags = Tags(kind, path);
+            var ending = NameOf(lease.Loss);
             Held.Add(-count, tags);
             tags.Add(EndingTag, ending);
             Holds.Record((lease.Client.Now - begun).TotalSeconds, tags);

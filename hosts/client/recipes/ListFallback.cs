@@ -7,7 +7,7 @@ namespace Quorate;
 internal sealed class ListFallback : IDisposable
 {
     /// <summary>How long a majority has to answer. Without it, each start would begin with an old list.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan MajorityTimeout = TimeSpan.FromMilliseconds(500);
 
     private readonly Lock _gate = new();
     private readonly ServiceRegistry _registry;
@@ -23,7 +23,8 @@ internal sealed class ListFallback : IDisposable
     /// <param name="isCurrent">Returns whether the last confirmed list still follows changes.</param>
     public ListFallback(ServiceRegistry registry, string path, bool hasData, Action<Dictionary<string, byte[]>> use, Func<bool> isCurrent)
     {
-        (_registry, _use) = (registry, use);
+        _registry = registry;
+        _use = use;
         if (registry.CacheDirectory is { } directory)
         {
             var servers = registry.Connection.Options.ConnectionString;
@@ -61,12 +62,12 @@ internal sealed class ListFallback : IDisposable
     {
         try
         {
-            await Task.Delay(Patience, Time, _needless.Token).ConfigureAwait(IsSimulated);
+            await Task.Delay(MajorityTimeout, Time, _needless.Token).ConfigureAwait(IsSimulated);
             var saved = _file?.Load(static name => ZnodePath.NameFault(name) is null);
             if (saved is not null)
                 Offer(saved);
             while (_registry.Connection.Current is { State: SessionState.Connected })
-                await Task.Delay(Patience, Time, _needless.Token).ConfigureAwait(IsSimulated);
+                await Task.Delay(MajorityTimeout, Time, _needless.Token).ConfigureAwait(IsSimulated);
             var list = await _registry.ReadOnlyMembers.List(path, hasData, _needless.Token).ConfigureAwait(IsSimulated);
             if (saved is null || list.Count > 0)
                 Offer(list);

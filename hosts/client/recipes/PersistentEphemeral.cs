@@ -26,7 +26,9 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
 
     public PersistentEphemeral(QuorateConnection connection, string path, byte[] data)
     {
-        (_connection, Path, _newest) = (connection, ZnodePath.Checked(path), new(data, _created));
+        _connection = connection;
+        Path = ZnodePath.Checked(path);
+        _newest = new(data, _created);
         _loop = RunLoop();
     }
 

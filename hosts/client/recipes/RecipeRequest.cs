@@ -7,7 +7,9 @@ internal sealed class RecipeRequest : ClientOperation
 
     public RecipeRequest(ContenderHandle run, ulong ticket, OpCode op, ReadOnlySpan<byte> record)
     {
-        (Run, Ticket, Op) = (run, ticket, op);
+        Run = run;
+        Ticket = ticket;
+        Op = op;
         _joinsQueue = !run.HasEnded && Operations.Changes(op);
         if (op == OpCode.GetData)
             WatchedPath = new JuteReader(record).NonNull().ToArray();

@@ -10,7 +10,9 @@ public sealed class ServiceRegistration : IAsyncDisposable
 
     internal ServiceRegistration(ServiceRegistry registry, ServiceInstance instance, PersistentEphemeral node)
     {
-        (_registry, Instance, _node) = (registry, instance, node);
+        _registry = registry;
+        Instance = instance;
+        _node = node;
         node.StateChanged = state => StateChanged?.Invoke(state);
     }
 

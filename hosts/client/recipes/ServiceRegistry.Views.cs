@@ -100,7 +100,7 @@ public sealed partial class ServiceRegistry
     /// Handles a change of a view or of its handles. A view without users stays while it has instances: it may be asked for again when no
     /// server answers.
     /// </summary>
-    internal void Review(SharedView view, int handlesEnded = 0)
+    internal void UpdateView(SharedView view, int handlesEnded = 0)
     {
         lock (_gate)
         {
@@ -160,7 +160,8 @@ public sealed partial class ServiceRegistry
             lock (_gate)
             {
                 _names!.Fail(problem);
-                (_names, _listedNames) = (null, null);
+                _names = null;
+                _listedNames = null;
             }
         }
     }
@@ -197,7 +198,8 @@ internal sealed class Published<T>(T value)
     /// <summary>Publishes the next value. After a failure it has the same failure.</summary>
     public static void Replace(ref Published<T> latest, T value)
     {
-        var (former, next) = (latest, new Published<T>(value));
+        var former = latest;
+        var next = new Published<T>(value);
         if (former.Changed.Exception?.InnerException is { } problem)
             next.Fail(problem);
         Volatile.Write(ref latest, next);

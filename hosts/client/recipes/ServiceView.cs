@@ -34,8 +34,11 @@ public sealed class ServiceView : IAsyncDisposable
     private ServiceLists Lists => _shared.Latest.Value;
 
     /// <summary>Returns the instances that are ready; if none is, those that are not.</summary>
-    public IReadOnlyList<ServiceInstance> GetUsable(bool includeSuspects = false) =>
-        Lists is var lists && includeSuspects ? ServiceLists.UsableOf([.. lists.Instances, .. lists.Suspects]) : lists.Usable;
+    public IReadOnlyList<ServiceInstance> GetUsable(bool includeSuspects = false)
+    {
+        var lists = Lists;
+        return includeSuspects ? ServiceLists.UsableOf([.. lists.Instances, .. lists.Suspects]) : lists.Usable;
+    }
 
     /// <summary>Returns the next usable instance, round robin; null if there is none. It ignores suspects and ejections.</summary>
     public ServiceInstance? Pick() =>
@@ -92,7 +95,7 @@ public sealed class ServiceView : IAsyncDisposable
         if (!Interlocked.Exchange(ref _isDisposed, true))
         {
             _disposing.Cancel();
-            _registry.Review(_shared, handlesEnded: 1);
+            _registry.UpdateView(_shared, handlesEnded: 1);
         }
         return default;
     }

@@ -32,7 +32,10 @@ internal sealed class SharedView : TreeCache.IObserver, IDisposable
 
     public SharedView(ServiceRegistry registry, string service, string path)
     {
-        (_registry, Service, _path, _random) = (registry, service, path, registry.Connection.NewRandom());
+        _registry = registry;
+        Service = service;
+        _path = path;
+        _random = registry.Connection.NewRandom();
         var settings = new DiscoverySettings { Zone = registry.Zone, SuspectTimeout = registry.SuspectTimeout };
         _table = new(settings);
         _balancer = new(_table, settings, _random);
@@ -117,7 +120,7 @@ internal sealed class SharedView : TreeCache.IObserver, IDisposable
     {
         lock (_gate)
             _latest.Fail(problem);
-        _registry.Review(this);
+        _registry.UpdateView(this);
     }
 
     private void Drained(string path)
@@ -151,7 +154,7 @@ internal sealed class SharedView : TreeCache.IObserver, IDisposable
         }
         if (snapshot is not null && added.Count > 0)
             _registry.Reused(this, [.. added]);
-        _registry.Review(this);
+        _registry.UpdateView(this);
 
         Listing<ServiceInstance>? ListingOf(string id, byte[] data) => Decode(id, data).Instance is not { } instance ? null : new(
             id, snapshot is not null && snapshot.TryGet(ZnodePath.Child(_path, id), out var node) ? node.Stat.Czxid : default,
@@ -174,7 +177,7 @@ internal sealed class SharedView : TreeCache.IObserver, IDisposable
                 return;
             Publish(isNewList: false);
         }
-        _registry.Review(this);
+        _registry.UpdateView(this);
     }
 
     private void Publish(bool isNewList)

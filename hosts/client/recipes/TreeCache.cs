@@ -65,7 +65,10 @@ public sealed class TreeCache : IAsyncDisposable
 
     internal TreeCache(QuorateConnection connection, string path, int depth, IObserver? observer)
     {
-        (_connection, Path, _depth, _observer) = (connection, path, depth, observer);
+        _connection = connection;
+        Path = path;
+        _depth = depth;
+        _observer = observer;
         _loop = RunLoop();
     }
 
@@ -397,7 +400,8 @@ public sealed class TreeCache : IAsyncDisposable
     private void Publish(ZooClient? followed)
     {
         var isConsistent = followed is not null;
-        var (page, snapshot) = (_latest, new TreeSnapshot(_nodes.ToImmutable(), isConsistent));
+        var page = _latest;
+        var snapshot = new TreeSnapshot(_nodes.ToImmutable(), isConsistent);
         if (_first.Task.IsCompleted && page.Snapshot.IsConsistent == isConsistent && snapshot.Since(page.Snapshot).Count == 0)
             return;
         Volatile.Write(ref _latest, new(snapshot));

@@ -43,7 +43,8 @@ public sealed class TreeSnapshot
         var changes = new List<TreeChange>();
         using var before = former._nodes.GetEnumerator();
         using var after = _nodes.GetEnumerator();
-        var (hasBefore, hasAfter) = (before.MoveNext(), after.MoveNext());
+        var hasBefore = before.MoveNext();
+        var hasAfter = after.MoveNext();
         while (hasBefore || hasAfter)
         {
             var order = !hasBefore ? 1 : !hasAfter ? -1 : string.CompareOrdinal(before.Current.Key, after.Current.Key);

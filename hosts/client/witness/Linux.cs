@@ -90,7 +90,8 @@ internal static partial class Linux
     /// <summary>Makes the descriptor unreadable until the next file appears in a folder, also in one that was created again.</summary>
     public static void AwaitNewFiles(SafeFileHandle notifications, string folder)
     {
-        var (descriptor, events) = ((int)notifications.DangerousGetHandle(), new byte[4096]);
+        var descriptor = (int)notifications.DangerousGetHandle();
+        var events = new byte[4096];
         _ = InotifyAddWatch(descriptor, folder, MovedHere | ClosedAfterWrite);
         _ = Read(descriptor, events, (nuint)events.Length);
     }

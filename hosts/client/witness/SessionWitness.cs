@@ -43,7 +43,10 @@ internal sealed class SessionWitness
         string folder, ZooClientOptions options, IEnumerable<(string Scheme, byte[] Credential)> identities, Action<string> log)
     {
         ArgumentNullException.ThrowIfNull(options);
-        (_folder, _options, _identities, _log) = (Path.GetFullPath(folder), options.Validated(), [.. identities], log);
+        _folder = Path.GetFullPath(folder);
+        _options = options.Validated();
+        _identities = [.. identities];
+        _log = log;
         _servers = ConnectionString.Parse(options.ConnectionString).Servers;
         SessionFile.CreateFolder(_folder);
         _ = Directory.EnumerateFiles(_folder).Any();   // fails now; later a folder that cannot be listed counts as empty

@@ -25,7 +25,9 @@ internal sealed class WatchedSession : IDisposable
         if (!status.IsPrivateFile || status.Size > SessionFile.BytesMax)
             throw new IOException($"it is not a regular file with one name, mode 0600 and at most {SessionFile.BytesMax} bytes");
         var file = SessionFile.Parse(Encoding.UTF8.GetString(Linux.Read(path, status)));
-        (_path, _status, _scope) = (path, status, scope);
+        _path = path;
+        _status = status;
+        _scope = scope;
         File = allowed is null ? file : file with { Servers = [.. file.Servers.Intersect(allowed)] };
         if (!ProofOfDeath.CanSee(scope, file.Owner.Scope))
             throw new IOException("it is from another machine, boot or PID namespace; run a witness beside its process, or delete it");

@@ -20,7 +20,8 @@ public sealed partial class ZooClient
     {
         if (!UsesSessionFolder)
             return;
-        var (scope, closings) = (Linux.Self().Scope, new List<Task>());
+        var scope = Linux.Self().Scope;
+        var closings = new List<Task>();
         foreach (var (path, status) in WatchedSession.In(_options.SessionFolder!))
             try
             {

@@ -3,7 +3,7 @@
 import { read } from './api.js';
 import { card, tag, timeOf } from './markup.js';
 
-const sampleEvery = 1000, patience = 5000;
+const sampleEvery = 1000, sampleTimeout = 5000;
 const secondsMin = 60, secondsMax = 300;
 const kinds = ['reads', 'writes'];
 const compact = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 3 }).format;
@@ -20,7 +20,7 @@ const graphs = [
 /** Takes a sample every second, and calls back after each. */
 export async function follow(sampled) {
   const last = traffic.refusal ? null : traffic.counters;
-  const answer = await read('counters', {}, AbortSignal.timeout(patience)).catch(error => error);
+  const answer = await read('counters', {}, AbortSignal.timeout(sampleTimeout)).catch(error => error);
   traffic.refusal = answer instanceof Error ? answer : null;
   if (!traffic.refusal)
     traffic.counters = answer;

@@ -11,7 +11,8 @@ internal sealed class EnsembleStatus(QuorateResource ensemble) : IHealthCheck
 
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken)
     {
-        var (ready, all) = (_ready, ensemble.Members.Count);
+        var ready = _ready;
+        var all = ensemble.Members.Count;
         return Task.FromResult(new HealthCheckResult(
             ready > all / 2 ? HealthStatus.Healthy : HealthStatus.Unhealthy, $"{ready} of {all} members serve clients."));
     }

@@ -64,7 +64,8 @@ internal sealed record ConnectionRegistration(string? Key)
 
     private ServiceRegistry Registry(IServiceProvider provider)
     {
-        var (options, logger) = (Options(provider), provider.GetRequiredService<ILogger<ServiceRegistry>>());
+        var options = Options(provider);
+        var logger = provider.GetRequiredService<ILogger<ServiceRegistry>>();
         return new(Connection(provider), options.ServicesRoot)
         {
             Layout = options.ServicesLayout,

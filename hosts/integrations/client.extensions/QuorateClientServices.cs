@@ -43,7 +43,8 @@ public static class QuorateClientServices
         ArgumentNullException.ThrowIfNull(services);
         ArgumentException.ThrowIfNullOrEmpty(path);
         services.TryAddScoped<TService>();
-        var (key, registration) = (new object(), new ConnectionRegistration(connectionKey));
+        var key = new object();
+        var registration = new ConnectionRegistration(connectionKey);
         services.AddKeyedSingleton(key, (provider, _) =>
         {
             var connection = registration.Connection(provider);

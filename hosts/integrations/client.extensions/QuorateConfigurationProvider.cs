@@ -63,7 +63,7 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
         {
             MaxAge = options.ServicesCacheMaxAge,
             IsCurrent = () => _followed is { IsCurrent: true },
-            Report = Log.CacheNote,
+            Report = Log.CacheMessage,
         };
     }
 
@@ -71,8 +71,8 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
     {
         if (!optional && !hasSaved)
             return options.ConnectTimeout;
-        var patience = optional ? OptionalTimeout : SavedTimeout;
-        return patience < options.ConnectTimeout ? patience : options.ConnectTimeout;
+        var timeout = optional ? OptionalTimeout : SavedTimeout;
+        return timeout < options.ConnectTimeout ? timeout : options.ConnectTimeout;
     }
 
     private void UseSaved(Dictionary<string, byte[]> saved)
@@ -84,7 +84,7 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
             foreach (var (key, value) in saved)
                 Data[key] = Encoding.UTF8.GetString(value);
         }
-        Log.CacheNote("No server has answered at the start. The saved values are used until one does.");
+        Log.CacheMessage("No server has answered at the start. The saved values are used until one does.");
     }
 
     /// <summary>Waits for the first values, and returns why there are none; null if there are. Later values count as changes.</summary>

@@ -9,7 +9,7 @@ namespace Quorate;
 /// </summary>
 internal sealed partial class SettingsLog(string path)
 {
-    private readonly ConcurrentQueue<string> _cacheNotes = new();
+    private readonly ConcurrentQueue<string> _cacheMessages = new();
     private volatile ILogger? _logger;
 
     /// <summary>Connects the providers of a configuration to the application's log.</summary>
@@ -19,7 +19,7 @@ internal sealed partial class SettingsLog(string path)
             foreach (var provider in root.Providers.OfType<QuorateConfigurationProvider>())
             {
                 provider.Log._logger = logger;
-                provider.Log.WriteCacheNotes();
+                provider.Log.WriteCacheMessages();
             }
     }
 
@@ -30,17 +30,17 @@ internal sealed partial class SettingsLog(string path)
     public void NotFollowed(Exception problem) => Write(problem, Lost, "cannot watch them for changes");
 
     /// <summary>Logs that the saved values are in use, or cannot be read or written.</summary>
-    public void CacheNote(string message)
+    public void CacheMessage(string message)
     {
-        _cacheNotes.Enqueue(message);
-        WriteCacheNotes();
+        _cacheMessages.Enqueue(message);
+        WriteCacheMessages();
     }
 
-    private void WriteCacheNotes()
+    private void WriteCacheMessages()
     {
         try
         {
-            while (_logger is { } logger && _cacheNotes.TryDequeue(out var message))
+            while (_logger is { } logger && _cacheMessages.TryDequeue(out var message))
                 Cached(logger, path, message);
         }
         catch (Exception)

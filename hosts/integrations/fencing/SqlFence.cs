@@ -133,7 +133,8 @@ public sealed class SqlFence
         _ = transaction.IsolationLevel;
         var command = transaction.Connection?.CreateCommand()
             ?? throw new InvalidOperationException($"Cannot guard '{resource}': the transaction has ended. Begin a new transaction.");
-        (command.Transaction, command.CommandText) = (transaction, GuardSql);
+        command.Transaction = transaction;
+        command.CommandText = GuardSql;
         Add("@resource", resource);
         Add("@token", token);
         return command;
@@ -141,7 +142,8 @@ public sealed class SqlFence
         void Add(string name, object value)
         {
             var parameter = command.CreateParameter();
-            (parameter.ParameterName, parameter.Value) = (name, value);
+            parameter.ParameterName = name;
+            parameter.Value = value;
             command.Parameters.Add(parameter);
         }
     }

@@ -17,13 +17,20 @@ internal static class AclText
     /// <exception cref="StartRefusedException">The text is malformed.</exception>
     public static AclRule Parse(string text)
     {
-        var (first, last) = (text.IndexOf(':', StringComparison.Ordinal), text.LastIndexOf(':'));
+        var first = text.IndexOf(':', StringComparison.Ordinal);
+        var last = text.LastIndexOf(':');
         var permissions = Permissions.None;
         foreach (var letter in text[(last + 1)..])
-            permissions |= Array.Find(Letters, each => each.Letter == letter).Permission is var permission and not Permissions.None
-                ? permission : throw Malformed(text);
-        return first > 0 && last > first && permissions != Permissions.None
-            ? new(permissions, text[..first], text[(first + 1)..last]) : throw Malformed(text);
+        {
+            var permission = Array.Find(Letters, each => each.Letter == letter).Permission;
+            if (permission == Permissions.None)
+                throw Malformed(text);
+            permissions |= permission;
+        }
+        var hasSchemeAndId = first > 0 && last > first;
+        if (!hasSchemeAndId || permissions == Permissions.None)
+            throw Malformed(text);
+        return new(permissions, text[..first], text[(first + 1)..last]);
     }
 
     private static StartRefusedException Malformed(string text) =>

@@ -49,7 +49,8 @@ internal sealed class DataInput
     /// <summary>Reads the data; null if none are given.</summary>
     public async ValueTask<byte[]?> ReadAsync(ParseResult parsed, CancellationToken cancel)
     {
-        var (text, file) = (parsed.GetValue(_text), parsed.GetValue(_file));
+        var text = parsed.GetValue(_text);
+        var file = parsed.GetValue(_file);
         if (text is not null && file is not null)
             throw new StartRefusedException("DATA and --file exclude each other.");
         if (file is null && (text is not "-" || SessionOptions.Shared is not null))   // the input of a shell has its commands

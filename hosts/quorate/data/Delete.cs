@@ -12,7 +12,8 @@ internal static class Delete
             "delete", "Deletes a znode.", [path, recursive, version],
             async (client, parsed, output, cancel) =>
             {
-                var (name, expected) = (parsed.GetValue(path)!, parsed.GetValue(version) ?? ZooClient.AnyVersion);
+                var name = parsed.GetValue(path)!;
+                var expected = parsed.GetValue(version) ?? ZooClient.AnyVersion;
                 var count = 1;
                 if (parsed.GetValue(recursive))
                     count = await new SubtreeDeletion(client, name, expected, output, cancel).Run();

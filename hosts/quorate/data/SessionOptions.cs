@@ -62,9 +62,14 @@ internal sealed class SessionOptions
     public static bool SelectsSession(string option) => Regex.IsMatch(option, "^--(server|dir|auth|tls(-ca|-cert|-key)?)(=|$)");
 
     /// <summary>Returns the first such option that was given to a command with a session; null if there is none.</summary>
-    public static string? FindGiven(ParseResult parsed) => parsed.CommandResult.Command.Options is var all
-        && all.Any(static it => it.Name is "--auth")
-            ? all.FirstOrDefault(it => SelectsSession(it.Name) && parsed.GetResult(it) is { Implicit: false })?.Name : null;
+    public static string? FindGiven(ParseResult parsed)
+    {
+        var options = parsed.CommandResult.Command.Options;
+        var hasSession = options.Any(static it => it.Name is "--auth");
+        if (!hasSession)
+            return null;
+        return options.FirstOrDefault(it => SelectsSession(it.Name) && parsed.GetResult(it) is { Implicit: false })?.Name;
+    }
 
     /// <summary>Returns the options of a client.</summary>
     /// <exception cref="ArgumentException">A file for TLS cannot be used.</exception>
@@ -129,7 +134,9 @@ internal sealed class SessionOptions
 
     private SslClientAuthenticationOptions? TlsOf(ParseResult parsed)
     {
-        var (authority, certificate, key) = (parsed.GetValue(_authority), parsed.GetValue(_certificate), parsed.GetValue(_key));
+        var authority = parsed.GetValue(_authority);
+        var certificate = parsed.GetValue(_certificate);
+        var key = parsed.GetValue(_key);
         Array.ForEach<string?>([authority, certificate, key], SafePaths.RefusePlanted);   // the environment can name them, too
         if (certificate is null && key is not null)
             throw new ArgumentException($"The key '{key}' has no certificate. Name its file with --tls-cert.");

@@ -107,7 +107,8 @@ internal sealed class SubtreeDeletion(ZooClient client, string root, int version
             if (batch.Count < DeletesPerTransaction && bytes < PathBytesPerTransaction)
                 continue;
             yield return batch;
-            (batch, bytes) = ([], 0);
+            batch = [];
+            bytes = 0;
         }
         if (batch.Count > 0)
             yield return batch;

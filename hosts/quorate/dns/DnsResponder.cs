@@ -62,9 +62,12 @@ internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumer
         {
             // The name is sent back, and the library cannot write all that it reads: long labels, and bytes beyond ASCII.
             var query = DnsMessage.Parse(bytes);
-            return query.Questions[0].Name.Labels is var labels && labels.Sum(static label => label.Length + 1) < 255
-                && labels.All(static label => label.Length < 64)
-                && Ascii.IsValid(bytes.AsSpan(HeaderLength, bytes.AsSpan(HeaderLength).IndexOf((byte)0))) ? query : null;
+            var labels = query.Questions[0].Name.Labels;
+            var isTooLong = labels.Sum(static label => label.Length + 1) >= 255 || labels.Any(static label => label.Length >= 64);
+            if (isTooLong)
+                return null;
+            var name = bytes.AsSpan(HeaderLength, bytes.AsSpan(HeaderLength).IndexOf((byte)0));
+            return Ascii.IsValid(name) ? query : null;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -74,7 +77,8 @@ internal sealed class DnsResponder(Func<string[], Task<(ReturnCode Code, IEnumer
 
     private async Task<ReturnCode> Answer(DnsQuestion question, DnsMessage response)
     {
-        var (name, type) = (question.Name, question.RecordType);
+        var name = question.Name;
+        var type = question.RecordType;
         if (!name.IsEqualOrSubDomainOf(DnsZone.Origin) || question.RecordClass != RecordClass.INet
             || type is RecordType.Axfr or RecordType.Ixfr)
             return ReturnCode.Refused;

@@ -10,7 +10,7 @@ internal sealed class HostAddresses
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(5), UnusedMax = TimeSpan.FromMinutes(10);
 
     /// <summary>How long after the start of a lookup callers wait for it. After that they get the former addresses.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(400);
+    private static readonly TimeSpan LookupTimeout = TimeSpan.FromMilliseconds(400);
 
     private static readonly SemaphoreSlim Threads = new(32);
 
@@ -21,7 +21,7 @@ internal sealed class HostAddresses
     public async Task<IPAddress[]> Of(string host)
     {
         var lookup = Refresh(host);
-        var left = Patience - lookup.Age;
+        var left = LookupTimeout - lookup.Age;
         if (left > TimeSpan.Zero)
             await ((Task)lookup.Answer.WaitAsync(left)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return lookup.Known;

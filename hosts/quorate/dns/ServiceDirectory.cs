@@ -10,7 +10,7 @@ internal sealed class ServiceDirectory(ServiceRegistry registry, Dictionary<stri
     private const int WaitingMax = 256;
 
     /// <summary>Shorter than the timeout of common resolvers, so that these learn of the failure and do not ask again and again.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(0.9);
+    private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(0.9);
 
     private int _waiting;
 
@@ -27,7 +27,8 @@ internal sealed class ServiceDirectory(ServiceRegistry registry, Dictionary<stri
         while (true)
         {
             var (names, changed) = registry.WatchServices();
-            (var earlier, views) = (views, [.. (names ?? []).Select(registry.GetView)]);
+            var earlier = views;
+            views = [.. (names ?? []).Select(registry.GetView)];
             foreach (var view in earlier)
                 await view.DisposeAsync();
             await changed.WaitAsync(stop);
@@ -74,7 +75,7 @@ internal sealed class ServiceDirectory(ServiceRegistry registry, Dictionary<stri
 
     private async Task<IReadOnlyList<ServiceInstance>?> Ask(Func<CancellationToken, Task<IReadOnlyList<ServiceInstance>>> ask)
     {
-        using var timeout = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(QueryTimeout);
         try
         {
             return Interlocked.Increment(ref _waiting) > WaitingMax ? null : await ask(timeout.Token);

@@ -21,7 +21,8 @@ internal sealed class BackupFile : IDisk
     /// <exception cref="StartRefusedException">The file exists already, or cannot be created.</exception>
     public BackupFile(string path, bool replaces)
     {
-        (_path, _replaces) = (Path.GetFullPath(path), replaces);
+        _path = Path.GetFullPath(path);
+        _replaces = replaces;
         DataFolder.RefuseAsOutput(_path);
         if (Directory.Exists(_path))
             throw new StartRefusedException($"{_path} is a folder. Give the name of a file: --to FILE.");
@@ -59,11 +60,17 @@ internal sealed class BackupFile : IDisk
             while (reading.Wanted > 0)
             {
                 // The buffer grows with what arrives, whatever the content announces.
-                var held = 0;
-                while (held < reading.Wanted && file.Read(buffer, held, Math.Min(reading.Wanted, buffer.Length) - held) is > 0 and var read)
-                    if ((held += read) == buffer.Length)
-                        Array.Resize(ref buffer, (int)Math.Min(Array.MaxLength, 2L * held));
-                reading.Give(buffer.AsSpan(0, held));
+                var filled = 0;
+                while (filled < reading.Wanted)
+                {
+                    var read = file.Read(buffer, filled, Math.Min(reading.Wanted, buffer.Length) - filled);
+                    if (read == 0)
+                        break;
+                    filled += read;
+                    if (filled == buffer.Length)
+                        Array.Resize(ref buffer, (int)Math.Min(Array.MaxLength, 2L * filled));
+                }
+                reading.Give(buffer.AsSpan(0, filled));
             }
             return reading;
         }

@@ -15,7 +15,8 @@ internal sealed partial class BackupPipe : IDisposable
     {
         try
         {
-            (_target, _drafts) = (target, Directory.CreateTempSubdirectory("quorate-backup-"));
+            _target = target;
+            _drafts = Directory.CreateTempSubdirectory("quorate-backup-");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -9,7 +9,8 @@ internal static class DryRun
     /// <exception cref="StartRefusedException">The files cannot be imported.</exception>
     public static bool Check(string config, ImportOptions how)
     {
-        var (source, problems) = (ZooKeeperFiles.Of(config), new List<string>());
+        var source = ZooKeeperFiles.Of(config);
+        var problems = new List<string>();
         var processes = source.Processes();
         if (processes.Count == 0)
             Console.WriteLine("Note: No ZooKeeper process was found for this folder, so the options of its JVM were not checked.");

@@ -49,7 +49,8 @@ internal static class Export
         try
         {
             var (source, journal) = MemberFolder.FindData(place, isOption);
-            (source, logs) = (Path.GetFullPath(source is BackupPipe.Standard ? "/dev/stdin" : source), logs ?? journal);
+            source = Path.GetFullPath(source is BackupPipe.Standard ? "/dev/stdin" : source);
+            logs = logs ?? journal;
             var target = new ZooKeeperDataDir(to);
             var isRunning = ReadOnlyFiles.FolderExists(source) && DataFolder.HolderOf(source) is not null;
             var isStopped = Directory.Exists(source) && !isRunning;

@@ -29,9 +29,9 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
         var newest = superblock.Where(static slot => slot.Condition == BlockCondition.Valid).MaxBy(static slot => slot.Generation);
         var marks = DataFolderReport.TailMark(Whole(found, DiskFileKind.TailMark));
         foreach (var slot in superblock)
-            NoteSlot("superblock", slot.Slot, slot.Condition);
+            RecordSlot("superblock", slot.Slot, slot.Condition);
         foreach (var slot in marks)
-            NoteSlot("tail mark", slot.Slot, slot.Condition);
+            RecordSlot("tail mark", slot.Slot, slot.Condition);
         var journal = Journal(found, newest);
         var snapshots = Snapshots(found, newest);
         return new(
@@ -53,7 +53,7 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
         }
     }
 
-    private void NoteSlot(string file, int slot, BlockCondition condition)
+    private void RecordSlot(string file, int slot, BlockCondition condition)
     {
         if (condition is BlockCondition.Damaged or BlockCondition.Newer or BlockCondition.Older)
             _damage.Add($"{file}, slot {slot}: {Word(condition)}.");
@@ -108,7 +108,9 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
 
     private SnapshotView Snapshot(DiskFile file, long length, string role)
     {
-        var (chunks, records, condition) = (0, 0L, BlockCondition.Valid);
+        var chunks = 0;
+        var records = 0L;
+        var condition = BlockCondition.Valid;
         LogPosition position = default;
         Digest? digest = null;
         long offset = 0;
@@ -211,7 +213,8 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
 
     private static ZnodeView View(ZnodeReport znode)
     {
-        var (stat, isEphemeral) = (znode.Stat, znode.Stat.EphemeralOwner != SessionId.None);
+        var stat = znode.Stat;
+        var isEphemeral = znode.Stat.EphemeralOwner != SessionId.None;
         var kind = isEphemeral ? "ephemeral" : znode.IsContainer ? "container" : znode.TimeToLive is not null ? "ttl" : "persistent";
         return new(
             znode.Path, kind, (long?)znode.TimeToLive?.TotalMilliseconds, isEphemeral ? stat.EphemeralOwner.ToString() : null,

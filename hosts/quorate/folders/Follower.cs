@@ -48,7 +48,8 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
     private ServerOptions Prepare()
     {
         _options = configure();
-        var (dataDir, dataLogDir) = (_options.DataDir, _options.DataLogDir ?? _options.DataDir);
+        var dataDir = _options.DataDir;
+        var dataLogDir = _options.DataLogDir ?? _options.DataDir;
         _takeover = new(dataDir, dataLogDir);
         if (_takeover.IsTakenOver)
             return _options;

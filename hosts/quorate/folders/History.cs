@@ -21,7 +21,8 @@ internal static class History
             """) { path, folder, logs, at, events, json };
         command.SetAction(parsed =>
         {
-            var (znode, place) = (parsed.GetRequiredValue(path), parsed.GetValue(folder));
+            var znode = parsed.GetRequiredValue(path);
+            var place = parsed.GetValue(folder);
             // A folder may be a copy, whose zoo.cfg names the original.
             var (dir, journal) = MemberFolder.FindData(place, isOption: true);
             var history = Read(znode, Path.GetFullPath(dir), Path.GetFullPath(parsed.GetValue(logs) ?? journal ?? dir));
@@ -58,7 +59,8 @@ internal static class History
         {
             var until = holder.Until is { } end ? ReportRows.Time(end.Milliseconds) : "";
             var label = holder.Data.Length > 0 ? holder.Data : Encoding.UTF8.GetBytes(Path.GetFileName(holder.Znode));
-            var (since, token) = (ReportRows.Time(holder.From.Milliseconds), holder.Token.Value.ToString(CultureInfo.InvariantCulture));
+            var since = ReportRows.Time(holder.From.Milliseconds);
+            var token = holder.Token.Value.ToString(CultureInfo.InvariantCulture);
             output.Result(Row(since, until, token, holder.Session.ToString(), $"{holder.End}  ({Text(label)})"), json =>
             {
                 json.WriteString("from", since);

@@ -39,7 +39,8 @@ internal static class ImportCommand
         var log = new LogOptions(command);
         command.SetAction(async (parsed, cancel) =>
         {
-            var (sources, modes) = (parsed.GetRequiredValue(from), new[] { dryRun, follow, takeOver }.Where(parsed.GetValue).ToArray());
+            var sources = parsed.GetRequiredValue(from);
+            var modes = new[] { dryRun, follow, takeOver }.Where(parsed.GetValue).ToArray();
             var options = new ImportOptions
             {
                 TrustEmpty = parsed.GetValue(trustEmpty),

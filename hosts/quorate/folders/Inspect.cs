@@ -50,10 +50,10 @@ internal static class Inspect
     private static int Run(string folder, string logFolder, FolderReader reader, bool json)
     {
         RefuseEmpty(folder, logFolder);
-        RefuseHeld(folder, logFolder);
+        RefuseLocked(folder, logFolder);
         var report = reader.Read();
         // No lock is held, since it would prevent a server from starting. So check that none has started.
-        RefuseHeld(folder, logFolder);
+        RefuseLocked(folder, logFolder);
         if (json)
             Console.Out.WriteLines(JsonSerializer.Serialize(report, InspectJson.Default.InspectReport));
         else
@@ -70,7 +70,7 @@ internal static class Inspect
             throw new StartRefusedException($"{folder} holds no data of a Quorate server.");
     }
 
-    private static void RefuseHeld(string folder, string logFolder)
+    private static void RefuseLocked(string folder, string logFolder)
     {
         foreach (var path in (string[])[folder, logFolder])
             if (DataFolder.HolderOf(path, acceptsCopy: true) is { } holder)

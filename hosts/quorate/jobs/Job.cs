@@ -77,7 +77,8 @@ internal sealed class Job : IAsyncDisposable
         if (_guardEnded.Task.IsCompleted)
             throw new StartRefusedException($"Cannot run {command[0]}: its guard, process {_tree.Root}, has ended. Try again.");
         string[] variables = held is var (own, _) ? [$"QUORATE_FENCING_TOKEN={own.FencingToken}", $"QUORATE_LEASE={own.Path}"] : [];
-        var (deadline, leaseEnd) = (Instant.Never, Supervisor.Never);
+        var deadline = Instant.Never;
+        var leaseEnd = Supervisor.Never;
         var hadTerminal = JobControl.ForegroundGroup is > 0 and var group && group == UnixProcess.GroupOf(0);
         _tree.FollowSiblings();
         signals.PassTo(signal => _link.Send("signal", signal));
@@ -92,7 +93,8 @@ internal sealed class Job : IAsyncDisposable
             await Task.WhenAny(over, Task.Delay(CheckInterval));
             _tree.FollowSiblings();
         }
-        var (isLate, overAt) = (IsGuardLate(), JobLink.Now);
+        var isLate = IsGuardLate();
+        var overAt = JobLink.Now;
         if (!_ended.Task.IsCompleted)
             await KillTree();
         if (hadTerminal)

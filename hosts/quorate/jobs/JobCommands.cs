@@ -64,7 +64,8 @@ internal static class JobCommands
 
         public async Task<int> Run(TimeSpan timeout, TimeSpan hold, bool isOnce)
         {
-            var (waited, cancel) = (Stopwatch.StartNew(), signals.Interrupted);
+            var waited = Stopwatch.StartNew();
+            var cancel = signals.Interrupted;
             while (true)
                 try
                 {

@@ -63,7 +63,8 @@ internal sealed class JobGuard : IDisposable
         UnixProcess.OwnProcFiles();
         File.WriteAllText("/proc/self/comm", "job-guard");
         _holder = new(UnixProcess.Inherit(socket), Post);
-        (_cgroup, _mark) = (Cgroup.Of(job), $"QUORATE_JOB={job}");
+        _cgroup = Cgroup.Of(job);
+        _mark = $"QUORATE_JOB={job}";
         string[] variables = ["PATH=/usr/bin:/bin", $"MARK={_mark}", $"CGROUP={UnixProcess.Raw(_cgroup.Folder)}"];
         _lastResort = Companion.Start("job-killer", LastResort, variables, isApart: true);
         _cgroup.Enter();
@@ -115,8 +116,8 @@ internal sealed class JobGuard : IDisposable
             _posted.WaitOne(wait);
             while (_inbox.TryDequeue(out var message))
                 Receive(message);
-            _tree?.Reap();   // first, so that a signal to the group is noted before the end that it has caused
-            NoteSignalsToGroup(_tree is null ? 0 : ulong.MaxValue);
+            _tree?.Reap();   // first, so that a signal to the group is recorded before the end that it has caused
+            RecordSignalsToGroup(_tree is null ? 0 : ulong.MaxValue);
             foreach (var (signal, toGroup, toGuard) in _copies.TakeDue(JobLink.Now))
                 // What has reached both the group and the guard went to all processes, as from systemd.
                 _supervisor.Signalled(signal, toGroup && (toGuard || IsProgramInGroup) ? null
@@ -175,8 +176,8 @@ internal sealed class JobGuard : IDisposable
         }
     }
 
-    /// <summary>Notes the signals to the process group that are in a set. The others count as signals to the holder alone.</summary>
-    private void NoteSignalsToGroup(ulong set)
+    /// <summary>Records the signals to the process group that are in a set. The others count as signals to the holder alone.</summary>
+    private void RecordSignalsToGroup(ulong set)
     {
         foreach (var signal in _control.TakeSignals())
             // The holder does not report what the caller ignores, as after & in a script. The program may have a handler all the same.
@@ -248,7 +249,7 @@ internal sealed class JobGuard : IDisposable
             UnixProcess.RaisePriority();   // after the start, since the program would inherit it
             _control.LeaveGroup();
             // The program may have missed a signal during its start. Unless it has a handler by now, a second one does no harm.
-            NoteSignalsToGroup(IsProgramInGroup ? UnixProcess.SignalsOf($"{_tree.Root}", "SigCgt") : 0);
+            RecordSignalsToGroup(IsProgramInGroup ? UnixProcess.SignalsOf($"{_tree.Root}", "SigCgt") : 0);
             _cgroup.Leave();
         }
         catch (Win32Exception e)

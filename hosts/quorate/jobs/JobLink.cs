@@ -9,7 +9,7 @@ internal sealed class JobLink : IDisposable
     private readonly BlockingCollection<string> _unsent = [];
     private readonly FileStream _socket;
 
-    /// <summary>Takes over a socket.</summary>
+    /// <summary>Takes ownership of a socket.</summary>
     /// <param name="socket">The socket.</param>
     /// <param name="receive">Gets each message, and at last an empty one when the other process has ended.</param>
     public JobLink(SafeFileHandle socket, Action<string[]> receive)

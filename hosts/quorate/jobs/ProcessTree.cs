@@ -42,7 +42,7 @@ internal sealed class ProcessTree
         return child == 0;
     }
 
-    /// <summary>Reaps the orphans that come from outside the tree, or notes them as siblings. The child must be a subreaper.</summary>
+    /// <summary>Reaps the orphans that come from outside the tree, or records them as siblings. The child must be a subreaper.</summary>
     /// <remarks>They come from siblings, or from anywhere in a container. The child keeps those of the tree while it lives.</remarks>
     public void FollowSiblings()
     {
@@ -54,7 +54,7 @@ internal sealed class ProcessTree
             _siblings.AddRange(orphans);
     }
 
-    /// <summary>Notes a signal to a group. What the child leaves there gets no second SIGTERM, which often aborts a cleanup.</summary>
+    /// <summary>Records a signal to a group. What the child leaves there gets no second SIGTERM, which often aborts a cleanup.</summary>
     public void Reached(int group, int signal) => _terminated = signal == UnixProcess.Terminate ? group : _terminated;
 
     /// <summary>Carries out <see cref="JobAction.Kill"/> or <see cref="JobAction.Warn"/>.</summary>

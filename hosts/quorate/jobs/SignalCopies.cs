@@ -25,10 +25,10 @@ internal sealed class SignalCopies
     /// <summary>When <see cref="TakeDue"/> has the next signal.</summary>
     public TimeSpan NextAt => _waiting.TryPeek(out var first) ? first.At + Wait : Supervisor.Never;
 
-    /// <summary>Notes a signal to the process group, or a burst of them.</summary>
+    /// <summary>Records a signal to the process group, or a burst of them.</summary>
     public void ReachedGroup(int signal, TimeSpan now) => _inGroup[signal] = (InGroup(signal, now) + 1, now);
 
-    /// <summary>Notes a signal to the holder or the guard. One that is not to be passed on only tells how far another has gone.</summary>
+    /// <summary>Records a signal to the holder or the guard. One that is not to be passed on only tells how far another has gone.</summary>
     public void Reached(int signal, bool isAtGuard, TimeSpan now, bool isPassed = true)
     {
         if (isAtGuard)

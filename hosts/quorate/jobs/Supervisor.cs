@@ -113,44 +113,44 @@ internal sealed class Supervisor
 
     private TimeSpan KillAt => _isKilled ? _killAt : Min(_killAt, _leaseEnd - KillMargin - TimeToKill);
 
-    /// <summary>Notes that it is the program's turn.</summary>
+    /// <summary>Records that it is the program's turn.</summary>
     public void Begin(JobTimes times) => _times = times;
 
-    /// <summary>Notes when the lease ends, unless it is extended.</summary>
+    /// <summary>Records when the lease ends, unless it is extended.</summary>
     public void LeaseEnds(TimeSpan at) => _leaseEnd = at;
 
-    /// <summary>Notes how much later than planned the host has come to a decision. Only a lasting delay counts in full.</summary>
+    /// <summary>Records how much later than planned the host has come to a decision. Only a lasting delay counts in full.</summary>
     public void Delayed(TimeSpan delay) => _delay += ((delay > TimeSpan.Zero ? delay : TimeSpan.Zero) - _delay) / 8;
 
     /// <summary>Returns until when the host may search for the receivers of SIGTERM. The rest of the time is for SIGKILL.</summary>
     public TimeSpan SearchEnd(TimeSpan now) => Min(NextAt, now + (_leaseEnd - KillMargin - now) / (1 + SearchesToKill));
 
-    /// <summary>Notes how long the host took to find the processes of the tree, and to send them SIGTERM.</summary>
+    /// <summary>Records how long the host took to find the processes of the tree, and to send them SIGTERM.</summary>
     public void Searched(TimeSpan time) => _search = time;
 
-    /// <summary>Notes a signal to the holder, and how to pass it on: null if it has arrived at the program as well.</summary>
+    /// <summary>Records a signal to the holder, and how to pass it on: null if it has arrived at the program as well.</summary>
     public void Signalled(int signal, JobAction? pass)
     {
         _signals.Add((signal, pass));
         _isStopAsked |= IsStop(signal);
     }
 
-    /// <summary>Notes the result of a health check of the instance.</summary>
+    /// <summary>Records the result of a health check of the instance.</summary>
     public void Checked(bool isHealthy) => _isHealthy = isHealthy;
 
-    /// <summary>Notes that the instance is removed. Callers get their time to notice from now on.</summary>
+    /// <summary>Records that the instance is removed. Callers get their time to notice from now on.</summary>
     public void Withdrawn(TimeSpan now) => _drainedAt = Min(_drainedAt, now + _times.GetValueOrDefault().Drain);
 
-    /// <summary>Notes that the tree has to end: the program has ended, or the servers have refused its instance.</summary>
+    /// <summary>Records that the tree has to end: the program has ended, or the servers have refused its instance.</summary>
     public void End() => _mustEnd = true;
 
-    /// <summary>Notes that the program and all its descendants have ended.</summary>
+    /// <summary>Records that the program and all its descendants have ended.</summary>
     public void TreeEnded() => _mustEnd = _isGone = true;
 
-    /// <summary>Notes that the process with the session has ended. A program that was listed drains before it ends.</summary>
+    /// <summary>Records that the process with the session has ended. A program that was listed drains before it ends.</summary>
     public void HolderEnded() => (_hasHolderEnded, _isStopAsked, _mustEnd) = (true, true, _mustEnd || _listing is null);
 
-    /// <summary>Takes over the tree of a guard that has ended, to kill it at once.</summary>
+    /// <summary>Adopts the tree of a guard that has ended, to kill it at once.</summary>
     public void Adopt() => (_isStarted, _mustEnd, _isTerminated, _killAt) = (true, true, true, TimeSpan.Zero);
 
     /// <summary>Returns whether a signal asks a program to stop. Others, such as SIGHUP, often mean something else.</summary>

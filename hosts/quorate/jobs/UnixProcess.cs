@@ -15,13 +15,13 @@ internal static unsafe partial class UnixProcess
     private const int NoSuchProcess = 3, NotExecutable = 8, NoAccess = 13, NotAFolder = 20;
 
     /// <summary>The signals that children ignore, because the caller did. A process that ignores SIGCHLD would get no exit codes.</summary>
-    private static readonly ulong Ignored = (Noted("_QUORATE_CALLER_IGNORES") ?? 0) & ~SetOf(Child);
+    private static readonly ulong Ignored = (Recorded("_QUORATE_CALLER_IGNORES") ?? 0) & ~SetOf(Child);
 
     /// <summary>The variables with which this process was started, raw, and without those that it has set.</summary>
     public static string[] Variables => ReadRaw("/proc/self/environ");
 
     /// <summary>The signals that the caller has blocked.</summary>
-    public static ulong CallerBlocks => Noted("_QUORATE_CALLER_BLOCKS") ?? SignalsOf("thread-self", "SigBlk");
+    public static ulong CallerBlocks => Recorded("_QUORATE_CALLER_BLOCKS") ?? SignalsOf("thread-self", "SigBlk");
 
     /// <summary>Returns the raw form of a text.</summary>
     public static string Raw(string text) => Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(text));
@@ -172,8 +172,9 @@ internal static unsafe partial class UnixProcess
     [LibraryImport("libc", EntryPoint = "setsid")]
     public static partial void EnterNewSession();
 
-    /// <summary>Returns a set of signals that caller_signals.c has noted; null in a build without it.</summary>
-    private static ulong? Noted(string variable) => ulong.TryParse(Environment.GetEnvironmentVariable(variable), out var set) ? set : null;
+    /// <summary>Returns a set of signals that caller_signals.c has recorded; null in a build without it.</summary>
+    private static ulong? Recorded(string variable) =>
+        ulong.TryParse(Environment.GetEnvironmentVariable(variable), out var set) ? set : null;
 
     /// <summary>Returns a sigset_t with these signals, or a struct sigaction with this handler.</summary>
     private static ulong[] Padded(ulong first) => [first, .. new ulong[18]];
@@ -197,7 +198,8 @@ internal static unsafe partial class UnixProcess
         string[] all = [file, .. command, .. variables];
         fixed (byte* text = Encoding.Latin1.GetBytes(string.Join('\0', all) + '\0'))
         {
-            var (starts, next) = (new nint[all.Length], (nint)text);
+            var starts = new nint[all.Length];
+            var next = (nint)text;
             for (var i = 0; i < all.Length; next += all[i++].Length + 1)
                 starts[i] = next;
             // A child inherits an ignored signal, and posix_spawn has no other way to it. .NET gets its handlers back at once.

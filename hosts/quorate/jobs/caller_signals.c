@@ -1,4 +1,4 @@
-// Notes the signals that the caller ignores and blocks, for the program of a job. .NET changes both before any C# runs, so the native
+// Records the signals that the caller ignores and blocks, for the program of a job. .NET changes both before any C# runs, so the native
 // build links this file. UnixProcess.cs reads the variables. A job does not inherit them, since it gets /proc/self/environ.
 #include <malloc.h>
 #include <signal.h>
@@ -9,7 +9,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-static void note(const char *variable, uint64_t signals)
+static void record(const char *variable, uint64_t signals)
 {
     char text[21];
     snprintf(text, sizeof text, "%ju", (uintmax_t)signals);
@@ -25,8 +25,8 @@ __attribute__((constructor)) static void note_caller_signals(void)
         if (syscall(SYS_rt_sigaction, number, NULL, &action, sizeof ignored) == 0 && action.handler == SIG_IGN)
             ignored |= UINT64_C(1) << (number - 1);
     syscall(SYS_rt_sigprocmask, SIG_BLOCK, NULL, &blocked, sizeof blocked);
-    note("_QUORATE_CALLER_IGNORES", ignored);
-    note("_QUORATE_CALLER_BLOCKS", blocked);
+    record("_QUORATE_CALLER_IGNORES", ignored);
+    record("_QUORATE_CALLER_BLOCKS", blocked);
 }
 
 // The caller's ulimit -v binds quorate, too. glibc would reserve 64 MiB for each thread that allocates.

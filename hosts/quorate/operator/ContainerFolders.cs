@@ -1,6 +1,6 @@
 namespace Quorate.Cli;
 
-/// <summary>The data folders that servers and importers hold in this container.</summary>
+/// <summary>The data folders that servers and importers have locked in this container.</summary>
 /// <remarks>A command in the container sees the variables of such a process, but neither its zoo.cfg nor its options.</remarks>
 internal static class ContainerFolders
 {
@@ -9,10 +9,10 @@ internal static class ContainerFolders
     {
         if (!Package.Of(Environment.GetEnvironmentVariables()).IsImage)
             return null;
-        // Other containers can share the processes, but then their folders are not held here.
-        var held = DiskErrors.ReadOr([], static () => Directory.GetDirectories("/proc"))
-            .Where(SharesNetwork).Select(FindLockedFolder).OfType<string>().Distinct().Where(IsHeld).ToArray();
-        return held is [var only] ? only : null;
+        // Other containers can share the processes, but then their folders are not locked here.
+        var locked = DiskErrors.ReadOr([], static () => Directory.GetDirectories("/proc"))
+            .Where(SharesNetwork).Select(FindLockedFolder).OfType<string>().Distinct().Where(IsLocked).ToArray();
+        return locked is [var only] ? only : null;
     }
 
     private static bool SharesNetwork(string process) => TargetOf($"{process}/ns/net") == TargetOf("/proc/self/ns/net");
@@ -25,5 +25,5 @@ internal static class ContainerFolders
 
     private static string? TargetOf(string link) => DiskErrors.ReadOr(null, () => new FileInfo(link).LinkTarget);
 
-    private static bool IsHeld(string folder) => Directory.Exists(folder) && DataFolder.HolderOf(folder, acceptsCopy: true) is not null;
+    private static bool IsLocked(string folder) => Directory.Exists(folder) && DataFolder.HolderOf(folder, acceptsCopy: true) is not null;
 }

@@ -147,8 +147,8 @@ internal static class MembersCommand
         var isVoter = listed is { IsObserver: false };
         if (!isVoter)
         {
-            var candidate = await member.Examine(server.Id.Value, cancel);
-            if (ChangeRules.CheckNewcomer(line, candidate, isMember: listed is not null) is { } unfitness)
+            var newcomer = await member.Examine(server.Id.Value, cancel);
+            if (ChangeRules.CheckNewcomer(line, newcomer, isMember: listed is not null) is { } unfitness)
                 return unfitness;
         }
         return ChangeRules.CheckNewAddress(status, server, failure?.Fault);
@@ -164,8 +164,8 @@ internal static class MembersCommand
         List<ChangeObstacle> reasons = [];
         foreach (var server in added.Where(server => ChangeRules.Find(before, server.Member) is null))
         {
-            var candidate = await member.Examine(IdOf(server), cancel);
-            if (ChangeRules.CheckNewcomer(server, candidate, isMember: false) is not { } reason)
+            var newcomer = await member.Examine(IdOf(server), cancel);
+            if (ChangeRules.CheckNewcomer(server, newcomer, isMember: false) is not { } reason)
                 continue;
             unfit.Add(IdOf(server));
             reasons.Add(reason);

@@ -76,7 +76,7 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
             yield return JsonSerializer.Deserialize(await Line(reader, cancel), ControlJson.Default.TrafficSample)!;
     }
 
-    /// <summary>Requests that a member takes over the leadership; 0 for the most advanced one.</summary>
+    /// <summary>Requests that the leadership is transferred to a member; 0 for the most advanced one.</summary>
     /// <exception cref="StartRefusedException">The server does not answer. The message says why.</exception>
     public Task MoveLeadership(int to, CancellationToken cancel) => Call($"move {to}", cancel);
 

@@ -74,7 +74,7 @@ internal static class Status
         if (status.Members.Any(static member => member.Host?.Priority > 0))
             output.Line($"priority  {string.Join(", ", status.Members.Select(static it => $"member {it.Id}: {Text(it.Host?.Priority)}"))}");
         output.Line($"data      {ReportRows.Count(status.Znodes, "znode")}, {ReportRows.Count(status.Sessions, "session")}");
-        if (status.ProbationUntil is { } end)
+        if (status.RollbackWindowEnd is { } end)
             output.Line($"rollback window until {ReportRows.Time(end.ToUnixTimeMilliseconds())}: new sessions get ZooKeeper's passwords");
         if (status.GuessableSessions > 0)
             output.Line($"passwords {ReportRows.Count(status.GuessableSessions, "session")} with ZooKeeper's, which clients can compute");

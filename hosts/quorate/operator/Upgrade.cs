@@ -40,7 +40,8 @@ internal static class Upgrade
             return await Show(status, output);
         if (upgrade.Obstacles.Count > 0)
             return await OperatorCommand.Refuse($"The upgrade was not committed. {string.Join(' ', upgrade.Obstacles)}");
-        var (format, waited) = (upgrade.NewestFormat, Stopwatch.StartNew());
+        var format = upgrade.NewestFormat;
+        var waited = Stopwatch.StartNew();
         while (upgrade.Members.FirstOrDefault(it => it.Format != format) is { } missing)
         {
             if (waited.Elapsed > Timeout)

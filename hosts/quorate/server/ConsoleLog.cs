@@ -68,7 +68,8 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
         AuditPosition? unsettled = null;   // the last line that has left the queue, while missing ones are not reported
         for (var isOver = false; !isOver; batch.ResetWrittenCount())
         {
-            var (count, audited) = (0, default(AuditPosition?));
+            var count = 0;
+            var audited = default(AuditPosition?);
             for (var wait = RetryInterval; !isOver && batch.WrittenCount < WriteBytes && _lines.TryTake(out var line, wait); wait = default)
             {
                 batch.Write(line.Bytes);

@@ -75,7 +75,8 @@ internal sealed class LocalMember(byte id, string folder)
     public void Start()
     {
         var start = OwnProgram.With("serve", Config, Serve.ConsoleOption);
-        (start.RedirectStandardOutput, start.RedirectStandardError) = (true, true);
+        start.RedirectStandardOutput = true;
+        start.RedirectStandardError = true;
         _process = Process.Start(start)!;
     }
 
@@ -106,7 +107,7 @@ internal sealed class LocalMember(byte id, string folder)
     /// <summary>Passes on the output of the process line by line, until it has ended.</summary>
     public async Task Read(Action<string> line)
     {
-        await Task.WhenAll(Read(_process!.StandardOutput, NoteStartup + line), Read(_process.StandardError, line));
+        await Task.WhenAll(Read(_process!.StandardOutput, RecordStartup + line), Read(_process.StandardError, line));
         await _process.WaitForExitAsync();
     }
 
@@ -123,7 +124,7 @@ internal sealed class LocalMember(byte id, string folder)
 
     public void Kill() => _process!.Kill();
 
-    private void NoteStartup(string line)
+    private void RecordStartup(string line)
     {
         if (line.StartsWith(StartupMessage.ConsoleRow, StringComparison.Ordinal))
             ConsoleUrl = line[StartupMessage.ConsoleRow.Length..];

@@ -37,7 +37,8 @@ internal sealed record CampaignPlan(ulong First, double? Minutes, ulong Count, i
     /// <summary>Returns the command that continues after some of the shard's seeds and some of its time.</summary>
     public string ContinueCommand(ulong turns, TimeSpan elapsed)
     {
-        var (first, shard) = (First + turns * Shard.Of, Shard.Of == 1 ? "" : $" --shard {Shard.Index + 1}/{Shard.Of}");
+        var first = First + turns * Shard.Of;
+        var shard = Shard.Of == 1 ? "" : $" --shard {Shard.Index + 1}/{Shard.Of}";
         var left = Limit is { } limit
             ? $"--minutes {Math.Max(0.1, (limit - elapsed).TotalMinutes):0.0}"
             : $"--seeds {Count - turns * Shard.Of}";

@@ -142,7 +142,8 @@ internal static class Simulate
                 throw new StartRefusedException($"The scenario has not ended after {minutesMax * 60:0.#} s of processor time. "
                     + $"If you trust the file, allow more: {repeating} --minutes {Math.Ceiling(minutesMax.Value * 20)}");
         var outcome = run.GetAwaiter().GetResult();
-        var (scenario, took) = (outcome.Scenario, clock.Elapsed);
+        var scenario = outcome.Scenario;
+        var took = clock.Elapsed;
         var clients = scenario.Processes.Count();
         if (options.Log)
             foreach (var line in outcome.Log)
@@ -214,7 +215,8 @@ internal static class Simulate
             Console.WriteLine("All checks passed.");
         if (!repeats)
             Console.WriteLine("Determinism: a second run of the same seed had another digest.");
-        var (scenario, verdict) = (outcome.Scenario, outcome.Violation);
+        var scenario = outcome.Scenario;
+        var verdict = outcome.Violation;
         var drawn = repeating;
         if (options.Shrink is { } runs && verdict is not null && repeats)
         {
@@ -281,11 +283,15 @@ internal sealed record SimulateOptions(string? Save, int? Shrink, string? Draw, 
         if (Shrink < 1)
             throw new StartRefusedException($"--shrink {Shrink} is not allowed. Use 1 or more, or no number.");
         foreach (var (option, file) in ((string, string?)[])[("--save", Save), ("--draw", Draw)])
-            if (file is not null && Path.GetDirectoryName(Path.GetFullPath(file)) is var folder && !Directory.Exists(folder))
+        {
+            if (file is null)
+                continue;
+            var folder = Path.GetDirectoryName(Path.GetFullPath(file));
+            if (!Directory.Exists(folder))
                 throw new StartRefusedException(
                     $"{option} {file} cannot be written: the folder {folder} does not exist. Create it, or choose another.");
-            else if (file is not null)
-                DataFolder.RefuseAsOutput(file);
+            DataFolder.RefuseAsOutput(file);
+        }
         return this;
     }
 }

@@ -42,7 +42,11 @@ internal sealed class ControlSocket : IDisposable
     private ControlSocket(
         ControlSocketPath place, BackupRequests backups, OperatorQueries queries, ClientServices clients, ILogger log)
     {
-        (_path, _backups, _queries, _clients, _log) = (place, backups, queries, clients, log);
+        _path = place;
+        _backups = backups;
+        _queries = queries;
+        _clients = clients;
+        _log = log;
         // The folder is locked by this process, so a socket file in it is a leftover.
         SafePaths.Delete(place.Path);
         Listen();

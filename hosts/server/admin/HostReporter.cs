@@ -27,7 +27,7 @@ internal sealed class HostReporter(
     /// <summary>The reader of the wanted members; null without an autopilot.</summary>
     public AutopilotInputs? Autopilot { get; set; }
 
-    public Problem? Note => options.AuditsRequests && audit.Dropped > 0 ? HostRules.AuditDropped(audit.Dropped) : null;
+    public Problem? DroppedAuditLines => options.AuditsRequests && audit.Dropped > 0 ? HostRules.AuditDropped(audit.Dropped) : null;
 
     private bool HasRemoteMembers => links?.HasRemote == true;
 

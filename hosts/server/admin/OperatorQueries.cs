@@ -88,7 +88,8 @@ internal sealed class OperatorQueries(KernelQueries queries, Mailbox<QueuedInput
     {
         var now = Totals.Of(server);
         var (clients, paths) = counts.Take();
-        var (reads, writes) = (Difference(now.Reads, last.Reads), Difference(now.Writes, last.Writes));
+        var reads = Difference(now.Reads, last.Reads);
+        var writes = Difference(now.Writes, last.Writes);
         return (now, new((now.At - last.At).TotalSeconds, reads, writes, server.SessionCount, server.ConnectionCount, clients, paths));
     }
 

@@ -186,12 +186,12 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
     /// <summary>Returns the addresses that would change, with what their hosts lead to.</summary>
     private ListenAddress[] VerifyAddresses(bool hasRemoteMembers)
     {
-        var held = MemberListPorts.All(now, list);
+        var bound = MemberListPorts.All(now, list);
         var wanted = MemberListPorts.All(next, list);
         ListenAddress.RefuseShared(wanted);
 
         // Each name once, and all at the same time: behind a dead name server, a lookup takes half of the time that this check has.
-        var lookups = Task.WhenAll(wanted.Where(address => !IsHeld(address)).Select(LookUp));
+        var lookups = Task.WhenAll(wanted.Where(address => !IsBound(address)).Select(LookUp));
         var isAsStarted = next.Settings.Id == now.Settings.Id && next.Settings.Ensemble.All(it => HasAddress(now.Settings.Ensemble, it));
         if (!isAsStarted && WrongId.Find(next) is { } wrongId)
             throw new StartRefusedException(wrongId.Text);
@@ -202,11 +202,11 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
             if (hasRemoteMembers && NameLeadsToLoopback(address))
                 throw new StartRefusedException($"Other machines could not connect to {address}, because that name leads to a loopback "
                     + "address on this one. Undo the change, or correct /etc/hosts.");
-            address.TryInPlaceOf(Array.FindAll(held, open => open.Port == address.Port));
+            address.TryInPlaceOf(Array.FindAll(bound, open => open.Port == address.Port));
         }
         return changed;
 
-        bool IsHeld(ListenAddress address) => held.Any(open => address.IsSameAs(open) && address.Restriction == open.Restriction);
+        bool IsBound(ListenAddress address) => bound.Any(open => address.IsSameAs(open) && address.Restriction == open.Restriction);
 
         static Task<ListenAddress> LookUp(ListenAddress address) =>
             HostConnector.OnOwnThread(() => address with { Found = address.LookUp() });

@@ -1,6 +1,6 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>Asks the kernel, the members and the machine for the facts of a status, and lets the rules judge them.</summary>
+/// <summary>Asks the kernel, the members and the machine for the facts of a status, and lets the rules check them.</summary>
 internal sealed class StatusCollector(
     KernelQueries queries, Mailbox<QueuedInput> mailbox, DataFolder folder, HostReporter host, ServerOptions options,
     ServerListeners listeners, PeerLinks? links, FileReloader files)
@@ -46,10 +46,10 @@ internal sealed class StatusCollector(
     }
 
     /// <summary>Waits for work that may hang, but not so long that a command takes this server for frozen.</summary>
-    private static async Task<bool> EndsIn(TimeSpan patience, Task work) => await Task.WhenAny(work, Task.Delay(patience)) == work;
+    private static async Task<bool> EndsIn(TimeSpan timeout, Task work) => await Task.WhenAny(work, Task.Delay(timeout)) == work;
 
     /// <summary>Runs work that can hang. While it hangs, later calls return at once, so that they need no more threads.</summary>
-    private static async Task<T> InTime<T>(Lock running, TimeSpan patience, T ifLate, Func<T> work)
+    private static async Task<T> InTime<T>(Lock running, TimeSpan timeout, T ifLate, Func<T> work)
     {
         var result = HostConnector.OnOwnThread(() =>
         {
@@ -64,7 +64,7 @@ internal sealed class StatusCollector(
                 running.Exit();
             }
         });
-        return await EndsIn(patience, result) ? await result : ifLate;
+        return await EndsIn(timeout, result) ? await result : ifLate;
     }
 
     private Task AskMembers() => Ask(default, static server => server.ReportEnsemble().IsComplete);
@@ -138,7 +138,7 @@ internal sealed class StatusCollector(
             // With a problem on this machine, the configuration may not have been read again.
             ofMachine.Count == 0 ? AtThisServer(FindOutdatedLines(next, list)) : null,
             AtThisServer(EnsembleRules.CheckWantedMembers(status, host.Autopilot?.LastRead)),
-            AtThisServer(host.Note),
+            AtThisServer(host.DroppedAuditLines),
         ];
         var found = problems.OfType<Problem>().DistinctBy(static problem => (problem.Code, problem.Member, problem.Text)).ToList();
         return status with
@@ -290,7 +290,7 @@ internal sealed class StatusCollector(
             Id = report.Id.Value,
             Leader = report.Leader == default ? null : report.Leader.Value,
             Term = report.Term.Value,
-            ProbationUntil = rollbackWindowEnd > DateTimeOffset.UtcNow ? rollbackWindowEnd : null,
+            RollbackWindowEnd = rollbackWindowEnd > DateTimeOffset.UtcNow ? rollbackWindowEnd : null,
             Missing = report.Missing,
             IsConfiguredAsObserver = options.Settings.Ensemble.Any(line => line.Id == report.Id && line.IsObserver),
             FailuresSurvived = report.FailuresSurvived is { } survived ? Math.Max(0, survived - unusable) : null,

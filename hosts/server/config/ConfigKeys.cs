@@ -60,7 +60,7 @@ internal static class ConfigKeys
         Limit("quorate.maxNotificationBytesPerTransaction",
             "bytes of the watch events of one transaction (a 64th of the memory, at most 33554432); above, clients are disconnected",
             1024, BytesMax, "bytes", static (l, n) => l with { NotificationBytesPerTransaction = n }),
-        Limit("quorate.pacedListBytes", "bytes of a list of children (4096); above, its events may be held for up to a second",
+        Limit("quorate.pacedListBytes", "bytes of a list of children (4096); above, its events may be delayed for up to a second",
             1024, int.MaxValue, "bytes", static (l, n) => l with { PacedListBytes = (int)n }),
         Limit("quorate.maxMultiReadBytes",
             "bytes of the reply to a multiRead (a 64th of the memory, at most 16777216); above, each further read fails as SystemError",

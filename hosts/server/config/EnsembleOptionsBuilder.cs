@@ -86,8 +86,8 @@ internal sealed class EnsembleOptionsBuilder
     /// <summary>Determines which member this server is, and checks the server lines.</summary>
     /// <param name="dataDir">The folder with the file myid.</param>
     /// <param name="dataLogDir">The folder of the journal.</param>
-    /// <param name="note">Receives notes about the configuration.</param>
-    public void Resolve(string dataDir, string dataLogDir, Action<LogLevel, string> note)
+    /// <param name="addNote">Receives notes about the configuration.</param>
+    public void Resolve(string dataDir, string dataLogDir, Action<LogLevel, string> addNote)
     {
         SecretText();   // also for a single server, whose operator would otherwise see the mistake only when it grows
         if (_lines.Count == 0)
@@ -104,25 +104,26 @@ internal sealed class EnsembleOptionsBuilder
             WantedMembers();
         var needsPeers = _lines.Count > 1 || !StandaloneEnabled || Autopilot is not null || !MayFoundEnsemble();
         var hasId = OwnId is not null || File.Exists(Path.Combine(dataDir, MyId));
-        Own = needsPeers || hasId ? OwnLine(dataDir, dataLogDir, note) : _lines.First().Value;
+        Own = needsPeers || hasId ? OwnLine(dataDir, dataLogDir, addNote) : _lines.First().Value;
         IsOwnFromFolder = _lines.TryAdd(Own.Id.Value, Own);
         HasPeers = needsPeers || IsOwnFromFolder;
         if (IsObserver is { } isObserver && isObserver != Own.IsObserver)
-            note(
+            addNote(
                 LogLevel.Warning,
                 $"peerType is {Word(isObserver)}, but {Own.Source.Key} makes this server {Word(Own.IsObserver)}; the server line is used.");
         if (!HasPeers)
         {
-            note(
+            addNote(
                 LogLevel.Information,
                 $"{Own.Source.Origin}: there is only {Own.Source.Key}. The ensemble has one member, which does not listen for others.");
             return;
         }
-        CheckHosts(note);
-        CheckAuthentication(note);
-        note(LogLevel.Information, "Members elect their leader over the peer port; the election ports of the server lines are not used.");
+        CheckHosts(addNote);
+        CheckAuthentication(addNote);
+        addNote(LogLevel.Information,
+            "Members elect their leader over the peer port; the election ports of the server lines are not used.");
         if (_lines.Values.Count(static line => !line.IsObserver) == 2)
-            note(
+            addNote(
                 LogLevel.Warning,
                 "An ensemble of two participants needs both: if either is down, nothing is served. Three survive the loss of one.");
     }
@@ -191,7 +192,7 @@ internal sealed class EnsembleOptionsBuilder
     /// </summary>
     private bool IsReachable(ServerLine line) => !line.IsUnspecified && !(line == Own && line.IsLoopback && _lines.Values.Any(IsRemote));
 
-    private void CheckHosts(Action<LogLevel, string> note)
+    private void CheckHosts(Action<LogLevel, string> addNote)
     {
         foreach (var line in _lines.Values)
             if (line != Own && line.IsUnspecified)
@@ -201,19 +202,19 @@ internal sealed class EnsembleOptionsBuilder
                     + $"Otherwise use the address or name at which this server reaches member {line.Id}, "
                     + $"as in {line.Source.Key}=host{line.Id}:{line.PeerPort}:{line.ElectionPort}");
         if (!IsReachable(Own!))
-            note(LogLevel.Information,
+            addNote(LogLevel.Information,
                 $"{Own!.Source.Origin}: {Own.Source.Key}={Own.Source.Value}: this server listens for members on every address; "
                 + "the others tell it which address they use.");
         if (_lines.Values.FirstOrDefault(line => line != Own && line.IsLoopback) is { } near
             && _lines.Values.FirstOrDefault(IsRemote) is { } far)
-            note(LogLevel.Warning,
+            addNote(LogLevel.Warning,
                 $"{near.Source.Origin}: {near.Source.Key}={near.Source.Value}: only members on the same machine can reach {near.Host}, "
                 + $"but {far.Source.Key} is at {far.Host}. If that is another machine, use the member's address in the network.");
     }
 
     private EnsembleMember[] ConfiguredLines => [.. _lines.Values.Select(static line => new EnsembleMember(line.Id, line.PeerAddress))];
 
-    private ServerLine OwnLine(string dataDir, string dataLogDir, Action<LogLevel, string> note)
+    private ServerLine OwnLine(string dataDir, string dataLogDir, Action<LogLevel, string> addNote)
     {
         var id = ReadId(dataDir);
         var own = StartRule.FindOwnLine(ConfiguredLines, id, Dns.GetHostName(), () => ReadMembers(dataDir, dataLogDir))
@@ -221,12 +222,12 @@ internal sealed class EnsembleOptionsBuilder
         if (!_lines.TryGetValue(own.Id.Value, out var line))
         {
             line = ServerLine.Of(own, origin: dataDir);
-            note(LogLevel.Warning, $"The configuration has no line {line.Source.Key}, but the data folder names this server as that "
+            addNote(LogLevel.Warning, $"The configuration has no line {line.Source.Key}, but the data folder names this server as that "
                 + $"member. The server uses its line from there: {line.Source.Value}");
         }
         else if (id is null)
         {
-            note(LogLevel.Information,
+            addNote(LogLevel.Information,
                 $"{Path.Combine(dataDir, MyId)} is missing. This server is {line.Source.Key}, because that line has its host name.");
         }
         return line;
@@ -300,7 +301,7 @@ internal sealed class EnsembleOptionsBuilder
         return new(id);
     }
 
-    private void CheckAuthentication(Action<LogLevel, string> note)
+    private void CheckAuthentication(Action<LogLevel, string> addNote)
     {
         if (Secret is not null || SecretFile is not null || (IsEncrypted && !Tls.UnifiesPort))
             return;
@@ -308,7 +309,7 @@ internal sealed class EnsembleOptionsBuilder
             throw Autopilot.Refused("any program that reaches a peer port could become a member. "
                 + "Set quorate.peerSecretFile=FILE, or sslQuorum=true with its keys and without portUnification, on all members");
         if (Insecure)
-            note(LogLevel.Warning,
+            addNote(LogLevel.Warning,
                 "quorate.peerInsecure=true: any program that reaches a peer port can act as a member. Allow only members on that "
                 + "network.");
         else if (_lines.Values.FirstOrDefault(IsRemote) is { } far)

@@ -22,36 +22,36 @@ internal sealed class HttpOptionsBuilder
     public bool IsAdminWanted => EnableServer ?? (ServerPort is not null || ServerAddress is not null);
 
     /// <summary>Builds the options; null if none of the ports is wanted.</summary>
-    public HttpOptions? Build(Action<LogLevel, string> note)
+    public HttpOptions? Build(Action<LogLevel, string> addNote)
     {
         if (IsAdminWanted && ForceHttps is { } https)
-            note(LogLevel.Warning, $"{https.Origin}: {https.Key}=true: the port admin.serverPort stays closed, because it has no TLS.");
+            addNote(LogLevel.Warning, $"{https.Origin}: {https.Key}=true: the port admin.serverPort stays closed, because it has no TLS.");
         var admin = IsAdminWanted && ForceHttps is null
-            ? Address(ServerPort ?? AdminPortDefault, ServerAddress, "admin.serverPort", "admin.serverAddress", note)
+            ? Address(ServerPort ?? AdminPortDefault, ServerAddress, "admin.serverPort", "admin.serverAddress", addNote)
             : null;
-        var metrics = IsPrometheus(note)
-            ? Address(MetricsPort ?? MetricsPortDefault, MetricsHost, "metricsProvider.httpPort", "metricsProvider.httpHost", note)
+        var metrics = IsPrometheus(addNote)
+            ? Address(MetricsPort ?? MetricsPortDefault, MetricsHost, "metricsProvider.httpPort", "metricsProvider.httpHost", addNote)
             : null;
         if (metrics is not null && metrics.IsSameAs(admin))
             metrics = null;   // the port for commands has the metrics too
         return admin is null && metrics is null && Options.Otlp is null ? null : Options with { Admin = admin, Metrics = metrics };
     }
 
-    private static ListenAddress? Address(int port, string? host, string key, string hostKey, Action<LogLevel, string> note)
+    private static ListenAddress? Address(int port, string? host, string key, string hostKey, Action<LogLevel, string> addNote)
     {
         if (port == 0)
             return null;
         if (host is null)
-            note(LogLevel.Information,
+            addNote(LogLevel.Information,
                 $"{key}={port} without an address: only this machine can connect. ZooKeeper would listen on every address; "
                 + $"for that, set {hostKey}=0.0.0.0. The port has neither TLS nor authentication.");
         return new(host ?? Loopback, port, key) { HostKey = hostKey };
     }
 
-    private bool IsPrometheus(Action<LogLevel, string> note)
+    private bool IsPrometheus(Action<LogLevel, string> addNote)
     {
         if (Provider is null && (MetricsPort ?? 0) != 0)
-            note(
+            addNote(
                 LogLevel.Information,
                 "metricsProvider.httpPort has no effect without metricsProvider.className, as in ZooKeeper. The port admin.serverPort has "
                 + "the metrics too.");
@@ -60,7 +60,7 @@ internal sealed class HttpOptionsBuilder
         // The default of ZooKeeper, for mntr alone, and the one that switches it off.
         if (!Provider.Value.EndsWith(".DefaultMetricsProvider", StringComparison.Ordinal)
             && !Provider.Value.EndsWith(".NullMetricsProvider", StringComparison.Ordinal))
-            note(
+            addNote(
                 LogLevel.Warning,
                 $"{Provider.Origin}: {Provider.Key}={Provider.Value}: Java classes are not supported. Use "
                 + "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider.");

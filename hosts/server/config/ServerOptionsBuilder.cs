@@ -54,7 +54,7 @@ internal sealed class ServerOptionsBuilder
     /// <summary>Changes of the default limits. They are applied last, since the defaults depend on <see cref="FrameBytes"/>.</summary>
     public List<Func<Limits, Limits>> LimitChanges { get; } = [];
 
-    public void Note(LogLevel level, string text) => _notes.Add(new(level, text));
+    public void AddNote(LogLevel level, string text) => _notes.Add(new(level, text));
 
     /// <summary>Builds the options.</summary>
     /// <exception cref="StartRefusedException">A value is missing, or two keys contradict each other.</exception>
@@ -63,7 +63,7 @@ internal sealed class ServerOptionsBuilder
         var dataDir = DataDir ?? DefaultDataDir;
         CheckLasts("dataDir", dataDir);   // first, because a temporary folder of the service hides the myid of the operator
         CheckLasts("dataLogDir", DataLogDir);
-        Ensemble.Resolve(dataDir, DataLogDir ?? dataDir, Note);
+        Ensemble.Resolve(dataDir, DataLogDir ?? dataDir, AddNote);
         var settings = BuildSettings();
         var limits = BuildLimits();
         var clients = ClientAddress();
@@ -97,7 +97,7 @@ internal sealed class ServerOptionsBuilder
             ListenBacklog = Backlog,
             AuditsRequests = Audit,
             SlowFlush = TimeSpan.FromMilliseconds(SlowFlush ?? 1000),
-            Http = Http.Build(Note),
+            Http = Http.Build(AddNote),
             Notes = _notes,
         };
         if (IsClosed && options.Peers is { Secret: null, Insecure: false, Tls: null or { UnifiesPort: true } })
@@ -119,7 +119,7 @@ internal sealed class ServerOptionsBuilder
     private void CheckLasts(string key, string? folder)
     {
         if (folder is not null && Package.Check(key, folder) is { } warning)
-            Note(LogLevel.Warning, warning);
+            AddNote(LogLevel.Warning, warning);
     }
 
     private Settings BuildSettings()
@@ -137,7 +137,8 @@ internal sealed class ServerOptionsBuilder
             throw Refused("enforce.auth.enabled is true, but enforce.auth.schemes is empty. Name schemes, such as sasl or x509. "
                 + "The scheme digest accepts any password, unless you set quorate.closed=true");
         if (!EnforceAuth && !IsClosed && Schemes.Length > 0)
-            Note(LogLevel.Warning, "enforce.auth.schemes has no effect, so clients need not authenticate. Set enforce.auth.enabled=true.");
+            AddNote(LogLevel.Warning,
+                "enforce.auth.schemes has no effect, so clients need not authenticate. Set enforce.auth.enabled=true.");
         var heartbeat = BuildHeartbeat(shortest);
         var election = Settings.ElectionTimeout;
         if (election < heartbeat * 2)
@@ -151,9 +152,9 @@ internal sealed class ServerOptionsBuilder
                 $"quorate.leaderlessTimeout ({leaderless.TotalMilliseconds} ms) is shorter than two election timeouts "
                 + $"(quorate.electionTimeout, {election.TotalMilliseconds} ms): make it longer, or every election disconnects clients"));
         if (Settings.SkipAcl)
-            Note(LogLevel.Warning, "skipACL=yes: access control lists are ignored. Every admitted client may read and change all data.");
+            AddNote(LogLevel.Warning, "skipACL=yes: access control lists are ignored. Every admitted client may read and change all data.");
         if (Settings.SuperDigest is { } identity && Tcp.DigestFile.FaultOf(identity, Settings.DigestAlgorithm) is { } fault)
-            Note(LogLevel.Warning, $"No password matches DigestAuthenticationProvider.superDigest: {fault}");
+            AddNote(LogLevel.Warning, $"No password matches DigestAuthenticationProvider.superDigest: {fault}");
 
         return Settings with
         {
@@ -224,7 +225,8 @@ internal sealed class ServerOptionsBuilder
             return ClientAddressOfKeys();
         if ((ClientPort ?? port) == port && own.ClientHost is null && ClientPortAddress is { } only && !ListenAddress.IsAny(only))
         {
-            Note(LogLevel.Warning, $"clientPortAddress={only} restricts the client port of {own.Source.Key}. ZooKeeper would ignore it.");
+            AddNote(LogLevel.Warning,
+                $"clientPortAddress={only} restricts the client port of {own.Source.Key}. ZooKeeper would ignore it.");
             return Address(port, only, "clientPort");
         }
         var differsFromKeys = (ClientPort ?? port) != port || (ClientPortAddress is { } host && !own.ServesClientsAt(host));
@@ -234,7 +236,7 @@ internal sealed class ServerOptionsBuilder
             throw own.Source.Refused(
                 "its client address differs from clientPort and clientPortAddress. Give those and the line the same host and port");
         if (own.ClientHost is null)
-            NoteEveryAddress("client port", port);
+            ReportEveryAddress("client port", port);
         return new(own.ClientHost, port, "client port") { Line = own.Source.Key };
     }
 
@@ -256,20 +258,20 @@ internal sealed class ServerOptionsBuilder
         if (host is null && Package.IsImage)   // nobody can reach the loopback address of a container
             return new("0.0.0.0", port, key);
         if (host is null && File is not null)
-            NoteEveryAddress(key, port);
+            ReportEveryAddress(key, port);
         if (host is null && File is null)
             return new("127.0.0.1", port, key) { HasBothLoopbacks = true };
         return new(host, port, key);
     }
 
-    private void NoteEveryAddress(string key, int port) => Note(LogLevel.Information, string.Create(CultureInfo.InvariantCulture,
+    private void ReportEveryAddress(string key, int port) => AddNote(LogLevel.Information, string.Create(CultureInfo.InvariantCulture,
         $"{key}={port} without an address: clients can connect through every address of this machine."));
 
     private TlsOptions BuildTls()
     {
         var tls = Tls.Build(SecureClientPort > 0 ? "secureClientPort is set" : "client.portUnification=true");
         if (tls.Clients is ClientCertificates.None && (tls.CheckRevocation || tls.VerifiesClientHosts))
-            Note(LogLevel.Warning, "With ssl.clientAuth=none, clients show no certificates, so none is checked for revocation or host.");
+            AddNote(LogLevel.Warning, "With ssl.clientAuth=none, clients show no certificates, so none is checked for revocation or host.");
         return tls is not { TrustStore: null, Clients: not ClientCertificates.None } ? tls : throw Refused(
             "ssl.trustStore.location is not set, so a client with a certificate of any public authority would be admitted. "
             + "Name the file with your own authority. If clients have no certificates, set ssl.clientAuth=none");
@@ -283,7 +285,7 @@ internal sealed class ServerOptionsBuilder
         if ((EnforceAuth || IsClosed) && Schemes is ["sasl"])
             throw Refused("clients must authenticate with SASL, but " + Missing);
         if (SaslScheme || Array.IndexOf(Schemes, "sasl") >= 0 || SuperSasl.Count > 0)
-            Note(LogLevel.Warning, $"Clients cannot authenticate with SASL. {Missing}.");
+            AddNote(LogLevel.Warning, $"Clients cannot authenticate with SASL. {Missing}.");
         return null;
     }
 
@@ -291,7 +293,7 @@ internal sealed class ServerOptionsBuilder
     {
         if (value >= least || value is null)
             return value;
-        Note(LogLevel.Information, string.Create(CultureInfo.InvariantCulture, $"{key}={value} is too small: {least} {unit} are used."));
+        AddNote(LogLevel.Information, string.Create(CultureInfo.InvariantCulture, $"{key}={value} is too small: {least} {unit} are used."));
         return least;
     }
 

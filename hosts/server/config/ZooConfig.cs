@@ -175,7 +175,7 @@ public sealed class ZooConfig
         {
             var later = last[line.Key];
             if (line.Value != later.Value && Source(line) == Source(later))   // the warning omits the values, because they can be secret
-                _builder.Note(LogLevel.Warning, $"{line.Origin}: {line.Key} has no effect, because {later.Origin} sets it again.");
+                _builder.AddNote(LogLevel.Warning, $"{line.Origin}: {line.Key} has no effect, because {later.Origin} sets it again.");
         }
     }
 
@@ -319,7 +319,7 @@ public sealed class ZooConfig
             if (JvmOptions.Bare(setting).Split('=', 2) is [var key, var value] && !IsSet(key))
                 CheckUnread(new(key, value, $"environment variable {name}"), advice);
         var substitute = name is "ZOO_MY_ID" or "ZOO_SERVER_ID" or "ZOOKEEPER_SERVER_ID" ? " QUORATE_MY_ID sets the id." : "";
-        _builder.Note(LogLevel.Information, $"environment variable {name} is ignored: {ImagesUnread}.{substitute}");
+        _builder.AddNote(LogLevel.Information, $"environment variable {name} is ignored: {ImagesUnread}.{substitute}");
     }
 
     /// <summary>Refuses a variable that lists more servers than the configuration has.</summary>
@@ -385,7 +385,7 @@ public sealed class ZooConfig
         const string Why = "Quorate takes no settings from options for a JVM";
         var setting = option.Setting;
         if (option.MayBeOfOtherProgram)
-            _builder.Note(LogLevel.Warning,
+            _builder.AddNote(LogLevel.Warning,
                 $"{setting.Origin}: {setting.Key} has no effect. {Why}. If it is meant for this server, move it into the zoo.cfg.");
         else
             CheckUnread(setting, $"{Why}. Move it into the zoo.cfg, without -D and the prefix");
@@ -409,7 +409,7 @@ public sealed class ZooConfig
         var turnsProtectionOff = value.Value == "false" && ProtectiveKeys.Tightens(value.Key, value with { Value = "true" });
         if (!isHarmless && !isForUnusedPort && !turnsProtectionOff)
             throw value.Refused($"the server would run without it, because {advice}. If it is not meant for this server, remove it");
-        _builder.Note(LogLevel.Warning, $"{value.Origin}: {value.Key} has no effect. {advice}.");
+        _builder.AddNote(LogLevel.Warning, $"{value.Origin}: {value.Key} has no effect. {advice}.");
     }
 
     private bool IsSet(string key) => _values.Exists(value => value.Key == key);
@@ -455,17 +455,17 @@ public sealed class ZooConfig
         RefuseKeyInValue(value);
         var shown = ConfigKeys.Find(value.Key) is null ? Nameless(value) : value;
         if (SecretExposure.Check(shown, dataDir) is { } note)
-            _builder.Note(note.Level, note.Text);
+            _builder.AddNote(note.Level, note.Text);
 
         var isLeftByTemplate = value.Value is "" && Regex.IsMatch(value.Key, @"^ssl\..*(passwordPath|keyStore\.location)$|\.superDigest$");
         if (isLeftByTemplate)
-            _builder.Note(LogLevel.Information, $"{value.Origin}: {value.Key} is ignored: it is empty.");
+            _builder.AddNote(LogLevel.Information, $"{value.Origin}: {value.Key} is ignored: it is empty.");
         else if (ConfigKeys.Find(NameOf(value.Key)) is { } key)
             key.Apply(_builder, value);
         else if (IsServerLine(value))
             _builder.Ensemble.Add(value);
         else if (value.Key.StartsWith(ProviderKey, StringComparison.Ordinal))
-            NoteProvider(value);
+            ReportProvider(value);
         else
             Ignore(value);
     }
@@ -484,7 +484,7 @@ public sealed class ZooConfig
         }
     }
 
-    /// <summary>Notes a key without effect, or refuses it if it is the misspelling of a key that must not be lost.</summary>
+    /// <summary>Reports a key without effect, or refuses it if it is the misspelling of a key that must not be lost.</summary>
     private void Ignore(ConfigValue value)
     {
         var meant = GuessKey(value.Key);
@@ -498,7 +498,7 @@ public sealed class ZooConfig
             var isWeight = ProtectiveKeys.WeightedMember(value.Key) >= 0;
             _ignored.Add(isWeight ? value : value with { Key = meant });
         }
-        NoteIgnored(value, meant);
+        ReportIgnored(value, meant);
     }
 
     /// <summary>Returns the key that the operator probably means; null if none is similar.</summary>
@@ -521,32 +521,32 @@ public sealed class ZooConfig
             throw value.Refused($"the key is spelled {meant}. Correct it, or the server would count another quorum");
     }
 
-    private void NoteIgnored(ConfigValue value, string? meant)
+    private void ReportIgnored(ConfigValue value, string? meant)
     {
         if (IgnoredKeys.Reason(value.Key) is { } reason)
-            _builder.Note(LogLevel.Information, $"{value.Origin}: {value.Key} is ignored: {reason}.");
+            _builder.AddNote(LogLevel.Information, $"{value.Origin}: {value.Key} is ignored: {reason}.");
         else if (meant == value.Key)
-            _builder.Note(LogLevel.Information, $"{value.Origin}: {value.Key} is ignored: Quorate has no such setting.");
+            _builder.AddNote(LogLevel.Information, $"{value.Origin}: {value.Key} is ignored: Quorate has no such setting.");
         else if (value.Key == "requireClientAuthScheme")   // many guides name it
-            _builder.Note(LogLevel.Warning, $"{value.Origin}: {value.Key} has no effect, as in ZooKeeper. "
+            _builder.AddNote(LogLevel.Warning, $"{value.Origin}: {value.Key} has no effect, as in ZooKeeper. "
                 + "To refuse clients without SASL, set sessionRequireClientSASLAuth=true.");
         else if (meant is null)
-            _builder.Note(LogLevel.Warning, $"{value.Origin}: unknown key {Nameless(value).Key}; it has no effect.");
+            _builder.AddNote(LogLevel.Warning, $"{value.Origin}: unknown key {Nameless(value).Key}; it has no effect.");
         else
-            _builder.Note(LogLevel.Warning, $"{value.Origin}: unknown key {value.Key}; it has no effect (is {meant} meant?).");
+            _builder.AddNote(LogLevel.Warning, $"{value.Origin}: unknown key {value.Key}; it has no effect (is {meant} meant?).");
     }
 
     /// <summary>Hides a word without a value. It may be a password that has slipped onto a line of its own.</summary>
     private static ConfigValue Nameless(ConfigValue line) => line.Value.Trim('=') is "" ? line with { Key = "…" } : line;
 
-    private void NoteProvider(ConfigValue value)
+    private void ReportProvider(ConfigValue value)
     {
         _builder.SaslScheme |= Is("SASL");
         _builder.X509Scheme |= Is("X509");
         if (Is("Ensemble"))
             _builder.Settings = _builder.Settings with { EnsembleNames = _builder.Settings.EnsembleNames ?? [] };
         else if (Is("X509") || Is("Digest") || Is("IP"))
-            _builder.Note(LogLevel.Information, $"{value.Origin}: {value.Key} is ignored: world, ip, digest and x509 are built in.");
+            _builder.AddNote(LogLevel.Information, $"{value.Origin}: {value.Key} is ignored: world, ip, digest and x509 are built in.");
         else if (!Is("SASL"))
             throw value.Refused("Java classes cannot run here, and this one may replace a built-in scheme by a stricter one. Remove the "
                 + "line if digest, x509, ip and sasl are enough");

@@ -2,10 +2,10 @@ using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>What the connections and watches of a member take, and from where on it refuses more, in bytes.</summary>
+/// <summary>What the connections and watches of a member take, and the limit at which it refuses more, in bytes.</summary>
 internal readonly record struct ClientLoad(long Bytes, long LimitBytes);
 
-/// <summary>The rules that announce a full budget before it refuses clients. They find only notes.</summary>
+/// <summary>The rules that announce a full budget before it refuses clients. Their problems have the severity Note.</summary>
 internal static class CapacityRules
 {
     private const int NearPercent = 80;

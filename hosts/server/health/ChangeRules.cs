@@ -47,7 +47,7 @@ internal static class ChangeRules
         if (staying.Count == 0 || staying.Count == voters.Count)
             return false;
 
-        // The leader judges all other changes itself. It cannot see a stuck disk, or a missing link between two followers.
+        // The leader checks all other changes itself. It cannot see a stuck disk, or a missing link between two followers.
         var needsElection = status.Leader is { } leader && leaving.Contains(leader);
         var hasStuckDisk = staying.Exists(static voter => voter.Host?.IsStuck() == true);
         if (!needsElection && !hasStuckDisk)
@@ -76,12 +76,12 @@ internal static class ChangeRules
             + $"If it runs, run quorate status on its machine. {IfAlone}");
 
     /// <summary>Says why a server must not become a member or a voter; null if it has reported no reason.</summary>
-    public static ChangeObstacle? CheckNewcomer(ServerSpec server, NewcomerStatus candidate, bool isMember)
+    public static ChangeObstacle? CheckNewcomer(ServerSpec server, NewcomerStatus newcomer, bool isMember)
     {
         var id = server.Member.Id;
-        if (candidate.IsStuck && !server.IsObserver)
+        if (newcomer.IsStuck && !server.IsObserver)
             return new($"Server {id} cannot become a voter: its disk is full or fails.", "Run quorate status on its machine.");
-        if (candidate.OtherAccess is { } setting && !isMember)
+        if (newcomer.OtherAccess is { } setting && !isMember)
             return new(
                 $"Server {id} differs from this member in {setting}, so it would admit other clients.",
                 "Give it the same setting, and restart it.");

@@ -7,7 +7,7 @@ internal static class MemberRules
 
     /// <summary>Returns the most basic problem of a member; null if it has none.</summary>
     public static Problem? Check(MemberStatus member, ServerStatus status) =>
-        member.Obstacle ?? Absence(member, status) ?? Weakness(member, status.Id);
+        member.Obstacle ?? FindAbsence(member, status) ?? FindDegradation(member, status.Id);
 
     /// <summary>Describes the problem of a member for the message of a command; null if it has none.</summary>
     public static string? Explain(MemberStatus member, ServerStatus status) =>
@@ -65,7 +65,7 @@ internal static class MemberRules
         "Check the myid and the server lines of that server.");
 
     /// <summary>Says why a member does not take part at all.</summary>
-    private static Problem? Absence(MemberStatus member, ServerStatus status) => member switch
+    private static Problem? FindAbsence(MemberStatus member, ServerStatus status) => member switch
     {
         { HasOtherEnsemble: true } => Describe(
             ProblemKinds.OtherEnsemble, member, "belongs to another ensemble, and counts for nothing.",
@@ -119,10 +119,11 @@ internal static class MemberRules
         return $"{Mount} If it is lost, accept the new one{place}: quorate members replace {member.Id}";
     }
 
-    private static Problem? Weakness(MemberStatus member, int self) => member switch
+    /// <summary>Says why a member that takes part does not work in full.</summary>
+    private static Problem? FindDegradation(MemberStatus member, int self) => member switch
     {
         { Host.CannotWrite: true } => DiskRules.CannotWrite(member.Id, $"Member {member.Id}"),
-        { Mode: "" or "read-only" } when member.Id == self => null,   // EnsembleRules has said it
+        { Mode: "" or "read-only" } when member.Id == self => null,   // EnsembleRules reports this problem
         { Mode: "" or "read-only" } =>
             Describe(ProblemKinds.NotServing, member, "has no leader, or has to catch up.", Wording.AskItsMachine),
         { NotConnectedTo: [_, ..] others } =>

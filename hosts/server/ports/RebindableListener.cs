@@ -126,7 +126,8 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
         {
             if (_isDisposed || (address.IsSameAs(_wanted) && !_isStale))
                 return;
-            (_wanted, _mayBeSwapped) = (address, mayBeSwapped);
+            _wanted = address;
+            _mayBeSwapped = mayBeSwapped;
             if (_isMoving)
                 return;
             _isMoving = true;
@@ -176,7 +177,8 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
     {
         lock (_gate)
         {
-            (_isMoving, _isStale) = (!_isDisposed && (_isStale || !_wanted!.IsSameAs(_address)), false);
+            _isMoving = !_isDisposed && (_isStale || !_wanted!.IsSameAs(_address));
+            _isStale = false;
             return _isMoving ? _wanted : null;
         }
     }
@@ -240,7 +242,8 @@ internal sealed class RebindableListener(Func<ListenAddress, IListener> bind, IL
                 return;
             }
             _current?.Dispose();
-            (_current, _address) = (listener, address);
+            _current = listener;
+            _address = address;
             if (_isRunning)
                 _ = listener.Run();
         }

@@ -16,7 +16,7 @@ internal sealed class PendingSocket(SocketGate gate, Socket socket, IPAddress ad
     /// <summary>Cancelled when the gate has dismissed the connection.</summary>
     public CancellationToken Dismissed => _dismissed.Token;
 
-    /// <summary>Enters the gate. Returns false if that has no room, or has stopped.</summary>
+    /// <summary>Enters the gate. Returns false if the gate has no room, or has stopped.</summary>
     public bool TryEnter(int? room)
     {
         using var access = gate.Lock();
@@ -63,7 +63,7 @@ internal sealed class PendingSocket(SocketGate gate, Socket socket, IPAddress ad
             return true;   // TLS needs a second message of the client
         Span<byte> buffer = stackalloc byte[FirstBytes.Max];
         var unread = SocketPeek.Unread(socket, buffer);
-        return unread.Length < buffer.Length && FirstBytes.AskOnlyForSession(unread);   // the scheduler judges longer ones
+        return unread.Length < buffer.Length && FirstBytes.AskOnlyForSession(unread);   // the scheduler checks longer requests
     }
 
     public override void BeginStep()
@@ -79,7 +79,7 @@ internal sealed class PendingSocket(SocketGate gate, Socket socket, IPAddress ad
         });
     }
 
-    /// <summary>Ends the wait for a turn if there is one, since that needs no exception. Otherwise it cancels.</summary>
+    /// <summary>Ends the wait for a turn if there is one, which needs no exception. Otherwise cancels the token.</summary>
     public override void Dismiss() => gate.Workers.Post(TakeContinuation() ?? _dismissed.Cancel);
 
     private Action? TakeContinuation() => Interlocked.Exchange(ref _continuation, null);
@@ -97,14 +97,14 @@ internal sealed class PendingSocket(SocketGate gate, Socket socket, IPAddress ad
     }
 
     /// <summary>The wait for a turn. Code that runs in a step already goes on.</summary>
-    public readonly struct Turn(PendingSocket applicant) : INotifyCompletion
+    public readonly struct Turn(PendingSocket pending) : INotifyCompletion
     {
-        public bool IsCompleted => t_inStep == applicant;
+        public bool IsCompleted => t_inStep == pending;
 
         public Turn GetAwaiter() => this;
 
-        public void OnCompleted(Action continuation) => applicant.RequestTurn(continuation);
+        public void OnCompleted(Action continuation) => pending.RequestTurn(continuation);
 
-        public bool GetResult() => applicant.State != PendingState.Outside;
+        public bool GetResult() => pending.State != PendingState.Outside;
     }
 }

@@ -104,16 +104,16 @@ internal sealed class ClientListener(
     }
 
     /// <summary>Starts the receive loop. It does not wait for the end, since each waiting method takes memory for each client.</summary>
-    private async Task Serve(PendingSocket applicant, IPEndPoint remote)
+    private async Task Serve(PendingSocket pending, IPEndPoint remote)
     {
-        var socket = applicant.Socket;
+        var socket = pending.Socket;
         var plain = !NeedsTls && services.Mailbox.Poller is { } poller ? new PolledTransport(socket, poller) : new PlainTransport(socket);
         try
         {
-            if (applicant.TryEnter(Room()) && await Open(applicant, plain, remote) is { } client)
+            if (pending.TryEnter(Room()) && await Open(pending, plain, remote) is { } client)
             {
                 // A receive of .NET can complete at once, again and again. The loop would then keep a worker of the gate.
-                if (applicant.NeedsSlot || plain is not PolledTransport)
+                if (pending.NeedsSlot || plain is not PolledTransport)
                     await Task.Yield();
                 client.Ended = () => Release(socket, remote, TimeSpan.Zero);
                 _ = client.Run();
@@ -128,61 +128,61 @@ internal sealed class ClientListener(
         {
             HostLog.ConnectionBroke(services.Log, e, remote);
         }
-        applicant.Leave();
-        ReportDismissal(applicant, remote);
+        pending.Leave();
+        ReportDismissal(pending, remote);
         plain.Dispose();
-        Release(socket, remote, applicant is { NeedsSlot: true, Steps: > 0 } ? FailurePenalty : TimeSpan.Zero);
+        Release(socket, remote, pending is { NeedsSlot: true, Steps: > 0 } ? FailurePenalty : TimeSpan.Zero);
     }
 
     /// <summary>Takes a connection through the gate. Returns null if it has ended there.</summary>
-    private async ValueTask<ClientSocket?> Open(PendingSocket applicant, PlainTransport plain, IPEndPoint remote)
+    private async ValueTask<ClientSocket?> Open(PendingSocket pending, PlainTransport plain, IPEndPoint remote)
     {
-        var socket = applicant.Socket;
+        var socket = pending.Socket;
         if (socket.Available == 0)
-            await WaitForBytes(applicant, plain);
+            await WaitForBytes(pending, plain);
         var first = SocketPeek.Unread(socket, stackalloc byte[PeekBytes]);
         if (first.IsEmpty)
             return null;
         var isTls = NeedsTls || (tls is not null && first[0] == HandshakeStream.HandshakeRecord);
         var kind = isTls ? FrameKind.NeedMore : FirstBytes.KindOf(first);
-        applicant.NeedsSlot = isTls;
+        pending.NeedsSlot = isTls;
         // Operators and probes need their answers most while others wait.
-        if (kind != FrameKind.FourLetterWord && !await applicant.TakeTurn())
+        if (kind != FrameKind.FourLetterWord && !await pending.TakeTurn())
             return null;
         socket.NoDelay = true;
-        var connection = isTls ? await tls!.Handshake(applicant, remote) : (plain, default);
-        if (connection is not var (transport, verifiedIdentities) || !applicant.TryOpen())
+        var connection = isTls ? await tls!.Handshake(pending, remote) : (plain, default);
+        if (connection is not var (transport, verifiedIdentities) || !pending.TryOpen())
             return null;
         if (kind == FrameKind.Frame)
-            applicant.Asked();   // in this step, or the gate would open all others before the first is read
+            pending.Asked();   // in this step, or the gate would open all others before the first is read
         return new(transport, remote, verifiedIdentities, services)
         {
-            PendingConnection = applicant,
+            PendingConnection = pending,
             SystemBuffers = OperatingSystem.IsLinux() ? new(socket) : null,
         };
     }
 
     /// <summary>Waits for the first bytes or the end. A socket that has once waited in .NET wakes its thread for each request.</summary>
-    private async ValueTask WaitForBytes(PendingSocket applicant, PlainTransport plain)
+    private async ValueTask WaitForBytes(PendingSocket pending, PlainTransport plain)
     {
         if (tls is not null || plain is not PolledTransport)
         {
-            await HandshakeStream.Begins(applicant.Socket, applicant.Dismissed);
+            await HandshakeStream.Begins(pending.Socket, pending.Dismissed);
             return;
         }
-        using var ending = applicant.Dismissed.UnsafeRegister(static plain => _ = ((Transport)plain!).Shutdown().AsTask(), plain);
+        using var ending = pending.Dismissed.UnsafeRegister(static plain => _ = ((Transport)plain!).Shutdown().AsTask(), plain);
         do
             await plain.Receive(Memory<byte>.Empty);
-        while (!applicant.Socket.Poll(0, SelectMode.SelectRead));
+        while (!pending.Socket.Poll(0, SelectMode.SelectRead));
     }
 
-    private void ReportDismissal(PendingSocket applicant, IPEndPoint remote)
+    private void ReportDismissal(PendingSocket pending, IPEndPoint remote)
     {
-        switch (applicant.Dismissal)
+        switch (pending.Dismissal)
         {
             case Dismissal.Silent or Dismissal.Slow:
-                var task = NeedsTls || applicant.NeedsSlot ? "complete the TLS handshake" : "request a session";
-                var time = applicant.Dismissal == Dismissal.Silent ? SilenceMax : Timeout;
+                var task = NeedsTls || pending.NeedsSlot ? "complete the TLS handshake" : "request a session";
+                var time = pending.Dismissal == Dismissal.Silent ? SilenceMax : Timeout;
                 HostLog.ClientRefused(
                     services.Log, remote, string.Create(CultureInfo.InvariantCulture, $"it did not {task} within {time.TotalSeconds} s"));
                 break;
@@ -192,7 +192,7 @@ internal sealed class ClientListener(
                     $"the limit of {services.Gate.Limits.Handshakes} TLS handshakes is reached (quorate.maxTlsHandshakes)");
                 break;
             case Dismissal.NoRoom:
-                Refuse(applicant.Socket, remote, "unfinished TLS handshakes take half of the room for connections (maxCnxns, ulimit -n)");
+                Refuse(pending.Socket, remote, "unfinished TLS handshakes take half of the room for connections (maxCnxns, ulimit -n)");
                 break;
         }
     }

@@ -38,24 +38,23 @@ internal sealed class ClientSocket : ScheduledConnection
 
     private static readonly byte[] TlsHandshake = [0x16, 0x03];
 
-
     private readonly object _gate = new();
     private readonly Transport _transport;
     private readonly SocketInputs _inputs;
     private readonly ClientServices _services;
     private FrameSplitter _splitter;
     private int _receiveBytes = ReceiveBytesMin;
-    private RequestBudget _budget;   // that of logins, until the kernel has confirmed the login
+    private RequestBudget _budget;   // the budget of logins, until the kernel has confirmed the login
     private RequestBudget.Share? _largeRequest;
     private volatile bool _hasLoggedIn;
     private bool _hasLargeReceiveBuffer;
     private bool _hasAskedWord;
-    private PauseReasons _held;
+    private PauseReasons _pauseReasons;
     private int _queuedBytes;
-    private TaskCompletionSource? _release;
-    private bool _begun;
-    private volatile bool _hungUp;
-    private volatile bool _stops;
+    private TaskCompletionSource? _resumed;
+    private bool _hasReceivedFrame;
+    private volatile bool _isClosing;
+    private volatile bool _serverStops;
     private int _directions = 2;
 
     public ClientSocket(Transport transport, IPEndPoint remote, ReadOnlyMemory<byte> verifiedIdentities, ClientServices services)
@@ -84,14 +83,14 @@ internal sealed class ClientSocket : ScheduledConnection
     public SystemBuffers? SystemBuffers { get; init; }
 
     /// <summary>Whether reading is paused.</summary>
-    public bool IsPaused => Volatile.Read(ref _release) is not null;
+    public bool IsPaused => Volatile.Read(ref _resumed) is not null;
 
     /// <summary>The SASL exchange; null before the first sasl packet. Used by one evaluation at a time.</summary>
     public ISaslExchange? Sasl { get; set; }
 
     public override bool IsCongested => Output.Congested;
 
-    public override bool IsClosing => _hungUp;
+    public override bool IsClosing => _isClosing;
 
     public override bool IsOutputOver => Output.IsOver;
 
@@ -102,7 +101,7 @@ internal sealed class ClientSocket : ScheduledConnection
     public Action? Ended { get; set; }
 
     /// <summary>How long the last replies wait for their reader. The reader of a four-letter word may be a person with a pager.</summary>
-    private TimeSpan CloseTimeout => TimeSpan.FromSeconds(_hasAskedWord && !_stops ? 20 : 2);
+    private TimeSpan CloseTimeout => TimeSpan.FromSeconds(_hasAskedWord && !_serverStops ? 20 : 2);
 
     private bool MustLogIn => _budget == _services.Logins;
 
@@ -129,7 +128,7 @@ internal sealed class ClientSocket : ScheduledConnection
         }
         if (fault.Length > 0)
             HostLog.ClientRefused(_services.Log, Remote, fault);
-        PendingConnection?.Leave(byClient: !_hungUp);
+        PendingConnection?.Leave(byClient: !_isClosing);
         var closed = QueuedInput.Of(InputKind.ClientClosed, this);
         if (!_services.Mailbox.TryProcessInline([closed]) && !_services.Mailbox.PutUrgent(closed))
             Output.End();
@@ -147,12 +146,12 @@ internal sealed class ClientSocket : ScheduledConnection
     public void LoginChecked(bool hasLoggedIn)
     {
         _hasLoggedIn = hasLoggedIn;
-        Hold(PauseReasons.Login, false);
+        SetPaused(PauseReasons.Login, false);
     }
 
-    internal override bool IsEndOnItsWay() => PendingConnection is { } applicant && SocketPeek.HasEnded(applicant.Socket);
+    internal override bool IsEndOnItsWay() => PendingConnection is { } pending && SocketPeek.HasEnded(pending.Socket);
 
-    public override void Pause(bool pause) => Hold(Output.IsOver ? PauseReasons.All : PauseReasons.Kernel, pause);
+    public override void Pause(bool pause) => SetPaused(Output.IsOver ? PauseReasons.All : PauseReasons.Kernel, pause);
 
     public override void Release(byte[] buffer)
     {
@@ -161,35 +160,35 @@ internal sealed class ClientSocket : ScheduledConnection
     }
 
     /// <summary>Pauses or resumes reading. A connection that is being closed is not paused, since the loop must reach its end.</summary>
-    public void Hold(PauseReasons reason, bool hold)
+    public void SetPaused(PauseReasons reason, bool isPaused)
     {
-        TaskCompletionSource? release;
-        hold &= !Output.IsOver;
-        lock (_gate)
-            release = Change(reason, hold && !_hungUp);   // under the lock, since another thread may abort the connection
-        release?.SetResult();
+        TaskCompletionSource? resumed;
+        isPaused &= !Output.IsOver;
+        lock (_gate)   // another thread may abort the connection
+            resumed = ChangePauseReasons(reason, isPaused && !_isClosing);
+        resumed?.SetResult();
     }
 
     /// <summary>Counts an input as processed. Its memory is free. Kernel thread only.</summary>
     public void Processed(int bytes)
     {
-        TaskCompletionSource? release = null;
+        TaskCompletionSource? resumed = null;
         lock (_gate)
         {
             _queuedBytes -= bytes;
             if (_queuedBytes <= QueuedBytesMax / 2)
-                release = Change(PauseReasons.QueuedRequests, false);
+                resumed = ChangePauseReasons(PauseReasons.QueuedRequests, false);
         }
-        release?.SetResult();
+        resumed?.SetResult();
     }
 
     /// <summary>Closes the connection when all replies are sent, or after a timeout if they are not read. Kernel thread only.</summary>
     /// <param name="stops">Whether the server is stopping. Then a client that does not read is not logged.</param>
     public void Close(bool stops = false)
     {
-        _stops |= stops;
-        _hungUp = true;
-        Hold(PauseReasons.All, false);
+        _serverStops |= stops;
+        _isClosing = true;
+        SetPaused(PauseReasons.All, false);
         Output.Flush();
         if (!Output.End())
             _ = EvictLater();
@@ -198,8 +197,8 @@ internal sealed class ClientSocket : ScheduledConnection
     /// <summary>Resets the connection.</summary>
     public void Abort()
     {
-        _hungUp = true;
-        Hold(PauseReasons.All, false);
+        _isClosing = true;
+        SetPaused(PauseReasons.All, false);
         SystemBuffers?.DropUnsentAtClose();
         _transport.Dispose();
     }
@@ -217,13 +216,13 @@ internal sealed class ClientSocket : ScheduledConnection
         var buffer = ReceiveBuffers.Rent(_receiveBytes);
         try
         {
-            var held = 0;
+            var filled = 0;
             var isLoginChecked = false;   // for the frame that is incomplete
             while (true)
             {
-                if (Volatile.Read(ref _release) is { } release)
-                    await release.Task;
-                var needsLargeBuffer = held == buffer.Length && held >= ReceiveBuffers.UsualBytes;
+                if (Volatile.Read(ref _resumed) is { } resumed)
+                    await resumed.Task;
+                var needsLargeBuffer = filled == buffer.Length && filled >= ReceiveBuffers.UsualBytes;
                 var sendsMuch = needsLargeBuffer || ReadsAhead;
                 if (sendsMuch && MustLogIn && !isLoginChecked)
                 {
@@ -232,31 +231,31 @@ internal sealed class ClientSocket : ScheduledConnection
                     isLoginChecked = true;
                 }
                 var exceedsLogin = needsLargeBuffer && BinaryPrimitives.ReadInt32BigEndian(buffer) > LoginFrameBytesMax;
-                if (exceedsLogin && MustLogIn && !_hungUp)
+                if (exceedsLogin && MustLogIn && !_isClosing)
                     _ = DiscardAndClose("a request before authentication that is longer than any login");
                 if (sendsMuch && !MustLogIn)
                     TryGrowReceiveBuffer();
-                if (held == buffer.Length)
+                if (filled == buffer.Length)
                     buffer = ReceiveBuffers.Double(buffer, ofClient: true);
-                if (!_hungUp)   // an evicted connection must not take its memory again
-                    Count(buffer.Length);
-                var received = await _inputs.Receive(buffer.AsMemory(held));
+                if (!_isClosing)   // an evicted connection must not take its memory again
+                    ChargeBuffer(buffer.Length);
+                var received = await _inputs.Receive(buffer.AsMemory(filled));
                 if (received == 0)
                     return "";
                 HostMeters.BytesReceived.Add(received);
-                if (_hungUp)
+                if (_isClosing)
                     continue;
                 if (_largeRequest is not null && !Output.Congested)   // a congested client is paused by its own fault
                     _budget.Protect(_largeRequest);
-                held += received;
-                Adapt(held, buffer.Length);
+                filled += received;
+                AdaptReceiveBytes(filled, buffer.Length);
 
-                var kind = Split(buffer.AsSpan(0, held), out var whole);
+                var kind = Split(buffer.AsSpan(0, filled), out var whole);
                 if (whole > 0)
                 {
-                    var next = ReceiveBuffers.Rent(Math.Max(_receiveBytes, held - whole), ofClient: true);
-                    buffer.AsSpan(whole, held - whole).CopyTo(next);
-                    held -= whole;
+                    var next = ReceiveBuffers.Rent(Math.Max(_receiveBytes, filled - whole), ofClient: true);
+                    buffer.AsSpan(whole, filled - whole).CopyTo(next);
+                    filled -= whole;
                     isLoginChecked = false;
                     var isWord = kind == FrameKind.FourLetterWord;
                     _hasAskedWord |= isWord;
@@ -269,20 +268,20 @@ internal sealed class ClientSocket : ScheduledConnection
                         length += Encoding.ASCII.GetBytes(lines, buffer.AsSpan(whole));
                     }
                     var input = QueuedInput.Of(isWord ? InputKind.ClientFourLetterWord : InputKind.ClientFrame, this, buffer, length);
-                    Received(input.MemorySize);
+                    AddQueuedBytes(input.MemorySize);
                     buffer = next;
                     if (!await _inputs.Deliver(input))
                         return "";
                 }
-                _begun |= whole > 0;
+                _hasReceivedFrame |= whole > 0;
                 if (kind == FrameKind.Bad)
-                    return Fault(buffer.AsSpan(0, sizeof(int)));
+                    return DescribeFault(buffer.AsSpan(0, sizeof(int)));
             }
         }
         finally
         {
             ReceiveBuffers.Return(buffer, ofClient: true);
-            Count(0);
+            ChargeBuffer(0);
             SetReceiveBytes(ReceiveBytesMin);
         }
     }
@@ -291,14 +290,14 @@ internal sealed class ClientSocket : ScheduledConnection
     /// <returns>False if the server has ended.</returns>
     private async ValueTask<bool> CheckLogin()
     {
-        Hold(PauseReasons.Login, true);
+        SetPaused(PauseReasons.Login, true);
         if (!await _inputs.Deliver(QueuedInput.Of(InputKind.ClientAuth, this)))
             return false;
-        if (Volatile.Read(ref _release) is { } release)
-            await release.Task;
+        if (Volatile.Read(ref _resumed) is { } resumed)
+            await resumed.Task;
         if (_hasLoggedIn)
         {
-            Count(0);
+            ChargeBuffer(0);
             _budget = _services.Requests;
         }
         return true;
@@ -313,8 +312,8 @@ internal sealed class ClientSocket : ScheduledConnection
         SystemBuffers.GrowReceiveBuffer();
     }
 
-    /// <summary>Counts the size of the current buffer if it has grown for a large request.</summary>
-    private void Count(int bufferBytes)
+    /// <summary>Charges the current buffer to the budget if it has grown for a large request.</summary>
+    private void ChargeBuffer(int bufferBytes)
     {
         var countedElsewhere = ReadsAhead ? ReceiveBytesMax : ReceiveBuffers.UsualBytes;
         if (bufferBytes > countedElsewhere)
@@ -340,9 +339,9 @@ internal sealed class ClientSocket : ScheduledConnection
     }
 
     /// <summary>Describes four bytes that are not a valid frame length, for the log.</summary>
-    private string Fault(ReadOnlySpan<byte> bytes)
+    private string DescribeFault(ReadOnlySpan<byte> bytes)
     {
-        if (!_begun && bytes.StartsWith(TlsHandshake))
+        if (!_hasReceivedFrame && bytes.StartsWith(TlsHandshake))
             return "it uses TLS on a port without TLS";
         var length = BinaryPrimitives.ReadInt32BigEndian(bytes);
         var text = bytes.ContainsAnyExceptInRange((byte)' ', (byte)'~') ? "" : $", the text \"{Encoding.ASCII.GetString(bytes)}\"";
@@ -350,35 +349,35 @@ internal sealed class ClientSocket : ScheduledConnection
             $"{_splitter.Fault} ({length} bytes{text}; jute.maxbuffer allows {_services.FrameBytesMax})");
     }
 
-    private void Received(int bytes)
+    private void AddQueuedBytes(int bytes)
     {
         lock (_gate)
         {
             _queuedBytes += bytes;
-            if (_queuedBytes > QueuedBytesMax && !_hungUp)
-                Change(PauseReasons.QueuedRequests, true);
+            if (_queuedBytes > QueuedBytesMax && !_isClosing)
+                ChangePauseReasons(PauseReasons.QueuedRequests, true);
         }
     }
 
     /// <summary>Call under the lock. Returns a task source to complete outside of it.</summary>
-    private TaskCompletionSource? Change(PauseReasons reason, bool hold)
+    private TaskCompletionSource? ChangePauseReasons(PauseReasons reason, bool isPaused)
     {
-        _held = hold ? _held | reason : _held & ~reason;
-        if (_held != PauseReasons.None)
+        _pauseReasons = isPaused ? _pauseReasons | reason : _pauseReasons & ~reason;
+        if (_pauseReasons != PauseReasons.None)
         {
-            _release ??= new(TaskCreationOptions.RunContinuationsAsynchronously);
+            _resumed ??= new(TaskCreationOptions.RunContinuationsAsynchronously);
             return null;
         }
-        var release = _release;
-        _release = null;
-        return release;
+        var resumed = _resumed;
+        _resumed = null;
+        return resumed;
     }
 
     private void OnDrained() => _services.Mailbox.PutUrgent(QueuedInput.Of(InputKind.Tick, this));
 
     private void OnRepliesEvicted(long unsentBytes)
     {
-        if (_stops)
+        if (_serverStops)
             HostLog.LeftUnread(_services.Log, Remote, unsentBytes);
         else
         {
@@ -409,7 +408,7 @@ internal sealed class ClientSocket : ScheduledConnection
     /// <summary>Discards what the client still sends, and then closes. A reset at once could hide the earlier replies.</summary>
     private async Task DiscardAndClose(string fault)
     {
-        _hungUp = true;
+        _isClosing = true;
         HostLog.ClientRefused(_services.Log, Remote, fault);
         await Task.Delay(CloseTimeout);
         Abort();
@@ -422,7 +421,7 @@ internal sealed class ClientSocket : ScheduledConnection
     }
 
     /// <summary>Chooses the size of the next buffer: larger after a full one, to save receives, and smaller for a quiet client.</summary>
-    private void Adapt(int filled, int room)
+    private void AdaptReceiveBytes(int filled, int room)
     {
         if (filled == room)
             SetReceiveBytes(Math.Clamp(_receiveBytes * 2, ReceiveBuffers.UsualBytes, ReceiveBytesMax));

@@ -37,7 +37,7 @@ internal sealed class ConnectionLimiter(int perAddressMax, int max)
         }
     }
 
-    /// <summary>Notes that a connection was refused, or would be, for lack of descriptors.</summary>
+    /// <summary>Records that a connection was refused, or would be, for lack of descriptors.</summary>
     public void RecordShortage() => Volatile.Write(ref _shortUntil, Environment.TickCount64 + ShortageMs);
 
     /// <summary>Counts a new connection. If a limit is reached, does not count it, and returns why.</summary>

@@ -43,9 +43,9 @@ internal sealed class RequestBudget(long max)
     }
 
     /// <summary>Evicts the connections that have sent nothing for some time.</summary>
-    public void EvictStalled(TimeSpan patience)
+    public void EvictStalled(TimeSpan stallTimeout)
     {
-        while (_waiting.TakeOldest(patience) is { } oldest)
+        while (_waiting.TakeOldest(stallTimeout) is { } oldest)
             Evict(oldest);
     }
 

@@ -55,7 +55,10 @@ internal sealed class SocketMemory(long unmeasuredBytesMax)
     {
         if (_unmeasuredBytes < unmeasuredBytesMax && now < NextDeadline)
             return false;
-        (_unmeasuredBytes, _measuredAt, SendBytes, ReceiveBytes) = (0, now, 0, 0);
+        _unmeasuredBytes = 0;
+        _measuredAt = now;
+        SendBytes = 0;
+        ReceiveBytes = 0;
         var kept = 0;
         for (var i = 0; i < _watched.Count; i++)
         {

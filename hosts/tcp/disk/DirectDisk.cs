@@ -23,7 +23,9 @@ internal sealed class DirectDisk(IDisk disk)
 
     private void Perform(in Effect request, ReadOnlySpan<byte> bytes, DiskCompletion completed, Effects next)
     {
-        var (file, offset, found) = (request.Place.File, request.Place.Offset, 0);
+        var file = request.Place.File;
+        var offset = request.Place.Offset;
+        var found = 0;
         var buffer = ArrayPool<byte>.Shared.Rent(request.Kind == EffectKind.DiskRead ? request.Place.Length : 0);
         _listing.Clear();
         var outcome = request.Kind switch

@@ -148,7 +148,8 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
         try
         {
             RefuseAfterFailure();
-            var (copy, mayChange) = (file.ToSetAside(), file.Kind is DiskFileKind.Superblock or DiskFileKind.TailMark);
+            var copy = file.ToSetAside();
+            var mayChange = file.Kind is DiskFileKind.Superblock or DiskFileKind.TailMark;
             lock (_settingAside)
             {
                 WithDescriptor(FolderOf(copy), FileSync.CreateFolder);
@@ -285,9 +286,14 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
     private void ReleaseReserved()
     {
         foreach (var (file, handle) in _open)
-            if (file.Kind == DiskFileKind.Journal && RandomAccess.GetLength(handle) is var length
-                && (DiskSpace.OfFile(PathOf(file)) ?? long.MaxValue) > length + SpareBytesMax)
+        {
+            if (file.Kind != DiskFileKind.Journal)
+                continue;
+            var length = RandomAccess.GetLength(handle);
+            var allocated = DiskSpace.OfFile(PathOf(file)) ?? long.MaxValue;
+            if (allocated > length + SpareBytesMax)
                 RandomAccess.SetLength(handle, length);
+        }
     }
 
     private void WithDescriptor(string path, Action<string> act) => WithDescriptor(path, path =>
@@ -343,9 +349,13 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
         [.. new[] { dataFolder, logFolder }.Distinct().Select(static it => Path.Combine(it, SetAsideName)).Where(Directory.Exists)];
 
     /// <summary>Returns the journal's folder for a data folder. Files set aside must not be mixed with the member's own journal.</summary>
-    public static string LogFolderBeside(string dataFolder, string logFolder) =>
-        new DirectoryInfo(dataFolder).Name == SetAsideName && Path.Combine(logFolder, SetAsideName) is var copy && Directory.Exists(copy)
-            ? copy : logFolder;
+    public static string LogFolderBeside(string dataFolder, string logFolder)
+    {
+        if (new DirectoryInfo(dataFolder).Name != SetAsideName)
+            return logFolder;
+        var copy = Path.Combine(logFolder, SetAsideName);
+        return Directory.Exists(copy) ? copy : logFolder;
+    }
 
     private static DiskFile? SetAsideFileOf(string name) =>
         name == ManifestName ? new(DiskFileKind.SetAsideManifest, 0) : FileOf(name)?.ToSetAside();

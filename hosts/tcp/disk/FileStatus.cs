@@ -49,8 +49,11 @@ internal readonly partial struct FileStatus
     public static partial uint UserGroup();
 
     /// <summary>Whether a group is a supplementary one of this process. Not supported on Windows.</summary>
-    public static bool IsInGroup(uint group) =>
-        new uint[Groups(0, [])] is var groups && Groups(groups.Length, groups) > 0 && groups.Contains(group);
+    public static bool IsInGroup(uint group)
+    {
+        var groups = new uint[Groups(0, [])];
+        return Groups(groups.Length, groups) > 0 && groups.Contains(group);
+    }
 
     /// <summary>Returns the status of a path; null if it does not exist, or the system does not tell it.</summary>
     public static FileStatus? Of(string path, bool followsLink = true) => At(CurrentFolder, path, followsLink ? 0 : OfLink);

@@ -14,7 +14,9 @@ internal sealed partial class FolderLock : IDisposable
     /// <exception cref="IOException">The folder cannot be opened, or another process has locked it.</exception>
     public FolderLock(string path, bool isShared)
     {
-        (Path, _folder, _identity) = (path, FileSync.OpenFolder(path), FileStatus.Of(path)?.Identity);
+        Path = path;
+        _folder = FileSync.OpenFolder(path);
+        _identity = FileStatus.Of(path)?.Identity;
         // Some file systems cannot lock folders.
         if (Lock(_folder, (isShared ? Shared : Exclusive) | NoWait) == 0 || Marshal.GetLastPInvokeError() != Held)
             return;

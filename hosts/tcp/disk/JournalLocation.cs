@@ -87,7 +87,8 @@ internal static class JournalLocation
 
     private static void Remember(string dataDir, string dataLogDir)
     {
-        var (known, ids) = (Known(dataDir), Ids(dataLogDir));
+        var known = Known(dataDir);
+        var ids = Ids(dataLogDir);
         if (known is var (_, folder) && folder == dataLogDir)
             return;
         // Without a state in dataDir, the journal may belong to another server, which needs its id.

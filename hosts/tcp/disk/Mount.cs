@@ -37,7 +37,9 @@ internal sealed partial record Mount(string Point, string Type, bool IsReadOnlyV
     private static Mount Parse(string line)
     {
         var fields = line.Split(' ');
-        var (root, point, options) = (fields[3], fields[4], fields[5]);
+        var root = fields[3];
+        var point = fields[4];
+        var options = fields[5];
         var ofFileSystem = fields[(Array.IndexOf(fields, "-") + 1)..];   // its type, its source and its options
         return new(
             OctalEscape().Replace(point, static escape => $"{(char)Convert.ToInt32(escape.Groups[1].Value, 8)}"),

@@ -36,13 +36,13 @@ internal sealed class TakeoverFiles(string dataDir, string dataLogDir)
             FileSync.Delete(Command);
             FileSync.WriteText(_following, "");
         }
-        Note("");
+        RecordProgress("");
         foreach (var (file, _) in found)
             FileSync.Delete(DiskFiles.PathOf(file, dataDir, dataLogDir));
     }
 
     /// <summary>Records that the follower has reached the end of ZooKeeper's logs.</summary>
-    public void RecordCaughtUp() => Note(CaughtUp);
+    public void RecordCaughtUp() => RecordProgress(CaughtUp);
 
     /// <summary>Makes the folder the member's own. It must be durable, and the member must not have voted or served yet.</summary>
     public void Commit(Zxid last)
@@ -68,5 +68,5 @@ internal sealed class TakeoverFiles(string dataDir, string dataLogDir)
     }
 
     /// <summary>Writes in place, since the file must never be missing.</summary>
-    private void Note(string progress) => SafePaths.At(_following, file => File.WriteAllText(file, progress));
+    private void RecordProgress(string progress) => SafePaths.At(_following, file => File.WriteAllText(file, progress));
 }

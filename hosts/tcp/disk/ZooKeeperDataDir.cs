@@ -17,8 +17,8 @@ internal sealed class ZooKeeperDataDir
             throw new StartRefusedException($"{DataDir} is a file. Choose a new folder: --to DIR.");
         if (!Directory.Exists(DataDir))
             return;
-        foreach (var entry in Directory.EnumerateFileSystemEntries(DataDir))
-            if (Path.GetFileName(entry) is var name && name is not (IdFile or "lost+found"))
+        foreach (var name in Directory.EnumerateFileSystemEntries(DataDir).Select(Path.GetFileName))
+            if (name is not (IdFile or "lost+found"))
                 throw new StartRefusedException($"{DataDir} is not empty: it holds {name}. Choose a new folder: --to DIR.");
     }
 

@@ -40,7 +40,8 @@ internal sealed class BatchRunner : IBatchRunner
         KernelQueries queries, PeerLinks? links, Action<MemberList> listChanged, ClientServices services, SaslExchanges? sasl,
         ConnectionLimiter connections)
     {
-        (_server, _id) = (server, settings.Id);
+        _server = server;
+        _id = settings.Id;
         _scheduler = new(settings, limits, new(this)) { IsListedDigest = services.IsListedDigest };
         _memory = new(settings, limits, services, connections);
         _driver = new(server, new TcpPorts(_clients, _scheduler, _unflushed, _peers, disk, services.Budget, _memory.Sockets));

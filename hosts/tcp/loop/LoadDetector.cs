@@ -28,13 +28,15 @@ internal sealed class LoadDetector
         if (now < _windowEnd)
             return;
         _wasHigh = _requests >= HighRequests && now < _windowEnd + Window;
-        (_requests, _windowEnd) = (0, now + Window);
+        _requests = 0;
+        _windowEnd = now + Window;
     }
 
     public void Count(ConnectionId from)
     {
         if (!_isFirstOfBatch || from != _previous)
             _requests++;
-        (_isFirstOfBatch, _previous) = (false, from);
+        _isFirstOfBatch = false;
+        _previous = from;
     }
 }

@@ -24,15 +24,19 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
     public static async Task<bool> Listens(PeerSlot slot, ulong process, PeerServices services)
     {
         foreach (var address in slot.Addresses)
-            if (new AddressCheck(slot, address, services) is var it && await it.FindProblem() is null && it._foundProcess == process)
+        {
+            var check = new AddressCheck(slot, address, services);
+            if (await check.FindProblem() is null && check._foundProcess == process)
                 return true;
+        }
         return false;
     }
 
     /// <summary>Tries regularly while the member has the address. Reports the address if the member does not answer for a while.</summary>
     public async Task Run(Action onReached)
     {
-        var (begun, isReported) = (SystemClock.Instant(), false);
+        var begun = SystemClock.Instant();
+        var isReported = false;
         while (slot.Checks.GetValueOrDefault(address) == this)
         {
             // A member without a link may be down. It can come back by a connection of its own, which proves nothing about its address.
@@ -40,14 +44,16 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
                 (begun, Failure) = (SystemClock.Instant(), null);
             else if ((Failure = await FindProblemOrDuplicate()) is not { } problem)
             {
-                (Reached, isReported) = (_foundProcess, false);
+                Reached = _foundProcess;
+                isReported = false;
                 onReached();
                 for (begun = SystemClock.Instant() + Interval; Reached == slot.LinkedProcess && SystemClock.Instant() < begun;)
                     await Task.WhenAny(slot.LinkEnded, Task.Delay(RetryInterval * 4));
             }
             else if (!isReported && SystemClock.Instant() - begun >= WarningDelay)
             {
-                (Reached, isReported) = (0, true);
+                Reached = 0;
+                isReported = true;
                 HostLog.AddressUnreached(services.Log, slot.Id, address.ToString(), problem.Why);
             }
             await Task.Delay(slot.LinkedAddress is null ? LinkPollInterval : isReported ? RetryInterval * 4 : RetryInterval);
@@ -99,7 +105,8 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
             var fault = await handshake.Probe(slot.Id);
             if (fault != PeerFault.None)
                 return (handshake.FailureOf(fault, address), true, 0);
-            (_foundProcess, slot.IsRemote) = (handshake.ProcessId, isRemote);
+            _foundProcess = handshake.ProcessId;
+            slot.IsRemote = isRemote;
             return (null, true, handshake.ProcessId);
         }
         catch (Exception e) when (e is AuthenticationException or OperationCanceledException || Transport.IsEnd(e))

@@ -34,7 +34,8 @@ internal ref struct PeerFrames(ReadOnlySpan<byte> bytes)
     /// <param name="tooLong">The invalid length that ended the search; 0 if there was none.</param>
     public static int Whole(ReadOnlySpan<byte> buffered, int max, out int empty, out long tooLong)
     {
-        (empty, tooLong) = (0, 0);
+        empty = 0;
+        tooLong = 0;
         var whole = 0;
         while (buffered.Length - whole >= HeadLength)
         {

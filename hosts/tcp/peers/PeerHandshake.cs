@@ -170,13 +170,13 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport)
     /// <summary>Receives a record of the expected kind. If the peer has refused, returns its fault.</summary>
     private async Task<PeerFault> Receive(HandshakeRecordKind expected)
     {
-        for (var held = 0; held < HandshakeRecord.Length;)
+        for (var filled = 0; filled < HandshakeRecord.Length;)
         {
-            var received = await transport.Receive(_record.AsMemory(held));
+            var received = await transport.Receive(_record.AsMemory(filled));
             if (received == 0)
                 return PeerFault.Incomplete;
-            held += received;
-            if (held < HandshakeRecord.PrefixLength)
+            filled += received;
+            if (filled < HandshakeRecord.PrefixLength)
                 continue;
             // Check before the rest has arrived: a peer that speaks another protocol may wait for a reply to fewer bytes.
             var fault = HandshakeRecord.Check(_record);

@@ -28,17 +28,17 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
     private async Task<PeerSocket?> Authenticated(Socket socket)
     {
         var caller = "";
-        PendingSocket? applicant = null;
+        PendingSocket? pending = null;
         try
         {
             if (FileDescriptors.Refuse(socket, services.Limits.ReservedDescriptors, isFromMember: true) is { } shortage)
                 return Refuse("anyone", shortage);
-            applicant = services.PendingOf(socket);
-            if (!applicant.TryEnter(room: services.Limits.PeerHandshakes))
+            pending = services.PendingOf(socket);
+            if (!pending.TryEnter(room: services.Limits.PeerHandshakes))
                 return Refuse("anyone", PeerFaults.Describe(PeerFault.TooManyHandshakes));
             caller = Unmapped(socket.RemoteEndPoint).ToString();
-            using var cut = applicant.Dismissed.UnsafeRegister(static socket => ((Socket)socket!).Dispose(), socket);
-            return await Handshake(applicant, caller);
+            using var cut = pending.Dismissed.UnsafeRegister(static socket => ((Socket)socket!).Dispose(), socket);
+            return await Handshake(pending, caller);
         }
         catch (Exception e) when (e is AuthenticationException || Transport.IsEnd(e))
         {
@@ -51,26 +51,29 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
         }
         finally
         {
-            applicant?.Leave();
+            pending?.Leave();
         }
     }
 
-    private async Task<PeerSocket?> Handshake(PendingSocket applicant, string place)
+    private async Task<PeerSocket?> Handshake(PendingSocket pending, string place)
     {
-        var socket = applicant.Socket;
+        var socket = pending.Socket;
         services.Prepare(socket);
         var isNear = PeerServices.IsLocal(socket);
         var (transport, tls) = services.Tls is not null
-            && (!services.AcceptsPlain || await HandshakeStream.Begins(socket, applicant.Dismissed))
-            ? await services.Tls.Authenticate(applicant, host: null)
+            && (!services.AcceptsPlain || await HandshakeStream.Begins(socket, pending.Dismissed))
+            ? await services.Tls.Authenticate(pending, host: null)
             : (new PlainTransport(socket), null);
         var greeting = new PeerHandshake(services.Self, transport);
         var fault = await greeting.Respond(
             id => tls is not null && slots(id).Addresses is [_, ..] listed && !services.Tls!.IsFor(tls.Certificate!, listed));
-        if (fault == PeerFault.ProbeOnly && slots(greeting.Peer) is var prober && prober.LinkedProcess == greeting.ProcessId)
-            prober.ProbedAt = Unmapped(socket.LocalEndPoint).Address;
         if (fault == PeerFault.ProbeOnly)
+        {
+            var prober = slots(greeting.Peer);
+            if (prober.LinkedProcess == greeting.ProcessId)
+                prober.ProbedAt = Unmapped(socket.LocalEndPoint).Address;
             return null;
+        }
         var caller = greeting.Peer.Value > 0 ? $"{place}, which claims to be member {greeting.Peer}" : place;
         if (fault is PeerFault.None or PeerFault.SecretMismatch)
             slots(greeting.Peer).WithWrongSecret = fault == PeerFault.None ? null : greeting.ProcessId;

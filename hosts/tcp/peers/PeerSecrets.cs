@@ -33,8 +33,10 @@ internal sealed class PeerSecrets(string? text)
     /// <summary>Reads the secrets from a file, and again when it has changed.</summary>
     /// <exception cref="StartRefusedException">The file cannot be used.</exception>
     public static Reloadable<PeerSecrets> Read(string file) => new([("quorate.peerSecretFile", file)], isWatched: true, () =>
-        ConfigFiles.ReadFile(file) is var text && AreValid(text)
-            ? new(text) : throw new StartRefusedException($"{file} is not allowed: {Expected}."));
+    {
+        var text = ConfigFiles.ReadFile(file);
+        return AreValid(text) ? new(text) : throw new StartRefusedException($"{file} is not allowed: {Expected}.");
+    });
 
     private static string[] Lines(string? text) =>
         Array.FindAll(text?.Split('\n', StringSplitOptions.TrimEntries) ?? [], static line => line is not ("" or ['#', ..]));

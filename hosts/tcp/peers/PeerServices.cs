@@ -47,15 +47,15 @@ internal sealed record PeerServices(
     {
         if (Tls is null || DialsPlain)
             return (new PlainTransport(socket), null);
-        var applicant = PendingOf(socket);
-        applicant.TryEnter(room: null);   // strangers cannot take its room
+        var pending = PendingOf(socket);
+        pending.TryEnter(room: null);   // strangers cannot take its room
         try
         {
-            return await Tls.Authenticate(applicant, host);
+            return await Tls.Authenticate(pending, host);
         }
         finally
         {
-            applicant.Leave();
+            pending.Leave();
         }
     }
 

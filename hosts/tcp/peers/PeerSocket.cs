@@ -104,9 +104,13 @@ internal sealed class PeerSocket(ServerId id, ulong processId, string remoteAddr
         SendEmpty();
         // Wait in several steps: if this process is paused, that uses up one step and not the whole timeout.
         for (var left = Pieces; left > 0; left--)
-            if (await Task.WhenAny(answer.Task, Ended, Task.Delay(waitMax / Pieces)) is var first
-                && (first == answer.Task || first == Ended))
-                return first == answer.Task;
+        {
+            var first = await Task.WhenAny(answer.Task, Ended, Task.Delay(waitMax / Pieces));
+            if (first == answer.Task)
+                return true;
+            if (first == Ended)
+                return false;
+        }
         return false;
     }
 
@@ -116,26 +120,26 @@ internal sealed class PeerSocket(ServerId id, ulong processId, string remoteAddr
         var buffer = ReceiveBuffers.Rent(_receiveBytes);
         try
         {
-            var held = 0;
+            var filled = 0;
             while (true)
             {
-                if (held == buffer.Length)
+                if (filled == buffer.Length)
                     buffer = ReceiveBuffers.Double(buffer);
-                var received = await _inputs.Receive(buffer.AsMemory(held));
+                var received = await _inputs.Receive(buffer.AsMemory(filled));
                 if (received == 0)
                     return ("it closed the connection", false);
                 HostMeters.BytesReceived.Add(received);
-                held += received;
-                Adapt(held, buffer.Length);
+                filled += received;
+                Adapt(filled, buffer.Length);
 
-                var whole = PeerFrames.Whole(buffer.AsSpan(0, held), services.FrameBytesMax, out var empty, out var tooLong);
+                var whole = PeerFrames.Whole(buffer.AsSpan(0, filled), services.FrameBytesMax, out var empty, out var tooLong);
                 for (; empty > 0; empty--)
                     OnEmpty();
                 if (whole > 0)
                 {
-                    var next = ReceiveBuffers.Rent(Math.Max(_receiveBytes, held - whole));
-                    buffer.AsSpan(whole, held - whole).CopyTo(next);
-                    held -= whole;
+                    var next = ReceiveBuffers.Rent(Math.Max(_receiveBytes, filled - whole));
+                    buffer.AsSpan(whole, filled - whole).CopyTo(next);
+                    filled -= whole;
                     var input = QueuedInput.Of(InputKind.PeerFrame, Id, this, buffer, whole);
                     buffer = next;
                     if (!await _inputs.Deliver(input))

@@ -67,10 +67,11 @@ internal sealed class PeerTls
     /// <summary>Runs the TLS handshake on a connection: to a host, or an accepted one if that is null.</summary>
     /// <exception cref="InvalidCredentialException">This side has refused the certificate of the other.</exception>
     /// <exception cref="AuthenticationException">The handshake failed otherwise; the message says why.</exception>
-    public async Task<(Transport Transport, TlsHandshake? Tls)> Authenticate(PendingSocket applicant, string? host)
+    public async Task<(Transport Transport, TlsHandshake? Tls)> Authenticate(PendingSocket pending, string? host)
     {
-        var below = new HandshakeStream(applicant);
-        var (stream, handshake) = (new SslStream(below), new TlsHandshake(_options, Certificates));
+        var below = new HandshakeStream(pending);
+        var stream = new SslStream(below);
+        var handshake = new TlsHandshake(_options, Certificates);
         try
         {
             await handshake.Run(() => host is null
@@ -80,8 +81,8 @@ internal sealed class PeerTls
             if (host is not null && !IsFor(handshake.Certificate!, [new(host, 0)]))
                 throw handshake.Refuse($"its certificate {handshake.Certificate!.Subject} does not name the host of its server line "
                     + "(ssl.quorum.hostnameVerification)");
-            await handshake.Complete(client: null, PeerOptions.HandshakeTimeout, applicant.Dismissed);
-            return (new TlsTransport(applicant.Socket, stream, Senders), handshake);
+            await handshake.Complete(client: null, PeerOptions.HandshakeTimeout, pending.Dismissed);
+            return (new TlsTransport(pending.Socket, stream, Senders), handshake);
         }
         catch (Exception e) when (e is AuthenticationException or CryptographicException || Transport.IsEnd(e))
         {

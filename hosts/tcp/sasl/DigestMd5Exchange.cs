@@ -82,8 +82,11 @@ internal sealed class DigestMd5Exchange(
             : SaslAnswer.Failed($"the user {AuditLine.Quote(user)} does not exist or has another password") with { Claimed = user };
     }
 
-    private static string Decode(string latin1) =>
-        Encoding.Latin1.GetBytes(latin1) is var bytes && Utf8.IsValid(bytes) ? Encoding.UTF8.GetString(bytes) : latin1;
+    private static string Decode(string latin1)
+    {
+        var bytes = Encoding.Latin1.GetBytes(latin1);
+        return Utf8.IsValid(bytes) ? Encoding.UTF8.GetString(bytes) : latin1;
+    }
 
     private static string Hex(string latin1) => Convert.ToHexStringLower(Md5(Encoding.Latin1.GetBytes(latin1)));
 

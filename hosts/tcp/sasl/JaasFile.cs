@@ -84,7 +84,8 @@ internal sealed partial class JaasFile(string text)
     private void Advance()
     {
         var token = Token().Match(text, _at);
-        (_at, _isQuoted) = (_at + token.Length, token.Groups["quoted"].Success);
+        _at = _at + token.Length;
+        _isQuoted = token.Groups["quoted"].Success;
         _token = _isQuoted ? Escape().Replace(token.Groups["quoted"].Value, Unescape) : token.Groups["plain"].Value;
         if (_isQuoted && !token.Groups["closed"].Success)
             throw Fault("a closing quotation mark is missing");

@@ -157,21 +157,21 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
     }
 
     /// <summary>As <see cref="Bind(int)"/>, if this process closed its addresses with the same port. It does not keep the socket.</summary>
-    internal void TryInPlaceOf(ListenAddress[] held)
+    internal void TryInPlaceOf(ListenAddress[] bound)
     {
         // The own sockets can be in the way, so only the host is tried, unless another process listens there.
-        var address = held is [] || IsTakenByAnother(held) ? this : this with { Port = 0 };
+        var address = bound is [] || IsTakenByAnother(bound) ? this : this with { Port = 0 };
         address.Bind(backlog: 1).Dispose();
     }
 
-    /// <summary>Whether a socket other than those that this process holds listens on this address.</summary>
-    private bool IsTakenByAnother(ListenAddress[] held)
+    /// <summary>Whether a socket other than those of this process listens on this address.</summary>
+    private bool IsTakenByAnother(ListenAddress[] bound)
     {
         var listeners = IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners();
         var listening = listeners.Where(it => it.Port == Port).Select(static it => it.Address).ToArray();
-        if (listening.Length <= held.Length)
+        if (listening.Length <= bound.Length)
             return false;
-        var others = listening.Except(held.SelectMany(static it => it.Resolve()));
+        var others = listening.Except(bound.SelectMany(static it => it.Resolve()));
         return others.Any(other => Array.Exists(Found ?? Resolve(), wanted => Includes(wanted, other)));
 
         static bool Includes(IPAddress wanted, IPAddress other) =>

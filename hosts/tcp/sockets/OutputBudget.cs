@@ -56,9 +56,9 @@ internal sealed class OutputBudget(long congestion, long each, long all)
     }
 
     /// <summary>Evicts the outputs whose sockets have taken nothing for some time.</summary>
-    public void EvictStalled(TimeSpan patience)
+    public void EvictStalled(TimeSpan stallTimeout)
     {
-        while (Waiting.TakeOldest(patience) is { } output)
+        while (Waiting.TakeOldest(stallTimeout) is { } output)
             output.Evict();
     }
 

@@ -21,8 +21,9 @@ internal sealed record PeerAddress(string Host, int Port)
         if (end <= 0 || end >= text.Length || text[end] != ':')
             return false;
         var port = text.AsSpan(end + 1);
-        if (port.IndexOf(':') is var second and >= 0)
-            port = port[..second];
+        var nextColon = port.IndexOf(':');
+        if (nextColon >= 0)
+            port = port[..nextColon];
         if (!ushort.TryParse(port, NumberStyles.None, CultureInfo.InvariantCulture, out var number) || number == 0)
             return false;
         address = new(text[..end].Trim('[', ']'), number);

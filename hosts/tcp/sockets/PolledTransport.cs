@@ -21,7 +21,8 @@ internal sealed partial class PolledTransport(Socket socket, SocketPoller poller
             _isWatched = _isWatched || (_descriptor != Closed && poller.TryWatch(_descriptor, this));
             if (!_isWatched)
                 return base.Receive(buffer);
-            (_buffer, _isReceiving) = (buffer, true);
+            _buffer = buffer;
+            _isReceiving = true;
             _receive.Reset();
             return new(this, _receive.Version);
         }
@@ -61,7 +62,9 @@ internal sealed partial class PolledTransport(Socket socket, SocketPoller poller
         lock (_gate)
         {
             Unwatch();
-            (wasReceiving, _isReceiving, _descriptor) = (_isReceiving, false, Closed);
+            wasReceiving = _isReceiving;
+            _isReceiving = false;
+            _descriptor = Closed;
             _buffer = default;   // no budget counts it any more
         }
         if (wasReceiving)

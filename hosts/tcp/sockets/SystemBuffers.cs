@@ -76,7 +76,9 @@ internal sealed partial class SystemBuffers(Socket socket)
         }
         if (SendBytes == 0 || info[QueuedAt] < SendBytes)
             ProgressAt = now;
-        (SendBytes, ReceiveBytes, UnmeasuredBytes) = (info[QueuedAt], info[ReceivedAt], 0);
+        SendBytes = info[QueuedAt];
+        ReceiveBytes = info[ReceivedAt];
+        UnmeasuredBytes = 0;
     }
 
     private static void Set(Socket socket, int level, int name, ReadOnlySpan<int> value)

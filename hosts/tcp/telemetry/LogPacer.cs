@@ -37,7 +37,8 @@ internal sealed class LogPacer(long bytesMax)
         lock (_gate)
         {
             var before = _progress;
-            (_waiting, _progress) = (_waiting - bytes, _isBehind ? _progress + bytes : 0);
+            _waiting = _waiting - bytes;
+            _progress = _isBehind ? _progress + bytes : 0;
             if (_isBehind && (_waiting <= bytesMax / 32 || _progress / ProgressBytes > before / ProgressBytes))
                 Set(isBehind: _waiting > bytesMax / 32);
         }

@@ -8,7 +8,7 @@ namespace Quorate.Hosts.Tcp;
 /// <remarks>A fault is described as the end of a sentence about the new certificate. Null stands for none.</remarks>
 internal sealed class CertificateChange(TlsCertificates former, TlsCertificates next)
 {
-    private static readonly TimeSpan RevocationPatience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RevocationTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Says why the files for members must not replace those in use, and what to do; null if they may.</summary>
     /// <param name="options">The options of the connections.</param>
@@ -169,7 +169,7 @@ internal sealed class CertificateChange(TlsCertificates former, TlsCertificates 
 
     /// <summary>Waits only briefly. The download continues, and the next look has its answer.</summary>
     private static string? FindRevoked(TlsCertificates certificates) =>
-        certificates.FindRevoked(RevocationPatience, RevocationPatience).GetAwaiter().GetResult();
+        certificates.FindRevoked(RevocationTimeout, RevocationTimeout).GetAwaiter().GetResult();
 
     /// <summary>Returns the last certificate that the server sends.</summary>
     private static X509Certificate2 TopOf(TlsCertificates certificates) =>

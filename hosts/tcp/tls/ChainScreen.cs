@@ -76,7 +76,8 @@ internal sealed partial class ChainScreen(X509Certificate2Collection trusted, Ac
     /// <summary>Checks the stack of certificates that the other side has sent, and removes those that no trusted one leads to.</summary>
     private unsafe bool Passes(nint stack)
     {
-        var (count, own) = (OPENSSL_sk_num(stack), OPENSSL_sk_value(stack, 0));
+        var count = OPENSSL_sk_num(stack);
+        var own = OPENSSL_sk_value(stack, 0);
         List<nint> known = [.. trusted.Select(static it => it.Handle)];
         var unknown = Enumerable.Range(0, Math.Min(count, LengthMax)).Select(index => OPENSSL_sk_value(stack, index)).ToList();
         if (known.Exists(pinned => HaveSameKey(pinned, own)))

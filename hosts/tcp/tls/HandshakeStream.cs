@@ -2,14 +2,14 @@ namespace Quorate.Hosts.Tcp;
 
 /// <summary>The stream below TLS. During the handshake, its operations continue in a step of the admission gate.</summary>
 /// <remarks>A stranger can make a handshake expensive. It must not run on a thread that serves sockets, nor fill the thread pool.</remarks>
-internal sealed class HandshakeStream(PendingSocket applicant) : NetworkStream(applicant.Socket, ownsSocket: true)
+internal sealed class HandshakeStream(PendingSocket pending) : NetworkStream(pending.Socket, ownsSocket: true)
 {
     /// <summary>The first byte of a TLS handshake.</summary>
     public const byte HandshakeRecord = 22;
 
     private const int BytesMax = 40 << 10;   // Java permits 32 KiB for the message with the certificates
 
-    private PendingSocket? _applicant = applicant;
+    private PendingSocket? _applicant = pending;
     private int _received;
 
     /// <summary>Waits for the first byte of a connection, and returns whether it begins a TLS handshake. The byte stays unread.</summary>

@@ -41,9 +41,9 @@ internal static class Revocation
 
     /// <summary>Checks the first <paramref name="issued"/> certificates of a chain, and describes a fault as of the first one.</summary>
     public static async Task<string?> FindFault(
-        X509Certificate2[] chain, int issued, TimeSpan? ageMax, TimeSpan patience, bool isDoubtEnough, CancellationToken cancel)
+        X509Certificate2[] chain, int issued, TimeSpan? ageMax, TimeSpan queryTimeout, bool isDoubtEnough, CancellationToken cancel)
     {
-        var checks = Enumerable.Range(0, issued).Select(i => Check(chain[i], chain[i + 1], ageMax, patience, cancel)).ToArray();
+        var checks = Enumerable.Range(0, issued).Select(i => Check(chain[i], chain[i + 1], ageMax, queryTimeout, cancel)).ToArray();
         for (var i = 0; i < issued; i++)
             try
             {
@@ -61,10 +61,10 @@ internal static class Revocation
     /// <param name="certificate">A certificate that is trusted otherwise. Strangers must not choose what the server downloads.</param>
     /// <param name="issuer">The certificate of its authority.</param>
     /// <param name="ageMax">The age from which the authority is asked again. Null ignores kept answers, as after a start.</param>
-    /// <param name="patience">The age of a query from which its source counts as silent. So a caller that retries gets through.</param>
+    /// <param name="queryTimeout">The age of a query from which its source counts as silent. So a caller that retries gets through.</param>
     /// <param name="cancel">Ends the wait with a doubt, since a client can use up its time on purpose. The downloads continue.</param>
     private static async Task<(string Fault, bool IsRevoked)?> Check(
-        X509Certificate2 certificate, X509Certificate2 issuer, TimeSpan? ageMax, TimeSpan patience, CancellationToken cancel)
+        X509Certificate2 certificate, X509Certificate2 issuer, TimeSpan? ageMax, TimeSpan queryTimeout, CancellationToken cancel)
     {
         if (Answers.Count > AnswersMax)
             Answers.Clear();
@@ -90,7 +90,7 @@ internal static class Revocation
             return Doubt("its authority does not know it");
         return Doubt("the last answer of its authority has expired");
 
-        TimeSpan TimeLeft(TimeSpan age) => age < patience ? patience - age : TimeSpan.Zero;
+        TimeSpan TimeLeft(TimeSpan age) => age < queryTimeout ? queryTimeout - age : TimeSpan.Zero;
 
         static (string, bool) Doubt(string why) => ($"may be revoked: {why}", false);
     }

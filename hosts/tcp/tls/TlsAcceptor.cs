@@ -10,10 +10,11 @@ internal sealed class TlsAcceptor(TlsOptions options, TimeSpan timeout, ILogger 
     public Reloadable<TlsCertificates> Certificates { get; } = TlsCertificates.Read(options, "ssl.");
 
     /// <summary>Runs a TLS handshake. If it fails, closes the socket and returns null. The caller logs a dismissal.</summary>
-    public async Task<(Transport Transport, ReadOnlyMemory<byte> Vouched)?> Handshake(PendingSocket applicant, IPEndPoint remote)
+    public async Task<(Transport Transport, ReadOnlyMemory<byte> Vouched)?> Handshake(PendingSocket pending, IPEndPoint remote)
     {
-        var (socket, dismissed) = (applicant.Socket, applicant.Dismissed);
-        var below = new HandshakeStream(applicant);
+        var socket = pending.Socket;
+        var dismissed = pending.Dismissed;
+        var below = new HandshakeStream(pending);
         var stream = new SslStream(below);
         var handshake = new TlsHandshake(options, Certificates, "it has no certificate (ssl.clientAuth=need)");
         try
@@ -31,7 +32,7 @@ internal sealed class TlsAcceptor(TlsOptions options, TimeSpan timeout, ILogger 
         }
         catch (Exception e) when (e is AuthenticationException or AsnContentException or CryptographicException || Transport.IsEnd(e))
         {
-            if (applicant.Dismissal == Dismissal.None && Explain(handshake, e) is { } fault)
+            if (pending.Dismissal == Dismissal.None && Explain(handshake, e) is { } fault)
                 HostLog.ClientRefused(log, remote, fault);
             await stream.DisposeAsync();
             return null;

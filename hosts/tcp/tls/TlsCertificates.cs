@@ -240,7 +240,7 @@ internal sealed class TlsCertificates
         return (interim, why);
     }
 
-    /// <summary>Notes that the trust store has accepted a certificate, which its intermediate certificates follow.</summary>
+    /// <summary>Records that the trust store has accepted a certificate, which its intermediate certificates follow.</summary>
     public void RecordTrusted(X509Certificate2[] chain)
     {
         _lastTrusted = Array.ConvertAll(chain, static it => it.RawDataMemory);
@@ -430,13 +430,13 @@ internal sealed class TlsCertificates
     }
 
     /// <summary>Describes why members that check revocations would refuse this certificate; null if they would not.</summary>
-    public async Task<string?> FindRevoked(TimeSpan? ageMax, TimeSpan patience)
+    public async Task<string?> FindRevoked(TimeSpan? ageMax, TimeSpan timeout)
     {
         using var chain = Build(Chain, []);
-        using var late = new CancellationTokenSource(patience);
+        using var late = new CancellationTokenSource(timeout);
         X509Certificate2[] certificates = [.. chain.ChainElements.Select(static it => it.Certificate)];
         var issued = TrustAnchors.Verify(chain).Length - 1;
-        return await Revocation.FindFault(certificates, issued, ageMax, patience / 2, isDoubtEnough: true, late.Token);
+        return await Revocation.FindFault(certificates, issued, ageMax, timeout / 2, isDoubtEnough: true, late.Token);
     }
 
     /// <summary>Whether those who connect to this port would accept the certificate for a host.</summary>

@@ -118,10 +118,14 @@ internal static partial class TlsFiles
     }
 
     /// <summary>Decodes as Java does, which needs no padding.</summary>
-    private static byte[] FromBase64(string text) =>
-        text + new string('=', -text.Count(static it => !char.IsWhiteSpace(it)) & 3) is var padded
-        && System.Buffers.Text.Base64.IsValid(padded) ? Convert.FromBase64String(padded)
-            : throw new FormatException("the text between a BEGIN line and the next END line is not only Base64. Copy the file again");
+    private static byte[] FromBase64(string text)
+    {
+        var paddingLength = -text.Count(static it => !char.IsWhiteSpace(it)) & 3;
+        var padded = text + new string('=', paddingLength);
+        if (!System.Buffers.Text.Base64.IsValid(padded))
+            throw new FormatException("the text between a BEGIN line and the next END line is not only Base64. Copy the file again");
+        return Convert.FromBase64String(padded);
+    }
 
     /// <summary>Gives a key in PEM to the certificate that it belongs to.</summary>
     private static X509Certificate2Collection WithKey(X509Certificate2Collection all, string pem, string? password, string key)
@@ -159,7 +163,8 @@ internal static partial class TlsFiles
 
     private static X509Certificate2Collection Jks(byte[] bytes, string? password, string key, bool wantsKey)
     {
-        var (store, isIntact) = (new JksStore(), false);
+        var store = new JksStore();
+        var isIntact = false;
         try
         {
             // As in Java, certificates can be read without the password.
@@ -179,7 +184,7 @@ internal static partial class TlsFiles
             throw new FormatException("the key has another password than the JKS file. Give it the same: keytool -keypasswd -keystore FILE "
                 + "-alias NAME");
         }
-        catch (IOException) when (bytes.AsSpan().TrimEnd("\r\n"u8).Length is var end && bytes.Length - end is > 0 and <= LineEndBytesMax)
+        catch (IOException) when (bytes.Length - bytes.AsSpan().TrimEnd("\r\n"u8).Length is > 0 and <= LineEndBytesMax)
         {
             // Java ignores a line end that a tool has appended. The checksum itself can end in such bytes, so they go one by one.
             return Jks(bytes[..^1], password, key, wantsKey);

@@ -60,8 +60,11 @@ internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificate
     };
 
     /// <summary>Describes the exception of a handshake, as the end of a sentence.</summary>
-    public static string ReasonOf(Exception e) =>
-        e.GetBaseException() is var cause and not ObjectDisposedException ? cause.Message.TrimEnd('.') : "it took too long";
+    public static string ReasonOf(Exception e)
+    {
+        var cause = e.GetBaseException();
+        return cause is ObjectDisposedException ? "it took too long" : cause.Message.TrimEnd('.');
+    }
 
     /// <summary>Records why the other side is refused, and returns that as an exception.</summary>
     public AuthenticationException Refuse(string why)
@@ -115,14 +118,15 @@ internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificate
         else
         {
             var (faults, length) = TlsCertificates.VerifySigner(chain);
-            (_chain, _issued) = ([.. chain.ChainElements.Select(static it => new X509Certificate2(it.Certificate))], length - 1);
+            _chain = [.. chain.ChainElements.Select(static it => new X509Certificate2(it.Certificate))];
+            _issued = length - 1;
             Refusal = About(_certificates.Describe(faults, _chain[0]));
         }
         return Refusal is null;
     }
 
-    private async Task<string?> FindRevoked(TimeSpan ageMax, TimeSpan patience, bool isDoubtEnough, CancellationToken cancel) =>
-        options.CheckRevocation ? About(await Revocation.FindFault(_chain, _issued, ageMax, patience, isDoubtEnough, cancel)) : null;
+    private async Task<string?> FindRevoked(TimeSpan ageMax, TimeSpan queryTimeout, bool isDoubtEnough, CancellationToken cancel) =>
+        options.CheckRevocation ? About(await Revocation.FindFault(_chain, _issued, ageMax, queryTimeout, isDoubtEnough, cancel)) : null;
 
     /// <summary>Cuts the subject, since a stranger chooses its length.</summary>
     private string? About(string? fault, X500DistinguishedName? subject = null)

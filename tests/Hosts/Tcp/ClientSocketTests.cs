@@ -154,16 +154,16 @@ public abstract class ClientSocketTests : IDisposable
     public void A_held_connection_is_not_read_until_it_is_released()
     {
         Assert.Equal(InputKind.ClientOpened, Next().Kind);
-        _socket.Hold(PauseReasons.Kernel, true);
+        _socket.SetPaused(PauseReasons.Kernel, true);
         // A receive was pending already, so its frames still arrive.
         _client.Send(Frame(10, 1));
         Assert.Equal(InputKind.ClientFrame, Next().Kind);
-        _socket.Hold(PauseReasons.QueuedRequests, true);
+        _socket.SetPaused(PauseReasons.QueuedRequests, true);
         _client.Send(Frame(10, 2));
         Assert.Equal(0, _mailbox.Take(_one, TimeSpan.FromMilliseconds(50)));
-        _socket.Hold(PauseReasons.Kernel, false);
+        _socket.SetPaused(PauseReasons.Kernel, false);
         Assert.Equal(0, _mailbox.Take(_one, TimeSpan.FromMilliseconds(50)));
-        _socket.Hold(PauseReasons.QueuedRequests, false);
+        _socket.SetPaused(PauseReasons.QueuedRequests, false);
         Assert.Equal(InputKind.ClientFrame, Next().Kind);
     }
 
@@ -200,7 +200,7 @@ public abstract class ClientSocketTests : IDisposable
     public async Task After_a_close_further_input_is_dropped_and_the_end_is_reported_once()
     {
         Assert.Equal(InputKind.ClientOpened, Next().Kind);
-        _socket.Hold(PauseReasons.Kernel, true);
+        _socket.SetPaused(PauseReasons.Kernel, true);
         _socket.Output.Append("bye"u8);
         _socket.Close();
         Assert.Equal("bye", Encoding.ASCII.GetString(ReadAll()));

@@ -34,7 +34,8 @@ internal sealed partial class BalancingHandler(
             || (await resolver.GetEndpointsAsync(uri.GetLeftPart(UriPartial.Authority), cancellationToken).ConfigureAwait(false))
                 .Features.Get<ServiceRoute>() is not { } route)
             return await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
-        var (host, content) = (request.Headers.Host, request.Content);
+        var host = request.Headers.Host;
+        var content = request.Content;
         try
         {
             // .NET repeats a call without content when its connection breaks. The failed connect would hide that the call was sent.
@@ -47,7 +48,9 @@ internal sealed partial class BalancingHandler(
         finally
         {
             // A handler that retries sends the same message again.
-            (request.RequestUri, request.Headers.Host, request.Content) = (uri, host, content is null ? null : request.Content);
+            request.RequestUri = uri;
+            request.Headers.Host = host;
+            request.Content = content is null ? null : request.Content;
         }
     }
 
@@ -62,7 +65,8 @@ internal sealed partial class BalancingHandler(
     private async Task<HttpResponseMessage> Balance(
         HttpRequestMessage request, Uri uri, ServiceRoute route, CancellationToken cancellationToken)
     {
-        var (tried, begun) = (new HashSet<string>(), Stopwatch.GetTimestamp());
+        var tried = new HashSet<string>();
+        var begun = Stopwatch.GetTimestamp();
         Exception? unreachable = null;
         HttpResponseMessage? unavailable = null;
         while (true)
@@ -127,7 +131,8 @@ internal sealed partial class BalancingHandler(
         using var ending = trial;
         using var late = new CancellationTokenSource(TrialTimeout);
         using var copy = new HttpRequestMessage(IsRepeatable(request) ? request.Method : HttpMethod.Options, uri);
-        (copy.Version, copy.VersionPolicy) = (request.Version, request.VersionPolicy);
+        copy.Version = request.Version;
+        copy.VersionPolicy = request.VersionPolicy;
         foreach (var (name, values) in request.Headers.NonValidated.Where(static header => header.Key != "Transfer-Encoding"))
             copy.Headers.TryAddWithoutValidation(name, values);
         var sending = Send(copy, route.Target(uri, trial.Instance), route, trial, hasOthers: true, late.Token);

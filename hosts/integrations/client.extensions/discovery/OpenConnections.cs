@@ -43,8 +43,11 @@ internal sealed class OpenConnections(Func<SocketsHttpConnectionContext, Cancell
     public static bool WasForbidden(Exception problem) =>
         problem is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError, InnerException: UnauthorizedAccessException };
 
-    public bool Reach(Uri endpoint) =>
-        AddressOf(endpoint) is var address && _streams.Any(open => open.Value == address && open.Key.CanRead);
+    public bool Reach(Uri endpoint)
+    {
+        var address = AddressOf(endpoint);
+        return _streams.Any(open => open.Value == address && open.Key.CanRead);
+    }
 
     private static async ValueTask<Stream> ConnectTcp(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
     {

@@ -16,7 +16,7 @@ internal sealed partial class RegistryEndpoints(
     private static readonly TimeSpan RefusalPause = TimeSpan.FromSeconds(2);
 
     private readonly ConcurrentDictionary<string, ServiceView> _views = new();
-    private readonly ConcurrentDictionary<string, Task> _patience = new();   // by service; "" for the list of services
+    private readonly ConcurrentDictionary<string, Task> _timeouts = new();   // by service; "" for the list of services
 
     /// <summary>Begins to follow the listed services, so that they are known if an outage comes before their first call.</summary>
     public Task StartAsync(CancellationToken cancellationToken)
@@ -58,7 +58,8 @@ internal sealed partial class RegistryEndpoints(
         var view = _views.GetOrAdd(service, registry.GetView);
         if (view.Watch().Changed.IsFaulted && !view.IsKnown)
             view = _views[service] = registry.GetView(service);   // a server has refused the first list
-        if (view.Watch().Changed is var first && !view.IsKnown)
+        var first = view.Watch().Changed;
+        if (!view.IsKnown)
             await Await(service, client.Value.SessionTimeout, first, cancellationToken).ConfigureAwait(false);
         endpoints.AddChangeToken(TokenOf(view.Watch().Changed, cancellationToken));
         if (ServiceRoute.Of(view, query, discovery.Value) is { } route)
@@ -80,7 +81,7 @@ internal sealed partial class RegistryEndpoints(
 
     /// <summary>Waits for the first answer about something. The time runs once, so during an outage later calls do not wait.</summary>
     private Task<Task> Await(string subject, TimeSpan limit, Task known, CancellationToken cancellationToken) =>
-        Task.WhenAny(known, _patience.GetOrAdd(subject, static (_, limit) => Task.Delay(limit), limit)).WaitAsync(cancellationToken);
+        Task.WhenAny(known, _timeouts.GetOrAdd(subject, static (_, limit) => Task.Delay(limit), limit)).WaitAsync(cancellationToken);
 
     /// <summary>Returns a change token that fires when a task has completed, or some time after it has failed.</summary>
     private CancellationChangeToken TokenOf(Task happening, CancellationToken disposing)

@@ -21,7 +21,8 @@ internal sealed class SimulatedSocket : Stream
 
     private SimulatedSocket(ApplicationProcess process, TcpDirection outgoing)
     {
-        (_process, _outgoing) = (process, outgoing);
+        _process = process;
+        _outgoing = outgoing;
         process.Sockets.Open.Add(this);
     }
 
