@@ -49,11 +49,11 @@ internal sealed record Package(string? ImageDataDir, string[] TemporaryFolders)
         if (!IsImage && TemporaryFolders is [])
             return null;
         var resolved = this with { TemporaryFolders = Array.ConvertAll(TemporaryFolders, Mount.Resolve) };
-        return resolved.Check(key, Mount.Resolve(folder), Mount.Of(folder));
+        return resolved.CheckMount(key, Mount.Resolve(folder), Mount.Of(folder));
     }
 
     /// <summary>As <see cref="Check"/>, for paths without links, and the mount that has the folder.</summary>
-    public string? Check(string key, string folder, Mount? mount)
+    public string? CheckMount(string key, string folder, Mount? mount)
     {
         var volume = mount is { IsInMemory: false, Point: not "/" } ? mount.Point : null;
         var remedy = IsImage

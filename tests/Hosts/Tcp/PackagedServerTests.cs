@@ -113,7 +113,7 @@ public sealed class PackagedServerTests : IDisposable
     {
         string? warning = null;
         var image = new Package("/data/quorate", ["/tmp"]);
-        var refusal = Record.Exception(() => warning = image.Check("dataDir", folder, Mount.Find(folder, Mounts)));
+        var refusal = Record.Exception(() => warning = image.CheckMount("dataDir", folder, Mount.Find(folder, Mounts)));
         Assert.Equal((words == Refused, words == Warned), (Has(refusal?.Message, Refused), Has(warning, Warned)));
 
         static bool Has(string? text, string part) => text?.Contains(part, StringComparison.Ordinal) == true;
@@ -140,9 +140,9 @@ public sealed class PackagedServerTests : IDisposable
     public void The_unit_warns_of_a_folder_in_memory_and_refuses_one_that_systemd_deletes()
     {
         var unit = Package.Of(Variables([$"{Package.TemporaryFoldersVariable}=/tmp", "RUNTIME_DIRECTORY=/run/quorate"]));
-        Assert.Contains("kept in memory", unit.Check("dataDir", "/dev/shm/a", Mount.Find("/dev/shm/a", Mounts)), StringComparison.Ordinal);
-        Assert.Null(unit.Check("dataDir", "/srv/a", Mount.Find("/srv/a", Mounts)));
-        Assert.Throws<StartRefusedException>(() => unit.Check("dataDir", "/run/quorate", mount: null));
+        Assert.Contains("kept in memory", unit.CheckMount("dataDir", "/dev/shm/a", Mount.Find("/dev/shm/a", Mounts)), StringComparison.Ordinal);
+        Assert.Null(unit.CheckMount("dataDir", "/srv/a", Mount.Find("/srv/a", Mounts)));
+        Assert.Throws<StartRefusedException>(() => unit.CheckMount("dataDir", "/run/quorate", mount: null));
     }
 
     [Fact]

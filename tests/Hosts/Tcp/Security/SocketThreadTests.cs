@@ -135,7 +135,7 @@ public sealed class SocketThreadTests
         byte[] reply = [.. Encoding.ASCII.GetBytes($"HTTP/1.1 200 OK\r\nContent-Length: {answer.Length}\r\n\r\n"), .. answer];
         for (var i = 0; i < 20; i++)   // an answer that is there before the question has ended needs no socket thread
         {
-            var checking = Revocation.FindFault(chain, 1, ageMax: null, patience: default, isDoubtEnough: true, Cancel);
+            var checking = Revocation.FindFault(chain, 1, ageMax: null, queryTimeout: default, isDoubtEnough: true, Cancel);
             using var asker = web.AcceptSocket();
             asker.Receive(new byte[1024]);
             asker.Send(reply);
