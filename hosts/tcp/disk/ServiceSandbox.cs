@@ -10,11 +10,11 @@ internal static class ServiceSandbox
     public static string? FindRefusal(string folder)
     {
         var isService = Environment.GetEnvironmentVariable("SYSTEMD_EXEC_PID") == $"{Environment.ProcessId}";
-        return isService ? Check(folder, Mount.Of(folder)) : null;
+        return isService ? CheckMount(folder, Mount.Of(folder)) : null;
     }
 
     /// <summary>As <see cref="FindRefusal"/>, for the mount that has the folder.</summary>
-    public static string? Check(string folder, Mount? mount)
+    public static string? CheckMount(string folder, Mount? mount)
     {
         var settings = mount switch
         {

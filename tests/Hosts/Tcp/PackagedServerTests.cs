@@ -134,13 +134,14 @@ public sealed class PackagedServerTests : IDisposable
     [InlineData("/srv/data", "add ReadWritePaths=/srv/data below")]
     [InlineData("/home/data", "add ProtectHome=read-only and ReadWritePaths=/home/data below")]
     public void A_folder_that_the_unit_forbids_leads_to_its_settings(string folder, string advice) =>
-        Assert.Contains(advice, ServiceSandbox.Check(folder, Mount.Find(folder, Mounts)), StringComparison.Ordinal);
+        Assert.Contains(advice, ServiceSandbox.CheckMount(folder, Mount.Find(folder, Mounts)), StringComparison.Ordinal);
 
     [Fact]
     public void The_unit_warns_of_a_folder_in_memory_and_refuses_one_that_systemd_deletes()
     {
         var unit = Package.Of(Variables([$"{Package.TemporaryFoldersVariable}=/tmp", "RUNTIME_DIRECTORY=/run/quorate"]));
-        Assert.Contains("kept in memory", unit.CheckMount("dataDir", "/dev/shm/a", Mount.Find("/dev/shm/a", Mounts)), StringComparison.Ordinal);
+        Assert.Contains(
+            "kept in memory", unit.CheckMount("dataDir", "/dev/shm/a", Mount.Find("/dev/shm/a", Mounts)), StringComparison.Ordinal);
         Assert.Null(unit.CheckMount("dataDir", "/srv/a", Mount.Find("/srv/a", Mounts)));
         Assert.Throws<StartRefusedException>(() => unit.CheckMount("dataDir", "/run/quorate", mount: null));
     }
@@ -170,7 +171,7 @@ public sealed class PackagedServerTests : IDisposable
 
     [Fact]
     public void A_file_system_that_has_become_read_only_is_no_fault_of_the_unit() =>
-        Assert.Null(ServiceSandbox.Check("/failed/data", Mount.Find("/failed/data", Mounts)));
+        Assert.Null(ServiceSandbox.CheckMount("/failed/data", Mount.Find("/failed/data", Mounts)));
 
     [Theory]
     [InlineData(null), InlineData("0.0.0.0")]
