@@ -20,7 +20,8 @@ internal sealed partial class ClientSession
     public void CloseOnly(SessionId session, ReadOnlySpan<byte> password)
     {
         Invariant.Holds(_link == 0 && session != SessionId.None && password.Length == _password.Length);
-        (_onlyCloses, Session) = (true, session);
+        _onlyCloses = true;
+        Session = session;
         password.CopyTo(_password);
     }
 

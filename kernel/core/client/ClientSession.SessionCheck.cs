@@ -29,9 +29,10 @@ internal sealed partial class ClientSession
     /// <summary>Handles a connection that the server closed instead of answering the ConnectRequest.</summary>
     private void ClosedDuringHandshake(ClientEffects effects)
     {
+        var mayHaveExpired = Session != SessionId.None && !_onlyCloses && _now - _lostAt >= Timeout;
         if (_sessionCheck == SessionCheck.OldSession)
             End(SessionState.Expired, ErrorCode.SessionExpired, effects);
-        else if (_sessionCheck == SessionCheck.None && Session != SessionId.None && !_onlyCloses && _now - _lostAt >= Timeout)
+        else if (_sessionCheck == SessionCheck.None && mayHaveExpired)
             StartSessionCheck(SessionCheck.NewSession);
         else
             _sessionCheck = SessionCheck.None;
@@ -51,5 +52,10 @@ internal sealed partial class ClientSession
         ConnectRequest.Write(effects.Writer, Zxid.Zero, timeoutMilliseconds: 0, SessionId.None, _password);
 
     /// <summary>Connects to the same server again at once.</summary>
-    private void StartSessionCheck(SessionCheck check) => (_sessionCheck, _phase, _deadline) = (check, Phase.Disconnected, _now);
+    private void StartSessionCheck(SessionCheck check)
+    {
+        _sessionCheck = check;
+        _phase = Phase.Disconnected;
+        _deadline = _now;
+    }
 }

@@ -3,8 +3,8 @@ namespace Quorate.Kernel.Clients;
 // Requests whose callers no longer wait: they have timed out or were withdrawn. If they were not sent by then, they never are.
 internal sealed partial class ClientSession
 {
-    private Instant _firstTimeout = Instant.Never;   // no request times out earlier; the one that would may have its reply already
-    private Instant _gapAt = new(long.MinValue);     // when an unsent write has last timed out
+    private Instant _firstTimeout = Instant.Never;   // a lower bound: a reply to the first request does not move it
+    private Instant _gapAt = new(long.MinValue);     // when the last unsent write or credential timed out
 
     private Instant NextTimeout => _phase == Phase.Connected ? _firstTimeout : Instant.Earlier(_firstTimeout, _credentials.FirstTimeout);
 
@@ -28,8 +28,8 @@ internal sealed partial class ClientSession
     }
 
     /// <summary>
-    /// Completes the requests that have timed out. An unsent write takes the later writes with it, so that a pipeline has no gap, and so
-    /// does an identity. Requests without a timeout stay: they belong to recipes.
+    /// Completes the requests that have timed out. If an unsent write or a credential times out, all later unsent writes time out too, so
+    /// that a pipeline has no gap. Requests without a timeout stay: they belong to recipes.
     /// </summary>
     private void TimeOutRequests(ClientEffects effects)
     {
@@ -57,7 +57,10 @@ internal sealed partial class ClientSession
             _gapAt = _now;
     }
 
-    /// <summary>A removal of watches that was sent ends with its reply or its connection: the host must learn what is watched.</summary>
+    /// <summary>
+    /// Whether a request can time out. A removal of watches that was sent cannot, because the host must learn whether the watches still
+    /// exist. It ends with its reply or with its connection.
+    /// </summary>
     private static bool CanTimeOut(in Request request) =>
         request.Ticket != Requests.NoTicket && request.TimesOutAt != Instant.Never
         && request is not { IsSent: true, Op: OpCode.RemoveWatches };

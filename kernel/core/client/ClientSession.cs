@@ -206,7 +206,7 @@ internal sealed partial class ClientSession
             AddCredential(ticket, record, timesOutAt, effects);
         else if (op == OpCode.CloseSession && _phase != Phase.Connected)
         {
-            // The outcome is ignored: the session ends by its timeout.
+            // Without a connection the client ends at once, and the session expires later.
             effects.Complete(ticket, op, RequestOutcome.NotExecuted, ErrorCode.ConnectionLoss);
             End(SessionState.Closed, ErrorCode.SessionExpired, effects);
         }
@@ -227,10 +227,13 @@ internal sealed partial class ClientSession
             return _credentials.IsFull ? ErrorCode.ThrottledOp : ErrorCode.Ok;
         if (op == OpCode.CloseSession)
             return ErrorCode.Ok;
-        var isTooMany = _requests.IsFull || _phase != Phase.Connected && !_requests.MayWait(record.Length);
-        var isWatchTooMany = _watches.Count + _requests.Watches >= _settings.WatchesMax &&
-            op != OpCode.RemoveWatches && WatchRequests.SetsOrClears(op, record);
-        return isTooMany || isWatchTooMany ? ErrorCode.ThrottledOp : ErrorCode.Ok;
+        var mustWait = _phase != Phase.Connected;
+        if (_requests.IsFull || (mustWait && !_requests.MayWait(record.Length)))
+            return ErrorCode.ThrottledOp;
+        var areWatchesAtLimit = _watches.Count + _requests.Watches >= _settings.WatchesMax;
+        if (areWatchesAtLimit && op != OpCode.RemoveWatches && WatchRequests.SetsOrClears(op, record))
+            return ErrorCode.ThrottledOp;
+        return ErrorCode.Ok;
     }
 
     private void Send(ulong ticket, OpCode op, ReadOnlySpan<byte> record, Instant timesOutAt, ClientEffects effects)
@@ -239,7 +242,7 @@ internal sealed partial class ClientSession
         if (op == OpCode.CloseSession)
         {
             _isClosing = true;
-            _timers.EndFence();   // before it is sent: from here on the server may execute it
+            _timers.EndFence();   // the server may close the session as soon as the request is sent
         }
         var start = effects.Arena.Length;
         _requests.Send(ticket, op, record, timesOutAt, _now, effects.Writer);
@@ -288,7 +291,8 @@ internal sealed partial class ClientSession
         }
         if (Session != SessionId.None && answer.Session != Session)
             return LinkFault.OtherSession;
-        (_phase, _sessionCheck) = (Phase.Connected, SessionCheck.None);
+        _phase = Phase.Connected;
+        _sessionCheck = SessionCheck.None;
         var isNew = Session == SessionId.None;
         Session = answer.Session;
         Timeout = TimeSpan.FromMilliseconds(answer.TimeoutMilliseconds);
@@ -321,7 +325,7 @@ internal sealed partial class ClientSession
         return header.Xid switch
         {
             Notification.Xid => HandleNotification(header, body, effects),
-            PingXid => !_timers.TryPong(_now) ? LinkFault.OutOfOrder : AdvanceZxid(header.Zxid),
+            PingXid => _timers.TryPong(_now) ? AdvanceZxid(header.Zxid) : LinkFault.OutOfOrder,
             AuthXid => HandleAuthReply(header, effects),
             SetWatchesRequest.Xid => HandleSetWatchesReply(header),
             _ => CompleteOldest(header, body, effects),
@@ -331,9 +335,9 @@ internal sealed partial class ClientSession
     /// <summary>Updates the newest zxid from a reply.</summary>
     /// <remarks>
     /// On a connection, a server sends the events of a change before any reply that reveals it. So after a reply, no event up to its zxid
-    /// is missing, and the next setWatches2 can start there. An event alone does not prove that, because other events of the same
-    /// transaction may follow. While watches are being set again, a reply does not prove it either. A pong may come before the events that
-    /// were missed since the former connection. Those are complete only with the last setWatches2 reply.
+    /// is missing, and the next setWatches2 can start there. An event does not prove that all events of its zxid have arrived, because
+    /// other events of the same transaction may follow. While watches are being set again, a reply does not prove it either. A pong may
+    /// come before the events that were missed since the former connection. These events are complete only with the last setWatches2 reply.
     /// </remarks>
     private LinkFault AdvanceZxid(Zxid zxid)
     {
@@ -416,9 +420,10 @@ internal sealed partial class ClientSession
     private void ConnectionLost(LinkFault fault, ClientEffects effects)
     {
         Fault = fault;
-        var (wasConnected, endedInHandshake) = (_phase == Phase.Connected, _phase == Phase.Handshaking && fault == LinkFault.Broken);
+        var wasConnected = _phase == Phase.Connected;
+        var endedInHandshake = _phase == Phase.Handshaking && fault == LinkFault.Broken;
         _phase = Phase.Disconnected;
-        _deadline = _now + _servers.NextDelay();
+        _deadline = _now + _servers.RecordFailure();
         if (_setWatchesPending > 0 && fault == LinkFault.Broken)
             _sizeLimit.SetWatchesFailed();
         _setWatchesPending = 0;
@@ -433,7 +438,8 @@ internal sealed partial class ClientSession
             _sizeLimit.ConnectionLost(_requests.LongestSent);
         SetState(SessionState.Suspended, effects);
         FailOutstanding(ErrorCode.ConnectionLoss, effects);
-        _isClosing &= !_onlyCloses;
+        if (_onlyCloses)
+            _isClosing = false;   // such a client repeats the close on its next connection
         if (_isClosing)
             End(SessionState.Closed, ErrorCode.SessionExpired, effects);
     }

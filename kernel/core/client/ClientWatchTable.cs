@@ -14,7 +14,7 @@ internal sealed class ClientWatchTable(ulong hashKey)
     private Entry[] _entries = [];
     private int[] _buckets = [];   // 1 + entry; 0 if empty
     private int _free = None;      // chained through Next
-    private int _recursive;
+    private int _recursiveCount;
 
     private struct Entry
     {
@@ -35,8 +35,11 @@ internal sealed class ClientWatchTable(ulong hashKey)
 
     public ReadOnlySpan<byte> PathAt(int entry) => _entries[entry].Text;
 
-    public ClientWatchKinds KindsOf(ReadOnlySpan<byte> path) =>
-        Find(path) is var entry && entry == None ? ClientWatchKinds.None : _entries[entry].Kinds;
+    public ClientWatchKinds KindsOf(ReadOnlySpan<byte> path)
+    {
+        var entry = Find(path);
+        return entry == None ? ClientWatchKinds.None : _entries[entry].Kinds;
+    }
 
     public void Add(ReadOnlySpan<byte> path, ClientWatchKinds kind)
     {
@@ -45,7 +48,7 @@ internal sealed class ClientWatchTable(ulong hashKey)
             number = Insert(path);
         ref var entry = ref _entries[number];
         if ((kind & ~entry.Kinds & ClientWatchKinds.Recursive) != 0)
-            _recursive++;
+            _recursiveCount++;
         entry.Kinds |= kind;
     }
 
@@ -56,7 +59,7 @@ internal sealed class ClientWatchTable(ulong hashKey)
             return;
         ref var entry = ref _entries[number];
         if ((entry.Kinds & kinds & ClientWatchKinds.Recursive) != 0)
-            _recursive--;
+            _recursiveCount--;
         entry.Kinds &= ~kinds;
         if (entry.Kinds == ClientWatchKinds.None)
             Free(number);
@@ -65,17 +68,17 @@ internal sealed class ClientWatchTable(ulong hashKey)
     /// <summary>Returns the watches triggered by an event, and removes the one-shot watches among them.</summary>
     public ClientWatchKinds Fire(WatchEvent what, ReadOnlySpan<byte> path)
     {
-        var seeing = what switch
+        var oneShotKinds = what switch
         {
             WatchEvent.NodeDeleted => OneShot,
             WatchEvent.NodeChildrenChanged => ClientWatchKinds.Child,
             _ => ClientWatchKinds.Data | ClientWatchKinds.Exist,
         };
-        var matched = KindsOf(path) & (seeing | ClientWatchKinds.Persistent);
+        var matched = KindsOf(path) & (oneShotKinds | ClientWatchKinds.Persistent);
         if ((matched & OneShot) != 0)
             Remove(path, matched & OneShot);
-        return _recursive > 0 && what != WatchEvent.NodeChildrenChanged && IsBelowRecursive(path)
-            ? matched | ClientWatchKinds.Recursive : matched;
+        var triggersRecursive = _recursiveCount > 0 && what != WatchEvent.NodeChildrenChanged && IsBelowRecursive(path);
+        return triggersRecursive ? matched | ClientWatchKinds.Recursive : matched;
     }
 
     private bool IsBelowRecursive(ReadOnlySpan<byte> path)

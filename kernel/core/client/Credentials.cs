@@ -21,7 +21,7 @@ internal sealed class Credentials(int max)
 
     public ReadOnlySpan<byte> this[int position] => _credentials[position].Record;
 
-    /// <summary>When the first request times out that is not complete yet.</summary>
+    /// <summary>The earliest timeout of the requests that are not complete yet.</summary>
     public Instant FirstTimeout
     {
         get
@@ -64,11 +64,13 @@ internal sealed class Credentials(int max)
     /// <returns>False if no auth packet was outstanding.</returns>
     public bool TryAnswer(out ulong ticket, out bool isFirstAnswer)
     {
-        (ticket, isFirstAnswer) = (0, false);
+        ticket = 0;
+        isFirstAnswer = false;
         if (_answered == _credentials.Count)
             return false;
         var credential = _credentials[_answered];
-        (ticket, isFirstAnswer) = (credential.Ticket, !credential.IsCompleted);
+        ticket = credential.Ticket;
+        isFirstAnswer = !credential.IsCompleted;
         _credentials[_answered++] = credential with { IsCompleted = true };
         return true;
     }
@@ -82,7 +84,10 @@ internal sealed class Credentials(int max)
         _credentials.Clear();
     }
 
-    /// <summary>Removes a credential between two connections. During one, its answer would be taken for that of the next.</summary>
+    /// <summary>
+    /// Removes a credential that has no answer yet. Call it only between two connections: during a connection, the answer to the removed
+    /// credential would be taken for the answer to the next credential.
+    /// </summary>
     private void RemoveUnanswered(int position, ErrorCode error, ClientEffects effects)
     {
         if (_credentials[position].IsCompleted)

@@ -17,8 +17,9 @@ internal readonly record struct PidLookup(ProcessScope Scope, bool IsGone, long?
 
 /// <summary>The decision whether a witness may close a session (hosts/docs/reference/session-files.md#what-counts-as-proof).</summary>
 /// <remarks>
-/// A holder acts until its fence without asking anybody. So a close before the fence is safe only if the holder can never run again. What
-/// cannot be seen is no proof, and neither is silence, a broken connection or a free file lock: they are not even inputs here.
+/// A holder acts until its fence without asking anybody. So a close before the fence is safe only if the holder can never run again. A
+/// process that the witness cannot see may still run. Silence, a broken connection and a free file lock prove nothing either, so they are
+/// no inputs here.
 /// </remarks>
 internal static class ProofOfDeath
 {
@@ -32,7 +33,10 @@ internal static class ProofOfDeath
     public static bool Exists(ProcessIdentity owner, PidLookup found) =>
         CanSee(found.Scope, owner.Scope) && (found.IsGone || IsPidReused(owner, found));
 
-    /// <summary>Whoever reuses a pid starts later than the owner. Under an emulator, the owner may read too late a time, or 0.</summary>
+    /// <summary>
+    /// Whether another process has the owner's pid. Such a process has started later than the owner. An earlier start time proves nothing,
+    /// because under an emulator the owner may have read too late a start time for itself, or 0.
+    /// </summary>
     private static bool IsPidReused(ProcessIdentity owner, PidLookup found) =>
         owner.StartTime > 0 && found.StartTime > owner.StartTime && found.Scope.TimeNamespace == owner.Scope.TimeNamespace;
 }

@@ -6,28 +6,29 @@ namespace Quorate.Kernel.Clients;
 /// connections in a row are lost while a long request is outstanding, and no request of that length was ever answered, the client refuses
 /// further requests of that length. For setWatches2 it uses shorter frames instead, because watches can be split over several frames.
 /// </remarks>
-/// <param name="most">The longest record to send, in bytes, unless servers accept less.</param>
-/// <param name="rearmingMax">The longest setWatches2 frame, in bytes, unless servers accept less.</param>
-internal sealed class RequestSizeLimit(int most, int rearmingMax)
+/// <param name="recordBytesMax">The longest record to send, in bytes, unless servers accept less.</param>
+/// <param name="setWatchesBytesMax">The longest setWatches2 frame, in bytes, unless servers accept less.</param>
+internal sealed class RequestSizeLimit(int recordBytesMax, int setWatchesBytesMax)
 {
     /// <summary>The length of records that every server accepts.</summary>
     private const int AlwaysAccepted = 1000;
 
-    private const int BreaksMax = 3;
+    private const int LostConnectionsMax = 3;
 
-    private int _longest, _breaks;
+    private int _longest;           // the longest record that was outstanding when one of these connections was lost
+    private int _lostConnections;   // since a request of that length was last answered
 
     /// <summary>The longest record to send, in bytes.</summary>
-    public int RecordBytesMax { get; private set; } = most;
+    public int RecordBytesMax { get; private set; } = recordBytesMax;
 
     /// <summary>The longest setWatches2 frame, in bytes.</summary>
-    public int SetWatchesBytesMax { get; private set; } = rearmingMax;
+    public int SetWatchesBytesMax { get; private set; } = setWatchesBytesMax;
 
     /// <summary>Records that a request of this length was answered.</summary>
     public void Answered(int length)
     {
         if (length >= _longest)
-            _longest = _breaks = 0;
+            _longest = _lostConnections = 0;
     }
 
     /// <summary>Records a lost connection. <paramref name="length"/> is the length of the longest unanswered request.</summary>
@@ -36,10 +37,10 @@ internal sealed class RequestSizeLimit(int most, int rearmingMax)
         if (length <= AlwaysAccepted)
             return;
         _longest = Math.Max(_longest, length);
-        if (++_breaks < BreaksMax)
+        if (++_lostConnections < LostConnectionsMax)
             return;
         RecordBytesMax = _longest - 1;
-        _longest = _breaks = 0;
+        _longest = _lostConnections = 0;
     }
 
     /// <summary>Records that the connection was lost before the watches were set again.</summary>

@@ -113,7 +113,7 @@ internal sealed class Requests(ClientSettings settings)
     /// <summary>Marks a request that was completed without its reply. Call <see cref="RemoveAbandoned"/> after the last one.</summary>
     public void Abandon(int position) => _queue[position].Ticket = NoTicket;
 
-    /// <summary>Removes the abandoned requests that wait for a connection. Those that were sent stay, since their replies come.</summary>
+    /// <summary>Removes the abandoned requests that wait for a connection. Sent requests stay, because their replies will come.</summary>
     public void RemoveAbandoned()
     {
         if (Count == 0 || Oldest.IsSent)
@@ -131,7 +131,7 @@ internal sealed class Requests(ClientSettings settings)
             CompactRecords();
     }
 
-    /// <summary>Frees the records of removed requests. In a long outage, they would pile up behind one that keeps waiting.</summary>
+    /// <summary>Frees the records of removed requests. In a long outage, they would pile up behind a request that keeps waiting.</summary>
     private void CompactRecords()
     {
         var former = _records;
@@ -169,7 +169,9 @@ internal sealed class Requests(ClientSettings settings)
     {
         Invariant.Holds(!request.IsSent);
         _lastXid = _lastXid % int.MaxValue + 1;
-        (request.Xid, request.Sent, request.IsSent) = (_lastXid, now, true);
+        request.Xid = _lastXid;
+        request.Sent = now;
+        request.IsSent = true;
         var frame = writer.BeginFrame();
         new RequestHeader(request.Xid, request.Op).Write(writer);
         writer.Raw(record);

@@ -19,7 +19,8 @@ internal sealed class ServerList
 
     public ServerList(ClientSettings settings, SeededRandom random)
     {
-        (_hasAddress, _random) = (settings.HasAddress, random);
+        _hasAddress = settings.HasAddress;
+        _random = random;
         _order = new int[settings.Servers];
         for (var i = 0; i < _order.Length; i++)
         {
@@ -34,8 +35,8 @@ internal sealed class ServerList
 
     /// <summary>Returns the server for the next attempt.</summary>
     /// <remarks>
-    /// After a failure, those without an address are skipped, since each could use up an attempt. Before, the fastest lookup would get all
-    /// clients.
+    /// After a failure, servers without an address are skipped, since each could use up an attempt. The first attempt skips no server.
+    /// Otherwise the server whose name resolves fastest would get all clients.
     /// </remarks>
     public int Next()
     {
@@ -50,7 +51,7 @@ internal sealed class ServerList
     public void Succeeded() => _failures = 0;
 
     /// <summary>Records a failed attempt or a lost connection, and returns the pause before the next attempt.</summary>
-    public TimeSpan NextDelay()
+    public TimeSpan RecordFailure()
     {
         var bound = Backoff;
         for (var round = _failures / _order.Length; round > 0 && bound < BackoffMax; round--)

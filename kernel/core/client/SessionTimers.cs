@@ -11,8 +11,8 @@ namespace Quorate.Kernel.Clients;
 /// <para>Pongs of ZooKeeper servers prove nothing. With them, only the commit of a write proves that the leader still led. It does not
 /// prove that the leader has recorded a touch by the same write: followers report touched sessions separately, every half tick, in order
 /// with the requests that they forward. A request sent a quarter of the timeout earlier has been reported by then; that is at least half a
-/// tick if the timeout is at least two ticks. So each confirmed write proves the one before it. An attach goes through the leader itself
-/// and is proved by any write.</para>
+/// tick if the timeout is at least two ticks. So each confirmed write proves the touch of the write before it. An attach goes through the
+/// leader itself and is proved by any write.</para>
 /// </remarks>
 internal sealed class SessionTimers(int drift)
 {
@@ -54,11 +54,15 @@ internal sealed class SessionTimers(int drift)
         _timeout = timeout;
         _pingSentAt = Instant.Never;
         _confirmedSentAt = sent;
-        // Every server needs a majority to open a session.
+        // A new session proves contact with a leader even at ZooKeeper, because every server needs a majority to open it.
         FenceAt = ArePongsConfirmed || isNew ? FenceAfter(sent) : Instant.Earlier(FenceAt, FenceAfter(sent));
         DisconnectAt = now + timeout * 2 / 3;
-        (_unprovedSentAt, _isAttachUnproved) = (sent, true);
-        FenceWriteAt = ArePongsConfirmed || !_isFenceUsed ? Instant.Never : isNew ? sent + TouchReportInterval : now;
+        _unprovedSentAt = sent;
+        _isAttachUnproved = true;
+        if (ArePongsConfirmed || !_isFenceUsed)
+            FenceWriteAt = Instant.Never;
+        else
+            FenceWriteAt = isNew ? sent + TouchReportInterval : now;
     }
 
     /// <summary>Starts to keep the fence advancing, because the caller relies on it.</summary>
@@ -109,7 +113,8 @@ internal sealed class SessionTimers(int drift)
         if (!_isAttachUnproved && sent < _unprovedSentAt + TouchReportInterval)
             return;
         FenceAt = Instant.Later(FenceAt, FenceAfter(_unprovedSentAt));
-        (_unprovedSentAt, _isAttachUnproved) = (sent, false);
+        _unprovedSentAt = sent;
+        _isAttachUnproved = false;
         FenceWriteAt = Instant.Later(FenceWriteAt, sent + TouchReportInterval);
     }
 

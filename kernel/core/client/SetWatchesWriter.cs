@@ -11,7 +11,7 @@ internal ref struct SetWatchesWriter(JuteWriter writer, Zxid seen, int bytesMax)
 
     private int _frame = None;
     private int _list;
-    private int _gap;
+    private int _countPosition;
     private int _count;
 
     /// <summary>The number of frames started.</summary>
@@ -20,13 +20,13 @@ internal ref struct SetWatchesWriter(JuteWriter writer, Zxid seen, int bytesMax)
     /// <summary>Writes the whole table and returns the number of frames.</summary>
     public static int Write(ClientWatchTable watches, JuteWriter writer, Zxid seen, int bytesMax)
     {
-        var rearming = new SetWatchesWriter(writer, seen, bytesMax);
+        var frames = new SetWatchesWriter(writer, seen, bytesMax);
         for (var list = 0; list < Lists; list++)
             for (var entry = 0; entry < watches.Entries; entry++)
                 if ((watches.KindsAt(entry) & (ClientWatchKinds)(1 << list)) != 0)
-                    rearming.Add(list, watches.PathAt(entry));
-        rearming.End();
-        return rearming.Frames;
+                    frames.Add(list, watches.PathAt(entry));
+        frames.End();
+        return frames.Frames;
     }
 
     private void Add(int list, ReadOnlySpan<byte> path)
@@ -47,15 +47,19 @@ internal ref struct SetWatchesWriter(JuteWriter writer, Zxid seen, int bytesMax)
         _frame = writer.BeginFrame();
         new RequestHeader(SetWatchesRequest.Xid, OpCode.SetWatches2).Write(writer);
         writer.Long(seen.Value);
-        (_gap, _list, _count) = (writer.Gap(), 0, 0);
+        _countPosition = writer.Gap();
+        _list = 0;
+        _count = 0;
     }
 
     private void MoveTo(int list)
     {
         while (_list < list)
         {
-            writer.Patch(_gap, _count);
-            (_gap, _list, _count) = (writer.Gap(), _list + 1, 0);
+            writer.Patch(_countPosition, _count);
+            _countPosition = writer.Gap();
+            _list = _list + 1;
+            _count = 0;
         }
     }
 
@@ -64,7 +68,7 @@ internal ref struct SetWatchesWriter(JuteWriter writer, Zxid seen, int bytesMax)
         if (_frame == None)
             return;
         MoveTo(Lists - 1);
-        writer.Patch(_gap, _count);
+        writer.Patch(_countPosition, _count);
         writer.EndFrame(_frame);
         _frame = None;
     }

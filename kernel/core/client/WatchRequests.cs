@@ -20,9 +20,7 @@ internal static class WatchRequests
             if (op == OpCode.RemoveWatches && error is ErrorCode.Ok or ErrorCode.NoWatcher)
                 watches.Remove(request.Path, KindsOf((WatcherType)request.Value));
             else if (op == OpCode.AddWatch && error == ErrorCode.Ok)
-                watches.Add(
-                    request.Path,
-                    (AddWatchMode)request.Value == AddWatchMode.Recursive ? ClientWatchKinds.Recursive : ClientWatchKinds.Persistent);
+                watches.Add(request.Path, KindOf((AddWatchMode)request.Value));
             return;
         }
         var kind = op switch
@@ -35,6 +33,9 @@ internal static class WatchRequests
         if (kind != ClientWatchKinds.None)
             watches.Add(ReadRequest.Read(ref reader).Path, kind);
     }
+
+    private static ClientWatchKinds KindOf(AddWatchMode mode) =>
+        mode == AddWatchMode.Recursive ? ClientWatchKinds.Recursive : ClientWatchKinds.Persistent;
 
     private static bool AsksToWatch(ReadOnlySpan<byte> record)
     {

@@ -44,8 +44,7 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
         {
             var callee = table.Callees[i];
             var rank = RankOf(callee, now);
-            if (rank > best || callee.Presence == Presence.Vanished || filter?.Invoke(callee.Listing.Value) == false
-                || (callee.Presence == Presence.Suspect && suspectFilter?.Invoke(callee.Listing.Value) != true))
+            if (rank > best || !MayCall(callee, filter, suspectFilter))
                 continue;
             if (rank < best)
                 _candidates.Clear();
@@ -57,33 +56,24 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
         var chosen = best == Rank.Ejected ? LeastRecentlyCalled() : LessLoadedOfTwo();
         Invariant.Holds(chosen.Presence != Presence.Vanished);
         if (chosen.IsEjected)
-            PostponeTrial(chosen, now);   // only one call finds out
+            PostponeTrial(chosen, now);   // only this call tests whether the instance works again
         chosen.Outstanding++;
-        return new(chosen, chosen.LastCall = ++_calls, chosen.IsEjected && best != Rank.Ejected);
+        chosen.LastCall = ++_calls;
+        return new(chosen, chosen.LastCall, IsTrial: chosen.IsEjected && best != Rank.Ejected);
     }
 
-    /// <summary>Judges the instance by the outcome of a call. Returns whether an ejection has begun or ended.</summary>
+    /// <summary>Records the outcome of a call. Returns whether an ejection has begun or ended.</summary>
     public bool Report(Call<T> call, CallOutcome outcome, Instant now)
     {
         Invariant.Holds(call.Number <= call.Callee.LastCall);
-        var (callee, wasEjected) = (call.Callee, call.Callee.IsEjected);
-        if (call.Number <= callee.JudgedThrough)
+        var callee = call.Callee;
+        var wasEjected = call.Callee.IsEjected;
+        if (call.Number <= callee.IgnoredThrough)
             return false;   // a hundred calls that hang together are one failure
-        // If later calls succeed, this one was slow. Otherwise a few abandoned long polls would move all load to one instance.
-        var isDown = outcome == CallOutcome.Unreachable
-            && (callee.LastSuccess.Call < call.Number || now >= callee.LastSuccess.At + SuccessLasts);
         if (outcome == CallOutcome.Succeeded)
-        {
-            (callee.IsConfirmed, callee.LastSuccess) = (true, (call.Number, now));
-            callee.Restore();
-        }
-        else if (isDown || wasEjected || (++callee.Failures >= FailuresToEject && MayEjectForErrors(callee)))
-        {
-            // An instance may pass each trial and fail the real calls. So only some time without an ejection resets their length.
-            var earlier = wasEjected || now < callee.TrialAt + Ejection(EjectionFactorMax) ? callee.Ejections : 0;
-            (callee.IsEjected, callee.Ejections, callee.JudgedThrough) = (true, Math.Min(earlier + 1, EjectionFactorMax), callee.LastCall);
-            PostponeTrial(callee, now);
-        }
+            RecordSuccess(call, now);
+        else
+            RecordFailure(call, outcome, now);
         if (callee.IsEjected == wasEjected)
             return false;
         table.UpdateUnlisted(now);
@@ -93,7 +83,48 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
     /// <summary>Ends a call, with or without a report.</summary>
     public void End(Call<T> call) => call.Callee.Outstanding--;
 
-    // Only the registry's word earns an instance a trial: a suspect that has failed is taken for dead while there are others.
+    private static bool MayCall(Callee<T> callee, Func<T, bool>? filter, Func<T, bool>? suspectFilter)
+    {
+        if (callee.Presence == Presence.Vanished || filter?.Invoke(callee.Listing.Value) == false)
+            return false;
+        return callee.Presence != Presence.Suspect || suspectFilter?.Invoke(callee.Listing.Value) == true;
+    }
+
+    private static void RecordSuccess(Call<T> call, Instant now)
+    {
+        call.Callee.IsConfirmed = true;
+        call.Callee.LastSuccess = (call.Number, now);
+        call.Callee.Restore();
+    }
+
+    private void RecordFailure(Call<T> call, CallOutcome outcome, Instant now)
+    {
+        var callee = call.Callee;
+        // If a later call has just succeeded, this call was only slow. Otherwise a few abandoned long polls would move all load to one
+        // instance.
+        var hasAnsweredLaterCall = callee.LastSuccess.Call >= call.Number && now < callee.LastSuccess.At + SuccessLasts;
+        var isDown = outcome == CallOutcome.Unreachable && !hasAnsweredLaterCall;
+        if (isDown || callee.IsEjected)
+        {
+            Eject(callee, now);
+            return;
+        }
+        callee.Failures++;
+        if (callee.Failures >= FailuresToEject && MayEjectForErrors(callee))
+            Eject(callee, now);
+    }
+
+    private void Eject(Callee<T> callee, Instant now)
+    {
+        // An instance may pass each trial and fail the real calls. So ejections become short again only after some time without any.
+        var wasEjectedRecently = callee.IsEjected || now < callee.TrialAt + Ejection(EjectionFactorMax);
+        callee.Ejections = wasEjectedRecently ? Math.Min(callee.Ejections + 1, EjectionFactorMax) : 1;
+        callee.IsEjected = true;
+        callee.IgnoredThrough = callee.LastCall;
+        PostponeTrial(callee, now);
+    }
+
+    // Only a listed instance gets a trial. An ejected suspect counts as dead while there are other instances.
     private Rank RankOf(Callee<T> callee, Instant now) =>
         callee.IsEjected && (now < callee.TrialAt || callee.Presence != Presence.Listed) ? Rank.Ejected
         : callee.Listing.Status != ServiceStatus.Ready ? Rank.NotReady
@@ -104,14 +135,19 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
 
     private TimeSpan Ejection(int factor) => new(settings.EjectionTime.Ticks * factor);
 
-    /// <summary>Whether half of an instance's peers remain without it. Errors of more have a common cause, such as the requests.</summary>
+    /// <summary>
+    /// Whether at least half of the instances with the same status remain if this instance is ejected. If more instances report errors, the
+    /// errors have a common cause, such as the requests.
+    /// </summary>
     private bool MayEjectForErrors(Callee<T> failing)
     {
         var spare = 0;
         foreach (var callee in table.Callees)
-            if (callee.Listing.Status == failing.Listing.Status
-                && callee is { Presence: Presence.Listed } or { Presence: Presence.Suspect, IsEjected: false })
+        {
+            var isInUse = callee is { Presence: Presence.Listed } or { Presence: Presence.Suspect, IsEjected: false };
+            if (isInUse && callee.Listing.Status == failing.Listing.Status)
                 spare += callee.IsEjected || callee == failing ? -1 : 1;
+        }
         return spare >= 0;
     }
 
@@ -145,7 +181,12 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
             total += callee == except ? 0 : callee.Listing.Weight;
         var rest = (long)random.Below((ulong)total);
         for (var i = 0; ; i++)
-            if (_candidates[i] != except && (rest -= _candidates[i].Listing.Weight) < 0)
+        {
+            if (_candidates[i] == except)
+                continue;
+            rest -= _candidates[i].Listing.Weight;
+            if (rest < 0)
                 return _candidates[i];
+        }
     }
 }

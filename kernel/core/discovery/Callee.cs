@@ -14,9 +14,11 @@ internal sealed record Listing<T>(string Id, Zxid Created, string[] Addresses, S
 internal enum Presence : byte
 {
     Listed,
-    /// <summary>It is gone without draining, and gets no calls. It becomes a suspect if enough others follow.</summary>
+    /// <summary>
+    /// The instance is gone without draining, and gets no calls. It becomes a suspect if enough other instances vanish too.
+    /// </summary>
     Vanished,
-    /// <summary>It is gone, but the fault may be the registry's.</summary>
+    /// <summary>The instance is gone, but the fault may be the registry's.</summary>
     Suspect,
 }
 
@@ -29,7 +31,9 @@ internal sealed class Callee<T>(Listing<T> listing)
 
     public Instant VanishedAt { get; set; }
 
-    /// <summary>Whether a majority has listed the instance, or it has answered. If not, it may be long gone.</summary>
+    /// <summary>
+    /// Whether a server with a leader has listed the instance, or the instance has answered. If not, it may be long gone.
+    /// </summary>
     public bool IsConfirmed { get; set; }
 
     /// <summary>The number of calls that have begun and not ended.</summary>
@@ -51,8 +55,18 @@ internal sealed class Callee<T>(Listing<T> listing)
     /// <summary>The number of the call that succeeded last, and when it did.</summary>
     public (long Call, Instant At) LastSuccess { get; set; }
 
-    /// <summary>The number of the newest call that began before the last ejection, or before its end.</summary>
-    public long JudgedThrough { get; set; }
+    /// <summary>
+    /// The number of the newest call whose outcome is ignored, because it began before the last ejection or before the end of that
+    /// ejection.
+    /// </summary>
+    public long IgnoredThrough { get; set; }
 
-    public void Restore() => (Failures, IsEjected, JudgedThrough) = (0, false, IsEjected ? LastCall : JudgedThrough);
+    /// <summary>Forgets the failures, and ends an ejection.</summary>
+    public void Restore()
+    {
+        if (IsEjected)
+            IgnoredThrough = LastCall;
+        Failures = 0;
+        IsEjected = false;
+    }
 }

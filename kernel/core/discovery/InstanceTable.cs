@@ -2,7 +2,7 @@ namespace Quorate.Kernel.Discovery;
 
 /// <summary>The instances of a service that a caller may use: those that the registry lists, and the suspects.</summary>
 /// <remarks>
-/// A znode vanishes when its instance dies, but also when the instance only loses the ensemble. The caller cannot tell which. So it
+/// A znode vanishes when its instance dies, but also when the instance only loses the ensemble. The caller cannot tell the two apart. So it
 /// believes the registry while that costs little: as long as the vanished instances are at most a third of those that it could call.
 /// Beyond that they become suspects, and the caller's own calls decide.
 /// </remarks>
@@ -25,14 +25,16 @@ internal sealed class InstanceTable<T>(DiscoverySettings settings)
     /// <param name="now">The time.</param>
     public List<string> Update(IReadOnlyList<Listing<T>> listings, bool isConfirmed, Instant now)
     {
-        var (former, unlisted) = (_callees, new Dictionary<string, Callee<T>>());
-        var (taken, added) = (new HashSet<string>(), new List<string>());
+        var former = _callees;
+        var unlisted = new Dictionary<string, Callee<T>>();
+        var listedAddresses = new HashSet<string>();
+        var added = new List<string>();
         foreach (var callee in former)
             unlisted.Add(callee.Listing.Id, callee);
         _callees = new(listings.Count);
         foreach (var listing in listings)
         {
-            taken.UnionWith(listing.Addresses);
+            listedAddresses.UnionWith(listing.Addresses);
             unlisted.Remove(listing.Id, out var callee);
             if (listing.Status == ServiceStatus.Draining)
                 continue;
@@ -41,18 +43,26 @@ internal sealed class InstanceTable<T>(DiscoverySettings settings)
             else if (callee.Listing.Created != listing.Created)
                 callee.Restore();   // it may be a new process
             callee ??= new(listing);
-            (callee.Listing, callee.Presence, callee.IsConfirmed) = (listing, Presence.Listed, callee.IsConfirmed || isConfirmed);
+            callee.Listing = listing;
+            callee.Presence = Presence.Listed;
+            callee.IsConfirmed = callee.IsConfirmed || isConfirmed;
             _callees.Add(callee);
         }
         var listed = _callees.Count;
         foreach (var callee in former)
-            if (unlisted.ContainsKey(callee.Listing.Id) && !taken.Overlaps(callee.Listing.Addresses)
-                && (callee.IsConfirmed || listed == 0) && _callees.Count - listed < UnlistedMax)
+        {
+            if (!unlisted.ContainsKey(callee.Listing.Id) || listedAddresses.Overlaps(callee.Listing.Addresses))
+                continue;
+            var isWorthKeeping = callee.IsConfirmed || listed == 0;
+            if (!isWorthKeeping || _callees.Count - listed >= UnlistedMax)
+                continue;
+            if (callee.Presence == Presence.Listed)
             {
-                if (callee.Presence == Presence.Listed)
-                    (callee.Presence, callee.VanishedAt) = (Presence.Vanished, now);
-                _callees.Add(callee);
+                callee.Presence = Presence.Vanished;
+                callee.VanishedAt = now;
             }
+            _callees.Add(callee);
+        }
         Invariant.Holds(_callees.Count - listed <= UnlistedMax);
         UpdateUnlisted(now);
         return added;
@@ -65,11 +75,15 @@ internal sealed class InstanceTable<T>(DiscoverySettings settings)
     public bool RemoveReused(HashSet<string> addresses) =>
         _callees.RemoveAll(callee => callee.Presence != Presence.Listed && addresses.Overlaps(callee.Listing.Addresses)) > 0;
 
-    /// <summary>Forgets the instances whose time is over, and decides which ones are suspects. It is also due after an ejection.</summary>
+    /// <summary>
+    /// Forgets the unlisted instances whose time is over, and decides which of the rest are suspects. Call it at
+    /// <see cref="NextDeadline"/>, and when an ejection begins or ends.
+    /// </summary>
     public void UpdateUnlisted(Instant now)
     {
         _callees.RemoveAll(callee => EndOf(callee) <= now);
-        var (gone, working) = (0, 0);
+        var gone = 0;
+        var working = 0;
         foreach (var callee in _callees)
             if (callee is { Presence: Presence.Vanished } or { Presence: Presence.Suspect, IsEjected: false })
                 gone++;

@@ -32,7 +32,7 @@ internal sealed class Deadlines
         }
         _heap[place] = (at, owner);
         _positions[owner] = place + 1;
-        Down(Up(place));
+        SiftDown(SiftUp(place));
     }
 
     /// <summary>Removes the deadline of <paramref name="owner"/>, if it has one.</summary>
@@ -48,7 +48,7 @@ internal sealed class Deadlines
             return;
         _heap[place] = last;
         _positions[last.Owner] = place + 1;
-        Down(Up(place));
+        SiftDown(SiftUp(place));
     }
 
     public void ClearAll()
@@ -68,9 +68,9 @@ internal sealed class Deadlines
         return true;
     }
 
-    private int Up(int place)
+    private int SiftUp(int place)
     {
-        while (place > 0 && Before(place, (place - 1) / 2))
+        while (place > 0 && IsBefore(place, (place - 1) / 2))
         {
             Swap(place, (place - 1) / 2);
             place = (place - 1) / 2;
@@ -78,13 +78,13 @@ internal sealed class Deadlines
         return place;
     }
 
-    private void Down(int place)
+    private void SiftDown(int place)
     {
         while (true)
         {
             var least = place;
             for (var child = 2 * place + 1; child <= 2 * place + 2; child++)
-                if (child < _count && Before(child, least))
+                if (child < _count && IsBefore(child, least))
                     least = child;
             if (least == place)
                 return;
@@ -93,7 +93,7 @@ internal sealed class Deadlines
         }
     }
 
-    private bool Before(int a, int b)
+    private bool IsBefore(int a, int b)
     {
         var order = _heap[a].At.CompareTo(_heap[b].At);
         return order != 0 ? order < 0 : _heap[a].Owner < _heap[b].Owner;

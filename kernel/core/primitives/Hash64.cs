@@ -32,7 +32,8 @@ internal static class Hash64
     /// <summary>Computes the hashes under two keys in one pass. Each equals the result of <see cref="Bytes"/>.</summary>
     public static (ulong First, ulong Second) Pair(ReadOnlySpan<byte> bytes, ulong firstKey, ulong secondKey)
     {
-        var (first, second) = (StateOf(bytes.Length, firstKey), StateOf(bytes.Length, secondKey));
+        var first = StateOf(bytes.Length, firstKey);
+        var second = StateOf(bytes.Length, secondKey);
         foreach (var word in MemoryMarshal.Cast<byte, ulong>(bytes))
         {
             first = Fold(first ^ word, WordSalt ^ firstKey);
@@ -81,7 +82,8 @@ internal static class Hash64
             var state = _state;
             foreach (var word in MemoryMarshal.Cast<byte, ulong>(bytes[Consumed..]))
                 state = Fold(state ^ word, WordSalt ^ _key);
-            (_state, Consumed) = (state, bytes.Length - bytes.Length % sizeof(ulong));
+            _state = state;
+            Consumed = bytes.Length - bytes.Length % sizeof(ulong);
             return (uint)Bits(StateOf(bytes.Length, Fold(state ^ Tail(bytes), TailSalt ^ _key)));
         }
     }

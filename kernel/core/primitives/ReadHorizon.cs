@@ -6,10 +6,10 @@ namespace Quorate.Kernel.Primitives;
 /// <remarks>
 /// Input that arrived while the host was paused waits in its sockets and queues. So after a delay the horizon does not move until the host
 /// has run for a while. Then it moves to the instant at which the host resumed. A further delay only interrupts this time and does not
-/// restart it. So a host with repeated delays expires sessions late, but not never.
+/// restart it. So a host with repeated delays expires sessions late, but it does expire them.
 /// <para>
-/// A host that works is late as well, and a clock cannot tell its work from a pause. So each batch counts as running for up to a quarter of
-/// the time to read. A host that is late for every batch then moves its horizon with every fourth.
+/// A busy host is late as well, and a clock cannot tell its work from a pause. So each batch counts as running for up to a quarter of
+/// the time to read. A host that is late for every batch then moves its horizon with every fourth batch.
 /// </para>
 /// </remarks>
 internal struct ReadHorizon(Instant began)
@@ -18,9 +18,10 @@ internal struct ReadHorizon(Instant began)
     public const int BatchesToRead = 4;
 
     private Instant _horizon = began;
-    private Instant _wokeAt = began, _readAt = began;   // input that arrived before _wokeAt has been read at _readAt
-    private Instant _wokeLast = began;                  // the end of a further delay before _readAt, and the time to read after it
-    private TimeSpan _readingLast;
+    private Instant _resumedAt = began;       // the end of the delay whose input the host is reading
+    private Instant _readAt = began;          // when the host will have read the input that arrived before _resumedAt
+    private Instant _resumedLastAt = began;   // the end of the last further delay before _readAt
+    private TimeSpan _lastReadingTime;        // the time to read after that further delay; zero if there was none
 
     /// <summary>Records a delay that has just ended.</summary>
     /// <param name="lateness">The length of the delay.</param>
@@ -33,15 +34,16 @@ internal struct ReadHorizon(Instant began)
         Advance(ranAt);
         if (ranAt >= _readAt)
         {
-            (_wokeAt, _readAt) = (now, now + reading);
+            _resumedAt = now;
+            _readAt = now + reading;
             return;
         }
         var pausedFrom = Instant.Later(now + -lateness, ranAt + new TimeSpan(reading.Ticks / BatchesToRead));
         if (pausedFrom < now)
             _readAt += now - pausedFrom;
-        _wokeLast = now;
-        if (_readingLast < reading)
-            _readingLast = reading;
+        _resumedLastAt = now;
+        if (_lastReadingTime < reading)
+            _lastReadingTime = reading;
     }
 
     /// <summary>Advances the horizon as far as possible at an instant, and returns it.</summary>
@@ -49,11 +51,12 @@ internal struct ReadHorizon(Instant began)
     {
         while (now >= _readAt)
         {
-            if (_readingLast == TimeSpan.Zero)
+            if (_lastReadingTime == TimeSpan.Zero)
                 return _horizon = now;
-            _horizon = _wokeAt;
-            (_wokeAt, _readAt) = (_wokeLast, Instant.Later(_readAt, _wokeLast) + _readingLast);
-            _readingLast = TimeSpan.Zero;
+            _horizon = _resumedAt;
+            _resumedAt = _resumedLastAt;
+            _readAt = Instant.Later(_readAt, _resumedLastAt) + _lastReadingTime;
+            _lastReadingTime = TimeSpan.Zero;
         }
         return _horizon;
     }

@@ -62,7 +62,10 @@ internal sealed class Ring<T>(int bound)
     public void Trim()
     {
         if (Count == 0)
-            (_items, _head) = ([], 0);
+        {
+            _items = [];
+            _head = 0;
+        }
     }
 
     private void Grow()

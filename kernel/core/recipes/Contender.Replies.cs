@@ -11,7 +11,7 @@ internal sealed partial class Contender
         if (ticket == _creating)
             Created(input, effects);
         else if (ticket == _syncing)
-            _needsSync = IsRetriable(input);
+            _needsSync = TryPrepareRetry(input);
         else if (ticket == _searching)
             SearchCompleted(input, effects);
         else if (ticket == _deleting)
@@ -24,7 +24,14 @@ internal sealed partial class Contender
             Verified(input, effects);
         else if (ticket == _listing)
             Listed(input, effects);
-        else if (_predecessors.FindByTicket(ticket) is var position and >= 0)
+        else
+            HandlePredecessorReply(input, effects);
+    }
+
+    private void HandlePredecessorReply(in RecipeInput input, RecipeEffects effects)
+    {
+        var position = _predecessors.FindByTicket(input.Ticket);
+        if (position >= 0)
             PredecessorRead(ref _predecessors[position], input, effects);
     }
 
@@ -39,8 +46,10 @@ internal sealed partial class Contender
             _isWatched = false;
             if (isGone)
                 OwnZnodeGone(effects);
+            return;
         }
-        else if (_predecessors.Find(name) is var position and >= 0)
+        var position = _predecessors.Find(name);
+        if (position >= 0)
             PredecessorChanged(ref _predecessors[position], isGone);
     }
 
@@ -70,7 +79,7 @@ internal sealed partial class Contender
             _isCreateUnknown = _needsSync = true;
         else if (input is { Outcome: RequestOutcome.Answered, Error: ErrorCode.Ok })
             ReadCreatedName(input.Bytes, effects);
-        else if (!IsRetriable(input) && _phase == Phase.Joining)
+        else if (!TryPrepareRetry(input) && _phase == Phase.Joining)
             CreateRefused(input, effects);
     }
 
@@ -109,13 +118,13 @@ internal sealed partial class Contender
     private void ParentCreated(in RecipeInput input)
     {
         var level = input.Ticket - _parentsFrom;
-        if (IsRetriable(input))
+        if (TryPrepareRetry(input))
         {
             _retriedParent = Math.Min(_retriedParent ?? level, level);
             return;
         }
         if (input.Error == ErrorCode.NoNode && level > 0)
-            return;   // the create above has its own error, or its znode was deleted since
+            return;   // the create of the parent reports its own error, or the parent was deleted since
         // A client without permission to create an upper znode may still create a lower one. So an error counts only if no later create
         // succeeds, and the first such error is reported.
         if (input.Error is ErrorCode.Ok or ErrorCode.NodeExists)
@@ -127,7 +136,7 @@ internal sealed partial class Contender
     private void SearchCompleted(in RecipeInput input, RecipeEffects effects)
     {
         _searching = 0;
-        if (IsRetriable(input) || _needsSync)
+        if (TryPrepareRetry(input) || _needsSync)
             return;
         if (input.Error is not (ErrorCode.Ok or ErrorCode.NoNode))
         {
@@ -145,7 +154,7 @@ internal sealed partial class Contender
     private void Verified(in RecipeInput input, RecipeEffects effects)
     {
         _verifying = 0;
-        if (IsRetriable(input))
+        if (TryPrepareRetry(input))
             return;
         if (input.Error is not (ErrorCode.Ok or ErrorCode.NoNode))
         {
@@ -167,7 +176,7 @@ internal sealed partial class Contender
     private void Listed(in RecipeInput input, RecipeEffects effects)
     {
         _listing = 0;
-        if (IsRetriable(input))
+        if (TryPrepareRetry(input))
         {
             _isQueueStale = true;
             return;
@@ -192,7 +201,7 @@ internal sealed partial class Contender
             _isQueueStale = true;
         else if (input.Error == ErrorCode.Ok)
             PredecessorFound(ref predecessor, input.Bytes);
-        else if (!IsRetriable(input))
+        else if (!TryPrepareRetry(input))
             End(LeaseEndReason.Refused, effects, input.Error);
     }
 
@@ -202,7 +211,7 @@ internal sealed partial class Contender
         predecessor.IsWatched = true;
         HasSeenQueue = true;
         if (DataReply.Read(ref reader).Stat.Czxid > Token && _predecessors.RuleOut(predecessor.Name))
-            _isQueueStale |= _listing == 0;   // a list that is under way will leave it out
+            _isQueueStale |= _listing == 0;   // an outstanding list will leave this znode out anyway
     }
 
     private void Deleted(in RecipeInput input, RecipeEffects effects)
@@ -210,7 +219,7 @@ internal sealed partial class Contender
         _deleting = 0;
         if (input.Outcome == RequestOutcome.Answered && input.Error is ErrorCode.Ok or ErrorCode.NoNode)
             _ownName = null;
-        else if (!IsRetriable(input))
+        else if (!TryPrepareRetry(input))
             Finish(input.Error, effects);
     }
 
@@ -223,14 +232,15 @@ internal sealed partial class Contender
     }
 
     /// <summary>
-    /// Whether the request can be repeated: the connection was lost, or a server or the client was overloaded. The contender then keeps its
-    /// position in the queue, or its lock until the fence is reached.
+    /// Returns whether a request can be repeated, because the connection was lost or because a server or the client was overloaded. After
+    /// an overload it starts a pause. The contender keeps its position in the queue, or its lock until the fence is reached.
     /// </summary>
-    private bool IsRetriable(in RecipeInput input)
+    private bool TryPrepareRetry(in RecipeInput input)
     {
         if (input.Error != ErrorCode.ThrottledOp)
             return input.Outcome != RequestOutcome.Answered && input.Error == ErrorCode.ConnectionLoss;
-        (_isOverloaded, _pausesUntil) = (true, input.Now + Pause);
+        _isOverloaded = true;
+        _pausesUntil = input.Now + Pause;
         return true;
     }
 }

@@ -36,12 +36,17 @@ internal sealed partial class Contender
         var path = _settings.Path.Span;
         // The client may never have room for all creates at once, so those that it has accepted are not repeated.
         var skipped = _retriedParent ?? 0;
-        (_parentsFrom, _retriedParent) = (_lastTicket + 1, null);
-        _lastTicket += skipped;   // a ticket tells the level
+        _parentsFrom = _lastTicket + 1;
+        _retriedParent = null;
+        _lastTicket += skipped;   // so the distance of a ticket from _parentsFrom is the level of its ancestor
         var level = 0UL;
         for (var end = 1; end < path.Length; end++)
         {
-            if ((end + 1 < path.Length && path[end + 1] != '/') || level++ < skipped)
+            var isEndOfName = end + 1 == path.Length || path[end + 1] == '/';
+            if (!isEndOfName)
+                continue;
+            level++;
+            if (level <= skipped)
                 continue;
             var start = effects.Writer.Position;
             RequestRecord.Create(effects.Writer, path[..(end + 1)], default, Acl, ZnodeKind.Container);
@@ -50,9 +55,9 @@ internal sealed partial class Contender
     }
 
     /// <summary>
-    /// Searches for the znode of a create whose reply was lost. After an attach, a list shows it if it was ever created. The sync comes
-    /// first because the new server may be behind the former one. It is repeated only if it failed, since the client may have room for
-    /// one request only.
+    /// Searches for the znode of a create whose reply was lost. After an attach, a list shows the znode if it was ever created. The sync
+    /// comes first because the new server may be behind the former server. The sync is repeated only if it failed, since the client may
+    /// have room for one request only.
     /// </summary>
     private void Search(RecipeEffects effects)
     {
@@ -60,7 +65,8 @@ internal sealed partial class Contender
         {
             var start = effects.Writer.Position;
             RequestRecord.Path(effects.Writer, _settings.Path.Span);
-            (_syncing, _needsSync) = (Request(OpCode.Sync, effects, start), false);
+            _syncing = Request(OpCode.Sync, effects, start);
+            _needsSync = false;
         }
         _searching = RequestChildren(effects);
     }

@@ -2,7 +2,7 @@ namespace Quorate.Kernel.Recipes;
 
 /// <summary>
 /// A contender in a queue of ephemeral sequential znodes, from its first request until its znode is known to be deleted. It waits for a
-/// lock or a leadership and then holds it. The <see cref="LockMode"/> defines which.
+/// lock or a leadership and then holds it. The <see cref="LockMode"/> defines which of the two it is.
 /// </summary>
 /// <remarks>
 /// After each input, the next requests follow from the current state alone. Replies and events may come in any order, and more than once
@@ -31,7 +31,7 @@ internal sealed partial class Contender
     private readonly SeededRandom _random;
     private readonly Predecessors _predecessors;
     private Phase _phase;
-    private byte[] _prefix;              // the chosen part of the name: finds the znode if the reply to the create is lost
+    private byte[] _prefix;              // the part of the name that identifies the znode if the reply to its create is lost
     private byte[]? _ownName;            // the full name; null while no znode is known
     private bool _isCreateUnknown;       // a create was sent and not answered
     private bool _needsSync;             // no sync has followed that create, or the last one has failed
@@ -40,11 +40,14 @@ internal sealed partial class Contender
     private bool _isListed;              // the predecessors come from a list with the contender's znode, or from the local queue
     private bool _wasFenced;             // no predecessor was left when the fence was reached
     private bool _isOverloaded;          // no requests are sent until the pause is over
-    private bool _isWaitOver;            // the timeout has passed, but it is not known yet whether the lock is free
+    private bool _isLastTry;             // the timeout has passed, but it is not known yet whether the lock is free
     private ErrorCode _parentError;
     private ulong? _retriedParent;       // the level of the first ancestor whose create was lost or throttled
     private Instant _pausesUntil = Instant.Origin;
-    private ulong _lastTicket, _creating, _syncing, _searching, _verifying, _listing, _deleting, _parentsFrom, _parentsTo;
+    private ulong _lastTicket;
+    // The ticket of the last request of each kind. Except for the sync, it is 0 while no such request is outstanding.
+    private ulong _creating, _syncing, _searching, _verifying, _listing, _deleting;
+    private ulong _parentsFrom, _parentsTo;   // the first and the last ticket of the creates of ancestors
 
     private enum Phase : byte
     {
@@ -98,7 +101,10 @@ internal sealed partial class Contender
     /// <summary>Whether a server has said which contenders there are. If not, a timeout says nothing about other holders.</summary>
     public bool HasSeenQueue { get; private set; }
 
-    /// <summary>The number of znodes that turned out to be later when they were read; 0 before the end of the counter.</summary>
+    /// <summary>
+    /// The number of znodes whose czxid has shown that they are later than the contender's znode. It is 0 until the counter of sequence
+    /// numbers has reached its maximum.
+    /// </summary>
     public int RuledOut => _predecessors.RuledOut;
 
     /// <summary>The path of the queue, in UTF-8.</summary>
@@ -110,7 +116,7 @@ internal sealed partial class Contender
     /// <summary>What the contender shares with the others of its session and path. Set it before the first reply.</summary>
     public LocalQueue LocalQueue { get; set; } = new();
 
-    private Instant GivesUpAt => _isWaitOver ? _settings.TryUntil : _settings.WaitUntil;
+    private Instant GivesUpAt => _isLastTry ? _settings.TryUntil : _settings.WaitUntil;
 
     /// <summary>Processes an input and appends the resulting actions to <paramref name="effects"/>.</summary>
     public void Step(in RecipeInput input, RecipeEffects effects)
@@ -126,18 +132,19 @@ internal sealed partial class Contender
         }
         _isOverloaded &= input.Now < _pausesUntil;
         HandleInput(input, effects);
-        if (_phase is Phase.Joining or Phase.Waiting && IsTimeOver(input))
-            End(LeaseEndReason.TimedOut, effects);
+        if (_phase is Phase.Joining or Phase.Waiting && input.Now >= _settings.WaitUntil)
+            HandleTimeout(input, effects);
         Advance(input, effects);
     }
 
-    private bool IsTimeOver(in RecipeInput input)
+    /// <summary>Gives up after the timeout, unless there is still time to find out whether the lock is free.</summary>
+    private void HandleTimeout(in RecipeInput input, RecipeEffects effects)
     {
-        if (input.Now < _settings.WaitUntil)
-            return false;
-        var mustWait = HasSeenQueue && _isListed && !_isQueueStale && _listing == 0 && _predecessors.MustWait;
-        _isWaitOver = input.Now < _settings.TryUntil && input.State == SessionState.Connected && !mustWait;
-        return !_isWaitOver;
+        var isQueueKnown = HasSeenQueue && _isListed && !_isQueueStale && _listing == 0;
+        var isLockTaken = isQueueKnown && _predecessors.MustWait;
+        _isLastTry = input.Now < _settings.TryUntil && input.State == SessionState.Connected && !isLockTaken;
+        if (!_isLastTry)
+            End(LeaseEndReason.TimedOut, effects);
     }
 
     private void HandleInput(in RecipeInput input, RecipeEffects effects)
@@ -217,7 +224,7 @@ internal sealed partial class Contender
         }
         if (_wasFenced)
         {
-            // The session still exists. Check whether the znode does: any client may have deleted it.
+            // The session still exists. Check whether the znode still exists too: any client may have deleted it.
             _wasFenced = false;
             Verify(effects);
             return;
@@ -228,7 +235,8 @@ internal sealed partial class Contender
     private void Acquire(RecipeEffects effects)
     {
         Invariant.Holds(_phase == Phase.Waiting && _isWatched && _isListed && _ownName is not null);
-        (_phase, Guard) = (Phase.Holding, new(PathOf(_ownName)));
+        _phase = Phase.Holding;
+        Guard = new(PathOf(_ownName));
         if (_settings.LockMode.IsExclusive)
             LocalQueue.Acquired(_ownName);
         effects.Acquire(Token);
@@ -300,6 +308,9 @@ internal sealed partial class Contender
         if (_phase == Phase.Holding)
             End(LeaseEndReason.Deleted, effects);
         else
-            (_phase, _prefix) = (Phase.Joining, NewPrefix());
+        {
+            _phase = Phase.Joining;
+            _prefix = NewPrefix();
+        }
     }
 }

@@ -2,8 +2,8 @@ namespace Quorate.Kernel.Recipes;
 
 /// <summary>The contenders of a session, indexed so that a tick or a watch event reaches only those that it concerns.</summary>
 /// <remarks>
-/// The fence moves with each pong, and is the same for all holders. So it is not among the timers: the holders are only counted, and
-/// searched once it is reached. All results are copies, because the driver changes the table while it goes through them.
+/// The fence moves with each pong, and is the same for all holders. So the fence is not among the timers: the holders are only counted, and
+/// searched once the fence is reached. All results are copies, because the driver changes the table while it goes through them.
 /// </remarks>
 /// <typeparam name="TOwner">What the driver keeps for each contender.</typeparam>
 internal sealed class ContenderTable<TOwner>
@@ -95,7 +95,7 @@ internal sealed class ContenderTable<TOwner>
         return watchers.ConvertAll(static entry => entry.Owner);
     }
 
-    /// <summary>Returns the contenders whose tick is due. Each of them must get it.</summary>
+    /// <summary>Removes the timers that are due, and returns their contenders. The caller must give each of them a tick.</summary>
     public List<TOwner> TakeDue(Instant now, Instant fenceAt)
     {
         if (HasHolders && fenceAt <= now)

@@ -11,7 +11,9 @@ internal sealed class LocalQueue
     /// <summary>The number of contenders that share this object, which <see cref="ContenderTable{TOwner}"/> counts.</summary>
     public int Contenders { get; set; }
 
-    /// <summary>Records a new znode. Returns the name of the one before it, if no other can be between the two; otherwise null.</summary>
+    /// <summary>
+    /// Records a new znode. Returns the name of the previous local znode, if no other znode can be between the two; otherwise null.
+    /// </summary>
     public byte[]? Joined(byte[] name)
     {
         var previous = _newest;

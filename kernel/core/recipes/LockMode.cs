@@ -21,7 +21,12 @@ internal sealed class LockMode
 
     private readonly byte[] _marker;
 
-    private LockMode(LeaseLayout layout, byte[] marker, int permits = 1) => (Layout, _marker, Permits) = (layout, marker, permits);
+    private LockMode(LeaseLayout layout, byte[] marker, int permits = 1)
+    {
+        Layout = layout;
+        _marker = marker;
+        Permits = permits;
+    }
 
     /// <summary>The naming scheme of the znodes.</summary>
     public LeaseLayout Layout { get; }

@@ -4,14 +4,15 @@ namespace Quorate.Kernel.Recipes;
 /// <remarks>
 /// The lock is not free while the nearest contender that excludes this one exists, or as many holders of its semaphore as there are
 /// permits. When one of them is deleted, the queue must be listed again. So a contender watches no more znodes than that.
-/// <para>If the numbers do not tell which of two znodes is earlier, the other one counts as a predecessor until its czxid shows that it is
-/// later. That concerns only the znodes of the first list: all others were created after the contender's. While too few of them
-/// turn out to be earlier, each round reads twice as many. So the first of a crowd needs few lists to learn that it is first.</para>
+/// <para>If the numbers do not tell which of two znodes is earlier, the other contender's znode counts as a predecessor until its czxid
+/// shows that it is later. That concerns only the znodes of the first list: all others were created after the contender's. While too few of
+/// them turn out to be earlier, each round reads twice as many znodes. So the first of many contenders needs few lists to learn that it is
+/// first.</para>
 /// </remarks>
 internal sealed class Predecessors(LockMode mode)
 {
     private Predecessor[] _nearest = [];
-    private bool _isExcluded;            // the entries are contenders that exclude this one
+    private bool _isExcluded;            // whether the predecessors exclude this contender, and do not share permits with it
     private bool _isFirstList = true;
     private HashSet<string>? _maybeEarlier;
     private int _ruledOut;
@@ -41,32 +42,40 @@ internal sealed class Predecessors(LockMode mode)
     {
         if (!LockMode.TryParseNumber(own, out var number))
             return false;
-        var isThere = false;
+        var isOwnListed = false;
         var sharing = new Predecessor[Math.Min(mode.Permits, queue.Count) + _ruledOut];
         var excluding = new Predecessor[1 + _ruledOut];
-        var (shared, excluded) = (0, 0);
+        var shared = 0;
+        var excluded = 0;
         foreach (var name in queue)
         {
             if (name.SequenceEqual(own))
-                isThere = true;
-            else if (!LockMode.TryParseNumber(name, out var other) || mode.ReadsWith(name) || !CountsAsEarlier(name, other, number))
+                isOwnListed = true;
+            else if (!LockMode.TryParseNumber(name, out var other) || mode.ReadsWith(name) || !ClassifyAsEarlier(name, other, number))
                 continue;
             else if (mode.SharesPermitsWith(name))
-                Insert(sharing, ref shared, name, Distance(other, number, isThere));
+                Insert(sharing, ref shared, name, Distance(other, number, isOwnListed));
             else
-                Insert(excluding, ref excluded, name, Distance(other, number, isThere));
+                Insert(excluding, ref excluded, name, Distance(other, number, isOwnListed));
         }
-        (_isExcluded, _isFirstList) = (excluded > 0, false);
+        _isExcluded = excluded > 0;
+        _isFirstList = false;
         var nearest = _isExcluded ? excluding[..excluded] : sharing[..shared];
         for (var i = 0; i < nearest.Length; i++)
-            if (Find(nearest[i].Name) is var known and >= 0)
+        {
+            var known = Find(nearest[i].Name);
+            if (known >= 0)
                 nearest[i] = _nearest[known];
-        var needed = nearest[..Math.Min(nearest.Length, _isExcluded ? 1 : mode.Permits)];
+        }
+        var neededCount = _isExcluded ? 1 : mode.Permits;
+        var needed = nearest[..Math.Min(nearest.Length, neededCount)];
         _nearest = _ruledOut > 0 && Array.TrueForAll(needed, static one => one.IsWatched) ? needed : nearest;
-        return isThere;
+        return isOwnListed;
     }
 
-    /// <summary>Notes that a znode was created after the contender's. Returns whether that changes the next list's predecessors.</summary>
+    /// <summary>
+    /// Records that a znode was created after the contender's. Returns whether that changes the next list's predecessors.
+    /// </summary>
     public bool RuleOut(ReadOnlySpan<byte> name)
     {
         if (_maybeEarlier?.Remove(Key(name)) != true)
@@ -75,13 +84,24 @@ internal sealed class Predecessors(LockMode mode)
         return true;
     }
 
-    public void Clear() => (_nearest, _isExcluded, _isFirstList, _maybeEarlier, _ruledOut) = ([], false, true, null, 0);
+    public void Clear()
+    {
+        _nearest = [];
+        _isExcluded = false;
+        _isFirstList = true;
+        _maybeEarlier = null;
+        _ruledOut = 0;
+    }
 
     /// <summary>Whether the numbers have told the order of all znodes, so that the first predecessor is certainly the nearest.</summary>
     public bool IsOrderKnown => _maybeEarlier is null;
 
     /// <summary>Takes a znode that excludes the contender and is directly ahead of it, in place of a first list.</summary>
-    public void Follow(byte[] name) => (_nearest, _isExcluded) = ([new() { Name = name }], true);
+    public void Follow(byte[] name)
+    {
+        _nearest = [new() { Name = name }];
+        _isExcluded = true;
+    }
 
     public int Find(ReadOnlySpan<byte> name)
     {
@@ -102,7 +122,11 @@ internal sealed class Predecessors(LockMode mode)
         return -1;
     }
 
-    private bool CountsAsEarlier(ReadOnlySpan<byte> name, int other, int own)
+    /// <summary>
+    /// Returns whether a znode counts as earlier than the contender's. If the numbers do not tell, a znode of the first list is recorded as
+    /// possibly earlier.
+    /// </summary>
+    private bool ClassifyAsEarlier(ReadOnlySpan<byte> name, int other, int own)
     {
         if (other != own && SequenceNumbers.TellsOrder(other) && SequenceNumbers.TellsOrder(own))
             return other < own;

@@ -41,13 +41,17 @@ internal enum RegistrationRequest : byte
 internal sealed class Registration
 {
     private readonly SessionId _session;
-    private bool _wasRegistered, _hasChanged, _isLeaving, _isOutdated;
+    private bool _wasRegistered;
+    private bool _hasChanged;   // the znode must be read again when no request is outstanding
+    private bool _isLeaving;
+    private bool _isOutdated;   // the znode may lack the newest data
 
     /// <summary>Creates a registration for <paramref name="session"/> with <paramref name="data"/>.</summary>
     public Registration(SessionId session, byte[] data)
     {
         Invariant.Holds(session != SessionId.None);
-        (_session, Data) = (session, data);
+        _session = session;
+        Data = data;
         Request = RegistrationRequest.Exists;
     }
 
@@ -78,7 +82,9 @@ internal sealed class Registration
     /// <summary>Changes the data. They are written before the znode is deleted. May be called while a request is outstanding.</summary>
     public void Update(byte[] data)
     {
-        (Data, _isOutdated, _hasChanged) = (data, true, true);
+        Data = data;
+        _isOutdated = true;
+        _hasChanged = true;
         Continue();
     }
 
@@ -99,14 +105,14 @@ internal sealed class Registration
     /// <param name="data">The znode's data, if they were read.</param>
     public void Answered(RequestOutcome outcome, ErrorCode error, in Stat stat, ReadOnlySpan<byte> data)
     {
-        var asked = Request;
-        Invariant.Holds(asked != RegistrationRequest.None);
-        if (asked == RegistrationRequest.SetData)
+        var request = Request;
+        Invariant.Holds(request != RegistrationRequest.None);
+        if (request == RegistrationRequest.SetData)
             HandleWrite(outcome, error);
         else if (outcome != RequestOutcome.Answered)
             Recheck();
         else
-            HandleReply(asked, error, stat, data);
+            HandleReply(request, error, stat, data);
         Continue();
     }
 
@@ -120,12 +126,12 @@ internal sealed class Registration
         Recheck();
     }
 
-    private void HandleReply(RegistrationRequest asked, ErrorCode error, in Stat stat, ReadOnlySpan<byte> data)
+    private void HandleReply(RegistrationRequest request, ErrorCode error, in Stat stat, ReadOnlySpan<byte> data)
     {
-        switch (asked, error)
+        switch (request, error)
         {
             case (RegistrationRequest.Exists or RegistrationRequest.GetData, ErrorCode.Ok):
-                CheckOwner(asked, stat, data);
+                HandleExistingZnode(request, stat, data);
                 break;
             case (RegistrationRequest.Exists, ErrorCode.NoNode):
                 if (_isLeaving)
@@ -150,37 +156,50 @@ internal sealed class Registration
         }
     }
 
-    /// <summary>Determines the owner of an existing znode.</summary>
-    private void CheckOwner(RegistrationRequest asked, in Stat stat, ReadOnlySpan<byte> data)
+    /// <summary>Chooses the next request by the owner of an existing znode.</summary>
+    private void HandleExistingZnode(RegistrationRequest request, in Stat stat, ReadOnlySpan<byte> data)
     {
         Version = stat.Version;
         var isOurs = stat.EphemeralOwner == _session;
         if (isOurs && _isOutdated)
         {
-            (_wasRegistered, _isOutdated) = (true, false);
+            _wasRegistered = true;
+            _isOutdated = false;
             SetState(RegistrationState.Registered, RegistrationRequest.SetData);
         }
+        else if (isOurs && _isLeaving)
+            SetState(RegistrationState.Seeking, RegistrationRequest.Delete);
         else if (_isLeaving)
-            SetState(isOurs ? RegistrationState.Seeking : RegistrationState.Released,
-                isOurs ? RegistrationRequest.Delete : RegistrationRequest.None);
+            SetState(RegistrationState.Released, RegistrationRequest.None);
         else if (isOurs)
         {
             _wasRegistered = true;
             SetState(RegistrationState.Registered, RegistrationRequest.None);
         }
-        else if (asked == RegistrationRequest.Exists)
-            SetState(RegistrationState.Blocked, MayReplace(stat) ? RegistrationRequest.GetData : RegistrationRequest.None);
+        else if (!MayReplace(stat))
+            SetState(RegistrationState.Blocked, RegistrationRequest.None);
+        else if (request == RegistrationRequest.Exists)
+            SetState(RegistrationState.Blocked, RegistrationRequest.GetData);
+        else if (data.SequenceEqual(Data))
+            SetState(RegistrationState.Blocked, RegistrationRequest.Replace);
         else
-            SetState(RegistrationState.Blocked,
-                MayReplace(stat) && data.SequenceEqual(Data) ? RegistrationRequest.Replace : RegistrationRequest.None);
+            SetState(RegistrationState.Blocked, RegistrationRequest.None);
     }
 
     private bool MayReplace(in Stat stat) => !_wasRegistered && stat.EphemeralOwner != SessionId.None;
 
-    private void Recheck() =>
-        SetState(State == RegistrationState.Registered ? State : RegistrationState.Seeking, RegistrationRequest.Exists);
+    private void Recheck()
+    {
+        if (State != RegistrationState.Registered)
+            State = RegistrationState.Seeking;
+        Request = RegistrationRequest.Exists;
+    }
 
-    private void SetState(RegistrationState state, RegistrationRequest request) => (State, Request) = (state, request);
+    private void SetState(RegistrationState state, RegistrationRequest request)
+    {
+        State = state;
+        Request = request;
+    }
 
     /// <summary>Checks the znode again if a watch was triggered while a request was outstanding.</summary>
     private void Continue()

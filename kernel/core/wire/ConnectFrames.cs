@@ -11,7 +11,7 @@ internal static class ProtocolVersion
 
     /// <summary>
     /// "Quor". A client that sends it asks for confirmed pongs: the server sends a pong only after the current leader has recorded the
-    /// touch of the session. A server that answers it guarantees that.
+    /// touch of the session. A server that answers with this value confirms its pongs.
     /// </summary>
     public const int ConfirmedPongs = 0x51756F72;
 }
@@ -52,7 +52,9 @@ internal readonly ref struct ConnectRequest
         return !reader.Failed;
     }
 
-    /// <summary>Writes a whole frame that asks for confirmed pongs. It has the optional last byte only if that is true.</summary>
+    /// <summary>
+    /// Writes a whole frame that asks for confirmed pongs. It has the optional last byte only if the client accepts a read-only server.
+    /// </summary>
     public static void Write(
         JuteWriter writer, Zxid lastZxidSeen, int timeoutMilliseconds, SessionId session, ReadOnlySpan<byte> password,
         bool acceptsReadOnly = false)

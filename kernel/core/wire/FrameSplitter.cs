@@ -49,7 +49,12 @@ public struct FrameSplitter(int frameBytesMax)
         var announced = BinaryPrimitives.ReadInt32BigEndian(buffered);
         if (announced <= 0 || announced > _max)
         {
-            Fault = announced < 0 ? "negative frame length" : announced == 0 ? "empty frame" : "frame longer than the limit";
+            Fault = announced switch
+            {
+                < 0 => "negative frame length",
+                0 => "empty frame",
+                _ => "frame longer than the limit",
+            };
             return FrameKind.Bad;
         }
         if (buffered.Length - LengthBytes < announced)

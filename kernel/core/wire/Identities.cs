@@ -27,7 +27,9 @@ internal readonly ref struct Identities(ReadOnlySpan<byte> bytes)
         return false;
     }
 
-    /// <summary>Whether they include the operator of a server. That user may change the members although reconfig is disabled.</summary>
+    /// <summary>
+    /// Whether the identities include the operator of a server. That user may change the members although reconfig is disabled.
+    /// </summary>
     public bool IsLocalOperator => Contains(Schemes.Super, Schemes.LocalOperator);
 
     public static void Write(JuteWriter writer, ReadOnlySpan<byte> scheme, ReadOnlySpan<byte> id)

@@ -17,7 +17,7 @@ internal readonly record struct IpAddress(UInt128 Bits)
 
     private const int GroupsMax = 8;
 
-    /// <summary>Whether it is an IPv4 address.</summary>
+    /// <summary>Whether the address is an IPv4 address.</summary>
     public bool IsIPv4 => Bits >> 32 == 0xFFFF;
 
     /// <summary>Parses a dotted quad, or IPv6 in any of its textual forms, without zone, brackets or prefix length.</summary>
@@ -48,7 +48,10 @@ internal readonly record struct IpAddress(UInt128 Bits)
     {
         address = default;
         Span<ushort> groups = stackalloc ushort[GroupsMax];
-        var (count, gap, at) = text.StartsWith("::"u8) ? (0, 0, 2) : (0, -1, 0);
+        var startsWithGap = text.StartsWith("::"u8);
+        var count = 0;
+        var gap = startsWithGap ? 0 : -1;   // the number of groups before "::"; −1 if there is none
+        var at = startsWithGap ? 2 : 0;
         while (at < text.Length)
         {
             if (!TryPart(text[at..], groups[count..], out var used, out var length))
@@ -66,7 +69,8 @@ internal readonly record struct IpAddress(UInt128 Bits)
             gap = count;
             at++;
         }
-        if (gap < 0 ? count != GroupsMax : count >= GroupsMax)
+        var isCountValid = gap < 0 ? count == GroupsMax : count < GroupsMax;
+        if (!isCountValid)
             return false;
         address = new(Assemble(groups[..count], gap < 0 ? count : gap));
         return true;

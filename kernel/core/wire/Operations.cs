@@ -140,7 +140,7 @@ internal static class Operations
         _ => new(OperationKind.None, "NA"u8),
     };
 
-    /// <summary>Whether a server handles the request type as no request of a client.</summary>
+    /// <summary>Whether a server answers the request type with Unimplemented, and closes the connection.</summary>
     internal static bool IsUnknown(OpCode op) => Of(op).Kind is OperationKind.None or OperationKind.MultiOnly;
 
     /// <summary>Whether the request may have changed something if its reply is lost.</summary>
@@ -150,8 +150,8 @@ internal static class Operations
     internal static bool IsInternal(OpCode op) => op is OpCode.Ping or OpCode.SetWatches2 || Of(op).Kind == OperationKind.None;
 
     /// <summary>
-    /// Whether a reply proves that a leader has heard from the session. The reply to a write proves it if it was created when the write was
-    /// applied. Any server may send an early refusal by itself (unknown, throttled, not authenticated).
+    /// Whether a reply proves that a leader has heard from the session. The reply to a write proves it only with a code that results from
+    /// applying the write. Any server may send an early refusal by itself (unknown, throttled, not authenticated).
     /// </summary>
     internal static bool IsProofOfLeader(OpCode op, ErrorCode error) => Of(op).Kind switch
     {

@@ -15,7 +15,7 @@ internal sealed class BootstrapImage
     private readonly OfflineSnapshot _snapshot;
     private readonly Superblock _superblock;
     private readonly ulong _chain;
-    private bool _isPointed;
+    private bool _hasBegunSuperblock;
 
     /// <summary>Prepares to write a state. Nothing is written before <see cref="Begin"/>.</summary>
     /// <param name="machine">The state; it is not changed.</param>
@@ -24,12 +24,13 @@ internal sealed class BootstrapImage
     public BootstrapImage(Machine machine, SuperblockState state, ulong? chain = null)
     {
         var tickets = new DiskTickets();
-        (_state, _chain) = (state, chain ?? (ulong)machine.Digest.Value);
+        _state = state;
+        _chain = chain ?? (ulong)machine.Digest.Value;
         _snapshot = new(machine, tickets);
         _superblock = new(tickets, found: null);
     }
 
-    public bool IsDurable => _isPointed && _superblock.Idle && Failure is null;
+    public bool IsDurable => _hasBegunSuperblock && _superblock.Idle && Failure is null;
 
     /// <summary>The error that prevents writing, or null.</summary>
     public string? Failure => _snapshot.Failure ?? _superblock.Failure;
@@ -43,9 +44,9 @@ internal sealed class BootstrapImage
             _superblock.Completed(ticket, outcome, effects);
         else
             _snapshot.Completed(ticket, outcome, effects);
-        if (!_snapshot.IsFinished || _isPointed)
+        if (!_snapshot.IsFinished || _hasBegunSuperblock)
             return;
-        _isPointed = true;
+        _hasBegunSuperblock = true;
         Invariant.Holds(_snapshot.Failure is null);
         _superblock.Write(_state.WithSnapshot(_snapshot.Pointer, kept: 1), effects);
     }

@@ -24,19 +24,19 @@ internal sealed class DigestCheck(bool ignore)
         _awaited = found;
         _snapshot = snapshot.File;
         if (found.Zxid == zxid)
-            Reach(found, digest);
+            CompareWithSnapshot(found, digest);
     }
 
     /// <summary>Compares the digests after a transaction.</summary>
     /// <param name="record">The transaction's record.</param>
     /// <param name="digest">The digest in the log after the record, if there is one.</param>
     /// <param name="actual">The current digest of the tree.</param>
-    public ImportError? After(in LogRecord record, TxnDigest? digest, ulong actual)
+    public ImportError? CompareAfter(in LogRecord record, TxnDigest? digest, ulong actual)
     {
         if (_awaited is { } awaited && record.Header.Zxid <= awaited.Zxid)
         {
             if (record.Header.Zxid == awaited.Zxid)
-                Reach(awaited, actual);
+                CompareWithSnapshot(awaited, actual);
             return null;
         }
         _awaited = null;
@@ -55,7 +55,7 @@ internal sealed class DigestCheck(bool ignore)
         "Files are missing or come from different servers: check that the snapshot and all logs since are there. "
         + ImportError.AnotherCopy;
 
-    private void Reach(SnapshotDigest awaited, ulong actual)
+    private void CompareWithSnapshot(SnapshotDigest awaited, ulong actual)
     {
         _awaited = null;
         if (awaited.Value != actual)

@@ -30,13 +30,18 @@ internal static class ImportObstacles
     /// <summary>Describes each limit that the state exceeds, with the setting that raises it.</summary>
     public static List<string> Sizes(Machine machine, Limits limits)
     {
-        var (tree, largest, request, levels, ephemerals, entries) = (machine.Tree, Tree.Root, 0, 0, 0, 0);
-        var widest = Tree.Root;
-        var aclBytes = 0;
+        var tree = machine.Tree;
+        var largest = Tree.Root;   // the znode that takes the longest request to write
+        var widest = Tree.Root;    // the znode with the longest list of children
+        int request = 0, levels = 0, ephemerals = 0, entries = 0, aclBytes = 0;   // the maximum of each
         for (var slot = Tree.Root; slot != Tree.None; slot = tree.NextInSubtree(slot, Tree.Root))
         {
-            if (SetDataOverhead + tree.PathOf(slot).Length + tree.DataOf(slot, out _).Length is var bytes && bytes > request)
-                (largest, request) = (slot, bytes);
+            var bytes = SetDataOverhead + tree.PathOf(slot).Length + tree.DataOf(slot, out _).Length;
+            if (bytes > request)
+            {
+                largest = slot;
+                request = bytes;
+            }
             levels = Math.Max(levels, tree.PathOf(slot).Count((byte)'/'));
             entries = Math.Max(entries, tree.Acls[tree.AclOf(slot)].Count);
             aclBytes = Math.Max(aclBytes, tree.Acls.BytesOf(tree.AclOf(slot)).Length);
@@ -79,10 +84,13 @@ internal static class ImportObstacles
     {
         var identities = new List<string>();
         foreach (var entry in acl)
-            if (!Schemes.IsInLists(entry.Scheme)
-                && $"{Encoding.UTF8.GetString(entry.Scheme)}:{Encoding.UTF8.GetString(entry.Id)}" is var identity
-                && !identities.Contains(identity))
+        {
+            if (Schemes.IsInLists(entry.Scheme))
+                continue;
+            var identity = $"{Encoding.UTF8.GetString(entry.Scheme)}:{Encoding.UTF8.GetString(entry.Id)}";
+            if (!identities.Contains(identity))
                 identities.Add(identity);
+        }
         return identities;
     }
 }

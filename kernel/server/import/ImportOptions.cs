@@ -14,6 +14,9 @@ internal sealed record ImportOptions
     /// <summary>The limits of the server that gets the data.</summary>
     internal Limits Limits { get; init; } = new();
 
-    /// <summary>The number of newest transactions to leave out if possible; null if ZooKeeper has stopped.</summary>
+    /// <summary>
+    /// The number of newest transactions that the import leaves to the reader of the growing log, if possible; null if ZooKeeper has
+    /// stopped.
+    /// </summary>
     internal int? LeftToTail { get; init; }
 }

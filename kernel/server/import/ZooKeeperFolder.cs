@@ -49,7 +49,8 @@ internal sealed class ZooKeeperFolder
             return false;
         var number = name.AsSpan(name.IndexOf('.', StringComparison.Ordinal) + 1);
         var dot = number.IndexOf('.');
-        var packing = (dot < 0 ? "" : number[dot..]) switch
+        var suffix = dot < 0 ? "" : number[dot..];
+        var compression = suffix switch
         {
             "" => SnapshotCompression.None,
             ".gz" when !isLog => SnapshotCompression.Gzip,
@@ -57,9 +58,11 @@ internal sealed class ZooKeeperFolder
             _ => (SnapshotCompression?)null,
         };
         var hex = dot < 0 ? number : number[..dot];
-        if (packing is null || !long.TryParse(hex, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var zxid) || zxid < 0)
+        if (compression is null)
             return false;
-        file = new(name, isLog, new(zxid), packing.Value);
+        if (!long.TryParse(hex, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var zxid) || zxid < 0)
+            return false;
+        file = new(name, isLog, new(zxid), compression.Value);
         return true;
     }
 

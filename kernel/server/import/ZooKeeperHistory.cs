@@ -66,7 +66,8 @@ internal sealed class ZooKeeperHistory
     {
         for (int ownIndex = 0, otherIndex = 0; ownIndex < _headers.Count && otherIndex < other._headers.Count;)
         {
-            var (own, their) = (_headers[ownIndex], other._headers[otherIndex]);
+            var own = _headers[ownIndex];
+            var their = other._headers[otherIndex];
             if (own.Zxid == their.Zxid && own != their)
                 return own.Zxid;
             if (own.Zxid <= their.Zxid)

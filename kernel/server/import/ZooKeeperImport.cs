@@ -22,10 +22,11 @@ internal sealed class ZooKeeperImport
 
     public ZooKeeperImport(ZooKeeperFolder folder, ImportOptions options)
     {
-        (_folder, _options) = (folder, options);
+        _folder = folder;
+        _options = options;
         _queue = new(folder.Snapshots);
         if (_queue.Count == 0)
-            WithoutSnapshot();
+            BeginWithoutSnapshot();
         Advance();
     }
 
@@ -41,7 +42,10 @@ internal sealed class ZooKeeperImport
     /// <summary>The reader for the transactions after the imported ones.</summary>
     public ZooKeeperTail Tail() => new(State!.LastZxid, _lastRecord, LargestEntry);
 
-    /// <summary>A transaction is a little longer than its request. It may use the room that an entry has for identities.</summary>
+    /// <summary>
+    /// The size of the largest transaction that fits into an entry. A transaction is a little longer than its request, so it may also use
+    /// the room that an entry has for identities.
+    /// </summary>
     private int LargestEntry => _options.Limits.FrameBytes + _options.Limits.IdentityBytes;
 
     /// <summary>The name of the snapshot that was used; empty if there was none.</summary>
@@ -51,12 +55,22 @@ internal sealed class ZooKeeperImport
     /// The reason why the tree may be incomplete although every file was read: there is no log, or all logs end before the snapshot, and
     /// the operator has not confirmed that there were no later ones.
     /// </summary>
-    public ImportError? MissingLogs => _options.TrustSnapshot || (_folder.Logs.Count > 0 && !EndsBeforeSnapshot) ? null : Missing(
-        _folder.Logs.Count == 0
-            ? "There are snapshots but no log, so what was written after the last snapshot may be missing"
-            : $"The logs end at zxid {LastLogged}, before the snapshot {Snapshot}, so what was written after it may be missing",
-        "Name the zoo.cfg instead of the folder, or the folder of the logs with --dataLogDir. "
-            + "If the server had no logs, say so with --trust-snapshot.");
+    public ImportError? MissingLogs
+    {
+        get
+        {
+            const string Remedy = "Name the zoo.cfg instead of the folder, or the folder of the logs with --dataLogDir. "
+                + "If the server had no logs, say so with --trust-snapshot.";
+            if (_options.TrustSnapshot)
+                return null;
+            if (_folder.Logs.Count == 0)
+                return Missing("There are snapshots but no log, so what was written after the last snapshot may be missing", Remedy);
+            if (!EndsBeforeSnapshot)
+                return null;
+            return Missing(
+                $"The logs end at zxid {LastLogged}, before the snapshot {Snapshot}, so what was written after it may be missing", Remedy);
+        }
+    }
 
     /// <summary>
     /// Whether the logs lack the transaction with the zxid of the snapshot. ZooKeeper logs each transaction before a snapshot can hold it.
@@ -72,7 +86,7 @@ internal sealed class ZooKeeperImport
     /// <summary>Notes for the operator that are not errors, of one or two sentences each.</summary>
     public IReadOnlyList<string> Notes => _notes;
 
-    /// <summary>Reads the bytes of the wanted file. Those of a snapshot must not change afterwards; those of a log may.</summary>
+    /// <summary>Reads the bytes of the wanted file. The bytes of a snapshot must not change afterwards; those of a log may.</summary>
     public void Give(ReadOnlyMemory<byte> bytes)
     {
         Invariant.Holds(Wanted is not null);
@@ -86,18 +100,24 @@ internal sealed class ZooKeeperImport
 
     private void Load(ZooKeeperFile file, ReadOnlyMemory<byte> bytes)
     {
-        ImportError? flaw = null;
-        if (ZooKeeperSnapshot.LooksComplete(bytes.Span) && ZooKeeperSnapshot.TryRead(file.Name, bytes, out var snapshot, out flaw))
-            flaw = (_state = new(snapshot, file.Zxid, _options.IgnoreDigests)).Flaw;
+        if (!ZooKeeperSnapshot.LooksComplete(bytes.Span))
+        {
+            SkipDamagedSnapshot(file, new(file.Name, bytes.Length, "The snapshot is incomplete", ImportError.AnotherCopy));
+            return;
+        }
+        if (!ZooKeeperSnapshot.TryRead(file.Name, bytes, out var snapshot, out var unreadable))
+        {
+            SkipDamagedSnapshot(file, unreadable);
+            return;
+        }
+        _state = new(snapshot, file.Zxid, _options.IgnoreDigests);
+        if (_state.Flaw is { } flaw)
+            SkipDamagedSnapshot(file, flaw);
         else
-            flaw ??= new(file.Name, bytes.Length, "The snapshot is incomplete", ImportError.AnotherCopy);
-        if (flaw is not null)
-            PassOver(file, flaw);
-        else
-            Begin(file);
+            BeginReplay(file);
     }
 
-    private void PassOver(ZooKeeperFile file, ImportError flaw)
+    private void SkipDamagedSnapshot(ZooKeeperFile file, ImportError flaw)
     {
         _state = null;
         _firstError ??= flaw;
@@ -105,7 +125,7 @@ internal sealed class ZooKeeperImport
         _notes.Add($"{flaw} Using an older snapshot and the later logs instead.");
     }
 
-    private void Begin(ZooKeeperFile file)
+    private void BeginReplay(ZooKeeperFile file)
     {
         Snapshot = file.Name;
         _snapshotZxid = file.Zxid;
@@ -134,7 +154,7 @@ internal sealed class ZooKeeperImport
             Error = _state!.Apply(log.Current);
         }
         if (isGrowing)
-            return;   // ZooKeeper may be writing its end
+            return;   // ZooKeeper may be writing the end of this log
         Error ??= log.Error;
         if (log.Note is { } note)
             _notes.Add(note);
@@ -143,7 +163,8 @@ internal sealed class ZooKeeperImport
     /// <summary>Returns the transaction of the newest log after which <see cref="Tail"/> can read the rest.</summary>
     private Zxid LastToImport(ZooKeeperLog log)
     {
-        var (previous, last) = (_state!.LastZxid.Value, _state.FuzzyEnd.Value);
+        var previous = _state!.LastZxid.Value;
+        var last = _state.FuzzyEnd.Value;
         while (log.MoveNext())
         {
             var zxid = log.Current.Header.Zxid.Value;
@@ -154,7 +175,7 @@ internal sealed class ZooKeeperImport
         return new(Math.Max(last, previous - _options.LeftToTail!.Value));
     }
 
-    private void WithoutSnapshot()
+    private void BeginWithoutSnapshot()
     {
         if (_folder.Logs.Count == 0)
             Error = Missing("There is neither a snapshot nor a log of ZooKeeper in this folder", "Name the dataDir of a ZooKeeper server.");

@@ -62,7 +62,8 @@ internal ref struct ZooKeeperLog(string file, ReadOnlySpan<byte> bytes, long sta
     {
         if (_ended)
             return false;
-        _ended = !(start + _at > 0 || ReadFileHeader()) || !ReadRecord();
+        var isPastHeader = start + _at > 0 || ReadFileHeader();
+        _ended = !isPastHeader || !ReadRecord();
         return !_ended;
     }
 
@@ -71,11 +72,13 @@ internal ref struct ZooKeeperLog(string file, ReadOnlySpan<byte> bytes, long sta
         // If a server stopped directly after creating the file, it is empty, truncated, or all zeros.
         if (_bytes.Length < FileHeaderLength || !_bytes.ContainsAnyExcept((byte)0))
         {
-            Torn();
+            HandleTornRecord();
             return false;
         }
         var reader = new JuteReader(_bytes);
-        var (magic, version, database) = (reader.Int(), reader.Int(), reader.Long());
+        var magic = reader.Int();
+        var version = reader.Int();
+        var database = reader.Long();
         if (magic != Magic)
             Error = new(file, 0, "This is not a transaction log of ZooKeeper: it does not begin with ZKLG", ImportError.Foreign);
         else if (version != FormatVersion)
@@ -95,14 +98,14 @@ internal ref struct ZooKeeperLog(string file, ReadOnlySpan<byte> bytes, long sta
         _number++;
         if (rest.Length < FrameLength || !rest[..FrameLength].ContainsAnyExcept((byte)0))
         {
-            Torn();
+            HandleTornRecord();
             return false;
         }
         var checksum = BinaryPrimitives.ReadInt64BigEndian(rest);
         var length = BinaryPrimitives.ReadInt32BigEndian(rest[sizeof(long)..]);
         if (length <= 0 || length >= rest.Length - FrameLength || rest[FrameLength + length] != EndMark)
         {
-            Unfinished(rest, checksum, length);
+            HandleMissingEndMark(rest, checksum, length);
             return false;
         }
         return ReadEntry(rest.Slice(FrameLength, length), checksum, rest[(FrameLength + length + 1)..]);
@@ -113,7 +116,7 @@ internal ref struct ZooKeeperLog(string file, ReadOnlySpan<byte> bytes, long sta
         var isIntact = checksum == Adler32.Of(entry);
         if (!isIntact || entry.Length < TxnHeader.Length)
         {
-            Damaged(isIntact ? "it is too short for a transaction" : "its checksum does not match", behind);
+            ReportDamage(isIntact ? "it is too short for a transaction" : "its checksum does not match", behind);
             return false;
         }
         Current = new() { File = file, Offset = start + _at, Number = _number, Header = TxnHeader.Of(entry), Transaction = entry };
@@ -122,22 +125,22 @@ internal ref struct ZooKeeperLog(string file, ReadOnlySpan<byte> bytes, long sta
     }
 
     /// <summary>Handles a record without its end mark: it is torn if the file ends inside it, or has only zeros after it.</summary>
-    private void Unfinished(ReadOnlySpan<byte> rest, long checksum, int length)
+    private void HandleMissingEndMark(ReadOnlySpan<byte> rest, long checksum, int length)
     {
         var behind = length >= 0 && length < rest.Length - FrameLength ? rest[(FrameLength + length)..] : default;
         if (length < 0 || EndsElsewhere(rest[FrameLength..], checksum))
-            Damaged("its length is wrong", behind);
+            ReportDamage("its length is wrong", behind);
         else if (behind.ContainsAnyExcept((byte)0))
-            Damaged("it does not end where its length says", behind);
+            ReportDamage("it does not end where its length says", behind);
         else
-            Torn();
+            HandleTornRecord();
     }
 
     /// <summary>Whether the checksum matches the bytes up to another end mark. Then only the length of the record is wrong.</summary>
     private static bool EndsElsewhere(ReadOnlySpan<byte> entry, long checksum)
     {
         var adler = new Adler32();
-        while (entry.IndexOf(EndMark) is >= 0 and var mark)
+        for (var mark = entry.IndexOf(EndMark); mark >= 0; mark = entry.IndexOf(EndMark))
         {
             adler.Append(entry[..mark]);
             if (adler.Value == checksum)
@@ -148,15 +151,15 @@ internal ref struct ZooKeeperLog(string file, ReadOnlySpan<byte> bytes, long sta
         return false;
     }
 
-    private void Torn()
+    private void HandleTornRecord()
     {
-        if (HoldsRecord(_bytes[_at..]))
-            Damaged("it is empty or cut off, although complete records follow", _bytes[_at..]);
+        if (ContainsRecord(_bytes[_at..]))
+            ReportDamage("it is empty or cut off, although complete records follow", _bytes[_at..]);
         else
             Note = Invariantly($"{file} ends at byte {_at} with an incomplete record. It was never acknowledged and is not imported.");
     }
 
-    private void Damaged(string how, ReadOnlySpan<byte> behind)
+    private void ReportDamage(string how, ReadOnlySpan<byte> behind)
     {
         var cut = behind.ContainsAnyExcept((byte)0)
             ? ""
@@ -168,8 +171,10 @@ internal ref struct ZooKeeperLog(string file, ReadOnlySpan<byte> bytes, long sta
     private static string Invariantly(FormattableString text) => FormattableString.Invariant(text);
 
     /// <summary>Whether <paramref name="rest"/> contains a complete record with a valid checksum at any position.</summary>
-    /// <remarks>Only a transaction after the current one counts, because the data of a torn record can be a copy of a log.</remarks>
-    private readonly bool HoldsRecord(ReadOnlySpan<byte> rest)
+    /// <remarks>
+    /// Only a transaction after the current transaction counts, because the data of a torn record can be a copy of a log.
+    /// </remarks>
+    private readonly bool ContainsRecord(ReadOnlySpan<byte> rest)
     {
         for (; rest.Length > FrameLength; rest = rest[1..])
         {

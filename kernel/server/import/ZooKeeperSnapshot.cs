@@ -57,7 +57,11 @@ internal sealed class ZooKeeperSnapshot
     private Adler32 _adler = new();
     private int _summed;
 
-    private ZooKeeperSnapshot(string file, ReadOnlyMemory<byte> bytes) => (File, _bytes) = (file, bytes);
+    private ZooKeeperSnapshot(string file, ReadOnlyMemory<byte> bytes)
+    {
+        File = file;
+        _bytes = bytes;
+    }
 
     public string File { get; }
 
@@ -149,7 +153,9 @@ internal sealed class ZooKeeperSnapshot
             if (reader.Failed)
                 return Unreadable(start, "znode");
             // The table is written before the znodes, so it can lack a list. Then the log has the transaction that added it.
-            var list = acl == OpenToAll ? OpenAcl : _acls.TryGetValue(acl, out var known) ? known : ZooKeeperReplay.UnknownAcl.ToArray();
+            var list = acl == OpenToAll ? OpenAcl
+                : _acls.TryGetValue(acl, out var known) ? known
+                : ZooKeeperReplay.UnknownAcl.ToArray();
             _nodes.Add(new(path, data, dataIsNull, list, stat));
         }
     }
@@ -183,8 +189,9 @@ internal sealed class ZooKeeperSnapshot
 
     private ImportError? ReadLaterParts(ref JuteReader reader)
     {
-        // Digest and last processed zxid can each be disabled. The remaining length shows whether the second exists.
-        if (!reader.Rest.IsEmpty && reader.Rest.Length != LastProcessedLength && ReadDigest(ref reader) is { } inDigest)
+        // The digest and the last processed zxid can each be disabled. The remaining length shows which of them comes next.
+        var hasDigest = !reader.Rest.IsEmpty && reader.Rest.Length != LastProcessedLength;
+        if (hasDigest && ReadDigest(ref reader) is { } inDigest)
             return inDigest;
         if (reader.Rest.Length == LastProcessedLength)
         {

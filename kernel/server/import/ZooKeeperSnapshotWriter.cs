@@ -67,7 +67,9 @@ internal sealed class ZooKeeperSnapshotWriter(Machine machine)
 
     private void WriteAcls(JuteWriter writer)
     {
-        var (tree, isWritten, count) = (machine.Tree, new bool[machine.Tree.Acls.HighWater], 0);
+        var tree = machine.Tree;
+        var isWritten = new bool[machine.Tree.Acls.HighWater];
+        var count = 0;
         isWritten[AclTable.OpenToAll] = true;
         var gap = writer.Gap();
         for (var slot = Tree.Root; slot != Tree.None; slot = tree.NextInSubtree(slot, Tree.Root))
@@ -85,10 +87,11 @@ internal sealed class ZooKeeperSnapshotWriter(Machine machine)
 
     private void WriteZnode(JuteWriter writer, int slot)
     {
-        var (tree, acl) = (machine.Tree, machine.Tree.AclOf(slot));
+        var tree = machine.Tree;
+        var acl = machine.Tree.AclOf(slot);
         var path = slot == Tree.Root ? [] : tree.PathOf(slot);
         var data = tree.DataOf(slot, out var isNull);
-        // A server writes the members of its own ensemble there.
+        // The configuration is left empty, because a ZooKeeper server writes the members of its own ensemble there.
         var isConfig = path.SequenceEqual(SystemNodes.Config);
         writer.Buffer(path);
         writer.Buffer(isConfig ? [] : data, isNull && !isConfig);

@@ -8,13 +8,13 @@ internal sealed class ZooKeeperState
 {
     private const string Incomplete = "Logs are missing. If the server has a separate dataLogDir, name it, too. " + ImportError.AnotherCopy;
 
-    private readonly string _origin;
+    private readonly string _snapshotName;
     private readonly DigestCheck _check;
     private readonly ulong _firstDigest;
     private ZooKeeperReplay _replay;
-    private Zxid _through;
-    private Zxid _previous;
-    private long _changed;   // the newest zxid in a Stat of the snapshot
+    private Zxid _requiredZxid;     // the replay must reach it, because a file of the folder refers to it
+    private Zxid _previous;         // the zxid of the last record that was read
+    private long _newestStatZxid;   // the newest zxid in a Stat of the snapshot
     private List<Zxid> _damagedSnapshots = [];
 
     /// <summary>Creates the state in a snapshot, or that of a server without any transactions.</summary>
@@ -23,10 +23,13 @@ internal sealed class ZooKeeperState
     /// <param name="ignoreDigests">Whether to ignore ZooKeeper's digests.</param>
     public ZooKeeperState(ZooKeeperSnapshot? snapshot, Zxid zxid, bool ignoreDigests)
     {
-        (_origin, _through, _check, LastZxid) = (snapshot?.File ?? "", zxid, new(ignoreDigests), zxid);
+        _snapshotName = snapshot?.File ?? "";
+        _requiredZxid = zxid;
+        _check = new(ignoreDigests);
+        LastZxid = zxid;
         _replay = new(Machine, ZooKeeperDigest.Of);
         if (snapshot is not null && Load(snapshot) is { } flaw)
-            Flaw = new(_origin, null, flaw, ImportError.AnotherCopy);
+            Flaw = new(_snapshotName, null, flaw, ImportError.AnotherCopy);
         // The other system znodes contribute nothing.
         _firstDigest = (ulong)ZooKeeperDigest.Of(Tree, Tree.Root) + ZooKeeperDigest.Of(Tree, Tree.Find(SystemNodes.ZooKeeper));
         if (snapshot is not null)
@@ -45,7 +48,7 @@ internal sealed class ZooKeeperState
     /// <remarks>
     /// A snapshot without a digest does not show a later deletion. But ZooKeeper had committed that transaction, so it is applied too.
     /// </remarks>
-    public Zxid FuzzyEnd => new(Math.Max(_through.Value, _changed) + 1);
+    public Zxid FuzzyEnd => new(Math.Max(_requiredZxid.Value, _newestStatZxid) + 1);
 
     /// <summary>ZooKeeper's digest of the tree.</summary>
     public ulong Digest => _firstDigest + _replay.Digest;
@@ -57,7 +60,9 @@ internal sealed class ZooKeeperState
 
     private Tree Tree => Machine.Tree;
 
-    /// <summary>Whether no transaction can be missing between two: the counter increases by one, and begins again in each epoch.</summary>
+    /// <summary>
+    /// Whether no transaction can be missing between two zxids: the counter increases by one, and begins again in each epoch.
+    /// </summary>
     public static bool Follows(Zxid next, Zxid last) => next.Epoch == last.Epoch ? next.Counter == last.Counter + 1 : next.Counter == 1;
 
     /// <summary>
@@ -82,31 +87,31 @@ internal sealed class ZooKeeperState
         if (zxid <= LastZxid)
             return null;
         if ((record.Number == 1 || _damagedSnapshots.Count > 0) && !Follows(zxid, LastZxid))
-            return Gap(record);
+            return GapError(record);
         if (SkipsDamagedSnapshot(zxid))
             return record.Error($"it continues a damaged snapshot, and the logs before it end at {LastZxid}", ImportError.AnotherCopy);
         Tree.Sweep();
         if (!_replay.TryApply(record.Transaction, out var digest))
-            return Unknown(record);
+            return UnknownTypeError(record);
         LastZxid = zxid;
         Applied++;
-        return _check.After(record, digest, Digest);
+        return _check.CompareAfter(record, digest, Digest);
     }
 
     /// <summary>Ends the replay: checks that nothing is missing, and prepares the tree as a server does before it serves clients.</summary>
     public ImportError? Finish(List<string> notes, bool isForTakeover)
     {
-        if (LastZxid < _through)
-            return new(_origin, null, $"The logs end at transaction {LastZxid}, but other files reach {_through}", Incomplete);
+        if (LastZxid < _requiredZxid)
+            return new(_snapshotName, null, $"The logs end at transaction {LastZxid}, but other files reach {_requiredZxid}", Incomplete);
         if (_check.Finish() is { } flaw)
             return flaw;
         var orphans = new List<int>();
         for (var slot = Tree.Root; slot != Tree.None; slot = Tree.NextInSubtree(slot, Tree.Root))
         {
             if (LastChangeOf(Tree.ZnodeOf(slot)) > LastZxid.Value)
-                return new(_origin, null, $"Znode {Name(slot)} was changed after {LastZxid}, where the logs end", Incomplete);
+                return new(_snapshotName, null, $"Znode {Name(slot)} was changed after {LastZxid}, where the logs end", Incomplete);
             if (Tree.Acls.BytesOf(Tree.AclOf(slot)).SequenceEqual(ZooKeeperReplay.UnknownAcl))
-                return new(_origin, null, $"The ACL of znode {Name(slot)} is neither in the snapshot nor in the logs", Incomplete);
+                return new(_snapshotName, null, $"The ACL of znode {Name(slot)} is neither in the snapshot nor in the logs", Incomplete);
             if (Tree.ZnodeOf(slot) is { IsEphemeral: true } znode && Machine.Sessions.Find(znode.EphemeralOwner) == Sessions.None)
                 orphans.Add(slot);
             // Stats znodes change in place, without a transaction, so neither the log nor a snapshot has their exact content.
@@ -124,9 +129,11 @@ internal sealed class ZooKeeperState
     }
 
     /// <summary>Requires the replay to reach a transaction that other files of the folder refer to.</summary>
-    private void Require(Zxid zxid) => _through = zxid > _through ? zxid : _through;
+    private void Require(Zxid zxid) => _requiredZxid = zxid > _requiredZxid ? zxid : _requiredZxid;
 
-    /// <summary>Whether a damaged snapshot lies before the next transaction. It came from a leader, and no log has its content.</summary>
+    /// <summary>
+    /// Whether a damaged snapshot lies before the next transaction. Such a snapshot came from a leader, and no log has its content.
+    /// </summary>
     private bool SkipsDamagedSnapshot(Zxid next)
     {
         foreach (var snapshot in _damagedSnapshots)
@@ -152,7 +159,8 @@ internal sealed class ZooKeeperState
     private string? Load(SnapshotZnode node)
     {
         var path = node.Path.Span;
-        var (stat, slot, parent) = (node.Stat with { Acl = Tree.Acls.InternBytes(node.Acl.Span) }, Tree.Find(path), Tree.None);
+        var stat = node.Stat with { Acl = Tree.Acls.InternBytes(node.Acl.Span) };
+        var slot = Tree.Find(path);
         if (path.SequenceEqual(SystemNodes.Config))
         {
             // The configuration of the former ensemble is not valid in this one, and each member has its own time for it.
@@ -165,17 +173,21 @@ internal sealed class ZooKeeperState
             Tree.SetData(slot, node.Data.Span, node.DataIsNull, default, default);
             Tree.SetStat(slot, stat, replacesAcl: true);
         }
-        else if (slot != Tree.None || !ZooKeeperReplay.IsChild(path) || (parent = Tree.Find(Paths.Parent(path))) == Tree.None)
-            return $"Znode {Encoding.UTF8.GetString(path)} is a duplicate, precedes its parent, or has an invalid path";
-        else if (Tree.ZnodeOf(parent).IsEphemeral)
-            return $"Znode {Name(parent)} is ephemeral and has children";
         else
+        {
+            var isNewChild = slot == Tree.None && ZooKeeperReplay.IsChild(path);
+            var parent = isNewChild ? Tree.Find(Paths.Parent(path)) : Tree.None;
+            if (parent == Tree.None)
+                return $"Znode {Encoding.UTF8.GetString(path)} is a duplicate, precedes its parent, or has an invalid path";
+            if (Tree.ZnodeOf(parent).IsEphemeral)
+                return $"Znode {Name(parent)} is ephemeral and has children";
             _replay.Insert(stat with { Parent = parent }, path, node.Data.Span, node.DataIsNull);
-        _changed = Math.Max(_changed, LastChangeOf(stat));
+        }
+        _newestStatZxid = Math.Max(_newestStatZxid, LastChangeOf(stat));
         return null;
     }
 
-    private ImportError Gap(in LogRecord record)
+    private ImportError GapError(in LogRecord record)
     {
         var next = record.Header.Zxid;
         var first = next.Epoch == LastZxid.Epoch ? new Zxid(LastZxid.Value + 1) : new(next.Epoch, 1);
@@ -185,7 +197,7 @@ internal sealed class ZooKeeperState
                 + "If all logs are there, start ZooKeeper on the folder and stop it again: it then writes a complete snapshot.");
     }
 
-    private static ImportError Unknown(in LogRecord record)
+    private static ImportError UnknownTypeError(in LogRecord record)
     {
         var type = ((int)record.Header.Type).ToString(CultureInfo.InvariantCulture);
         return record.Error(

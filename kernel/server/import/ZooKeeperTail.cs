@@ -55,7 +55,9 @@ internal sealed class ZooKeeperTail(Zxid last, LogPlace? known, int largest)
     /// <param name="hasEnded">Whether ZooKeeper had ended before they were listed.</param>
     public void Begin(ZooKeeperFolder folder, bool hasEnded)
     {
-        (_folder, _hasEnded, IsAtEnd) = (folder, hasEnded, false);
+        _folder = folder;
+        _hasEnded = hasEnded;
+        IsAtEnd = false;
         _found.Clear();
         _logs.Clear();
         foreach (var log in folder.LogsAfter(_known is null ? Last : new(_known.Header.Zxid.Value - 1)))
@@ -67,7 +69,7 @@ internal sealed class ZooKeeperTail(Zxid last, LogPlace? known, int largest)
             Wanted = (_known.File, _known.Offset, PortionBytes);
     }
 
-    /// <summary>Takes the wanted bytes. They are fewer at the end of the file, and none if it is gone.</summary>
+    /// <summary>Takes the wanted bytes. They are fewer at the end of the file, and none if the file is gone.</summary>
     public void Give(ReadOnlySpan<byte> bytes)
     {
         var (file, offset, length) = Wanted!.Value;
@@ -122,7 +124,7 @@ internal sealed class ZooKeeperTail(Zxid last, LogPlace? known, int largest)
         if (_logs.TryDequeue(out var log))
             Wanted = (log.Name, 0, PortionBytes);
         else
-            IsAtEnd = !_hasEnded || HasNoSnapshotBefore(new(long.MaxValue));   // until then a snapshot can be ahead of its log
+            IsAtEnd = !_hasEnded || CheckSnapshotsBefore(new(long.MaxValue));   // while ZooKeeper runs, a snapshot can be ahead of its log
     }
 
     /// <summary>Takes the next record. Returns false if the round ends before it.</summary>
@@ -135,7 +137,9 @@ internal sealed class ZooKeeperTail(Zxid last, LogPlace? known, int largest)
                 Interruption = $"ZooKeeper has logged {zxid} directly after {Last}";
             else if (!IsEntry(record, largest))
                 Interruption = $"Transaction {zxid} is larger than jute.maxbuffer, or unknown";
-            if (Interruption is not null || (zxid.Epoch != Last.Epoch && !MayBeginEpoch(zxid)))
+            if (Interruption is not null)
+                return false;
+            if (zxid.Epoch != Last.Epoch && !TryBeginEpoch(zxid))
                 return false;
             new JuteWriter(_found).Buffer(record.Transaction);
             Last = zxid;
@@ -145,17 +149,19 @@ internal sealed class ZooKeeperTail(Zxid last, LogPlace? known, int largest)
     }
 
     /// <summary>
-    /// Whether the first transaction of an epoch continues the last one. A snapshot of the new leader replaces the history without a
-    /// truncation. Only a listing that is later than the record shows that there is none.
+    /// Returns whether the first transaction of an epoch continues the last transaction. ZooKeeper may have replaced its history by a
+    /// snapshot of the new leader, without a truncation. Only files that were listed after the record was read show that there is no such
+    /// snapshot. So the first round that finds the record only remembers it.
     /// </summary>
-    private bool MayBeginEpoch(Zxid first)
+    private bool TryBeginEpoch(Zxid first)
     {
         var wasSeen = _nextEpoch == first;
         _nextEpoch = first;
-        return wasSeen && HasNoSnapshotBefore(first);
+        return wasSeen && CheckSnapshotsBefore(first);
     }
 
-    private bool HasNoSnapshotBefore(Zxid next)
+    /// <summary>Sets <see cref="Interruption"/> and returns false if a snapshot may lie between <see cref="Last"/> and a zxid.</summary>
+    private bool CheckSnapshotsBefore(Zxid next)
     {
         foreach (var snapshot in _folder.Snapshots)
             if (snapshot.Zxid > Last && snapshot.Zxid < next)

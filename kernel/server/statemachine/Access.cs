@@ -17,10 +17,10 @@ internal sealed class Access
 {
     private const Permissions Everything = (Permissions)(-1);
 
-    private const int RememberedCapacity = 1024;
+    private const int CacheCapacity = 1024;
 
     private readonly ProvenIdentities _identities = new();
-    private Dictionary<ulong, Permissions> _remembered = [];   // by the serial number of the list
+    private Dictionary<ulong, Permissions> _cache = [];   // by the serial number of the list
     private AclTable? _lists;
     private bool _isInRequest, _knowsRequester;
 
@@ -76,10 +76,10 @@ internal sealed class Access
         _lists = lists;
         _identities.Set(identities, lists.HashKey);
         Work.Touch(identities.Length + _identities.Count * WorkMeter.ItemBytes);
-        if (_remembered.Count > RememberedCapacity)
-            _remembered = [];   // clearing a large table takes time, and the next identities may follow soon
-        else if (_remembered.Count > 0)
-            _remembered.Clear();
+        if (_cache.Count > CacheCapacity)
+            _cache = [];   // clearing a large table takes time, and the next identities may follow soon
+        else if (_cache.Count > 0)
+            _cache.Clear();
     }
 
     private Permissions PermissionsOf(AclTable lists, int list)
@@ -87,11 +87,11 @@ internal sealed class Access
         if (!lists.IsLong(list))
             return PermissionsOf(lists[list]);
         var serial = lists.SerialOf(list);
-        if (_remembered.TryGetValue(serial, out var permissions))
+        if (_cache.TryGetValue(serial, out var permissions))
             return permissions;
         var bytes = lists.BytesOf(list);
         permissions = bytes.Length < _identities.Length ? PermissionsOf(lists[list]) : PermissionsIn(lists.IndexOf(list), bytes);
-        _remembered.Add(serial, permissions);
+        _cache.Add(serial, permissions);
         return permissions;
     }
 

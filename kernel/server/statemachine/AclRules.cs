@@ -13,12 +13,12 @@ internal static class AclRules
     /// <summary>Appends the list to store, prefixed with its count. Appends nothing if the list is invalid.</summary>
     /// <param name="given">The list that the client sent.</param>
     /// <param name="identities">The identities of the client, as encoded by <see cref="Identities"/>.</param>
-    /// <param name="rules">The replicated settings; they decide whether x509 and sasl entries are accepted.</param>
+    /// <param name="settings">The replicated settings; they decide whether x509 and sasl entries are accepted.</param>
     /// <param name="limits">The limits on the entries and bytes of a list.</param>
     /// <param name="into">Receives the list.</param>
     /// <param name="exceeded">The limit that makes the list invalid; default if none does.</param>
     /// <returns><see cref="ErrorCode.Ok"/> or <see cref="ErrorCode.InvalidAcl"/>.</returns>
-    public static ErrorCode Fix(AclList given, ReadOnlySpan<byte> identities, ReplicatedSettings rules, in ReplicatedLimits limits,
+    public static ErrorCode Fix(AclList given, ReadOnlySpan<byte> identities, ReplicatedSettings settings, in ReplicatedLimits limits,
         JuteWriter into, out ExceededLimit exceeded)
     {
         exceeded = Exceeded(given.Count, bytes: 0, limits);
@@ -39,7 +39,7 @@ internal static class AclRules
             var entry = AclEntry.Read(ref reader);
             if (!seen.TryAdd(offset, reader.Position))
                 continue;
-            var added = Store(entry, identities, rules, into);
+            var added = Store(entry, identities, settings, into);
             stored += added;
             exceeded = Exceeded(stored, into.Position - gap, limits);
             if (added > 0 && exceeded == default)
@@ -53,14 +53,15 @@ internal static class AclRules
 
     private static ExceededLimit Exceeded(int entries, int bytes, in ReplicatedLimits limits) =>
         entries > limits.AclEntries ? new("quorate.maxAclEntries", limits.AclEntries)
-        : bytes > limits.BytesPerAcl ? new("quorate.maxBytesPerAcl", limits.BytesPerAcl) : default;
+        : bytes > limits.BytesPerAcl ? new("quorate.maxBytesPerAcl", limits.BytesPerAcl)
+        : default;
 
     /// <summary>Appends the entries that replace an entry. Returns their number; 0 means that the entry is invalid.</summary>
-    private static int Store(in AclEntry entry, ReadOnlySpan<byte> identities, ReplicatedSettings rules, JuteWriter into)
+    private static int Store(in AclEntry entry, ReadOnlySpan<byte> identities, ReplicatedSettings settings, JuteWriter into)
     {
         if (entry.Scheme.SequenceEqual(Schemes.Auth))
             return Expand(entry, identities, into);
-        if (entry.HasNull || !IsValid(entry.Scheme, entry.Id, rules))
+        if (entry.HasNull || !IsValid(entry.Scheme, entry.Id, settings))
             return 0;
         entry.Write(into);
         return 1;
@@ -79,7 +80,7 @@ internal static class AclRules
         return count;
     }
 
-    private static bool IsValid(ReadOnlySpan<byte> scheme, ReadOnlySpan<byte> id, ReplicatedSettings rules)
+    private static bool IsValid(ReadOnlySpan<byte> scheme, ReadOnlySpan<byte> id, ReplicatedSettings settings)
     {
         if (scheme.SequenceEqual(Schemes.World))
             return id.SequenceEqual(Schemes.Anyone);
@@ -88,8 +89,8 @@ internal static class AclRules
         if (scheme.SequenceEqual(Schemes.Ip))
             return IpPrefix.TryParse(id, out _);
         if (scheme.SequenceEqual(Schemes.Sasl))
-            return (rules & ReplicatedSettings.Sasl) != 0 && KerberosName.IsValid(id);
-        return scheme.SequenceEqual(Schemes.X509) && (rules & ReplicatedSettings.X509) != 0 && DistinguishedName.IsValid(id);
+            return (settings & ReplicatedSettings.Sasl) != 0 && KerberosName.IsValid(id);
+        return scheme.SequenceEqual(Schemes.X509) && (settings & ReplicatedSettings.X509) != 0 && DistinguishedName.IsValid(id);
     }
 
     /// <summary>Whether an id has exactly one colon, not counting colons at its end. As in ZooKeeper, the hash is not checked.</summary>
@@ -117,11 +118,11 @@ internal static class AclRules
             var entry = _list[offset..end];
             for (var place = (int)Hash64.Bytes(entry, _key); ; place++)
             {
-                ref var met = ref _table[place & (_table.Length - 1)];
-                if (met != 0 && !_list[met..].StartsWith(entry))
+                ref var stored = ref _table[place & (_table.Length - 1)];
+                if (stored != 0 && !_list[stored..].StartsWith(entry))
                     continue;
-                var isNew = met == 0;
-                met = isNew ? offset : met;
+                var isNew = stored == 0;
+                stored = isNew ? offset : stored;
                 return isNew;
             }
         }

@@ -4,24 +4,25 @@ namespace Quorate.Kernel.StateMachine;
 /// <remarks>
 /// Clients can outlive servers whose data are lost or restored. Such a client refuses zxids that are older than those it has seen, and it
 /// reconnects with its old session id. Both contain the term. So the term follows from the wall clock: one term for every two seconds since
-/// mid-2026. It is then later than every term of a former ensemble at the same addresses, unless that had more elections. After a hundred
-/// years the term is still below 2^31, where zxids would become negative. With an earlier clock the first term is 1.
+/// mid-2026. It is then later than every term of a former ensemble at the same addresses, unless that ensemble had more elections than the
+/// clock gave terms. After a hundred years the term is still below 2^31, where zxids would become negative. With an earlier clock the first
+/// term is 1.
 /// </remarks>
 internal static class BootstrapTerm
 {
-    private const long Begin = 1_782_864_000_000;   // 2026-07-01 UTC
+    private const long OriginMilliseconds = 1_782_864_000_000;   // 2026-07-01 UTC
 
     /// <summary>The time in which the clock gives one term.</summary>
     public const long MillisecondsEach = 2_000;
 
     /// <summary>The latest term that can follow from the clock. A later clock is wrong, and must not use up the terms.</summary>
-    private const uint Most = 0x6000_0000;
+    private const uint ClockTermMax = 0x6000_0000;
 
     /// <summary>
     /// The number of terms by which an ensemble with an initial state begins ahead of the clock: about an hour. It covers quick elections
     /// of the original ensemble, and a clock that is behind that ensemble's. It is the same for every state, so it never adds up.
     /// </summary>
-    private const uint Lead = AheadMax / 2;
+    private const uint InitialStateLead = AheadMax / 2;
 
     /// <summary>The number of bits for the writes of a millisecond; there are always fewer than 2^19.</summary>
     private const int CounterBits = 19;
@@ -36,11 +37,18 @@ internal static class BootstrapTerm
     /// <param name="now">The wall clock.</param>
     /// <param name="least">The newest term in the data folder.</param>
     /// <param name="hasInitialState">Whether the ensemble starts with a restored or imported state.</param>
-    public static Term Choose(WallTime now, Term least, bool hasInitialState) =>
-        new(Math.Max(hasInitialState ? OfInitialState(now).Value : FromClock(now), least.Value));
+    public static Term Choose(WallTime now, Term least, bool hasInitialState)
+    {
+        var fromClock = hasInitialState ? OfInitialState(now).Value : FromClock(now);
+        return new(Math.Max(fromClock, least.Value));
+    }
 
     /// <summary>Returns the term that the clock gives to an ensemble with an initial state; 0 if the clock is too early.</summary>
-    public static Term OfInitialState(WallTime now) => new(FromClock(now) is > 0 and var term ? term + Lead : 0);
+    public static Term OfInitialState(WallTime now)
+    {
+        var term = FromClock(now);
+        return new(term > 0 ? term + InitialStateLead : 0);
+    }
 
     /// <summary>
     /// Whether a term that a client has seen can be that of a former ensemble at this address. A false number must not use up the terms.
@@ -52,13 +60,14 @@ internal static class BootstrapTerm
     /// Then the milliseconds separate its zxids and session ids from those assigned before.
     /// </summary>
     /// <param name="term">The term, which is one more than the clock's because of the first election.</param>
-    /// <param name="opened">The time of the term's first entry.</param>
-    public static uint FirstCounter(Term term, WallTime opened)
+    /// <param name="firstEntryAt">The time of the term's first entry.</param>
+    public static uint FirstCounter(Term term, WallTime firstEntryAt)
     {
-        var since = opened.Milliseconds - Begin - (term.Value - 1L) * MillisecondsEach;
+        var since = firstEntryAt.Milliseconds - OriginMilliseconds - (term.Value - 1L) * MillisecondsEach;
         // A term that is much older than its first entry did not follow from the clock.
         return since > LongestElection ? 0 : (uint)Math.Clamp(since, 0, 2 * MillisecondsEach) << CounterBits;
     }
 
-    private static uint FromClock(WallTime now) => (uint)Math.Clamp((now.Milliseconds - Begin) / MillisecondsEach, 0, Most);
+    private static uint FromClock(WallTime now) =>
+        (uint)Math.Clamp((now.Milliseconds - OriginMilliseconds) / MillisecondsEach, 0, ClockTermMax);
 }

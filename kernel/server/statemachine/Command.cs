@@ -32,7 +32,8 @@ internal enum CommandKind : byte
     Touched = 10,
     /// <summary>
     /// Sets a membership that no client requested: the initial one, and the result of a change. It applies as soon as it is appended.
-    /// The machine keeps it for snapshots. After a takeover, the body of the first one is the digest of the imported state. Takes no zxid.
+    /// The machine keeps it for snapshots. After a takeover, the body of the first such entry is the digest of the imported state. Takes no
+    /// zxid.
     /// </summary>
     Membership = 11,
     /// <summary>A transaction of ZooKeeper's log, with its own zxid (docs/design.md#takeover).</summary>
@@ -69,11 +70,11 @@ internal enum ReplicatedSettings : ushort
     ClosedRoot = 32,
     /// <summary>Whether ACLs may have sasl entries, because clients can authenticate with SASL.</summary>
     Sasl = 64,
-    /// <summary>Whether new sessions get the password that ZooKeeper would give them.</summary>
+    /// <summary>Whether new sessions get the password that ZooKeeper would give them, so that they survive a return to ZooKeeper.</summary>
     RollbackWindow = 128,
 }
 
-/// <summary>A run of a member: the disk id of its disk, and the number of its starts on that disk.</summary>
+/// <summary>A run of a member: the id of its disk, and the number of its starts on that disk.</summary>
 internal readonly record struct Incarnation(ulong DiskId, uint Starts);
 
 /// <summary>
@@ -107,8 +108,8 @@ internal readonly ref struct Command
     /// <summary>The content, which depends on the kind.</summary>
     public ReadOnlySpan<byte> Body { get; init; }
     /// <summary>
-    /// The leader's decision on the membership, encoded by <see cref="StateMachine.ReconfigDecision"/>; empty for commands that do not concern
-    /// the membership.
+    /// The leader's decision on the membership, encoded by <see cref="StateMachine.ReconfigDecision"/>; empty for commands that do not
+    /// concern the membership.
     /// </summary>
     public ReadOnlySpan<byte> ReconfigDecision { get; init; }
 }

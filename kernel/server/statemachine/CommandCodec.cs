@@ -5,7 +5,7 @@ namespace Quorate.Kernel.StateMachine;
 /// </summary>
 /// <remarks>
 /// Offsets: 0 kind · 1 origin · 2 replicated settings (2) · 4 op (4) · 8 session (8) · 16 attachment (4) · 20 length of identities (4) · 24
-/// sequence (8) · 32 diskId (8) · 40 starts (4) · 44 length of the decision (4) · 48 ticket (8) · 56 identities · body · decision. Every
+/// sequence (8) · 32 disk id (8) · 40 starts (4) · 44 length of the decision (4) · 48 ticket (8) · 56 identities · body · decision. Every
 /// byte is written.
 /// </remarks>
 internal static class CommandCodec
@@ -19,14 +19,14 @@ internal static class CommandCodec
     /// <summary>Encodes a command with the leader's replicated settings.</summary>
     /// <param name="bytes">Receives the command; exactly <see cref="Length"/> bytes long.</param>
     /// <param name="command">The command; its own replicated settings are ignored.</param>
-    /// <param name="rules">The leader's settings.</param>
+    /// <param name="settings">The leader's settings.</param>
     /// <param name="ticket">The ticket; the command's own is ignored.</param>
-    public static void Write(Span<byte> bytes, in Command command, ReplicatedSettings rules, ulong ticket = 0)
+    public static void Write(Span<byte> bytes, in Command command, ReplicatedSettings settings, ulong ticket = 0)
     {
         Invariant.Holds(bytes.Length == Length(command));
         bytes[0] = (byte)command.Kind;
         bytes[1] = command.Origin.Value;
-        BinaryPrimitives.WriteUInt16LittleEndian(bytes[2..], (ushort)rules);
+        BinaryPrimitives.WriteUInt16LittleEndian(bytes[2..], (ushort)settings);
         BinaryPrimitives.WriteInt32LittleEndian(bytes[4..], (int)command.Op);
         BinaryPrimitives.WriteInt64LittleEndian(bytes[8..], command.Session.Value);
         BinaryPrimitives.WriteUInt32LittleEndian(bytes[16..], command.Attachment);
@@ -42,8 +42,8 @@ internal static class CommandCodec
     }
 
     /// <summary>Writes the leader's replicated settings into an encoded command.</summary>
-    public static void Stamp(Span<byte> bytes, ReplicatedSettings rules) =>
-        BinaryPrimitives.WriteUInt16LittleEndian(bytes[2..], (ushort)rules);
+    public static void Stamp(Span<byte> bytes, ReplicatedSettings settings) =>
+        BinaryPrimitives.WriteUInt16LittleEndian(bytes[2..], (ushort)settings);
 
     /// <summary>Writes a command with a decision added to it. <paramref name="bytes"/> must have exactly the length of both.</summary>
     public static void AddDecision(Span<byte> bytes, ReadOnlySpan<byte> command, ReadOnlySpan<byte> decision)

@@ -5,6 +5,7 @@ namespace Quorate.Kernel.StateMachine;
 /// <summary>The kind of znode that a create makes. The operation decides about containers and TTLs, the flags about the rest.</summary>
 internal readonly record struct CreateMode(bool Ephemeral, bool Sequential, bool Container, bool Ttl)
 {
+    private const int EphemeralFlag = 1, SequentialFlag = 2, SequentialEphemeralFlag = 3;
     private const int ContainerFlag = 4, TtlFlag = 5, SequentialTtlFlag = 6;
     private const long TtlMax = (1L << 40) - 1;
 
@@ -40,10 +41,15 @@ internal readonly record struct CreateMode(bool Ephemeral, bool Sequential, bool
     {
         var container = op == OpCode.CreateContainer;
         var ttl = op == OpCode.CreateTtl;
-        return new(!container && !ttl && flags is 1 or 3, flags is 2 or 3 or SequentialTtlFlag, container, ttl);
+        var ephemeral = !container && !ttl && flags is EphemeralFlag or SequentialEphemeralFlag;
+        var sequential = flags is SequentialFlag or SequentialEphemeralFlag or SequentialTtlFlag;
+        return new(ephemeral, sequential, container, ttl);
     }
 
     /// <summary>Returns the value of the znode's ephemeralOwner.</summary>
     public long Owner(SessionId session, long ttl) =>
-        Container ? EphemeralType.Container : Ttl ? EphemeralType.Ttl(ttl) : Ephemeral ? session.Value : 0;
+        Container ? EphemeralType.Container
+        : Ttl ? EphemeralType.Ttl(ttl)
+        : Ephemeral ? session.Value
+        : 0;
 }

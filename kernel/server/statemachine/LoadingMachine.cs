@@ -12,7 +12,7 @@ internal sealed class LoadingMachine(ulong hashKey) : ISnapshotContent
 
     public bool IsDiscarded => _machine is null;
 
-    /// <summary>Releases what was loaded. The rest of the content is passed over, and not checked.</summary>
+    /// <summary>Releases what was loaded. The rest of the content is skipped, and not checked.</summary>
     public void Discard() => _machine = null;
 
     void ISnapshotContent.SnapshotHeader(ReadOnlySpan<byte> header) { }

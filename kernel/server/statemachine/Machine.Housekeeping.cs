@@ -37,7 +37,7 @@ internal sealed partial class Machine
         var slot = Tree.Find(request.Path);
         if (slot == Tree.None)
             return ErrorCode.NoNode;
-        if (!Allowed(requester, Tree.ParentOf(slot), Permissions.Delete))
+        if (!IsAllowed(requester, Tree.ParentOf(slot), Permissions.Delete))
             return ErrorCode.NoAuth;
         if (Tree.ChildCountOf(slot) > 0)
             return ErrorCode.NotEmpty;

@@ -40,15 +40,22 @@ internal sealed partial class Machine
     public bool IsNextWrite(in Command command)
     {
         var row = Sessions.Find(command.Session);
-        return row != Sessions.None && Sessions[row].Attachment == command.Attachment && Sessions[row].NextSequence == command.Sequence
-            && !WritesAreStopped;
+        if (row == Sessions.None)
+            return false;
+        var isNext = Sessions[row].Attachment == command.Attachment && Sessions[row].NextSequence == command.Sequence;
+        return isNext && !WritesAreStopped;
     }
 
     /// <summary>Whether a connection's identities may change the configuration.</summary>
-    public bool MayReconfigure(ReadOnlySpan<byte> identities, bool skipAcl, bool isClosed) =>
-        Tree.Find(SystemNodes.Config) is var slot and not Tree.None
-        && (isClosed ? Access.IsSuper(Tree.Acls, identities)
-            : Access.Allows(Tree.Acls, Tree.AclOf(slot), Permissions.Write, identities, skipAcl));
+    public bool MayReconfigure(ReadOnlySpan<byte> identities, bool skipAcl, bool isClosed)
+    {
+        var slot = Tree.Find(SystemNodes.Config);
+        if (slot == Tree.None)
+            return false;
+        if (isClosed)
+            return Access.IsSuper(Tree.Acls, identities);
+        return Access.Allows(Tree.Acls, Tree.AclOf(slot), Permissions.Write, identities, skipAcl);
+    }
 
     private Outcome SetMembership(WallTime time, in Command command, Changes changes)
     {
@@ -56,12 +63,14 @@ internal sealed partial class Machine
         if (command.Op == OpCode.Reconfig)   // a change by the autopilot
             Publish(decided.Text, WritesAreStopped ? Zxid : TakeZxid(), time, changes);
         else if (decided.Publishes)
-            Publish(decided.Text, new(Zxid.Epoch, 0), time, changes);   // the initial configuration; those of reconfigs have their own zxid
+            Publish(decided.Text, new(Zxid.Epoch, 0), time, changes);   // the initial configuration; a reconfig has a zxid of its own
         KeepMembership(ConfigVersion, decided.Ensemble, decided.Membership);
         return new(ApplyStatus.Applied, ErrorCode.Ok, Zxid.Zero, SessionId.None, 0, default);
     }
 
-    /// <summary>Applies a reconfig. The servers delay the reply until the change is complete, but it has the current state.</summary>
+    /// <summary>
+    /// Applies a reconfig. The servers delay the reply until the change is complete, but the reply shows the state at this entry.
+    /// </summary>
     private ErrorCode Reconfigure(in RequestContext requester, ReadOnlySpan<byte> decision, Changes changes, JuteWriter reply)
     {
         if (decision.IsEmpty)
@@ -70,7 +79,7 @@ internal sealed partial class Machine
         if (decided.Error != ErrorCode.Ok)
             return decided.Error;
         var slot = Publish(decided.Text, requester.Zxid, requester.Time, changes);
-        Invariant.Holds(slot != Tree.None);   // the leader has checked this
+        Invariant.Holds(slot != Tree.None);   // the leader has checked that the znode exists
         KeepMembership(ConfigVersion, decided.Ensemble, decided.Membership);
         reply.Buffer(Tree.DataOf(slot, out _));
         Tree.StatOf(slot).Write(reply);
@@ -96,7 +105,9 @@ internal sealed partial class Machine
 
     private void KeepMembership(Zxid version, ulong ensemble, ReadOnlySpan<byte> membership)
     {
-        (ConfigVersion, Ensemble, _membership) = (version, ensemble, membership.ToArray());
+        ConfigVersion = version;
+        Ensemble = ensemble;
+        _membership = membership.ToArray();
         Span<byte> digested = stackalloc byte[sizeof(long) + sizeof(ulong)];
         BinaryPrimitives.WriteInt64LittleEndian(digested, version.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(digested[sizeof(long)..], ensemble);

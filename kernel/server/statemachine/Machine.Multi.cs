@@ -12,7 +12,7 @@ internal sealed partial class Machine
     private ErrorCode Multi(in RequestContext requester, ReadOnlySpan<byte> body, Changes changes, JuteWriter reply)
     {
         if (WriteRecords.ValidateMulti(body, out var count) != OperationFault.None
-            || Exceeds(count, _limits.MultiOperations, "quorate.maxMultiOperations"))
+            || RecordIfExceeded(count, _limits.MultiOperations, "quorate.maxMultiOperations"))
             return ErrorCode.MarshallingError;
         var start = reply.Position;
         var reader = new JuteReader(body);
@@ -42,7 +42,12 @@ internal sealed partial class Machine
     private static void ReplyFailed(JuteWriter reply, int failed, int count, ErrorCode error)
     {
         for (var i = 0; i < count; i++)
-            MultiHeader.WriteError(reply, i < failed ? ErrorCode.Ok : i == failed ? error : ErrorCode.RuntimeInconsistency);
+        {
+            var result = i < failed ? ErrorCode.Ok
+                : i == failed ? error
+                : ErrorCode.RuntimeInconsistency;
+            MultiHeader.WriteError(reply, result);
+        }
         MultiHeader.WriteEnd(reply);
     }
 }

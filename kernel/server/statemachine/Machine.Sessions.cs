@@ -7,18 +7,21 @@ internal sealed partial class Machine
 {
     private Outcome CreateSession(in Command command)
     {
-        var verdict = _members.Check(command.Origin, command.Incarnation, command.Sequence);
-        if (verdict != ApplyStatus.Applied)
-            return Skipped(verdict, SessionId.None);
-        // The id of an imported session is no zxid of this ensemble, so it can be the next one. The client tries again.
-        if (Exceeds(Sessions.Count + 1L, _limits.Sessions, "quorate.maxSessions") || Sessions.Find(new(Zxid.Value + 1)) != Sessions.None)
+        var status = _members.AdvanceIfNext(command.Origin, command.Incarnation, command.Sequence);
+        if (status != ApplyStatus.Applied)
+            return Skipped(status, SessionId.None);
+        if (RecordIfExceeded(Sessions.Count + 1L, _limits.Sessions, "quorate.maxSessions"))
             return new(ApplyStatus.Applied, ErrorCode.SessionExpired, TakeZxid(), SessionId.None, 0, default);
-        var asked = SessionCommand.Read(command.Body);
+        // The id of an imported session is no zxid of this ensemble, so it can equal the next zxid. The client then tries again.
+        if (Sessions.Find(new(Zxid.Value + 1)) != Sessions.None)
+            return new(ApplyStatus.Applied, ErrorCode.SessionExpired, TakeZxid(), SessionId.None, 0, default);
+        var request = SessionCommand.Read(command.Body);
         var zxid = TakeZxid();
         // Zxids are unique, so these ids are too. They leave the top bits free that mark containers and TTL znodes.
         var id = new SessionId(zxid.Value);
-        var isOnProbation = (command.ReplicatedSettings & ReplicatedSettings.RollbackWindow) != 0;
-        Sessions.Open(Session.New(id, asked.TimeoutMilliseconds, isOnProbation ? ZooKeeperPassword.Of(id) : asked.Password));
+        var isInRollbackWindow = (command.ReplicatedSettings & ReplicatedSettings.RollbackWindow) != 0;
+        var password = isInRollbackWindow ? ZooKeeperPassword.Of(id) : request.Password;
+        Sessions.Open(Session.New(id, request.TimeoutMilliseconds, password));
         return new(ApplyStatus.Applied, ErrorCode.Ok, zxid, id, 1, default);
     }
 
@@ -28,19 +31,19 @@ internal sealed partial class Machine
     /// </summary>
     private Outcome Attach(in Command command)
     {
-        var asked = SessionCommand.Read(command.Body);
+        var request = SessionCommand.Read(command.Body);
         var row = Sessions.Find(command.Session);
-        var isOwner = row != Sessions.None && Sessions[row].Password == asked.Password;
+        var isOwner = row != Sessions.None && Sessions[row].Password == request.Password;
         if (isOwner)
             Sessions.EndSilence(row);
-        var verdict = _members.Check(command.Origin, command.Incarnation, command.Sequence);
-        if (verdict != ApplyStatus.Applied)
-            return Skipped(verdict, command.Session);
+        var status = _members.AdvanceIfNext(command.Origin, command.Incarnation, command.Sequence);
+        if (status != ApplyStatus.Applied)
+            return Skipped(status, command.Session);
         if (!isOwner)
             return new(ApplyStatus.Applied, ErrorCode.SessionExpired, Zxid.Zero, command.Session, 0, default);
         var session = Sessions[row];
-        session.TimeoutMilliseconds = asked.TimeoutMilliseconds;
-        session.OwnerTimeoutMilliseconds = Math.Max(session.OwnerTimeoutMilliseconds, asked.TimeoutMilliseconds);
+        session.TimeoutMilliseconds = request.TimeoutMilliseconds;
+        session.OwnerTimeoutMilliseconds = Math.Max(session.OwnerTimeoutMilliseconds, request.TimeoutMilliseconds);
         Invariant.Holds(session.OwnerTimeoutMilliseconds >= session.TimeoutMilliseconds);
         session.Attachment++;
         session.NextSequence = 1;
@@ -50,9 +53,9 @@ internal sealed partial class Machine
 
     private Outcome CloseSession(in Command command, Changes changes)
     {
-        var turn = CheckSequence(command, out var row);
-        if (turn is not null)
-            return turn.Value;
+        var refusal = AdvanceSequence(command, out var row);
+        if (refusal is not null)
+            return refusal.Value;
         var zxid = TakeZxid();
         EndSession(row, zxid, changes);
         return new(ApplyStatus.Applied, ErrorCode.Ok, zxid, command.Session, 0, default);
@@ -94,18 +97,21 @@ internal sealed partial class Machine
     {
         Invariant.Holds(zxid == Zxid);
         var id = Sessions[row].Id;
-        while (Tree.FirstEphemeral(id) is var slot && slot != Tree.None)
+        for (var slot = Tree.FirstEphemeral(id); slot != Tree.None; slot = Tree.FirstEphemeral(id))
             Remove(slot, zxid, changes);
         Sessions.Close(row);
     }
 
-    /// <summary>Checks that a session's entry has the next sequence number. If so, advances the number and returns null.</summary>
+    /// <summary>
+    /// Advances a session's sequence number and returns null if the entry has the next number. Otherwise returns the outcome with which the
+    /// entry is refused or skipped.
+    /// </summary>
     /// <remarks>
     /// Refusals because the session has expired or moved take a zxid, like failed writes; skipped entries take none (docs/design.md#zxids).
     /// The leader has touched the session when it appended the entry. So the entry ends the session's silence in the log, even if it is
     /// refused.
     /// </remarks>
-    private Outcome? CheckSequence(in Command command, out int row)
+    private Outcome? AdvanceSequence(in Command command, out int row)
     {
         row = Sessions.Find(command.Session);
         if (row == Sessions.None)
@@ -115,7 +121,7 @@ internal sealed partial class Machine
         if (command.Attachment < session.Attachment)
             return new(ApplyStatus.Applied, ErrorCode.SessionMoved, TakeZxid(), command.Session, 0, default);
         if (command.Attachment > session.Attachment)
-            // this cannot happen: members know an attachment only from its applied entry
+            // No member proposes such an entry, because members learn of an attachment only when they apply its entry.
             return Skipped(ApplyStatus.Gap, command.Session);
         if (command.Sequence != session.NextSequence)
             return Skipped(command.Sequence < session.NextSequence ? ApplyStatus.Duplicate : ApplyStatus.Gap, command.Session);
@@ -123,5 +129,5 @@ internal sealed partial class Machine
         return null;
     }
 
-    private static Outcome Skipped(ApplyStatus verdict, SessionId session) => new(verdict, ErrorCode.Ok, Zxid.Zero, session, 0, default);
+    private static Outcome Skipped(ApplyStatus status, SessionId session) => new(status, ErrorCode.Ok, Zxid.Zero, session, 0, default);
 }

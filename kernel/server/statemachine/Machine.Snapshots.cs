@@ -64,7 +64,10 @@ internal sealed partial class Machine
     public void MoveTo(in EntryStamp at, Zxid zxid)
     {
         Invariant.Holds(at.Index > AppliedIndex && zxid >= Zxid);
-        (AppliedIndex, AppliedTerm, AppliedTime, Zxid) = (at.Index, at.Term, at.Time, zxid);
+        AppliedIndex = at.Index;
+        AppliedTerm = at.Term;
+        AppliedTime = at.Time;
+        Zxid = zxid;
     }
 
     /// <summary>Makes the state the initial state of a new ensemble. Removes the former members and their sequence numbers.</summary>
@@ -76,10 +79,16 @@ internal sealed partial class Machine
     {
         Invariant.Holds(term > AppliedTerm && term > Zxid.Epoch);
         // The deletions need a zxid that no client has seen, or the child watches of sessions that continue would miss them.
-        (AppliedTerm, AppliedTime, Zxid) = (term, new(0), new(term, 0));
-        (_members, WritesAreStopped) = (new(), false);
-        (_membership, _membershipDigest) = ([], Digest.Empty);
-        var (sessions, ephemerals, longest) = (Sessions.Count, Tree.EphemeralCount, 0);
+        AppliedTerm = term;
+        AppliedTime = new(0);
+        Zxid = new(term, 0);
+        _members = new();
+        WritesAreStopped = false;
+        _membership = [];
+        _membershipDigest = Digest.Empty;
+        var sessions = Sessions.Count;
+        var ephemerals = Tree.EphemeralCount;
+        var longest = 0;
         var changes = new Changes();   // no client watches yet
         for (var row = 0; row < Sessions.Rows; row++)
         {
@@ -120,7 +129,7 @@ internal sealed partial class Machine
         StoreLimits(ReplicatedLimits.Read(record[28..]));
     }
 
-    /// <remarks>Only a postponed session has the last byte. Backups have this layout too, so a change must keep reading it.</remarks>
+    /// <remarks>Only a postponed session has the last byte. Backups have this layout too, so later versions must still read it.</remarks>
     private static void WriteSession(ISnapshotSink sink, in Session session)
     {
         var isPostponed = session.Postponements > 0;

@@ -7,14 +7,14 @@ namespace Quorate.Kernel.StateMachine;
 internal sealed partial class Machine
 {
     /// <summary>
-    /// The bytes by which auth entries may lengthen the lists of one multi. Each stands for all identities of the client, so a frame could
-    /// ask for a thousand times its size.
+    /// The bytes by which auth entries may lengthen the lists of one multi. Each such entry stands for all identities of the client, so a
+    /// frame could ask for a thousand times its size.
     /// </summary>
     internal const int ExpansionBytesMax = 4 << 20;
 
-    private readonly Arena _fixed = new(256);    // ACL lists after validation
+    private readonly Arena _acl = new(256);      // the ACL of the current operation, as it is stored
     private readonly Arena _path = new(256);     // final paths of sequential creates
-    private long _expansion;                     // of the lists of the present write
+    private long _expansion;                     // the bytes that auth entries have added to the ACLs of the current write
 
     /// <summary>The client, zxid, time and settings of a write.</summary>
     private readonly ref struct RequestContext
@@ -30,11 +30,10 @@ internal sealed partial class Machine
 
     private Outcome Write(WallTime time, in Command command, Changes changes, JuteWriter reply)
     {
-        var turn = CheckSequence(command, out _);
-        if (turn is not null)
-            return turn.Value;
+        var refusal = AdvanceSequence(command, out _);
+        if (refusal is not null)
+            return refusal.Value;
         var start = reply.Position;
-        var multi = command.Op == OpCode.Multi;
         _expansion = 0;
         var requester = new RequestContext
         {
@@ -43,11 +42,14 @@ internal sealed partial class Machine
             ReplicatedSettings = command.ReplicatedSettings,
             Zxid = TakeZxid(),
             Time = time,
-            InMulti = multi,
+            InMulti = command.Op == OpCode.Multi,
         };
-        var error = multi ? Multi(requester, command.Body, changes, reply)
-            : command.Op == OpCode.Reconfig ? Reconfigure(requester, command.ReconfigDecision, changes, reply)
-            : Single(requester, command.Op, command.Body, changes, reply);
+        var error = command.Op switch
+        {
+            OpCode.Multi => Multi(requester, command.Body, changes, reply),
+            OpCode.Reconfig => Reconfigure(requester, command.ReconfigDecision, changes, reply),
+            _ => Single(requester, command.Op, command.Body, changes, reply),
+        };
         if (error != ErrorCode.Ok)
             reply.Arena.CutTo(start);
         return new(ApplyStatus.Applied, error, requester.Zxid, command.Session, 0, new(start, reply.Position - start));
@@ -86,21 +88,21 @@ internal sealed partial class Machine
             return ErrorCode.MarshallingError;
         if (requester.InMulti)
             op = CreateMode.InMulti(op, request.Flags);
-        if (CreateMode.Validate(op, request.Flags, request.Ttl, requester.Has(ReplicatedSettings.ExtendedTypes))
-            is var wrong and not ErrorCode.Ok)
-            return wrong;
+        var modeError = CreateMode.Validate(op, request.Flags, request.Ttl, requester.Has(ReplicatedSettings.ExtendedTypes));
+        if (modeError != ErrorCode.Ok)
+            return modeError;
         var mode = CreateMode.Of(op, request.Flags);
         if (!Paths.MayBeCreated(request.Path))
             return ErrorCode.BadArguments;
-        if (!TryFix(requester, request.Acl))
+        if (!TryConvertAcl(requester, request.Acl))
             return ErrorCode.InvalidAcl;
 
         var parent = Tree.Find(Paths.Parent(request.Path));
         if (parent == Tree.None)
             return ErrorCode.NoNode;
-        if (!Allowed(requester, parent, Permissions.Create))
+        if (!IsAllowed(requester, parent, Permissions.Create))
             return ErrorCode.NoAuth;
-        var path = mode.Sequential ? Numbered(request.Path, Tree.CversionOf(parent)) : request.Path;
+        var path = mode.Sequential ? AppendSequenceNumber(request.Path, Tree.CversionOf(parent)) : request.Path;
         if (!Paths.IsValid(path))
             return ErrorCode.BadArguments;
         if (Tree.Find(path) != Tree.None)
@@ -108,10 +110,10 @@ internal sealed partial class Machine
         if (EphemeralType.Session(Tree.OwnerOf(parent)) != SessionId.None)
             return ErrorCode.NoChildrenForEphemerals;
         var owner = mode.Owner(requester.Session, request.Ttl);
-        if (!Fits(requester, path, request.Data.Length, owner))
+        if (!CheckLimits(requester, path, request.Data.Length, owner))
             return ErrorCode.QuotaExceeded;
 
-        var acl = Tree.Acls.Intern(ReadList(_fixed.Written));
+        var acl = Tree.Acls.Intern(ReadList(_acl.Written));
         var parentAcl = Tree.AclOf(parent);
         var slot = Tree.Create(parent, path, request.Data, request.DataIsNull, acl, owner, requester.Zxid, requester.Time.Milliseconds);
         changes.Add(ChangeKind.Created, Tree.StoredPathOf(slot), acl, parentAcl);
@@ -130,22 +132,31 @@ internal sealed partial class Machine
             Tree.StatOf(slot).Write(reply);
     }
 
-    private bool Fits(in RequestContext requester, ReadOnlySpan<byte> path, int dataLength, long owner)
+    /// <summary>
+    /// Returns whether the limits and quotas permit a new znode. A limit that refuses it is recorded in <see cref="Exceeded"/>.
+    /// </summary>
+    private bool CheckLimits(in RequestContext requester, ReadOnlySpan<byte> path, int dataLength, long owner)
     {
-        if (path.Length > 2 * _limits.PathDepth && Exceeds(path.Count((byte)'/'), _limits.PathDepth, "quorate.maxPathLevels"))
+        var mayBeTooDeep = path.Length > 2 * _limits.PathDepth;   // each level takes at least two bytes
+        if (mayBeTooDeep &&  RecordIfExceeded(path.Count((byte)'/'), _limits.PathDepth, "quorate.maxPathLevels"))
             return false;
         var bytes = path.Length + dataLength;
         var aclBytes = NewAclBytes();
-        if (!HasRoom(znodes: 1, bytes, aclBytes, AccessOf(owner, bytes + aclBytes, newZnodes: 1)))
+        if (!CheckRoom(znodes: 1, bytes, aclBytes, ReserveAccessOf(owner, bytes + aclBytes, newZnodes: 1)))
             return false;
-        if (EphemeralType.Session(owner) != SessionId.None
-            && Exceeds(Tree.EphemeralCountOf(requester.Session) + 1L, _limits.EphemeralsPerSession, "quorate.maxEphemeralsPerSession"))
-            return false;
+        if (EphemeralType.Session(owner) != SessionId.None)
+        {
+            var ephemerals = Tree.EphemeralCountOf(requester.Session) + 1L;
+            if (RecordIfExceeded(ephemerals, _limits.EphemeralsPerSession, "quorate.maxEphemeralsPerSession"))
+                return false;
+        }
         return !requester.Has(ReplicatedSettings.EnforceQuota) || Tree.Quotas.Allows(path, 1, dataLength);
     }
 
-    /// <summary>Returns how much of the reserve is open to a znode with this owner and size. It is for elections and registries.</summary>
-    private ReserveAccess AccessOf(long owner, int bytes, int newZnodes)
+    /// <summary>
+    /// Returns how much of the reserve is open to a znode with this owner and size. The reserve is for elections and registries.
+    /// </summary>
+    private ReserveAccess ReserveAccessOf(long owner, int bytes, int newZnodes)
     {
         if (bytes > StateBudget.SmallZnodeBytes)
             return ReserveAccess.None;
@@ -156,35 +167,37 @@ internal sealed partial class Machine
         return isOneOfFew ? ReserveAccess.Whole : ReserveAccess.None;
     }
 
-    /// <summary>Returns whether the tree may grow by these amounts.</summary>
-    private bool HasRoom(int znodes, int dataBytes, int aclBytes, ReserveAccess access)
+    /// <summary>
+    /// Returns whether the tree may grow by these amounts. A limit that refuses them is recorded in <see cref="Exceeded"/>.
+    /// </summary>
+    private bool CheckRoom(int znodes, int dataBytes, int aclBytes, ReserveAccess access)
     {
-        if (znodes > 0 && Exceeds(Tree.Count + znodes, _limits.Znodes, "quorate.maxZnodes", access))
+        if (znodes > 0 && RecordIfExceeded(Tree.Count + znodes, _limits.Znodes, "quorate.maxZnodes", access))
             return false;
-        if (dataBytes > 0 && Exceeds(Tree.Bytes + dataBytes, _limits.DataBytes, "quorate.maxDataBytes", access))
+        if (dataBytes > 0 && RecordIfExceeded(Tree.Bytes + dataBytes, _limits.DataBytes, "quorate.maxDataBytes", access))
             return false;
         var stateBytes = StateBudget.BytesOf(Tree) + StateBudget.BytesOf(znodes, dataBytes, aclBytes);
-        return !Exceeds(stateBytes, _limits.StateBytes, "quorate.maxStateBytes", access);
+        return !RecordIfExceeded(stateBytes, _limits.StateBytes, "quorate.maxStateBytes", access);
     }
 
     /// <summary>Validates the ACL of the current operation, and converts it for storage.</summary>
-    private bool TryFix(in RequestContext requester, AclList given)
+    private bool TryConvertAcl(in RequestContext requester, AclList given)
     {
-        if (Exceeds(_expansion, ExpansionBytesMax, "the limit on the bytes that auth entries add to the ACLs of one multi"))
+        if (RecordIfExceeded(_expansion, ExpansionBytesMax, "the limit on the bytes that auth entries add to the ACLs of one multi"))
             return false;
-        _fixed.Clear();
-        var before = _fixed.Appended;
-        var error = AclRules.Fix(given, requester.Identities, requester.ReplicatedSettings, _limits, new(_fixed), out var exceeded);
+        _acl.Clear();
+        var before = _acl.Appended;
+        var error = AclRules.Fix(given, requester.Identities, requester.ReplicatedSettings, _limits, new(_acl), out var exceeded);
         Exceeded = exceeded;
-        Tree.Work.Visit(given.Bytes.Length + _fixed.Appended - before);
-        _expansion += Math.Max(0, _fixed.Length - given.Bytes.Length);
+        Tree.Work.Visit(given.Bytes.Length + _acl.Appended - before);
+        _expansion += Math.Max(0, _acl.Length - given.Bytes.Length);
         return error == ErrorCode.Ok;
     }
 
     /// <summary>Returns the bytes that the ACL of the current operation adds. A list that another znode has takes no space.</summary>
-    private int NewAclBytes() => _fixed.Written.SequenceEqual(AclList.Open) || Tree.Acls.Has(_fixed.Written) ? 0 : _fixed.Length;
+    private int NewAclBytes() => _acl.Written.SequenceEqual(AclList.Open) || Tree.Acls.Has(_acl.Written) ? 0 : _acl.Length;
 
-    private ReadOnlySpan<byte> Numbered(ReadOnlySpan<byte> prefix, int number)
+    private ReadOnlySpan<byte> AppendSequenceNumber(ReadOnlySpan<byte> prefix, int number)
     {
         _path.Clear();
         _path.Append(prefix);
@@ -202,7 +215,7 @@ internal sealed partial class Machine
         var parent = Tree.Find(Paths.Parent(request.Path));
         if (parent == Tree.None)
             return ErrorCode.NoNode;
-        if (!Allowed(requester, parent, Permissions.Delete))
+        if (!IsAllowed(requester, parent, Permissions.Delete))
             return ErrorCode.NoAuth;
         var slot = Tree.Find(request.Path);
         if (slot == Tree.None)
@@ -225,11 +238,11 @@ internal sealed partial class Machine
         var slot = Tree.Find(request.Path);
         if (slot == Tree.None)
             return ErrorCode.NoNode;
-        if (!Allowed(requester, slot, Permissions.Write))
+        if (!IsAllowed(requester, slot, Permissions.Write))
             return ErrorCode.NoAuth;
         var growth = request.Data.Length - Tree.DataOf(slot, out _).Length;
         var size = request.Path.Length + request.Data.Length;
-        if (growth > 0 && !HasRoom(znodes: 0, growth, aclBytes: 0, AccessOf(Tree.OwnerOf(slot), size, newZnodes: 0)))
+        if (growth > 0 && !CheckRoom(znodes: 0, growth, aclBytes: 0, ReserveAccessOf(Tree.OwnerOf(slot), size, newZnodes: 0)))
             return ErrorCode.QuotaExceeded;
         if (growth != 0 && requester.Has(ReplicatedSettings.EnforceQuota) && !Tree.Quotas.Allows(request.Path, 0, growth))
             return ErrorCode.QuotaExceeded;
@@ -250,19 +263,19 @@ internal sealed partial class Machine
             return ErrorCode.MarshallingError;
         if (request.PathIsNull || !Paths.IsValid(request.Path))
             return ErrorCode.BadArguments;
-        if (!TryFix(requester, request.Acl))
+        if (!TryConvertAcl(requester, request.Acl))
             return ErrorCode.InvalidAcl;
         var slot = Tree.Find(request.Path);
         if (slot == Tree.None)
             return ErrorCode.NoNode;
-        if (!Allowed(requester, slot, Permissions.Admin))
+        if (!IsAllowed(requester, slot, Permissions.Admin))
             return ErrorCode.NoAuth;
         if (!Matches(request.Version, Tree.AversionOf(slot)))
             return ErrorCode.BadVersion;
         var aclBytes = NewAclBytes();
-        if (aclBytes > 0 && !HasRoom(znodes: 0, dataBytes: 0, aclBytes, ReserveAccess.None))
+        if (aclBytes > 0 && !CheckRoom(znodes: 0, dataBytes: 0, aclBytes, ReserveAccess.None))
             return ErrorCode.QuotaExceeded;
-        Tree.SetAcl(slot, Tree.Acls.Intern(ReadList(_fixed.Written)));
+        Tree.SetAcl(slot, Tree.Acls.Intern(ReadList(_acl.Written)));
         Tree.StatOf(slot).Write(reply);
         return ErrorCode.Ok;
     }
@@ -277,7 +290,7 @@ internal sealed partial class Machine
         var slot = Tree.Find(request.Path);
         if (slot == Tree.None)
             return ErrorCode.NoNode;
-        if (!Allowed(requester, slot, Permissions.Read))
+        if (!IsAllowed(requester, slot, Permissions.Read))
             return ErrorCode.NoAuth;
         return Matches(request.Value, Tree.VersionOf(slot)) ? ErrorCode.Ok : ErrorCode.BadVersion;
     }
@@ -291,11 +304,17 @@ internal sealed partial class Machine
             changes.Emptied.Add(parent);
     }
 
-    private bool Allowed(in RequestContext requester, int slot, Permissions permission) =>
-        Access.Allows(Tree.Acls, Tree.AclOf(slot), permission, requester.Identities, requester.Has(ReplicatedSettings.SkipAcl))
-        && (!IsForSuperUser(requester, slot, permission) || Access.IsSuper(Tree.Acls, requester.Identities));
+    private bool IsAllowed(in RequestContext requester, int slot, Permissions permission)
+    {
+        if (!Access.Allows(Tree.Acls, Tree.AclOf(slot), permission, requester.Identities, requester.Has(ReplicatedSettings.SkipAcl)))
+            return false;
+        return !IsForSuperUser(requester, slot, permission) || Access.IsSuper(Tree.Acls, requester.Identities);
+    }
 
-    /// <summary>The ACLs in /zookeeper do not count in a closed ensemble: every client could set them before it was closed.</summary>
+    /// <summary>
+    /// Whether only the super user has a permission, because the root is closed. The ACLs in /zookeeper do not count then: every client
+    /// could set them before the root was closed.
+    /// </summary>
     private bool IsForSuperUser(in RequestContext requester, int slot, Permissions permission)
     {
         if (!requester.Has(ReplicatedSettings.ClosedRoot))

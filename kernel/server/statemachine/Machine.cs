@@ -45,7 +45,7 @@ internal sealed partial class Machine
 
     public ReplicatedLimits Limits => _limits;
 
-    /// <summary>The limit that has refused the last applied entry; default if none has. No later entry depends on it.</summary>
+    /// <summary>The limit that has refused the last applied entry; default if no limit has. No later entry depends on it.</summary>
     public ExceededLimit Exceeded { get; private set; }
 
     /// <summary>Whether an operator has stopped all changes of znodes and sessions for good.</summary>
@@ -84,7 +84,7 @@ internal sealed partial class Machine
         var replied = reply.Arena.Appended;
         var outcome = command.Kind switch
         {
-            CommandKind.NoOp => Open(entry),
+            CommandKind.NoOp => BeginTerm(entry),
             CommandKind.Limits => SetLimits(command.Body),
             not CommandKind.Membership when WritesAreStopped => Skipped(ApplyStatus.Duplicate, command.Session),
             CommandKind.StopWrites => StopWrites(),
@@ -103,11 +103,13 @@ internal sealed partial class Machine
         };
         Tree.Work.Visit(command.Identities.Length + command.Body.Length + reply.Arena.Appended - replied);
         changes.Zxid = Zxid;
-        (AppliedIndex, AppliedTerm, AppliedTime) = (entry.Index, entry.Term, entry.Time);
+        AppliedIndex = entry.Index;
+        AppliedTerm = entry.Term;
+        AppliedTime = entry.Time;
         return outcome;
     }
 
-    private Outcome Open(in EntryStamp entry)
+    private Outcome BeginTerm(in EntryStamp entry)
     {
         Zxid = new(entry.Term, Zxid == Zxid.Zero ? BootstrapTerm.FirstCounter(entry.Term, entry.Time) : 0);
         return new(ApplyStatus.Applied, ErrorCode.Ok, Zxid.Zero, SessionId.None, 0, default);
@@ -132,10 +134,14 @@ internal sealed partial class Machine
         return new(ApplyStatus.Applied, ErrorCode.Ok, Zxid.Zero, SessionId.None, 0, default);
     }
 
-    private void StoreLimits(in ReplicatedLimits level) => (_limits, _limitsDigest) = (level, level.Digest);
+    private void StoreLimits(in ReplicatedLimits limits)
+    {
+        _limits = limits;
+        _limitsDigest = limits.Digest;
+    }
 
-    /// <summary>Returns whether an amount exceeds a limit, which then refuses the entry.</summary>
-    private bool Exceeds(long amount, long limit, string name, ReserveAccess access = ReserveAccess.Whole)
+    /// <summary>Returns whether an amount exceeds a limit. If so, records the limit in <see cref="Exceeded"/>.</summary>
+    private bool RecordIfExceeded(long amount, long limit, string name, ReserveAccess access = ReserveAccess.Whole)
     {
         if (amount <= StateBudget.Usable(limit, access))
             return false;

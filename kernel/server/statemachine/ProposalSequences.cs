@@ -13,7 +13,7 @@ internal sealed class ProposalSequences
     public Digest Digest { get; private set; }
 
     /// <summary>Checks a number, and advances the sequence if it is the next one.</summary>
-    public ApplyStatus Check(ServerId member, Incarnation incarnation, ulong number)
+    public ApplyStatus AdvanceIfNext(ServerId member, Incarnation incarnation, ulong number)
     {
         var (known, next) = _members[member.Value];
         if (incarnation.DiskId == known.DiskId && incarnation.Starts < known.Starts)
@@ -27,8 +27,11 @@ internal sealed class ProposalSequences
     }
 
     /// <summary>Returns the newest start under which a disk has proposed anything; 0 if there is none.</summary>
-    public uint LastStartOf(ServerId member, ulong diskId) =>
-        _members[member.Value].Incarnation is var known && known.DiskId == diskId ? known.Starts : 0;
+    public uint LastStartOf(ServerId member, ulong diskId)
+    {
+        var known = _members[member.Value].Incarnation;
+        return known.DiskId == diskId ? known.Starts : 0;
+    }
 
     /// <summary>The number of members that have proposed anything.</summary>
     public int Count
@@ -42,7 +45,10 @@ internal sealed class ProposalSequences
         }
     }
 
-    /// <summary>Writes the record of the first member at or after <paramref name="member"/> that has one. Returns the next.</summary>
+    /// <summary>
+    /// Writes the record of the first member at or after <paramref name="member"/> that has proposed anything. Returns the id at which the
+    /// next call continues.
+    /// </summary>
     public int WriteNext(int member, Span<byte> record)
     {
         Invariant.Holds(record.Length >= RecordLength);

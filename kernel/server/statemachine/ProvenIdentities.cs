@@ -38,7 +38,8 @@ internal sealed class ProvenIdentities
         _identities.Clear();
         _identities.Append(identities);
         _addresses.Clear();
-        (IsSuper, _areForAnySasl) = (false, false);
+        IsSuper = false;
+        _areForAnySasl = false;
         var count = 0;
         foreach (var identity in new Identities(identities))
         {

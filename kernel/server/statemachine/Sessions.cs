@@ -6,8 +6,9 @@ internal struct Session
     public SessionId Id;
     public int TimeoutMilliseconds;
     /// <summary>
-    /// The longest timeout that the client may assume, in milliseconds. It is longer than the negotiated one after an attach that shortened
-    /// it, until the first write on that attachment shows that the client knows the new one (docs/design.md#shorter-timeouts).
+    /// The longest timeout that the client may assume, in milliseconds. It is longer than the negotiated timeout after an attach that
+    /// shortened it, until the first write on that attachment shows that the client knows the new timeout
+    /// (docs/design.md#shorter-timeouts).
     /// </summary>
     public int OwnerTimeoutMilliseconds;
     /// <summary>
@@ -101,7 +102,7 @@ internal sealed class Sessions
         var row = _freeCount > 0 ? _free[--_freeCount] : Append();
         Invariant.Holds(_rows[row].Id == SessionId.None);
         _rows[row] = session;
-        Enter(row);
+        AddToIndex(row);
         Guessable += session.HasZooKeeperPassword ? 1 : 0;
         Digest += Contribution(session);
         return row;
@@ -150,7 +151,7 @@ internal sealed class Sessions
         Invariant.Holds(_rows[row].Id != SessionId.None);
         Digest -= Contribution(_rows[row]);
         Guessable -= _rows[row].HasZooKeeperPassword ? 1 : 0;
-        Leave(_rows[row].Id);
+        RemoveFromIndex(_rows[row].Id);
         _rows[row] = default;
         if (_freeCount == _free.Length)
             Array.Resize(ref _free, Math.Max(16, _free.Length * 2));
@@ -179,7 +180,7 @@ internal sealed class Sessions
 
     private int Home(SessionId id) => (int)Hash64.Bits((ulong)id.Value) & (_index.Length - 1);
 
-    private void Enter(int row)
+    private void AddToIndex(int row)
     {
         Invariant.Holds(2 * Count <= _index.Length && int.IsPow2(_index.Length));
         var probe = Home(_rows[row].Id);
@@ -188,7 +189,7 @@ internal sealed class Sessions
         _index[probe] = row + 1;
     }
 
-    private void Leave(SessionId id)
+    private void RemoveFromIndex(SessionId id)
     {
         var hole = Home(id);
         while (_rows[_index[hole] - 1].Id != id)
@@ -197,7 +198,9 @@ internal sealed class Sessions
         for (var probe = (hole + 1) & (_index.Length - 1); _index[probe] != 0; probe = (probe + 1) & (_index.Length - 1))
         {
             var home = Home(_rows[_index[probe] - 1].Id);
-            if (((probe - home) & (_index.Length - 1)) < ((probe - hole) & (_index.Length - 1)))
+            var distanceFromHome = (probe - home) & (_index.Length - 1);
+            var distanceFromHole = (probe - hole) & (_index.Length - 1);
+            if (distanceFromHome < distanceFromHole)
                 continue;
             _index[hole] = _index[probe];
             hole = probe;
@@ -210,6 +213,6 @@ internal sealed class Sessions
         _index = new int[size];
         for (var row = 0; row < _used; row++)
             if (_rows[row].Id != SessionId.None)
-                Enter(row);
+                AddToIndex(row);
     }
 }

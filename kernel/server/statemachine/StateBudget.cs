@@ -12,7 +12,7 @@ internal enum ReserveAccess : byte
 }
 
 /// <summary>What a tree counts against <see cref="Limits.StateBytes"/>, and the reserve of each limit (docs/design.md#memory).</summary>
-/// <remarks>These numbers decide the outcome of entries. To change one is to change the format.</remarks>
+/// <remarks>These numbers decide the outcome of entries. A change of any of them is a change of the format.</remarks>
 internal static class StateBudget
 {
     /// <summary>The bytes that a znode counts besides its path and its data.</summary>
@@ -24,7 +24,9 @@ internal static class StateBudget
     /// <summary>The most bytes of path, data and new ACL of a znode that may use the reserve.</summary>
     public const int SmallZnodeBytes = 4096;
 
-    /// <summary>The most ephemerals of a session that may use the reserve. One with more may be the leak.</summary>
+    /// <summary>
+    /// The most ephemerals of a session that may use the reserve. A session with more may be the leak that has filled the tree.
+    /// </summary>
     public const int FewEphemerals = 64;
 
     private const int ReserveParts = 32;

@@ -1,6 +1,8 @@
 namespace Quorate.Kernel.StateMachine;
 
-/// <summary>The size of a state in the units of its limits; or these limits, with 0 for an unknown one.</summary>
+/// <summary>
+/// The size of a state in the units of its limits. The type also describes the limits themselves, with 0 for an unknown limit.
+/// </summary>
 internal readonly record struct StateSize(long Znodes, long Sessions, long DataBytes, long StateBytes)
 {
     public static StateSize Of(Machine machine) =>

@@ -15,7 +15,7 @@ internal enum OperationFault : byte
 
 /// <summary>The checks of write records: which are malformed (docs/protocol.md#malformed-multis), and which take a zxid.</summary>
 /// <remarks>
-/// As in ZooKeeper 3.9, a malformed write takes no zxid, so the member that receives it refuses it. A malformed multi takes one and
+/// As in ZooKeeper 3.9, a malformed write takes no zxid, so the member that receives it refuses it. A malformed multi takes a zxid and
 /// therefore goes through the log, unless the fault is a null ACL.
 /// </remarks>
 internal static class WriteRecords
@@ -55,11 +55,13 @@ internal static class WriteRecords
                 return OperationFault.Malformed;
             if (header.Done)
                 return OperationFault.None;
-            if (Skip(header.Op, ref reader) is var fault and not OperationFault.None)
+            var fault = Skip(header.Op, ref reader);
+            if (fault != OperationFault.None)
                 return fault;
         }
     }
 
+    /// <summary>Reads past an operation of a multi, and returns its fault.</summary>
     public static OperationFault Skip(OpCode op, scoped ref JuteReader reader)
     {
         if (!Operations.Of(op).IsInMulti)
@@ -85,6 +87,8 @@ internal static class WriteRecords
                 Invariant.Broken("a multi may contain an operation that has no reader");
                 return OperationFault.Malformed;
         }
-        return reader.Failed ? OperationFault.Malformed : pathIsNull ? OperationFault.NullPath : OperationFault.None;
+        if (reader.Failed)
+            return OperationFault.Malformed;
+        return pathIsNull ? OperationFault.NullPath : OperationFault.None;
     }
 }

@@ -14,7 +14,8 @@ internal static class ZooKeeperPassword
     /// <summary>Returns the 16 bytes that ZooKeeper's client sends for <paramref name="session"/>, as a big-endian number.</summary>
     public static UInt128 Of(SessionId session)
     {
-        var (password, state) = (UInt128.Zero, ((ulong)session.Value ^ 0xB3415C00 ^ Multiplier) & Mask);
+        var password = UInt128.Zero;
+        var state = ((ulong)session.Value ^ 0xB3415C00 ^ Multiplier) & Mask;
         for (var word = 0; word < 4; word++)
         {
             state = (state * Multiplier + Increment) & Mask;

@@ -25,7 +25,8 @@ internal struct ZooKeeperReplay(Machine? machine, Func<Tree, int, uint>? contrib
     public ulong Digest { get; private set; }
 
     /// <summary>
-    /// Whether an ephemeral of an unknown session is left out. An import deletes these at its end, which differs between members.
+    /// Whether an ephemeral of an unknown session is left out. An import deletes such ephemerals when it ends, and each member ends its
+    /// import at another transaction.
     /// </summary>
     public bool OmitsOrphans { get; init; }
 
@@ -47,7 +48,10 @@ internal struct ZooKeeperReplay(Machine? machine, Func<Tree, int, uint>? contrib
     /// <summary>Whether a path can be that of a znode with a parent.</summary>
     public static bool IsChild(ReadOnlySpan<byte> path) => path is [(byte)'/', .., not (byte)'/'];
 
-    /// <summary>Opens a session, unless it is open. Its client attaches with the password that ZooKeeper gave it.</summary>
+    /// <summary>
+    /// Opens a session, unless it is open. Its client attaches with the password that ZooKeeper gave it. Returns false for the invalid id
+    /// 0.
+    /// </summary>
     public readonly bool Open(SessionId id, int timeoutMilliseconds)
     {
         if (id != SessionId.None && machine?.Sessions.Find(id) == Sessions.None)
@@ -55,7 +59,7 @@ internal struct ZooKeeperReplay(Machine? machine, Func<Tree, int, uint>? contrib
         return id != SessionId.None;
     }
 
-    /// <summary>Adds a znode below a parent that is not ephemeral. Takes over the reference to its ACL.</summary>
+    /// <summary>Adds a znode below a parent that is not ephemeral. The znode gets the caller's reference to its ACL.</summary>
     public void Insert(in Znode znode, ReadOnlySpan<byte> path, ReadOnlySpan<byte> data, bool dataIsNull)
     {
         var slot = _tree.Insert(znode, path, data, dataIsNull);
@@ -63,7 +67,7 @@ internal struct ZooKeeperReplay(Machine? machine, Func<Tree, int, uint>? contrib
         Digest += Contribution(slot);
     }
 
-    /// <summary>Deletes a znode and everything below it.</summary>
+    /// <summary>Deletes a znode and everything below it. Returns false if no valid transaction deletes this path.</summary>
     /// <remarks>
     /// ZooKeeper deletes no znode that has children. But a snapshot can contain a later znode with the same path, and its children. Then
     /// replay deletes the parent first, and creates parent and children again.
@@ -72,9 +76,13 @@ internal struct ZooKeeperReplay(Machine? machine, Func<Tree, int, uint>? contrib
     {
         if (!IsChild(path) || SystemNodes.IsReserved(path))
             return false;
-        if (machine is null || _tree.Find(Paths.Parent(path)) is var parent && parent == Tree.None)
+        if (machine is null)
             return true;
-        // Also if there is no such znode: the snapshot may contain the parent as it was before the deletion, and the children after it.
+        var parent = _tree.Find(Paths.Parent(path));
+        if (parent == Tree.None)
+            return true;
+        // The pzxid advances even if there is no such znode: the snapshot may contain the parent as it was before the deletion, and the
+        // children after it.
         if (zxid > _tree.PzxidOf(parent))
             SetStat(parent, _tree.ZnodeOf(parent) with { Pzxid = zxid });
         for (var slot = _tree.Find(path); slot != Tree.None && slot != parent;)
@@ -153,10 +161,12 @@ internal struct ZooKeeperReplay(Machine? machine, Func<Tree, int, uint>? contrib
 
     private bool Create(CreateTxn txn, in TxnHeader header)
     {
+        var parent = _tree.Find(Paths.Parent(txn.Path));
         // An ephemeral parent is a later znode with the same path.
-        if (_tree.Find(Paths.Parent(txn.Path)) is var parent && (parent == Tree.None || _tree.ZnodeOf(parent).IsEphemeral))
+        if (parent == Tree.None || _tree.ZnodeOf(parent).IsEphemeral)
             return true;
-        if (_tree.Find(txn.Path) is var slot && slot == Tree.None)
+        var slot = _tree.Find(txn.Path);
+        if (slot == Tree.None)
         {
             var znode = new Znode { Parent = parent, Acl = Intern(txn.Acl), Owner = txn.Owner, Ctime = header.Time, Mtime = header.Time };
             Insert(znode with { Czxid = header.Zxid, Mzxid = header.Zxid, Pzxid = header.Zxid }, txn.Path, txn.Data, txn.DataIsNull);
@@ -176,7 +186,8 @@ internal struct ZooKeeperReplay(Machine? machine, Func<Tree, int, uint>? contrib
 
     private bool SetData(SetDataTxn txn, in TxnHeader header)
     {
-        if (_tree.Find(txn.Path) is var slot && (slot == Tree.None || txn.Path.SequenceEqual(SystemNodes.Config)))
+        var slot = _tree.Find(txn.Path);
+        if (slot == Tree.None || txn.Path.SequenceEqual(SystemNodes.Config))
             return true;
         Digest -= Contribution(slot);
         _tree.SetData(slot, txn.Data, txn.DataIsNull, header.Zxid, header.Time);
@@ -188,7 +199,8 @@ internal struct ZooKeeperReplay(Machine? machine, Func<Tree, int, uint>? contrib
 
     private bool SetAcl(SetAclTxn txn)
     {
-        if (_tree.Find(txn.Path) is var slot and not Tree.None)
+        var slot = _tree.Find(txn.Path);
+        if (slot != Tree.None)
             SetAcl(slot, txn.Acl, txn.Aversion);
         return true;
     }
@@ -201,10 +213,13 @@ internal struct ZooKeeperReplay(Machine? machine, Func<Tree, int, uint>? contrib
         foreach (var path in txn.Paths)
             if (!Delete(path, header.Zxid))
                 return false;
+        if (machine is null)
+            return true;
         // Older logs do not list the ephemerals, and no ephemeral may outlive its session even if the list is incomplete.
-        while (machine is not null && _tree.FirstEphemeral(header.Session) is var slot and not Tree.None)
+        for (var slot = _tree.FirstEphemeral(header.Session); slot != Tree.None; slot = _tree.FirstEphemeral(header.Session))
             Delete(_tree.PathOf(slot), header.Zxid);
-        if (machine?.Sessions.Find(header.Session) is int row and not Sessions.None)
+        var row = machine.Sessions.Find(header.Session);
+        if (row != Sessions.None)
             machine.Sessions.Close(row);
         return true;
     }

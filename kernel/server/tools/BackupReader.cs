@@ -74,7 +74,8 @@ internal sealed class BackupReader(uint newestFormat = FormatVersion.Newest)
                 RefuseNewer(SealedBlock.VersionOf(bytes));
                 break;
             default:
-                Say("the file is not a backup, or is cut off or damaged. If it is compressed, unpack it. Otherwise use another backup.");
+                SetRefusal(
+                    "the file is not a backup, or is cut off or damaged. If it is compressed, unpack it. Otherwise use another backup.");
                 break;
         }
     }
@@ -114,8 +115,10 @@ internal sealed class BackupReader(uint newestFormat = FormatVersion.Newest)
     {
         var header = _header!;
         Wanted = 0;
-        if (_checks!.Position != header.Snapshot.Position || Machine.Digest != header.Digest
-            || _offset != BackupHeader.Bytes + header.SnapshotBytes)
+        var matchesHeader = _checks!.Position == header.Snapshot.Position
+            && Machine.Digest == header.Digest
+            && _offset == BackupHeader.Bytes + header.SnapshotBytes;
+        if (!matchesHeader)
             Refuse("the snapshot differs from the one in the header");
         else
             Summary = new(
@@ -128,15 +131,16 @@ internal sealed class BackupReader(uint newestFormat = FormatVersion.Newest)
     private void Want(Part part, int bytes, int taken)
     {
         _offset += taken;
-        (_part, Wanted) = (part, bytes);
+        _part = part;
+        Wanted = bytes;
     }
 
     private void RefuseNewer(uint version) =>
-        Say($"the backup has format version {version}, and this program reads up to {newestFormat}. Use a newer version.");
+        SetRefusal($"the backup has format version {version}, and this program reads up to {newestFormat}. Use a newer version.");
 
-    private void Refuse(string what) => Say($"{what}. {AnotherCopy}");
+    private void Refuse(string what) => SetRefusal($"{what}. {AnotherCopy}");
 
-    private void Say(string what)
+    private void SetRefusal(string what)
     {
         Refusal = string.Create(CultureInfo.InvariantCulture, $"offset {_offset}: {what}");
         Wanted = 0;

@@ -33,15 +33,22 @@ internal sealed class Cutover
     {
         var clock = BootstrapTerm.OfInitialState(now).Value;
         FollowsClock = clock > 0 && newest.Value < clock + TermsAwaitedMax;
-        // If the clock is behind the terms, the time since the copy still orders its cutovers. For a copy from the future all time counts.
-        var elapsed = clock - (written.Milliseconds > now.Milliseconds ? 0 : BootstrapTerm.OfInitialState(written).Value);
-        Term = new(FollowsClock
-            ? Math.Max(clock + termsAwaited, newest.Value + 1)
-            : (uint)Math.Min((long)newest.Value + termsLeftOut + elapsed + (clock > 0 ? termsAwaited : 0), EpochMax));
+        if (FollowsClock)
+            Term = new(Math.Max(clock + termsAwaited, newest.Value + 1));
+        else
+        {
+            // The clock is behind the terms of the copy. The time since the copy was written still orders several cutovers from it. For a
+            // copy from the future, all terms of the clock count.
+            var writtenTerm = written.Milliseconds > now.Milliseconds ? 0 : BootstrapTerm.OfInitialState(written).Value;
+            var elapsed = clock - writtenTerm;
+            var awaited = clock > 0 ? termsAwaited : 0;
+            Term = new((uint)Math.Min((long)newest.Value + termsLeftOut + elapsed + awaited, EpochMax));
+        }
         Invariant.Holds(!FollowsClock || Term > newest);
         var terms = FollowsClock ? Term.Value - clock : termsAwaited;
         Wait = TimeSpan.FromMilliseconds(Math.Max(terms * BootstrapTerm.MillisecondsEach, ended.LongestTimeoutMilliseconds));
-        (SessionsEnded, EphemeralsDeleted) = (ended.Count, ended.Ephemerals);
+        SessionsEnded = ended.Count;
+        EphemeralsDeleted = ended.Ephemerals;
     }
 
     /// <summary>

@@ -21,7 +21,8 @@ internal sealed class FolderBackup
     public FolderBackup(FolderInspection inspection, WallTime taken)
     {
         Invariant.Holds(inspection is { IsDone: true, Refusal: null, State: not null });
-        (_inspection, _taken) = (inspection, taken);
+        _inspection = inspection;
+        _taken = taken;
         _snapshot = new(inspection.Machine, new());
     }
 

@@ -30,7 +30,7 @@ internal sealed class FolderExport
     /// Exports a verified backup. Sessions continue only if its ensemble had stopped all writes: otherwise their clients would not notice
     /// that later writes are lost.
     /// </summary>
-    /// <param name="backup">The backup. The export takes over its state, so do not use it afterwards.</param>
+    /// <param name="backup">The backup. The export changes its state, so do not use the backup afterwards.</param>
     /// <param name="now">The wall clock.</param>
     public FolderExport(BackupReader backup, WallTime now)
         : this(
@@ -41,7 +41,7 @@ internal sealed class FolderExport
     }
 
     /// <summary>Exports the data folder of a stopped member.</summary>
-    /// <param name="folder">A complete inspection that found no damage. The export takes over its state.</param>
+    /// <param name="folder">A complete inspection that found no damage. The export changes its state.</param>
     /// <param name="now">The wall clock.</param>
     public FolderExport(FolderInspection folder, WallTime now)
         : this(folder.Machine, folder.NewestTerm, now, isFinal: true, folder.IsComplete)
@@ -51,7 +51,8 @@ internal sealed class FolderExport
 
     private FolderExport(Machine machine, Term newest, WallTime now, bool isFinal, bool isComplete)
     {
-        (_writer, IsFinal) = (new(machine), isFinal);
+        _writer = new(machine);
+        IsFinal = isFinal;
         Cutover = Cutover.From(machine, newest, now, session => isFinal && session.HasZooKeeperPassword);
         if (Cutover is not null)
             Summary = Summarize(machine, new(Cutover.Term, 0), isComplete);
@@ -77,7 +78,9 @@ internal sealed class FolderExport
 
     private static ExportSummary Summarize(Machine machine, Zxid last, bool isComplete)
     {
-        var (tree, ttlZnodes, largest) = (machine.Tree, 0, 0);
+        var tree = machine.Tree;
+        var ttlZnodes = 0;
+        var largest = 0;
         for (var slot = Tree.Root; slot != Tree.None; slot = tree.NextInSubtree(slot, Tree.Root))
         {
             ttlZnodes += EphemeralType.IsTtl(tree.OwnerOf(slot)) ? 1 : 0;

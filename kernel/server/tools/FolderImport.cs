@@ -42,7 +42,8 @@ internal sealed class FolderImport
     /// <param name="options">The operator's options.</param>
     public FolderImport(IEnumerable<string> snapshotNames, IEnumerable<string> logNames, ImportOptions options)
     {
-        (_import, _limits) = (new(new(snapshotNames, logNames), options), options.Limits);
+        _import = new(new(snapshotNames, logNames), options);
+        _limits = options.Limits;
         Conclude();
     }
 
@@ -97,8 +98,8 @@ internal sealed class FolderImport
     public void Begin(ulong seed, Cutover cutover, Effects effects)
     {
         Invariant.Holds(Summary is not null && Refusal is null && _image is null);
-        // As if the first entry of a log had created everything. The first election begins a later term than its epoch, so no zxid repeats.
-        // Its time is 0, so that a clock that was once wrong does not affect the time of later leaders.
+        // The state looks as if the first entry of a log had created everything. The first election begins a later term than the epoch of
+        // this entry, so no zxid repeats. The time of the entry is 0, so that a clock that was once wrong does not affect later leaders.
         State.Machine.MoveTo(new(Index, Epoch, default), State.LastZxid);
         _image = new(State.Machine, SuperblockState.ForNewDisk(new(seed)) with { Term = cutover.Term });
         _image.Begin(effects);
@@ -127,13 +128,17 @@ internal sealed class FolderImport
     {
         if (_import.State?.Machine is not { } machine)
             return;
-        _error = Epoch.Value <= Cutover.EpochMax ? _import.MissingLogs : new(
-            "", null, $"Epoch {Epoch} is too high: zxids would run out",
-            "Check that ZooKeeper itself wrote these files. " + ImportError.AnotherCopy);
+        if (Epoch.Value > Cutover.EpochMax)
+            _error = new(
+                "", null, $"Epoch {Epoch} is too high: zxids would run out",
+                "Check that ZooKeeper itself wrote these files. " + ImportError.AnotherCopy);
+        else
+            _error = _import.MissingLogs;
         if (State.HadMembers)
             _notes.Add("The members in /zookeeper/config are not imported. The configuration of the new servers "
                 + "defines the new ensemble.");
-        _notes.AddRange(ExceededLimits = ImportObstacles.Sizes(machine, _limits));
+        ExceededLimits = ImportObstacles.Sizes(machine, _limits);
+        _notes.AddRange(ExceededLimits);
         var unusable = ImportObstacles.Identities(machine.Tree);
         if (unusable.Count > 0)
             _notes.Add(ImportObstacles.OnIdentities);

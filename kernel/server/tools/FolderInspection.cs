@@ -104,9 +104,12 @@ internal sealed class FolderInspection : IRecoverySink
         {
             var reports = new List<SessionReport>();
             for (var row = 0; HasState && row < Machine.Sessions.Rows; row++)
-                if (Machine.Sessions[row] is var session && session.Id != SessionId.None)
-                    reports.Add(new(
-                        session.Id, session.TimeoutMilliseconds, session.Attachment, Machine.Tree.EphemeralCountOf(session.Id)));
+            {
+                var session = Machine.Sessions[row];
+                if (session.Id == SessionId.None)
+                    continue;
+                reports.Add(new(session.Id, session.TimeoutMilliseconds, session.Attachment, Machine.Tree.EphemeralCountOf(session.Id)));
+            }
             return reports;
         }
     }
@@ -116,11 +119,17 @@ internal sealed class FolderInspection : IRecoverySink
     {
         get
         {
-            var (tree, reports) = (Machine.Tree, new List<ZnodeReport>());
-            for (var slot = HasState ? Tree.Root : Tree.None; slot != Tree.None; slot = tree.NextInSubtree(slot, Tree.Root))
-                reports.Add(new(
-                    Encoding.UTF8.GetString(tree.PathOf(slot)), tree.StatOf(slot), tree.OwnerOf(slot) == EphemeralType.Container,
-                    EphemeralType.IsTtl(tree.OwnerOf(slot)) ? TimeSpan.FromMilliseconds(EphemeralType.TtlOf(tree.OwnerOf(slot))) : null));
+            var tree = Machine.Tree;
+            var reports = new List<ZnodeReport>();
+            if (!HasState)
+                return reports;
+            for (var slot = Tree.Root; slot != Tree.None; slot = tree.NextInSubtree(slot, Tree.Root))
+            {
+                var path = Encoding.UTF8.GetString(tree.PathOf(slot));
+                var owner = tree.OwnerOf(slot);
+                TimeSpan? timeToLive = EphemeralType.IsTtl(owner) ? TimeSpan.FromMilliseconds(EphemeralType.TtlOf(owner)) : null;
+                reports.Add(new(path, tree.StatOf(slot), IsContainer: owner == EphemeralType.Container, timeToLive));
+            }
             return reports;
         }
     }
@@ -259,7 +268,7 @@ internal sealed class FolderInspection : IRecoverySink
         }
     }
 
-    // The checksums match, so this is a bug, and it ends every server that applies the entry. The tools must outlive it.
+    // The checksums match, so this is a bug, which stops every server that applies the entry. The tools must keep working.
     private void Fail(LogIndex index, Zxid before, string error)
     {
         _isWhole = false;

@@ -33,7 +33,9 @@ internal sealed class FolderMembers : IRecoverySink
         return lines;
     }
 
-    /// <summary>Returns whether a member has the disk id of this folder. Several have it if they began on copies of one folder.</summary>
+    /// <summary>
+    /// Returns whether a member has the disk id of this folder. Several members have it if they began on copies of one folder.
+    /// </summary>
     public bool HasOwnDiskId(ServerId id) => _memberships.Exists(named => named.Membership.Find(id)?.DiskId == _diskId);
 
     bool IRecoverySink.IsAlone => false;

@@ -12,7 +12,7 @@ internal sealed class FolderRestore
     private readonly BootstrapImage? _image;
 
     /// <summary>Prepares to restore a verified backup.</summary>
-    /// <param name="backup">The backup. The restore takes over its state, so do not use it afterwards.</param>
+    /// <param name="backup">The backup. The restore changes its state, so do not use the backup afterwards.</param>
     /// <param name="seed">The seed of all random numbers.</param>
     /// <param name="now">The wall clock.</param>
     /// <param name="keepsSessions">Whether the sessions of the backup continue. Clients are not told that their later writes are lost, such

@@ -42,15 +42,21 @@ internal static class LockHolders
             else
                 waiting.RemoveAll(contender => contender.Path == change.Path);
             var first = waiting.Count > 0 ? waiting[0] : null;
-            Update(holders, isRecipe && first is not null && !LockMode.IsLockOrElection(NameIn(queue, first.Path)) ? null : first, change);
+            var isShared = isRecipe && first is not null && !LockMode.IsLockOrElection(NameIn(queue, first.Path));
+            Update(holders, isShared ? null : first, change);
         }
         return holders;
     }
 
-    /// <summary>Whether a name ends with a sequence number. A longer number, such as a time, is none unless zeros pad its end.</summary>
-    private static bool IsSequential(ReadOnlySpan<byte> name) =>
-        name.Length - 1 - name.LastIndexOfAnyExceptInRange((byte)'0', (byte)'9') is var digits
-        && (digits == 10 || (digits > 10 && name[^10..].StartsWith("0000"u8)));
+    /// <summary>
+    /// Whether a name ends with a sequence number. A longer number, such as a time, counts only if its last ten digits begin with four
+    /// zeros.
+    /// </summary>
+    private static bool IsSequential(ReadOnlySpan<byte> name)
+    {
+        var digits = name.Length - 1 - name.LastIndexOfAnyExceptInRange((byte)'0', (byte)'9');
+        return digits == 10 || (digits > 10 && name[^10..].StartsWith("0000"u8));
+    }
 
     private static void Update(List<LockHolder> holders, HistoryEvent? first, HistoryEvent change)
     {

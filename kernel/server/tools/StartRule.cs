@@ -21,8 +21,10 @@ internal static class StartRule
         var missing = folder.Lines().FindAll(named => !configured.Exists(line => line.Id == named.Id));
         if (Select(missing, id, hostName) is { } selected)
             return selected;
-        return id is null && folder.Lines().FindAll(named => folder.HasOwnDiskId(named.Id)) is [var owner] && missing.Contains(owner)
-            ? owner : null;
+        if (id is not null)
+            return null;
+        var withOwnDiskId = folder.Lines().FindAll(named => folder.HasOwnDiskId(named.Id));
+        return withOwnDiskId is [var owner] && missing.Contains(owner) ? owner : null;
     }
 
     /// <summary>Returns the line with the id, or without an id the only line with the host name. Pods differ only in that name.</summary>

@@ -69,8 +69,11 @@ internal sealed class ZnodeHistory(string path)
     {
         Since ??= machine.AppliedTime;
         for (var i = 0; i < changes.Count; i++)
-            if (machine.Tree.PathAt(changes[i].Path) is var changed && Covers(changed))
+        {
+            var changed = machine.Tree.PathAt(changes[i].Path);
+            if (Covers(changed))
                 Add(machine, KindOf(changes[i].Kind), changed, machine.AppliedTime, changes.Zxid, command.Session, command.Kind);
+        }
     }
 
     private static HistoryEventKind KindOf(ChangeKind kind) => kind switch

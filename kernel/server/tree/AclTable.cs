@@ -16,7 +16,7 @@ internal sealed class AclTable
 
     private const ulong DigestSalt = 0x6A09E667F3BCC908;
 
-    /// <summary>The size above which a list has an index. A shorter list is read as fast.</summary>
+    /// <summary>The size above which a list has an index. A shorter list is read as fast without an index.</summary>
     private const int ShortBytes = 256;
 
     private struct Entry : IHashed
@@ -25,8 +25,8 @@ internal sealed class AclTable
         public int References;
         public uint Hash;
         public int Next;
-        public int Snapshot;     // the last snapshot that has the list, and its number there
-        public int Number;
+        public int Snapshot;     // the last snapshot that has the list
+        public int Number;       // the number of the list in that snapshot
         public bool Unreferenced;
         public ulong Serial;
         public ulong DigestKey;
@@ -46,7 +46,8 @@ internal sealed class AclTable
 
     internal AclTable(Blobs blobs, ulong key)
     {
-        (_blobs, HashKey) = (blobs, key);
+        _blobs = blobs;
+        HashKey = key;
         _chains = new(_entries);
         var open = Add(AclList.Open, HashOf(AclList.Open));
         Invariant.Holds(open == OpenToAll);
@@ -90,7 +91,7 @@ internal sealed class AclTable
     /// <summary>Whether a list is already stored, so that another reference takes no memory.</summary>
     public bool Has(ReadOnlySpan<byte> list) => Find(list, HashOf(list)) != Tree.None;
 
-    /// <summary>Adds a reference to a list that has one, or had one until the last sweep.</summary>
+    /// <summary>Adds a reference to a list that has a reference, or had one since the last sweep.</summary>
     internal void Retain(int id)
     {
         if (id != OpenToAll)
@@ -148,18 +149,22 @@ internal sealed class AclTable
     internal ulong DigestKeyOf(int id) => _entries[id].DigestKey;
 
     /// <summary>
-    /// Returns the number of a list within a snapshot. The result is true if the number is new: then the list itself must be written first.
+    /// Gives a list its number within a snapshot, unless it has a number already. Returns true if the number is new: then the list itself
+    /// must be written first.
     /// </summary>
     /// <remarks>
     /// An id may be reused for another list while the snapshot runs, but not if the snapshot still has to write the list, because znodes
     /// not yet written keep their references.
     /// </remarks>
-    internal bool NumberIn(int snapshot, int id, ref int lastNumber, out int number)
+    internal bool AssignNumber(int snapshot, int id, ref int lastNumber, out int number)
     {
         ref var entry = ref _entries[id];
         var isNew = id != OpenToAll && entry.Snapshot != snapshot;
         if (isNew)
-            (entry.Snapshot, entry.Number) = (snapshot, ++lastNumber);
+        {
+            entry.Snapshot = snapshot;
+            entry.Number = ++lastNumber;
+        }
         number = entry.Number;
         return isNew;
     }
@@ -167,7 +172,8 @@ internal sealed class AclTable
     /// <summary>Checks the reference counts. <paramref name="references"/> has the number of znodes for each id.</summary>
     internal void CheckInvariants(ReadOnlySpan<int> references, out int lists, out long bytes)
     {
-        (lists, bytes) = (0, 0);
+        lists = 0;
+        bytes = 0;
         var indexes = 0;
         for (var at = 0; at < _entries.HighWater; at++)
         {
@@ -206,7 +212,11 @@ internal sealed class AclTable
         Bytes += list.Length;
         _chains.Add(id);
         if (IsLong(id))
-            _indexBytes += (_indexes[id] = new(this[id], HashKey)).RetainedBytes;
+        {
+            var index = new AclIndex(this[id], HashKey);
+            _indexes[id] = index;
+            _indexBytes += index.RetainedBytes;
+        }
         return id;
     }
 

@@ -45,10 +45,10 @@ internal sealed class Blobs
     private struct Chunk
     {
         public byte[]? Bytes;
-        public int[]? Owners;      // of each block; a free block has the complement of the next free block + 1
+        public int[]? Owners;      // the owner of each block; for a free block, the complement of (next free block + 1)
         public int Class;
         public int Live;
-        public int Cut;            // blocks that were used at least once
+        public int HighWater;      // blocks that were used at least once
         public int FirstFree;      // first free block + 1
         public int Previous, Next;
     }
@@ -56,7 +56,7 @@ internal sealed class Blobs
     private struct SizeClass
     {
         public int Open;           // first chunk with a free block, as chunk + 1
-        public int Live, Free;     // blocks
+        public int Live, Free;     // numbers of blocks
     }
 
     private struct Large
@@ -69,7 +69,7 @@ internal sealed class Blobs
     private Chunk[] _chunks = new Chunk[8];
     private Large[] _large = [];
     private int _chunkCount, _largeCount;
-    private int _bare;                                 // first chunk + 1 without arrays
+    private int _firstEmptyChunk;                      // first chunk + 1 without arrays
     private int _freeLarge;                            // first free number + 1
     private long _usedBytes, _freeBytes;               // of the blocks in chunks, each with its owner
 
@@ -115,7 +115,7 @@ internal sealed class Blobs
 
     /// <summary>Moves blobs into free blocks and releases their chunks, until few blocks are free.</summary>
     /// <remarks>
-    /// Without it, one blob would keep a whole chunk from serving other sizes. Each chunk that is emptied takes away free blocks in
+    /// Without compaction, one blob would keep a whole chunk from serving other sizes. Each chunk that is emptied takes away free blocks in
     /// proportion to its size, so the bytes copied are proportional to the bytes freed.
     /// </remarks>
     public void Compact(IBlobOwners owners)
@@ -156,7 +156,7 @@ internal sealed class Blobs
         ref var chunk = ref _chunks[number];
         var block = chunk.FirstFree - 1;
         if (block < 0)
-            block = chunk.Cut++;
+            block = chunk.HighWater++;
         else
             chunk.FirstFree = ~chunk.Owners![block];
         chunk.Owners![block] = owner;
@@ -173,7 +173,8 @@ internal sealed class Blobs
         if (IsFull(chunk))
             Link(number, ref _classes[chunk.Class].Open);
         var block = unit / UnitsOf(chunk.Class);
-        (chunk.Owners![block], chunk.FirstFree) = (~chunk.FirstFree, block + 1);
+        chunk.Owners![block] = ~chunk.FirstFree;
+        chunk.FirstFree = block + 1;
         chunk.Live--;
         CountBlocks(chunk.Class, live: -1, free: 1);
     }
@@ -200,10 +201,17 @@ internal sealed class Blobs
 
     private int MostWastefulClass()
     {
-        var (found, most) = (-1, 0L);
+        var found = -1;
+        var most = 0L;
         for (var sizeClass = 0; sizeClass < Classes; sizeClass++)
-            if ((long)(_classes[sizeClass].Free - NewChunkBlocks(sizeClass)) * BlockBytes(sizeClass) is var waste && waste > most)
-                (found, most) = (sizeClass, waste);
+        {
+            var waste = (long)(_classes[sizeClass].Free - NewChunkBlocks(sizeClass)) * BlockBytes(sizeClass);
+            if (waste > most)
+            {
+                found = sizeClass;
+                most = waste;
+            }
+        }
         return found;
     }
 
@@ -212,9 +220,10 @@ internal sealed class Blobs
         var chunk = _chunks[number];   // a copy, since new chunks may move the table
         var units = UnitsOf(chunk.Class);
         Unlink(number, ref _classes[chunk.Class].Open);
-        for (var block = 0; block < chunk.Cut; block++)
+        for (var block = 0; block < chunk.HighWater; block++)
         {
-            if (chunk.Owners![block] is var owner && owner < 0)
+            var owner = chunk.Owners![block];
+            if (owner < 0)
                 continue;
             var place = (uint)number << ChunkShift | (uint)(block * units);
             ref var blob = ref owners.ReferenceTo(place, owner);
@@ -225,23 +234,25 @@ internal sealed class Blobs
         }
         CountBlocks(chunk.Class, live: -chunk.Live, free: chunk.Live - chunk.Owners!.Length);
         _chunks[number] = default;
-        Link(number, ref _bare);
+        Link(number, ref _firstEmptyChunk);
     }
 
     private int OpenChunk(int sizeClass)
     {
-        var (number, blocks) = (BareChunk(), NewChunkBlocks(sizeClass));
+        var number = TakeEmptyChunk();
+        var blocks = NewChunkBlocks(sizeClass);
         _chunks[number] = new() { Bytes = new byte[blocks * UnitsOf(sizeClass) << UnitShift], Owners = new int[blocks], Class = sizeClass };
         CountBlocks(sizeClass, live: 0, free: blocks);
         Link(number, ref _classes[sizeClass].Open);
         return number;
     }
 
-    private int BareChunk()
+    private int TakeEmptyChunk()
     {
-        if (_bare - 1 is var number and >= 0)
+        var number = _firstEmptyChunk - 1;
+        if (number >= 0)
         {
-            Unlink(number, ref _bare);
+            Unlink(number, ref _firstEmptyChunk);
             return number;
         }
         Invariant.Holds(_chunkCount < ChunksMax);
@@ -253,7 +264,8 @@ internal sealed class Blobs
     private void Link(int number, ref int first)
     {
         ref var chunk = ref _chunks[number];
-        (chunk.Previous, chunk.Next) = (0, first);
+        chunk.Previous = 0;
+        chunk.Next = first;
         if (first != 0)
             _chunks[first - 1].Previous = number + 1;
         first = number + 1;
@@ -291,14 +303,17 @@ internal sealed class Blobs
     {
         ref var large = ref _large[number];
         RetainedBytes -= large.Bytes!.Length;
-        (large.Bytes, large.NextFree) = (null, _freeLarge);
+        large.Bytes = null;
+        large.NextFree = _freeLarge;
         _freeLarge = number + 1;
     }
 
     /// <summary>Checks the slabs: every block is used, free or was never used, and the lists and sums are complete.</summary>
     public void CheckInvariants()
     {
-        var (live, held, freeBytes) = (0, 0L, 0L);
+        var live = 0;
+        var retained = 0L;
+        var freeBytes = 0L;
         for (var number = 0; number < _chunkCount; number++)
         {
             ref readonly var chunk = ref _chunks[number];
@@ -307,13 +322,16 @@ internal sealed class Blobs
             var free = 0;
             for (var at = chunk.FirstFree; at != 0; at = ~chunk.Owners[at - 1])
                 free++;
-            Invariant.Holds(chunk.Live + free == chunk.Cut);
+            Invariant.Holds(chunk.Live + free == chunk.HighWater);
             live += chunk.Live;
-            held += chunk.Bytes!.Length + chunk.Owners.Length * sizeof(int);
+            retained += chunk.Bytes!.Length + chunk.Owners.Length * sizeof(int);
         }
         for (var number = 0; number < _largeCount; number++)
             if (_large[number].Bytes is { } bytes)
-                (live, held) = (live + 1, held + bytes.Length);
+            {
+                live = live + 1;
+                retained = retained + bytes.Length;
+            }
         for (var sizeClass = 0; sizeClass < Classes; sizeClass++)
         {
             var free = 0;
@@ -325,6 +343,6 @@ internal sealed class Blobs
             Invariant.Holds(free == _classes[sizeClass].Free);
             freeBytes += (long)free * BlockBytes(sizeClass);
         }
-        Invariant.Holds(live == Count && held == RetainedBytes && freeBytes == _freeBytes);
+        Invariant.Holds(live == Count && retained == RetainedBytes && freeBytes == _freeBytes);
     }
 }

@@ -45,7 +45,8 @@ internal sealed class Ephemerals
 
     public Ephemerals(Slab<Znode> slots, ulong key)
     {
-        (_slots, _key) = (slots, key);
+        _slots = slots;
+        _key = key;
         _chains = new(_rows);
     }
 
@@ -55,12 +56,24 @@ internal sealed class Ephemerals
     public long RetainedBytes => _places.RetainedBytes + _rows.RetainedBytes + _chains.RetainedBytes;
 
     /// <summary>Returns the oldest ephemeral of a session, or <see cref="Tree.None"/>.</summary>
-    public int First(SessionId session) => Find(session) is var row && row == Tree.None ? Tree.None : _places[_rows[row].First].Znode;
+    public int First(SessionId session)
+    {
+        var row = Find(session);
+        return row == Tree.None ? Tree.None : _places[_rows[row].First].Znode;
+    }
 
     /// <summary>Returns the next ephemeral of the same session in the order of creation, or <see cref="Tree.None"/>.</summary>
-    public int Next(int slot) => _places[PlaceOf(slot)].Next is var next && next == Tree.None ? Tree.None : _places[next].Znode;
+    public int Next(int slot)
+    {
+        var next = _places[PlaceOf(slot)].Next;
+        return next == Tree.None ? Tree.None : _places[next].Znode;
+    }
 
-    public int CountOf(SessionId session) => Find(session) is var row && row == Tree.None ? 0 : _rows[row].Count;
+    public int CountOf(SessionId session)
+    {
+        var row = Find(session);
+        return row == Tree.None ? 0 : _rows[row].Count;
+    }
 
     /// <summary>Returns an ephemeral's ordinal among those of its session.</summary>
     public long OrdinalOf(int slot) => _places[PlaceOf(slot)].Ordinal;
@@ -68,7 +81,9 @@ internal sealed class Ephemerals
     /// <summary>A copy of an ephemeral's entry, with which <see cref="Restore"/> can undo <see cref="Remove"/>.</summary>
     public Place this[int slot] => _places[PlaceOf(slot)];
 
-    /// <summary>Returns the sessions with ephemerals. The first has the most, so that a list that is cut still shows a leak.</summary>
+    /// <summary>
+    /// Returns the sessions with ephemerals. The session with the most ephemerals is first, so that a truncated list still shows a leak.
+    /// </summary>
     public SessionId[] Owners()
     {
         var owners = new SessionId[_chains.Count];
@@ -92,13 +107,16 @@ internal sealed class Ephemerals
         Add(slot, row == Tree.None ? 0 : _places[_rows[row].Last].Ordinal + 1);
     }
 
-    /// <summary>Adds an ephemeral with its former ordinal; returns false if that is not the highest of the session.</summary>
+    /// <summary>Adds an ephemeral with its former ordinal; returns false if that ordinal is not the highest of the session.</summary>
     public bool Add(int slot, long ordinal)
     {
         var session = _slots[slot].EphemeralOwner;
         var row = Find(session);
         if (row == Tree.None)
-            Open(row = _rows.Take(), session);
+        {
+            row = _rows.Take();
+            Open(row, session);
+        }
         var place = _places.Take();
         _slots[slot].Children = FirstPlace - place;
         var last = _rows[row].Last;
@@ -141,15 +159,22 @@ internal sealed class Ephemerals
     public void Sort(SessionId session)
     {
         ref var row = ref _rows[Find(session)];
-        var (places, ordinals) = (new int[row.Count], new long[row.Count]);
+        var places = new int[row.Count];
+        var ordinals = new long[row.Count];
         var count = 0;
         for (var place = row.First; place != Tree.None; place = _places[place].Next)
-            (places[count], ordinals[count++]) = (place, _places[place].Ordinal);
+        {
+            places[count] = place;
+            ordinals[count++] = _places[place].Ordinal;
+        }
         Array.Sort(ordinals, places);
-        (row.First, row.Last, row.Count) = (Tree.None, Tree.None, 0);
+        row.First = Tree.None;
+        row.Last = Tree.None;
+        row.Count = 0;
         foreach (var place in places)
         {
-            (_places[place].Previous, _places[place].Next) = (row.Last, Tree.None);
+            _places[place].Previous = row.Last;
+            _places[place].Next = Tree.None;
             Link(place);
         }
     }
@@ -195,18 +220,22 @@ internal sealed class Ephemerals
     /// <summary>Checks the lists against the znodes.</summary>
     public void CheckInvariants()
     {
-        var (rows, places) = (0, 0);
+        var rows = 0;
+        var places = 0;
         for (var number = 0; number < _rows.HighWater; number++)
         {
             if (_rows[number].Count == 0)
                 continue;
-            var (previous, count, ordinal) = (Tree.None, 0, -1L);
+            var previous = Tree.None;
+            var count = 0;
+            var ordinal = -1L;
             for (var at = _rows[number].First; at != Tree.None; at = _places[at].Next)
             {
                 ref readonly var place = ref _places[at];
                 Invariant.Holds(place.Row == number && place.Previous == previous && place.Ordinal > ordinal);
                 Invariant.Holds(PlaceOf(place.Znode) == at && _slots[place.Znode].EphemeralOwner == _rows[number].Session);
-                (previous, ordinal) = (at, place.Ordinal);
+                previous = at;
+                ordinal = place.Ordinal;
                 count++;
             }
             Invariant.Holds(count == _rows[number].Count && previous == _rows[number].Last && Find(_rows[number].Session) == number);

@@ -77,7 +77,9 @@ internal sealed class HashChains<T>(Slab<T> slots) where T : struct, IHashed
     {
         for (int chunk = 0, left = (1 << _level) + _split; left > 0; chunk++, left -= ChunkHeads)
             Array.Clear(_chunks[chunk], 0, Math.Min(left, ChunkHeads));
-        (_level, _split, Count) = (FirstLevel, 0, 0);
+        _level = FirstLevel;
+        _split = 0;
+        Count = 0;
     }
 
     private int BucketOf(uint hash)
@@ -131,6 +133,9 @@ internal sealed class HashChains<T>(Slab<T> slots) where T : struct, IHashed
             slot = next;
         }
         if (++_split == 1 << _level)
-            (_level, _split) = (_level + 1, 0);
+        {
+            _level = _level + 1;
+            _split = 0;
+        }
     }
 }

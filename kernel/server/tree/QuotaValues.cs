@@ -17,7 +17,7 @@ internal readonly record struct QuotaValues(long Count, long Bytes, long CountHa
     /// </summary>
     public static QuotaValues Parse(ReadOnlySpan<byte> text)
     {
-        var figures = new QuotaValues(-1, -1, -1, -1);
+        var values = new QuotaValues(-1, -1, -1, -1);
         foreach (var range in text.SplitAny(",;"u8))
         {
             var pair = text[range];
@@ -27,15 +27,15 @@ internal readonly record struct QuotaValues(long Count, long Bytes, long CountHa
             var key = pair[..equals];
             var value = ValueOf(pair[(equals + 1)..]);
             if (key.SequenceEqual("count"u8))
-                figures = figures with { Count = value };
+                values = values with { Count = value };
             else if (key.SequenceEqual("bytes"u8))
-                figures = figures with { Bytes = value };
+                values = values with { Bytes = value };
             else if (key.SequenceEqual("countHardLimit"u8))
-                figures = figures with { CountHardLimit = value };
+                values = values with { CountHardLimit = value };
             else if (key.SequenceEqual("byteHardLimit"u8))
-                figures = figures with { ByteHardLimit = value };
+                values = values with { ByteHardLimit = value };
         }
-        return figures;
+        return values;
     }
 
     /// <summary>Writes stats as text.</summary>

@@ -5,7 +5,7 @@ namespace Quorate.Kernel.Trees;
 /// All replicated state is in those znodes. A quota is active while its limits znode exists; its counters are the text in its stats znode,
 /// which is updated in place. So snapshots and undo need nothing special for quotas. This class has the number of limits znodes, so that a
 /// tree without quotas has no cost, and the quotas as they were before the current transaction. All operations of the transaction are
-/// checked against those, so together they may exceed a limit.
+/// checked against these former quotas, so together they may exceed a limit.
 /// </remarks>
 internal sealed class Quotas
 {
@@ -35,7 +35,8 @@ internal sealed class Quotas
 
     internal Quotas(Tree tree, ulong key)
     {
-        (_tree, _key) = (tree, key);
+        _tree = tree;
+        _key = key;
         _chains = new(_saved);
     }
 
@@ -54,11 +55,12 @@ internal sealed class Quotas
         var nearest = path[..Nearest(path, former: true)];
         if (nearest.IsEmpty)
             return true;
-        var quota = Recall(nearest) is var known && known != Tree.None ? _saved[known] : Read(nearest);
+        var known = FindSaved(nearest);
+        var quota = known != Tree.None ? _saved[known] : Read(nearest);
         if (!quota.HasStats)
             return true;
-        return Within(quota.Stats.Count, countDelta, quota.Limits.CountHardLimit)
-            && Within(quota.Stats.Bytes, bytesDelta, quota.Limits.ByteHardLimit);
+        return IsWithin(quota.Stats.Count, countDelta, quota.Limits.CountHardLimit)
+            && IsWithin(quota.Stats.Bytes, bytesDelta, quota.Limits.ByteHardLimit);
     }
 
     /// <summary>Records that a znode was added to the tree, for any reason.</summary>
@@ -75,9 +77,10 @@ internal sealed class Quotas
     {
         if (!_remembers)
             return;
-        var suffix = IsLimits(path) ? Limits.Length : IsQuotaZnode(path, Stats) ? Stats.Length : 0;
-        if (suffix != 0)
-            RememberSubtree(path[SystemNodes.Quota.Length..^suffix]);
+        if (IsLimits(path))
+            RememberSubtree(path[SystemNodes.Quota.Length..^Limits.Length]);
+        else if (IsQuotaZnode(path, Stats))
+            RememberSubtree(path[SystemNodes.Quota.Length..^Stats.Length]);
     }
 
     /// <summary>Ends the transaction.</summary>
@@ -102,21 +105,21 @@ internal sealed class Quotas
         if (IsStats(path))
             Recount(slot, path[SystemNodes.Quota.Length..^Stats.Length]);
         if (Active > 0)
-            Move(path, 1, dataLength);
+            AddToStats(path, 1, dataLength);
     }
 
     /// <summary>Handles the deletion of a znode.</summary>
     internal void Deleted(ReadOnlySpan<byte> path, int dataLength)
     {
         if (Active > 0)
-            Move(path, -1, -dataLength);
+            AddToStats(path, -1, -dataLength);
     }
 
     /// <summary>Handles data that a client set.</summary>
     internal void DataSet(ReadOnlySpan<byte> path, int growth)
     {
         if (Active > 0)
-            Move(path, 0, growth);
+            AddToStats(path, 0, growth);
     }
 
     /// <summary>Counts the stats of all quotas at or above a path again; for a stats znode, those at or above its subtree.</summary>
@@ -124,9 +127,14 @@ internal sealed class Quotas
     {
         if (_tree.ChildCountOf(_tree.Find(SystemNodes.Quota)) == 0)
             return;
-        for (path = IsStats(path) ? path[SystemNodes.Quota.Length..^Stats.Length] : path; !path.IsEmpty; path = Paths.Parent(path))
-            if (FindQuotaZnode(path, Stats) is var stats and not Tree.None)
+        if (IsStats(path))
+            path = path[SystemNodes.Quota.Length..^Stats.Length];
+        for (; !path.IsEmpty; path = Paths.Parent(path))
+        {
+            var stats = FindQuotaZnode(path, Stats);
+            if (stats != Tree.None)
                 Recount(stats, path);
+        }
     }
 
     /// <summary>Whether a path is that of a limits znode of a quota.</summary>
@@ -135,33 +143,43 @@ internal sealed class Quotas
     /// <summary>Whether a path is that of the limits or the stats of a quota.</summary>
     internal static bool HasText(ReadOnlySpan<byte> path) => IsLimits(path) || IsQuotaZnode(path, Stats);
 
-    private static bool Within(long figure, long delta, long limit) => delta == 0 || limit < 0 || figure + delta <= limit;
+    private static bool IsWithin(long used, long delta, long limit) => delta == 0 || limit < 0 || used + delta <= limit;
 
     private static bool IsQuotaZnode(ReadOnlySpan<byte> path, ReadOnlySpan<byte> name) =>
         path.EndsWith(name) && path.StartsWith(SystemNodes.Quota) && path.Length > SystemNodes.Quota.Length + name.Length
         && path[SystemNodes.Quota.Length] == '/';
 
-    /// <summary>Like <see cref="IsQuotaZnode"/>, but includes the stats of the root, which has no quota; they also count once.</summary>
+    /// <summary>
+    /// Whether a path is that of the stats of a quota, or of the stats of the root. The root has no quota, but its stats are counted when
+    /// they are created.
+    /// </summary>
     private static bool IsStats(ReadOnlySpan<byte> path) =>
         IsQuotaZnode(path, Stats)
         || path.Length == SystemNodes.Quota.Length + Stats.Length && path.StartsWith(SystemNodes.Quota) && path.EndsWith(Stats);
 
-    private void Move(ReadOnlySpan<byte> path, int count, int bytes)
+    private void AddToStats(ReadOnlySpan<byte> path, int count, int bytes)
     {
         var nearest = path[..Nearest(path, former: false)];
-        if (nearest.IsEmpty || FindQuotaZnode(nearest, Stats) is var stats && stats == Tree.None)
+        if (nearest.IsEmpty)
+            return;
+        var stats = FindQuotaZnode(nearest, Stats);
+        if (stats == Tree.None)
             return;
         RememberSubtree(nearest);
-        var figures = _tree.QuotaValuesOf(stats);
-        WriteStats(stats, figures.Count + count, figures.Bytes + bytes);
+        var usage = _tree.QuotaValuesOf(stats);
+        WriteStats(stats, usage.Count + count, usage.Bytes + bytes);
     }
 
     private void Recount(int stats, ReadOnlySpan<byte> subtree)
     {
         var top = _tree.Find(subtree);
-        var below = top == Tree.None ? default : _tree.TotalsBelow(top);
-        var (count, bytes) = top == Tree.None ? (0, 0) : (1L + below.Znodes, _tree.DataOf(top, out _).Length + below.DataBytes);
-        WriteStats(stats, count, bytes);
+        if (top == Tree.None)
+        {
+            WriteStats(stats, count: 0, bytes: 0);
+            return;
+        }
+        var below = _tree.TotalsBelow(top);
+        WriteStats(stats, 1L + below.Znodes, _tree.DataOf(top, out _).Length + below.DataBytes);
     }
 
     private void WriteStats(int slot, long count, long bytes)
@@ -172,23 +190,30 @@ internal sealed class Quotas
 
     /// <summary>Returns the length of the deepest path at or above <paramref name="path"/> that has an active quota, or 0.</summary>
     /// <remarks>Each level hashes and compares only its own name, so the cost is that of the path, however deep it is.</remarks>
+    /// <param name="path">The path.</param>
+    /// <param name="former">Whether to use the quotas as they were before the current transaction.</param>
     private int Nearest(ReadOnlySpan<byte> path, bool former)
     {
         former &= _saved.Live > 0;
-        var (nearest, above) = (0, Tree.None);
-        var (inTree, inSaved) = (new Hash64.Prefixes(_key), new Hash64.Prefixes(_key));
+        var nearest = 0;
+        var above = Tree.None;
+        var inTree = new Hash64.Prefixes(_key);
+        var inSaved = new Hash64.Prefixes(_key);
         var folder = _tree.Find(SystemNodes.Quota);   // the znode for the present level; without it there is no quota below
         _path.Clear();
         _path.Append(SystemNodes.Quota);
         for (int start = 0, end; start < path.Length && (former || folder != Tree.None); start = end)
         {
-            end = path[(start + 1)..].IndexOf((byte)'/') is var slash and >= 0 ? start + 1 + slash : path.Length;
+            var slash = path[(start + 1)..].IndexOf((byte)'/');
+            end = slash >= 0 ? start + 1 + slash : path.Length;
             _path.Append(path[start..end]);
             folder = ChildOf(folder, ref inTree);
-            var known = former ? Recall(path[..end], HashOf(path[..end], ref inSaved), above) : Tree.None;
-            if (known != Tree.None ? _saved[known].IsActive : HasLimits(folder, inTree))
+            var known = former ? FindSaved(path[..end], HashOf(path[..end], ref inSaved), above) : Tree.None;
+            var isActive = known != Tree.None ? _saved[known].IsActive : HasLimits(folder, inTree);
+            if (isActive)
                 nearest = end;
-            above = known == Tree.None ? above : known;
+            if (known != Tree.None)
+                above = known;
         }
         return nearest;
     }
@@ -216,7 +241,8 @@ internal sealed class Quotas
 
     private SavedQuota Read(ReadOnlySpan<byte> subtree)
     {
-        var (limits, stats) = (FindQuotaZnode(subtree, Limits), FindQuotaZnode(subtree, Stats));
+        var limits = FindQuotaZnode(subtree, Limits);
+        var stats = FindQuotaZnode(subtree, Stats);
         return new()
         {
             IsActive = limits != Tree.None,
@@ -228,20 +254,20 @@ internal sealed class Quotas
 
     private void RememberSubtree(ReadOnlySpan<byte> subtree)
     {
-        if (!_remembers || Recall(subtree) != Tree.None)
+        if (!_remembers || FindSaved(subtree) != Tree.None)
             return;
         var former = _saved.Take();
         _saved[former] = Read(subtree) with { Subtree = _subtrees.Append(subtree), Hash = HashOf(subtree), Above = Tree.None };
         _chains.Add(former);
     }
 
-    private int Recall(ReadOnlySpan<byte> subtree) => _saved.Live == 0 ? Tree.None : Recall(subtree, HashOf(subtree), Tree.None);
+    private int FindSaved(ReadOnlySpan<byte> subtree) => _saved.Live == 0 ? Tree.None : FindSaved(subtree, HashOf(subtree), Tree.None);
 
     /// <summary>
-    /// Finds the saved quota of a subtree. <paramref name="above"/> is one that contains the subtree, or none. Their common bytes are
-    /// compared only once in a transaction.
+    /// Finds the saved quota of a subtree. <paramref name="above"/> is a saved quota that contains the subtree, or none. Their common bytes
+    /// are compared only once in a transaction.
     /// </summary>
-    private int Recall(ReadOnlySpan<byte> subtree, uint hash, int above)
+    private int FindSaved(ReadOnlySpan<byte> subtree, uint hash, int above)
     {
         for (var former = _chains.First(hash); former != Tree.None; former = _saved[former].Next)
         {
@@ -252,7 +278,8 @@ internal sealed class Quotas
             _tree.Work.Visit(subtree.Length - equal);
             if (!_subtrees[saved.Subtree][equal..].SequenceEqual(subtree[equal..]))
                 continue;
-            saved.Above = above == Tree.None ? saved.Above : above;
+            if (above != Tree.None)
+                saved.Above = above;
             return former;
         }
         return Tree.None;

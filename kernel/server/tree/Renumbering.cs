@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Trees;
 
-/// <summary>A map of numbers in which each maps to itself until it is set. Only the chunks in which one was set take memory.</summary>
+/// <summary>A map of numbers in which each maps to itself until it is set. Only the chunks in which a number was set take memory.</summary>
 internal sealed class Renumbering
 {
     private const int Shift = 10, ChunkNumbers = 1 << Shift, Mask = ChunkNumbers - 1;
@@ -28,7 +28,7 @@ internal sealed class Renumbering
         }
     }
 
-    /// <summary>Gives up the highest number in use. The first number of a chunk takes the chunk with it.</summary>
+    /// <summary>Removes the highest number in use. If it is the first number of a chunk, the chunk is released.</summary>
     public void RemoveLast(int number)
     {
         if ((number & Mask) != 0 || number >> Shift >= _offsets.Length || _offsets[number >> Shift] is null)

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Quorate.Kernel.Trees;
 
-/// <summary>A slab that gives all memory of its free slots back, in small steps. For that, its elements get new numbers.</summary>
+/// <summary>A slab that gives all memory of its free slots back, in small steps. To do so, it gives elements new numbers.</summary>
 /// <remarks>
 /// Each group of slots has its own free list, and the lowest group with a free slot is filled first. So an element that is moved out of the
 /// last group goes far down, and is seldom moved again.
@@ -11,7 +11,7 @@ internal sealed class ShrinkingSlab<T> where T : struct, ISlot
 {
     private const int GroupSlots = 1024;
 
-    private readonly List<int> _firstFree = [];   // of each group
+    private readonly List<int> _firstFree = [];   // the first free slot of each group
     private int _lowestOpen;                      // no group below it has a free slot
 
     /// <summary>The slots. Take and return them only through this class.</summary>
@@ -20,7 +20,9 @@ internal sealed class ShrinkingSlab<T> where T : struct, ISlot
     /// <summary>The number of free slots.</summary>
     public int Free { get; private set; }
 
-    /// <summary>Whether enough slots are free for <see cref="Shrink"/>. Some stay, so that a steady load moves nothing.</summary>
+    /// <summary>
+    /// Whether enough slots are free for <see cref="Shrink"/>. Some free slots stay, so that a steady load moves nothing.
+    /// </summary>
     public bool CanShrink => Free > GroupSlots + Slots.HighWater / 32;
 
     public ref T this[int slot] => ref Slots[slot];

@@ -15,14 +15,30 @@ internal sealed class Siblings(Slab<Znode> slots, WorkMeter work)
     public void Compact() => _lists.Compact();
 
     /// <summary>Returns the oldest child, or <see cref="Tree.None"/>.</summary>
-    public int FirstOf(int parent) => slots[parent].Children is var list && list < 0 ? Tree.None : _lists[list].First;
+    public int FirstOf(int parent)
+    {
+        var list = slots[parent].Children;
+        return list < 0 ? Tree.None : _lists[list].First;
+    }
 
     /// <summary>Returns the newest child, or <see cref="Tree.None"/>.</summary>
-    public int LastOf(int parent) => slots[parent].Children is var list && list < 0 ? Tree.None : _lists[list].Last;
+    public int LastOf(int parent)
+    {
+        var list = slots[parent].Children;
+        return list < 0 ? Tree.None : _lists[list].Last;
+    }
 
-    public int CountOf(int parent) => slots[parent].Children is var list && list < 0 ? 0 : _lists[list].Count;
+    public int CountOf(int parent)
+    {
+        var list = slots[parent].Children;
+        return list < 0 ? 0 : _lists[list].Count;
+    }
 
-    public long NameBytesOf(int parent) => slots[parent].Children is var list && list < 0 ? 0 : _lists[list].NameBytes;
+    public long NameBytesOf(int parent)
+    {
+        var list = slots[parent].Children;
+        return list < 0 ? 0 : _lists[list].NameBytes;
+    }
 
     /// <summary>Returns the number of znodes below a znode, at any depth, and the size of their data.</summary>
     public (int Znodes, long DataBytes) TotalsBelow(int parent)
@@ -54,7 +70,8 @@ internal sealed class Siblings(Slab<Znode> slots, WorkMeter work)
     public void Append(int child)
     {
         ref var znode = ref slots[child];
-        (znode.PreviousSibling, znode.NextSibling) = (LastOf(znode.Parent), Tree.None);
+        znode.PreviousSibling = LastOf(znode.Parent);
+        znode.NextSibling = Tree.None;
         Restore(child);
     }
 
@@ -69,7 +86,7 @@ internal sealed class Siblings(Slab<Znode> slots, WorkMeter work)
         list.NameBytes += NameLength(znode);
     }
 
-    /// <summary>Removes a child. It keeps the links to its neighbours.</summary>
+    /// <summary>Removes a child. The child keeps the links to its neighbours, for <see cref="Restore"/>.</summary>
     public void Remove(int child)
     {
         ref readonly var znode = ref slots[child];
@@ -89,12 +106,19 @@ internal sealed class Siblings(Slab<Znode> slots, WorkMeter work)
     public void Sort(int parent)
     {
         ref var list = ref _lists[slots[parent].Children];
-        var (children, ordinals) = (new int[list.Count], new long[list.Count]);
+        var children = new int[list.Count];
+        var ordinals = new long[list.Count];
         var count = 0;
         for (var child = list.First; child != Tree.None; child = slots[child].NextSibling)
-            (children[count], ordinals[count++]) = (child, slots[child].Ordinal);
+        {
+            children[count] = child;
+            ordinals[count++] = slots[child].Ordinal;
+        }
         Array.Sort(ordinals, children);
-        (list.First, list.Last, list.Count, list.NameBytes) = (Tree.None, Tree.None, 0, 0);
+        list.First = Tree.None;
+        list.Last = Tree.None;
+        list.Count = 0;
+        list.NameBytes = 0;
         foreach (var child in children)
             Append(child);
     }

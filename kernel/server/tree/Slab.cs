@@ -16,19 +16,19 @@ internal interface ISlot
 /// find the free list as it was, and <see cref="TakeBack"/> can restore an element into its former slot. A full chunk is large enough for
 /// the large-object heap, where it is not moved, and has no references for the garbage collector to follow.
 /// <para>
-/// A slot lies at the position of its number, until <see cref="Compact"/> moves it. Its number never changes, so no link has to.
+/// A slot lies at the position of its number, until <see cref="Compact"/> moves it. Its number never changes, so no link has to change.
 /// </para>
 /// </remarks>
 internal sealed class Slab<T> where T : struct, ISlot
 {
-    /// <summary>The free slots that <see cref="Compact"/> leaves, in addition to one for 32 used ones.</summary>
+    /// <summary>The free slots that <see cref="Compact"/> leaves, in addition to one for every 32 used slots.</summary>
     public const int SpareSlots = 4096;
 
     private const int Shift = 10, ChunkSlots = 1 << Shift, Mask = ChunkSlots - 1, FirstSlots = 32;
 
     private T[][] _chunks = [];
     private int _free = Tree.None;
-    private int _positions;   // those of the used slots, and of the free list
+    private int _positions;   // the number of positions: those of the used slots, and those of the free list
     private long _chunkBytes;
     private Moves? _moves;    // null until the first compaction
 
@@ -83,8 +83,8 @@ internal sealed class Slab<T> where T : struct, ISlot
     }
 
     /// <summary>
-    /// Moves the last elements into the positions of free slots and releases their chunks, until few positions are free. Four bytes remain
-    /// of each such slot. Afterwards references to slots are invalid, and no slot can be taken back.
+    /// Moves the last elements into the positions of free slots and releases their chunks, until few positions are free. Each released slot
+    /// still takes four bytes. Afterwards references to slots are invalid, and no slot can be taken back.
     /// </summary>
     public void Compact()
     {
@@ -156,7 +156,7 @@ internal sealed class Slab<T> where T : struct, ISlot
         /// <summary>The content of all released slots.</summary>
         public T Returned;
 
-        /// <summary>The position of each slot. A released one has the complement of the next one + 1.</summary>
+        /// <summary>The position of each slot. For a released slot it is the complement of (next released slot + 1).</summary>
         public Renumbering PositionOf { get; } = new();
 
         public Renumbering SlotAt { get; } = new();

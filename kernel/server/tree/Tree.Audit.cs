@@ -17,10 +17,16 @@ internal sealed partial class Tree
     public void CheckInvariants()
     {
         Invariant.Holds(!_undo.IsOpen && _loading is null);
-        var (live, children, ephemerals, housekeeping, limits) = (0, 0, 0, 0, 0);
+        var live = 0;
+        var children = 0;
+        var ephemerals = 0;
+        var containersAndTtls = 0;
+        var limits = 0;
         var summaries = 0;
-        var (bytes, stored) = (0L, 0L);
-        var (blobs, references) = (0, new int[Acls.HighWater]);
+        var bytes = 0L;
+        var stored = 0L;
+        var blobs = 0;
+        var references = new int[Acls.HighWater];
         for (var slot = Root; slot < HighWater; slot++)
         {
             if (!IsLive(slot))
@@ -33,7 +39,7 @@ internal sealed partial class Tree
             references[znode.Acl]++;
             children += CheckChildren(slot);
             ephemerals += znode.IsEphemeral ? 1 : 0;
-            housekeeping += EphemeralType.IsDeletedByServer(znode.Owner) ? 1 : 0;
+            containersAndTtls += EphemeralType.IsDeletedByServer(znode.Owner) ? 1 : 0;
             Invariant.Holds(_containersAndTtls.Contains(slot) == EphemeralType.IsDeletedByServer(znode.Owner));
             Invariant.Holds(Find(PathOf(slot)) == slot);
             Invariant.Holds(slot == Root ? znode.Parent == None : Find(Paths.Parent(PathOf(slot))) == znode.Parent);
@@ -43,13 +49,16 @@ internal sealed partial class Tree
             limits += Quotas.IsLimits(PathOf(slot)) ? 1 : 0;
         }
         foreach (var blob in _dropped)
-            (stored, blobs) = (stored + blob.Size, blobs + (blob.Size > 0 ? 1 : 0));
+        {
+            stored = stored + blob.Size;
+            blobs = blobs + (blob.Size > 0 ? 1 : 0);
+        }
         Acls.CheckInvariants(references, out var lists, out var listBytes);
         _blobs.CheckInvariants();
         _ephemerals.CheckInvariants();
         Invariant.Holds(live == Count && children == Count - 1 && _index.Count == Count - 1);
         Invariant.Holds(ephemerals == EphemeralCount);
-        Invariant.Holds(housekeeping == _containersAndTtls.Count);
+        Invariant.Holds(containersAndTtls == _containersAndTtls.Count);
         Invariant.Holds(limits == Quotas.Active);
         Invariant.Holds(summaries == _dataDigests.Count && _quotaValues.Count <= summaries);
         Invariant.Holds(bytes == Bytes);
@@ -59,14 +68,19 @@ internal sealed partial class Tree
 
     private int CheckChildren(int parent)
     {
-        var (previous, count, ordinal) = (None, 0, -1L);
-        var (znodes, dataBytes, nameBytes) = (0, 0L, 0L);
+        var previous = None;
+        var count = 0;
+        var ordinal = -1L;
+        var znodes = 0;
+        var dataBytes = 0L;
+        var nameBytes = 0L;
         for (var child = FirstChild(parent); child != None; child = NextSibling(child))
         {
             ref readonly var znode = ref _slots[child];
             Invariant.Holds(znode.Parent == parent && znode.PreviousSibling == previous);
             Invariant.Holds(znode.Ordinal > ordinal || (znode.Ordinal == ordinal && ordinal == znode.Czxid.Value));
-            (previous, ordinal) = (child, znode.Ordinal);
+            previous = child;
+            ordinal = znode.Ordinal;
             count++;
             nameBytes += NameOf(child).Length;
             var below = TotalsBelow(child);

@@ -131,10 +131,14 @@ internal sealed partial class Tree
         var slot = isRoot ? Root : _slots.Take();
         ref var znode = ref _slots[slot];
         znode = record.Znode;
-        (znode.Parent, znode.Children, znode.PreviousSibling, znode.NextSibling) = (None, None, None, None);
+        znode.Parent = None;
+        znode.Children = None;
+        znode.PreviousSibling = None;
+        znode.NextSibling = None;
         znode.Acl = record.Acl == 0 ? AclTable.OpenToAll : loading.Lists[record.Acl - 1];
         Acls.Retain(znode.Acl);
-        (znode.Path, znode.Data) = (_blobs.Store(slot, record.Path), _blobs.Store(slot, record.Data, record.DataIsNull));
+        znode.Path = _blobs.Store(slot, record.Path);
+        znode.Data = _blobs.Store(slot, record.Data, record.DataIsNull);
         Summarize(slot);
         if (znode.IsEphemeral && !_ephemerals.Add(slot, record.EphemeralOrdinal))
             loading.DisorderedSessions.Add(znode.Owner);

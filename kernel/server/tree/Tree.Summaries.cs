@@ -11,7 +11,7 @@ internal readonly record struct DataSummary(Digest Digest, QuotaValues Quota);
 /// </summary>
 internal sealed partial class Tree
 {
-    /// <summary>The size above which data has a summary. Shorter data is read as fast.</summary>
+    /// <summary>The size above which data has a summary. Shorter data is read as fast without a summary.</summary>
     private const int ShortDataBytes = 256;
 
     private readonly SlotValues<Digest> _dataDigests = new();
@@ -27,12 +27,20 @@ internal sealed partial class Tree
     /// <summary>Computes the summary of data that was just stored.</summary>
     private void Summarize(int slot)
     {
-        if (HasSummary(slot))
-            SetSummary(slot, new(HashData(slot, PathKeyOf(slot)), Quotas.HasText(PathOf(slot)) ? ParseQuota(slot) : default));
+        if (!HasSummary(slot))
+            return;
+        var digest = HashData(slot, PathKeyOf(slot));
+        var quota = Quotas.HasText(PathOf(slot)) ? ParseQuota(slot) : default;
+        SetSummary(slot, new(digest, quota));
     }
 
-    private DataSummary SummaryOf(int slot) =>
-        HasSummary(slot) ? new(_dataDigests[slot], Quotas.HasText(PathOf(slot)) ? _quotaValues[slot] : default) : default;
+    private DataSummary SummaryOf(int slot)
+    {
+        if (!HasSummary(slot))
+            return default;
+        var quota = Quotas.HasText(PathOf(slot)) ? _quotaValues[slot] : default;
+        return new(_dataDigests[slot], quota);
+    }
 
     private void SetSummary(int slot, in DataSummary summary)
     {

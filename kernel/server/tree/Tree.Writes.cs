@@ -6,7 +6,9 @@ internal sealed partial class Tree
     /// <summary>The cversion of a new container; 0 except in simulations.</summary>
     public int FirstSequenceNumber { get; set; }
 
-    /// <summary>Creates a znode, and updates its existing parent's cversion and pzxid. Takes over the reference to the ACL.</summary>
+    /// <summary>
+    /// Creates a znode, and updates its existing parent's cversion and pzxid. The znode gets the caller's reference to the ACL.
+    /// </summary>
     /// <returns>The slot of the znode.</returns>
     public int Create(
         int parent, ReadOnlySpan<byte> path, ReadOnlySpan<byte> data, bool dataIsNull, int acl, long owner, Zxid zxid, long time)
@@ -21,7 +23,8 @@ internal sealed partial class Tree
         AfterChange(parent, UndoKind.Children);
 
         var znode = new Znode { Parent = parent, Acl = acl, Owner = owner, Czxid = zxid, Mzxid = zxid, Pzxid = zxid };
-        (znode.Ctime, znode.Mtime) = (time, time);
+        znode.Ctime = time;
+        znode.Mtime = time;
         znode.Cversion = owner == EphemeralType.Container ? FirstSequenceNumber : 0;
         var slot = Insert(znode, path, data, dataIsNull);
         Quotas.Created(slot, data.Length);
@@ -60,7 +63,8 @@ internal sealed partial class Tree
         Replace(slot, data, dataIsNull);
         ref var znode = ref _slots[slot];
         znode.Version = unchecked(znode.Version + 1);
-        (znode.Mzxid, znode.Mtime) = (zxid, time);
+        znode.Mzxid = zxid;
+        znode.Mtime = time;
         AfterChange(slot, UndoKind.Data);
         Quotas.DataSet(PathOf(slot), growth);
     }
@@ -79,11 +83,13 @@ internal sealed partial class Tree
         BeforeChange(slot, UndoKind.Data);
         Replace(slot, data, isNull: false);
         ref var znode = ref _slots[slot];
-        (znode.Version, znode.Mzxid, znode.Mtime) = (-1, zxid, time);
+        znode.Version = -1;
+        znode.Mzxid = zxid;
+        znode.Mtime = time;
         AfterChange(slot, UndoKind.Data);
     }
 
-    /// <summary>Sets the ACL. Takes over the caller's reference to it.</summary>
+    /// <summary>Sets the ACL. The znode gets the caller's reference to it.</summary>
     public void SetAcl(int slot, int acl)
     {
         BeforeChange(slot, UndoKind.Acl);
@@ -95,15 +101,22 @@ internal sealed partial class Tree
     }
 
     /// <summary>
-    /// Sets the zxids, times, versions and the ordinal of a znode, outside of a transaction. If the ACL is replaced as well, it takes over
+    /// Sets the zxids, times, versions and the ordinal of a znode, outside of a transaction. If the ACL is replaced as well, the znode gets
     /// the caller's reference to it.
     /// </summary>
     internal void SetStat(int slot, in Znode stat, bool replacesAcl = false)
     {
         BeforeChange(slot, UndoKind.Acl);
         ref var znode = ref _slots[slot];
-        (znode.Czxid, znode.Mzxid, znode.Pzxid, znode.Ctime, znode.Mtime) = (stat.Czxid, stat.Mzxid, stat.Pzxid, stat.Ctime, stat.Mtime);
-        (znode.Version, znode.Cversion, znode.Aversion, znode.Ordinal) = (stat.Version, stat.Cversion, stat.Aversion, stat.Ordinal);
+        znode.Czxid = stat.Czxid;
+        znode.Mzxid = stat.Mzxid;
+        znode.Pzxid = stat.Pzxid;
+        znode.Ctime = stat.Ctime;
+        znode.Mtime = stat.Mtime;
+        znode.Version = stat.Version;
+        znode.Cversion = stat.Cversion;
+        znode.Aversion = stat.Aversion;
+        znode.Ordinal = stat.Ordinal;
         if (replacesAcl)
         {
             Acls.Release(znode.Acl);
@@ -119,8 +132,11 @@ internal sealed partial class Tree
         _cursor?.Created(slot);
         ref var fresh = ref _slots[slot];
         fresh = znode;
-        (fresh.Children, fresh.PreviousSibling, fresh.NextSibling) = (None, None, None);
-        (fresh.Path, fresh.Data) = (_blobs.Store(slot, path), _blobs.Store(slot, data, dataIsNull));
+        fresh.Children = None;
+        fresh.PreviousSibling = None;
+        fresh.NextSibling = None;
+        fresh.Path = _blobs.Store(slot, path);
+        fresh.Data = _blobs.Store(slot, data, dataIsNull);
         Work.Visit(path.Length + data.Length);
         Summarize(slot);
         if (slot != Root)
@@ -131,7 +147,7 @@ internal sealed partial class Tree
         if (fresh.IsEphemeral)
             _ephemerals.Add(slot);
         AddToIndexes(slot);
-        _undo.Note(UndoKind.Created, slot, fresh);
+        _undo.Record(UndoKind.Created, slot, fresh);
         AfterChange(slot, UndoKind.Created);
         return slot;
     }
@@ -185,18 +201,23 @@ internal sealed partial class Tree
         switch (entry.Kind)
         {
             case UndoKind.Children:
-                (znode.Cversion, znode.Pzxid) = (before.Cversion, before.Pzxid);
+                znode.Cversion = before.Cversion;
+                znode.Pzxid = before.Pzxid;
                 break;
             case UndoKind.Data:
                 RemoveSummary(entry.Slot);
                 Grow(entry.Slot, before.Data.Size - znode.Data.Size);
                 _blobs.Free(znode.Data);
-                (znode.Data, znode.Version, znode.Mzxid, znode.Mtime) = (before.Data, before.Version, before.Mzxid, before.Mtime);
+                znode.Data = before.Data;
+                znode.Version = before.Version;
+                znode.Mzxid = before.Mzxid;
+                znode.Mtime = before.Mtime;
                 break;
             case UndoKind.Acl:
                 Acls.Retain(before.Acl);
                 Acls.Release(znode.Acl);
-                (znode.Acl, znode.Aversion) = (before.Acl, before.Aversion);
+                znode.Acl = before.Acl;
+                znode.Aversion = before.Aversion;
                 break;
         }
     }
@@ -233,7 +254,8 @@ internal sealed partial class Tree
         ref readonly var znode = ref _slots[slot];
         Invariant.Holds(znode.Parent != Znode.Free);
         var place = kind == UndoKind.Deleted && znode.IsEphemeral ? _ephemerals[slot] : default;
-        _undo.Note(kind, slot, znode, place, kind is UndoKind.Data or UndoKind.Deleted ? SummaryOf(slot) : default);
+        var summary = kind is UndoKind.Data or UndoKind.Deleted ? SummaryOf(slot) : default;
+        _undo.Record(kind, slot, znode, place, summary);
         Digest -= Contribution(slot, kind);
     }
 

@@ -65,7 +65,9 @@ internal sealed partial class Tree : IBlobOwners
 
     public ReadOnlySpan<byte> PathOf(int slot) => slot == Root ? "/"u8 : _blobs[_slots[slot].Path];
 
-    /// <summary>Returns where a znode's path is stored. That outlasts its deletion, until the next <see cref="Sweep"/>.</summary>
+    /// <summary>
+    /// Returns where a znode's path is stored. The path stays there after a deletion, until the next <see cref="Sweep"/>.
+    /// </summary>
     public Blob StoredPathOf(int slot) => _slots[slot].Path;
 
     /// <summary>Returns a path from <see cref="StoredPathOf"/>; the root has the empty blob.</summary>
@@ -188,6 +190,7 @@ internal sealed partial class Tree : IBlobOwners
         if (owner >= AclTable.FirstOwner)
             return ref Acls.BlobOf(owner);
         ref var znode = ref _slots[owner];
-        return ref znode.Data.Length > 0 && znode.Data.Place == place ? ref znode.Data : ref znode.Path;
+        var isData = znode.Data.Length > 0 && znode.Data.Place == place;
+        return ref isData ? ref znode.Data : ref znode.Path;
     }
 }

@@ -107,7 +107,7 @@ internal sealed class TreeCursor(Tree tree, ISnapshotSink sink, int number, int 
     {
         ref readonly var znode = ref state.Znode;
         _overflow = sink.IsFull ? _overflow + RecordBytes + znode.Path.Size + znode.Data.Size : 0;
-        if (tree.Acls.NumberIn(number, znode.Acl, ref _lists, out var acl))
+        if (tree.Acls.AssignNumber(number, znode.Acl, ref _lists, out var acl))
         {
             var list = tree.Acls.BytesOf(znode.Acl);
             var record = sink.Record(1 + list.Length);

@@ -17,10 +17,10 @@ internal enum UndoKind : byte
 
 /// <summary>The changes of the current transaction, in order, each with the znode's former state.</summary>
 /// <remarks>
-/// When the changes are undone in reverse order, each finds the state directly after it. So links need no log of their own: a deleted znode
-/// has its former neighbours again, and its slot is the one that was freed last. The marks of a snapshot in progress are not restored: a
-/// znode that it has written stays marked, even if the transaction is undone. Old data is kept until the transaction commits, because
-/// undoing needs it.
+/// When the changes are undone in reverse order, each undo finds the state as it was directly after its change. So links need no log of
+/// their own: a deleted znode has its former neighbours again, and its slot is the one that was freed last. The marks of a snapshot in
+/// progress are not restored: a znode that it has written stays marked, even if the transaction is undone. Old data is kept until the
+/// transaction commits, because undoing needs it.
 /// </remarks>
 internal sealed class UndoLog
 {
@@ -47,7 +47,8 @@ internal sealed class UndoLog
     public void Begin(Digest digest)
     {
         Invariant.Holds(!IsOpen);
-        (IsOpen, _digest) = (true, digest);
+        IsOpen = true;
+        _digest = digest;
     }
 
     /// <summary>Ends the transaction and removes its changes.</summary>
@@ -55,20 +56,25 @@ internal sealed class UndoLog
     public Digest End()
     {
         Invariant.Holds(IsOpen);
-        (IsOpen, Count) = (false, 0);
+        IsOpen = false;
+        Count = 0;
         if (_changes.Length > RetainedMax)
             _changes = new Entry[RetainedMax];
         return _digest;
     }
 
     /// <summary>Records a change before it is made. Does nothing outside of transactions.</summary>
-    public void Note(UndoKind kind, int slot, in Znode before, in Ephemerals.Place place = default, in DataSummary summary = default)
+    public void Record(UndoKind kind, int slot, in Znode before, in Ephemerals.Place place = default, in DataSummary summary = default)
     {
         if (!IsOpen)
             return;
         if (Count == _changes.Length)
             Array.Resize(ref _changes, Count * 2);
         ref var change = ref _changes[Count++];
-        (change.Kind, change.Slot, change.Before, change.Place, change.Summary) = (kind, slot, before, place, summary);
+        change.Kind = kind;
+        change.Slot = slot;
+        change.Before = before;
+        change.Place = place;
+        change.Summary = summary;
     }
 }

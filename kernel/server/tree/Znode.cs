@@ -30,8 +30,8 @@ internal struct Znode : IHashed
     public int Acl;
     public int Parent;
     /// <summary>
-    /// The number of the <see cref="ChildList"/>, or <see cref="Tree.None"/> without children. An ephemeral cannot have any: it has the
-    /// place of its entry in <see cref="Ephemerals"/> here, as a smaller number.
+    /// The number of the <see cref="ChildList"/>, or <see cref="Tree.None"/> without children. An ephemeral cannot have children: it has
+    /// the place of its entry in <see cref="Ephemerals"/> here, counted down from −2.
     /// </summary>
     public int Children;
     public int PreviousSibling;

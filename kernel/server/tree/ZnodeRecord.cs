@@ -69,7 +69,9 @@ internal readonly ref struct ZnodeRecord
             Ordinal = reader.Long(),
         };
         var ephemeralOrdinal = reader.Long();
-        (znode.Version, znode.Cversion, znode.Aversion) = (reader.Int(), reader.Int(), reader.Int());
+        znode.Version = reader.Int();
+        znode.Cversion = reader.Int();
+        znode.Aversion = reader.Int();
         var path = reader.NonNull();
         var data = reader.Buffer(out var isNull);
         return new() { Znode = znode, Acl = acl, EphemeralOrdinal = ephemeralOrdinal, Path = path, Data = data, DataIsNull = isNull };
