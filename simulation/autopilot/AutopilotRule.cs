@@ -5,7 +5,7 @@ namespace Quorate.Simulation.Checking;
 /// change has working majorities, and accepts only servers at their addresses. It follows a list that both majorities have, or replaces
 /// one disk by a stable, empty one, and not too often.
 /// </summary>
-/// <remarks>It judges by the inputs that servers have read and the frames that they have sent, and uses no answer to a survey.</remarks>
+/// <remarks>It uses only the inputs that servers have read and the frames that they have sent, and no response to a survey.</remarks>
 internal sealed class AutopilotRule(World world) : Checker
 {
     /// <summary>The largest difference between the wall clocks of two leaders, with their drift.</summary>
@@ -13,7 +13,9 @@ internal sealed class AutopilotRule(World world) : Checker
 
     private sealed class Observed
     {
-        /// <summary>The lists that the server has had, each with the time at which it last read another one in its place.</summary>
+        /// <summary>
+        /// The lists that the server has had, each with the time at which the server last read another list in its place.
+        /// </summary>
         public Dictionary<Membership, TrueTime> WantedUntil { get; } = [];
         public Membership Wanted { get; set; } = Membership.Empty;
 

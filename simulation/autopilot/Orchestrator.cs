@@ -16,11 +16,11 @@ internal sealed class Orchestrator
         public bool IsFileUsable { get; set; } = true;
         public bool NamesFounders { get; set; } = true;
 
-        /// <summary>The line of its last start, at whose address it runs; null if that start was refused.</summary>
+        /// <summary>The line with which the server last started, and at whose address it runs; null if that start was refused.</summary>
         public EnsembleMember? Own { get; set; }
         public bool IsRefused { get; set; }
 
-        /// <summary>The disk id of its disk; 0 until that belongs to the ensemble.</summary>
+        /// <summary>The id of the server's disk; 0 until the disk belongs to the ensemble.</summary>
         public ulong DiskId { get; set; }
         public RemovedDisk? Removed { get; set; }
     }

@@ -166,7 +166,7 @@ public class ChaosResource
         var act = Begin(token, mayAct, what, isDelayed: true);
         if (token is { } given)
             Fenced.Sent(act.Who, new(given), mayAct, what);
-        if (NoteViolations(act))
+        if (RecordViolations(act))
             _run.Require(_run.Invariants, act);
         _run.Deliver(delay ?? DrawDelay(act.Who), () =>
         {
@@ -194,7 +194,7 @@ public class ChaosResource
             return;
         }
         act.IsAccepted = Fenced.Act(act.Who, new(token), act.MayAct, act.What, act.IsDelayed);
-        NoteViolations(act);
+        RecordViolations(act);
     }
 
     private void Record(Act act)
@@ -209,8 +209,8 @@ public class ChaosResource
 
     private StaleAct? ViolationOf(Checker checker) => Violations.Find(found => found.Name == checker.Name);
 
-    /// <summary>Returns whether an action is the first that violates one of the checkers.</summary>
-    private bool NoteViolations(TimedAct act)
+    /// <summary>Records an action if it is the first that violates one of the checkers, and returns whether it is.</summary>
+    private bool RecordViolations(TimedAct act)
     {
         var before = Violations.Count;
         foreach (var checker in (ReadOnlySpan<Checker>)[Fenced.StaleMaster, Fenced.TokenOrder])

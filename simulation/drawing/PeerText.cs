@@ -37,14 +37,14 @@ internal static class PeerText
         PeerKind.PreVote or PeerKind.Vote when VoteRequest.Read(body) is var ballot =>
             $"request {(kind == PeerKind.Vote ? "vote" : "pre-vote")}, term {ballot.Term}\n"
             + $"log ends at {ballot.LastIndex}/{ballot.LastTerm}{(ballot.Forced ? "; leadership transfer" : "")}",
-        PeerKind.PreVoteResponse or PeerKind.VoteResponse when VoteResponse.Read(body) is var answer =>
-            $"{(kind == PeerKind.VoteResponse ? "vote" : "pre-vote")} {(answer.Granted ? "granted" : "refused")}, term {answer.Term}",
+        PeerKind.PreVoteResponse or PeerKind.VoteResponse when VoteResponse.Read(body) is var response =>
+            $"{(kind == PeerKind.VoteResponse ? "vote" : "pre-vote")} {(response.Granted ? "granted" : "refused")}, term {response.Term}",
         PeerKind.TimeoutNow => "start an election now",
         PeerKind.Append => Append(body),
-        PeerKind.AppendResponse => Answer(AppendResponse.Read(body)),
+        PeerKind.AppendResponse => Describe(AppendResponse.Read(body)),
         PeerKind.Heartbeat when Heartbeat.Read(body) is var heartbeat =>
             $"heartbeat, committed {heartbeat.Commit}\nround {heartbeat.Round}{(heartbeat.RepairedToken != 0 ? ", repair complete" : "")}",
-        PeerKind.HeartbeatResponse => "heartbeat reply, " + Answer(AppendResponse.Read(body)),
+        PeerKind.HeartbeatResponse => "heartbeat reply, " + Describe(AppendResponse.Read(body)),
         PeerKind.StateComparison when StateComparison.Read(body) is var evidence => evidence.Kind switch
         {
             StateComparisonKind.Contradicted => $"a majority contradicts entry {evidence.Position.Index}",
@@ -88,17 +88,17 @@ internal static class PeerText
         return text.ToString();
     }
 
-    private static string Answer(in AppendResponse answer)
+    private static string Describe(in AppendResponse response)
     {
         var text = new StringBuilder();
-        if ((answer.Flags & ResponseFlags.Rejected) != 0)
-            text.Append(CultureInfo.InvariantCulture, $"no match at {answer.Rejected}, try {answer.Hint.Index}/{answer.Hint.Term}\n");
-        if ((answer.Flags & ResponseFlags.Contradicts) != 0)
-            text.Append(CultureInfo.InvariantCulture, $"logs contradict each other at {answer.Hint.Index}\n");
-        text.Append(CultureInfo.InvariantCulture, $"flushed {answer.Matched}\nreceived {answer.Received}, round {answer.Round}");
-        if ((answer.Flags & ResponseFlags.Full) != 0)
+        if ((response.Flags & ResponseFlags.Rejected) != 0)
+            text.Append(CultureInfo.InvariantCulture, $"no match at {response.Rejected}, try {response.Hint.Index}/{response.Hint.Term}\n");
+        if ((response.Flags & ResponseFlags.Contradicts) != 0)
+            text.Append(CultureInfo.InvariantCulture, $"logs contradict each other at {response.Hint.Index}\n");
+        text.Append(CultureInfo.InvariantCulture, $"flushed {response.Matched}\nreceived {response.Received}, round {response.Round}");
+        if ((response.Flags & ResponseFlags.Full) != 0)
             text.Append("; buffer full");
-        if (answer.RepairToken != 0)
+        if (response.RepairToken != 0)
             text.Append("; acknowledged entries may be lost");
         return text.ToString();
     }

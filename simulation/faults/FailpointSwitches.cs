@@ -7,7 +7,7 @@ internal sealed class FailpointSwitches(MemberComputer member)
     private readonly List<(Failpoint Point, Action Then)> _awaited = [];
     private readonly int[] _faults = new int[(int)Failpoints.FirstMoment];   // the active faults of each branch
     private uint _enabled;
-    private uint _taken;   // since they were enabled; a branch counts once for each fault
+    private uint _taken;   // the branches that were taken since they were enabled; each counts once for each fault
 
     /// <summary>When a failpoint last made the member start an election without a pre-vote.</summary>
     public TrueTime ForcedElectionAt { get; private set; }

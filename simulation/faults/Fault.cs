@@ -85,7 +85,9 @@ internal enum FaultKind
     Want,
     /// <summary>Cuts the power of a computer, and starts it with an empty disk, if the autopilot keeps a majority.</summary>
     NewDisk,
-    /// <summary>The same with the disk that was last taken out of that computer.</summary>
+    /// <summary>
+    /// Cuts the power of a computer, and starts it with the disk that was last taken out of it, if the autopilot keeps a majority.
+    /// </summary>
     OldDisk,
 }
 

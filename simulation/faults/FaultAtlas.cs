@@ -6,10 +6,11 @@ namespace Quorate.Simulation;
 /// committed data is lost.
 /// </summary>
 /// <remarks>
-/// No entry rots without a witness, since no server could detect its loss (kernel/docs/design.md#torn-tail-or-damage). Apart from that, the
-/// other members may suffer any damage as long as the core is undamaged, because the core is that majority. Otherwise a sector rots only if
-/// its content is flushed and intact on a majority without this member. And one voter of the core must stay undamaged, since a damaged
-/// server keeps only what lies before its damage, though more may be intact (kernel/docs/design.md#damaged-members).
+/// No entry rots without a flush mark that covers it, since no server could detect its loss (kernel/docs/design.md#torn-tail-or-damage).
+/// Apart from that, the other members may suffer any damage as long as the core is undamaged, because the core is that majority. Otherwise
+/// a sector rots only if its content is flushed and intact on a majority without this member. And one voter of the core must stay
+/// undamaged, since a damaged server keeps only what lies before its damage, though more may be intact
+/// (kernel/docs/design.md#damaged-members).
 /// <para>
 /// These checks hold only for the current state. A member with undetected damage continues to acknowledge entries, and discards all entries
 /// after the damage when it restarts. If the undamaged voter missed those entries, they are lost. Only the disks can prove this.
@@ -17,7 +18,8 @@ namespace Quorate.Simulation;
 /// </remarks>
 internal sealed class FaultAtlas(World world) : Checker
 {
-    private readonly LogIndex[] _held = new LogIndex[byte.MaxValue + 1];   // by id: the last entry that it knew to be committed
+    // By the id of a member: the last entry that it knew to be committed.
+    private readonly LogIndex[] _knownCommitted = new LogIndex[byte.MaxValue + 1];
     private LogPosition _committed;
 
     /// <summary>The proof that damage has destroyed an entry without which the core cannot continue, or null.</summary>
@@ -40,22 +42,23 @@ internal sealed class FaultAtlas(World world) : Checker
     public override void Committed(ServerId member, LogIndex index, Term term, ulong chain)
     {
         _committed = index >= _committed.Index ? new(index, term, chain) : _committed;
-        _held[member.Value] = index > _held[member.Value] ? index : _held[member.Value];
+        _knownCommitted[member.Value] = index > _knownCommitted[member.Value] ? index : _knownCommitted[member.Value];
     }
 
     /// <inheritdoc/>
     public override void CutOver(LogIndex start, bool losesWrites) => _committed = default;
 
     /// <inheritdoc/>
-    public override void Wiped(ServerId member) => _held[member.Value] = LogIndex.Zero;
+    public override void Wiped(ServerId member) => _knownCommitted[member.Value] = LogIndex.Zero;
 
     /// <summary>Returns whether a sector of a member's journal or snapshot may rot.</summary>
     public bool MayRot(MemberComputer member, SimFile file, int sector)
     {
-        // No server can detect the loss of entries together with their only witness.
-        var held = DurableLog.Of(member.Disk);
-        if (file.Name.Kind == DiskFileKind.Journal ? !held.IsWitnessed(file.Name.Number, sector)
-            : file.Name.Kind == DiskFileKind.TailMark && member.Disk.Damage.IsUndetected)
+        // No server can detect the loss of entries together with their only flush mark.
+        var durable = DurableLog.Of(member.Disk);
+        if (file.Name.Kind == DiskFileKind.Journal && !durable.IsProven(file.Name.Number, sector))
+            return false;
+        if (file.Name.Kind == DiskFileKind.TailMark && member.Disk.Damage.IsUndetected)
             return false;
         if (IsCoreUndamaged && !IsOfCore(member))
             return true;
@@ -64,12 +67,12 @@ internal sealed class FaultAtlas(World world) : Checker
         if (!keepsGoodCopy)
             return false;
         if (file.Name.Kind == DiskFileKind.Snapshot)
-            return held.EndOf(file.Name.Number) is not { } end
+            return durable.EndOf(file.Name.Number) is not { } end
                 || IsMajority(others.Count(other => DurableLog.Of(other.Disk).HasAllUpTo(end)));
         var elsewhere = others.ConvertAll(HasEntry);
         // All records of a segment depend on its header.
         return sector * SimFile.SectorBytes >= SegmentHeader.RecordsAt
-            && held.EntriesIn(file.Name.Number, sector).All(entry => IsMajority(elsewhere.Count(has => has(entry))));
+            && durable.EntriesIn(file.Name.Number, sector).All(entry => IsMajority(elsewhere.Count(has => has(entry))));
     }
 
     /// <summary>
@@ -92,7 +95,7 @@ internal sealed class FaultAtlas(World world) : Checker
         var holders = (world.Phase != Phase.Calm || world.Scenario.Others == OthersState.Well ? world.Members : Core).ToList();
         var damaged = holders.FindAll(static member => member.Disk.Damage.HasHappened);
         Loss = holders.Exists(member => HasEntry(member)(_committed))
-            || holders.Except(damaged).Any(member => _held[member.Id.Value] >= _committed.Index)
+            || holders.Except(damaged).Any(member => _knownCommitted[member.Id.Value] >= _committed.Index)
             ? FindUndecided(holders, damaged)
             : new(ExcuseReason.LostEntry, $"Entry {_committed.Index} was committed, but no member of the core has it any more: "
                 + $"injected damage has destroyed it on [{string.Join(' ', damaged.Select(static member => member.Id))}].");
@@ -122,8 +125,8 @@ internal sealed class FaultAtlas(World world) : Checker
     /// </summary>
     private static Predicate<LogPosition> HasEntry(MemberComputer member)
     {
-        var held = DurableLog.Of(member.Disk);
-        return member.IsUp && member.Disk.Damage.IsUndetected ? held.Has : held.HasAllUpTo;
+        var durable = DurableLog.Of(member.Disk);
+        return member.IsUp && member.Disk.Damage.IsUndetected ? durable.Has : durable.HasAllUpTo;
     }
 
     private bool IsOfCore(MemberComputer member) => world.Scenario.Core.Contains(member.Id);

@@ -12,7 +12,7 @@ internal sealed class Nemesis(World world) : IEventTarget
     private readonly List<long?> _countsBefore = [];   // the count of the fault's class when the fault began
     private readonly List<bool> _hadEffect = [];
     private long _operatorRequests;                // requests to operators, and to servers that could carry them out
-    private int _ended;                  // faults before this one have ended or are skipped
+    private int _ended;                  // the faults before this position have ended or are skipped
 
     /// <summary>The last time at which a fault was active.</summary>
     public TrueTime LastFault { get => _active.Exists(static fault => fault is not null) ? world.Now : field; private set; }

@@ -41,7 +41,7 @@ internal sealed class FleetClient(ClientPlan plan, IActorPorts ports) : Protocol
     private TimeSpan IdleTime => Instant.Earlier(Now + Timeout / 3, _releaseAt) - Now;
 
     /// <summary>How long the client waits for a connection, and then again for its session.</summary>
-    private TimeSpan Patience => Plan.SessionTimeout / _members.Length;
+    private TimeSpan ConnectTimeout => Plan.SessionTimeout / _members.Length;
 
     private string Home => HomeOf(Workload);
 
@@ -49,7 +49,9 @@ internal sealed class FleetClient(ClientPlan plan, IActorPorts ports) : Protocol
     private string Prefix => $"_c_{Session}-lock-";
 
     /// <summary>The name of a provider or consumer. Dubbo puts a whole URL with its parameters there.</summary>
-    /// <remarks>A process that replaced the znode of its predecessor could lose its own to a late delete of that one.</remarks>
+    /// <remarks>
+    /// A process that replaced the znode of its predecessor could lose its own znode to a late delete by the predecessor.
+    /// </remarks>
     private string Url => string.Create(CultureInfo.InvariantCulture, $"host-{Plan.Number}:20880?{Session}").PadRight(UrlLength, '&');
 
     private Request Register => Workload == Waiter ? Create($"{Home}/{Prefix}", EphemeralSequential) : Create($"{Home}/{Url}", Ephemeral);
@@ -65,7 +67,7 @@ internal sealed class FleetClient(ClientPlan plan, IActorPorts ports) : Protocol
 
     public override void Connected()
     {
-        Sleep(Patience);
+        Sleep(ConnectTimeout);
         RequestSession();
     }
 
@@ -79,7 +81,7 @@ internal sealed class FleetClient(ClientPlan plan, IActorPorts ports) : Protocol
             return;
         }
         _isTrying = true;
-        Pause(Patience);
+        Pause(ConnectTimeout);
         Ports.Connect(_members[_dials++ % _members.Length]);
     }
 

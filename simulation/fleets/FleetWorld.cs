@@ -35,7 +35,7 @@ internal static class FleetWorld
             // Each new leader measures the silence again. So a term needs the zxids to close all sessions that crashes leave behind.
             Limits = scenario.Limits with { ZxidCounter = Math.Max(scenario.Limits.ZxidCounter, 8 * (uint)size) },
         };
-        // Nobody serves thousands of clients with a log of 16 entries, or with a snapshot after every third.
+        // Nobody serves thousands of clients with a log of 16 entries, or with a snapshot after every third entry.
         if (isLarge)
             scenario = scenario with { Limits = new(), Settings = new(), Network = new(), Disk = new(), BatchInputs = 256 };
         else if (chance.Below(2) == 0)

@@ -2,7 +2,7 @@ namespace Quorate.Simulation.Checking;
 
 /// <summary>
 /// The checker of fleets. No healthy session expires, and a release wakes at most one waiter. In the calm each process comes to own one
-/// znode, each consumer has the true list, the first waiter holds the lock, and the load returns to normal. All other checkers judge the
+/// znode, each consumer has the true list, the first waiter holds the lock, and the load returns to normal. All other checkers check the
 /// processes as well.
 /// </summary>
 /// <remarks>A session is healthy if a request of it was confirmed, and nothing has disturbed the world since it was sent.</remarks>

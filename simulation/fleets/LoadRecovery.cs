@@ -8,7 +8,7 @@ namespace Quorate.Simulation.Checking;
 internal sealed class LoadRecovery(World world) : Checker
 {
     /// <summary>The time after which a request is overdue, and the longest back-off of a client.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2), Backoff = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan OverdueAfter = TimeSpan.FromSeconds(2), Backoff = TimeSpan.FromSeconds(2);
 
     private readonly Dictionary<int, ClientPlan> _load =
         world.Scenario.Processes.Where(static plan => plan.Promise != Promise.None).ToDictionary(static plan => plan.Number);
@@ -34,7 +34,7 @@ internal sealed class LoadRecovery(World world) : Checker
         get
         {
             if (!_hasLostConnections)
-                return Patience;
+                return OverdueAfter;
             var waiting = _load.Values.Max(static plan => plan.SessionTimeout) + Backoff + world.Scenario.Settings.ElectionTimeoutMax;
             return waiting + 2 * _work / (1 - Utilization);
         }
@@ -103,5 +103,5 @@ internal sealed class LoadRecovery(World world) : Checker
     }
 
     private IEnumerable<Operation> Overdue(TrueTime now) =>
-        History.Open.Where(it => it.Called + Patience < now && _load.ContainsKey(it.Client)).OrderBy(static it => it.Number);
+        History.Open.Where(it => it.Called + OverdueAfter < now && _load.ContainsKey(it.Client)).OrderBy(static it => it.Number);
 }

@@ -39,7 +39,7 @@ internal static class OverloadWorld
         return Add(steady, Writers, client with { Workload = Writer.Name });
     }
 
-    /// <summary>Returns the same load from more clients on faster processors, where one handshake fits a client's patience.</summary>
+    /// <summary>Returns the same load from more clients on faster processors, where one handshake fits a client's timeout.</summary>
     public static Scenario Enlarged(Scenario steady)
     {
         const int Factor = 4;

@@ -3,7 +3,7 @@ namespace Quorate.Simulation;
 /// <summary>The computer of a simulated client: its clocks, its single connection, and the program, which each start creates.</summary>
 internal sealed class ActorComputer : ClientComputer, IActorPorts
 {
-    /// <summary>The checkers order the connections of a session by number. Those of a witness come after those of the owner.</summary>
+    /// <summary>The checkers order the connections of a session by number. The connections of a witness come after the owner's.</summary>
     private const int OwnersConnectionsMax = 1_000_000;
 
     private readonly Func<IActorPorts, IActor> _program;

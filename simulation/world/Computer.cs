@@ -42,7 +42,7 @@ internal abstract class Computer(World world, string name, int node, DriftingClo
     /// <summary>How long the computer waits for its name server before it opens a connection.</summary>
     public TimeSpan LookupTime { get; set; }
 
-    /// <summary>The position of the oldest message in the inbox. All before it have left.</summary>
+    /// <summary>The position of the oldest message in the inbox. All earlier messages have left the inbox.</summary>
     public long Taken => _inbox.OldestPosition;
 
     /// <summary>The position of the next message that arrives.</summary>
@@ -60,7 +60,7 @@ internal abstract class Computer(World world, string name, int node, DriftingClo
     public int InboxCount => _inbox.Count;
     public long InboxBytes { get; private set; }
 
-    /// <summary>The active faults that keep it down.</summary>
+    /// <summary>The active faults that keep the computer down.</summary>
     protected int DownFaults { get; set; }
 
     protected virtual bool HasWork => _inbox.Count > 0;

@@ -58,10 +58,10 @@ internal sealed class World : IEventTarget
             {
                 LedTime = () => QuorumHealth.LedTime,
                 ExpiryLimit = Liveness.ExpiryLimit,
-                HeldSince = HeldSince,
+                ThrottledSince = ThrottledSince,
                 IsSilentAt = (member, session) => Members[NodeOf(member)].Server!.Machine is { WritesAreStopped: false, Sessions: var all }
                     && all.Find(session) is var row and not Kernel.StateMachine.Sessions.None && all[row].SilentMilliseconds > 0,
-                HasMajorityAnsweredSince = since => QuorumRule?.HasMajorityAnsweredSince(since) != false,
+                HasMajorityRespondedSince = since => QuorumRule?.HasMajorityRespondedSince(since) != false,
                 TouchTime = TouchTimeOf(scenario),
                 Service = ServiceRules.Of(scenario),
             });
@@ -157,7 +157,7 @@ internal sealed class World : IEventTarget
     /// <summary>The checker of deletions, or null if other checkers were given.</summary>
     public LastCopy? LastCopy { get; }
 
-    /// <summary>The checker of held events, or null if other checkers were given.</summary>
+    /// <summary>The checker of delayed events, or null if other checkers were given.</summary>
     public EventDelay? EventDelay { get; }
 
     public Network Network { get; }
@@ -307,7 +307,7 @@ internal sealed class World : IEventTarget
                 break;
             case EventKind.Inspect:
                 FaultAtlas.FindLoss();
-                QuorumHealth.Update();   // the progress of members and proven losses do not trigger an update
+                QuorumHealth.Update();   // nothing else updates it when a member makes progress or a loss is proven
                 foreach (var link in Network.Clients)
                     if (Liveness.MayKeepAlive(link))
                         HistoryCheckers.Expiry.Touched(link.Session);
@@ -472,17 +472,17 @@ internal sealed class World : IEventTarget
         TimeSpan.FromMilliseconds(200) + scenario.Settings.MinSessionTimeout / 3 + scenario.Settings.ElectionTimeout;
 
     /// <summary>
-    /// Returns since when a healthy server connected to a leader has held back the newest connection of a session. Returns null if it does
+    /// Returns since when a healthy server connected to a leader has throttled the newest connection of a session. Returns null if it does
     /// not, or has done so for longer than it reports touches for the session, by the fastest clock.
     /// </summary>
-    private TrueTime? HeldSince(SessionId session) =>
+    private TrueTime? ThrottledSince(SessionId session) =>
         Network.NewestOfSession.GetValueOrDefault(session) is { IsKeptAlive: true } newest && Leader is { } leader
             && QuorumHealth.IsInMajority(leader) && QuorumHealth.IsInMajority(newest.Member)
-            && (Now - newest.HeldSince) * (1 + Scenario.Drift / 1e6) <= newest.Member.Settings.MaxSessionTimeout
-            ? TrueTime.Later(newest.HeldSince, TrueTime.Later(QuorumHealth.Since, QuorumHealth.ElectedAt)) + 4 * Liveness.Hop
+            && (Now - newest.ThrottledSince) * (1 + Scenario.Drift / 1e6) <= newest.Member.Settings.MaxSessionTimeout
+            ? TrueTime.Later(newest.ThrottledSince, TrueTime.Later(QuorumHealth.Since, QuorumHealth.ElectedAt)) + 4 * Liveness.Hop
             : null;
 
-    /// <summary>Returns the checkers that come first. That of a takeover prepares the model for the first entry.</summary>
+    /// <summary>Returns the checkers that come first. The checker of a takeover prepares the model for the first entry.</summary>
     private IEnumerable<Checker> FirstCheckers(bool isOtherEnsemble)
     {
         if (TakeoverRule is not null)

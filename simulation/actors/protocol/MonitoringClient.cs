@@ -1,7 +1,7 @@
 namespace Quorate.Simulation.Actors;
 
 /// <summary>A client without a session that sends four-letter words to random members, in whatever state they are.</summary>
-/// <remarks>It does not judge the answers. The checkers see whether an answer throws, takes too much work, or disturbs others.</remarks>
+/// <remarks>It does not check the answers. The checkers see whether an answer throws, takes too much work, or disturbs others.</remarks>
 internal sealed class MonitoringClient(ClientPlan plan, IActorPorts ports) : IActor
 {
     public const string Name = "monitoring";

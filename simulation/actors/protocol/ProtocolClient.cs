@@ -103,7 +103,7 @@ internal abstract class ProtocolClient(ClientPlan plan, IActorPorts ports) : IAc
     /// <summary>Connects to a random member and requests the session with the given timeout. Without a reply it tries another.</summary>
     protected void Dial(TimeSpan timeout)
     {
-        Pause(_session.Patience(isCalm: IsFinishing));
+        Pause(_session.ReplyTimeout(isCalm: IsFinishing));
         _asked = Now;
         _session.Ask(_zxid, timeout, AcceptsReadOnly);
     }

@@ -13,8 +13,10 @@ internal sealed class ProtocolSession(IActorPorts ports, ClientPlan plan)
     /// <summary>The granted timeout in milliseconds.</summary>
     public int Timeout { get; private set; }
 
-    /// <summary>Returns the wait for a reply: short in the storm, and that of ZooKeeper's Java client when progress is due.</summary>
-    public TimeSpan Patience(bool isCalm) => plan.SessionTimeout / (isCalm ? Math.Min(ports.Members.Count, 8) : 8);
+    /// <summary>
+    /// Returns the timeout for a reply: a short one in the storm, and that of ZooKeeper's Java client when progress is due.
+    /// </summary>
+    public TimeSpan ReplyTimeout(bool isCalm) => plan.SessionTimeout / (isCalm ? Math.Min(ports.Members.Count, 8) : 8);
 
     /// <summary>
     /// Requests the session, or a new one if there is none. The first attempt goes to a random member. Further attempts try the members in

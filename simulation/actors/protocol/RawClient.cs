@@ -4,7 +4,7 @@ namespace Quorate.Simulation.Actors;
 
 /// <summary>
 /// A client that sends what the real client never does: malformed records, invalid frames and handshakes, sasl packets, requests before its
-/// session is granted, and writes to a read-only server. The checkers of histories judge the replies. The client itself checks that a
+/// session is granted, and writes to a read-only server. The checkers of histories check the replies. The client itself checks that a
 /// server answers nothing after a frame that must end the connection.
 /// </summary>
 internal sealed class RawClient(ClientPlan plan, IActorPorts ports, Scenario scenario, Checkers checkers) : ProtocolClient(plan, ports)

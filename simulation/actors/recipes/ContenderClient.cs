@@ -162,8 +162,8 @@ internal sealed class ContenderClient : IActor
         if (IsFinished || _driver.IsOver)
             return;
         var (mode, sharing) = _workload.Modes[(int)_ports.Random.Below((ulong)_workload.Modes.Count)];
-        var hasPatience = _isFinishing || (int)_ports.Random.Below(1000) >= _workload.TimesOut;
-        var (tries, timeout) = (!hasPatience && _workload == LockWorkload.Trier, _plan.SessionTimeout);
+        var waitsForever = _isFinishing || (int)_ports.Random.Below(1000) >= _workload.TimesOut;
+        var (tries, timeout) = (!waitsForever && _workload == LockWorkload.Trier, _plan.SessionTimeout);
         (_sharing, _places, _stepsAsHolder, _ending) = (sharing, mode.Permits, 0, LeaseEndReason.None);
         _contender = new(
             new()
@@ -171,7 +171,7 @@ internal sealed class ContenderClient : IActor
                 Path = Encoding.UTF8.GetBytes(_workload.Queue),
                 LockMode = mode,
                 Data = Encoding.UTF8.GetBytes(Name),
-                WaitUntil = hasPatience ? Instant.Never : Now + (tries ? TimeSpan.Zero : _ports.Random.Between(TimeSpan.Zero, timeout)),
+                WaitUntil = waitsForever ? Instant.Never : Now + (tries ? TimeSpan.Zero : _ports.Random.Between(TimeSpan.Zero, timeout)),
                 TryUntil = tries ? Now + timeout / 3 : Instant.Origin,
                 Acl = tries && _ports.Random.Below(8) == 0 ? NoPermissions : default,
             },

@@ -65,7 +65,7 @@ internal sealed class Probe(ClientPlan plan, IActorPorts ports, Checkers checker
         _attached = false;
         _frames.Clear();
         _session.Ask(_zxid);
-        NextDeadline = _next = Now + _session.Patience(isCalm: _finishing);
+        NextDeadline = _next = Now + _session.ReplyTimeout(isCalm: _finishing);
     }
 
     /// <summary>Gives up the outstanding request, whose outcome is unknown, and connects to another member after a while.</summary>

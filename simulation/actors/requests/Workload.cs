@@ -120,7 +120,7 @@ internal sealed record Workload
             "readers" => reader,
             "syncers" => reader with { Syncs = true, Watches = false },
             "sleepers" => reader with { WatchesReads = true, ThinkTime = SleepFactor * plan.ThinkTime },
-            // A long session has few pings, which would end the holding of events.
+            // Each pong sends the delayed events of its connection. A long session has few pings.
             "listers" => workload with
             {
                 Lists = true,

@@ -83,7 +83,7 @@ internal sealed class ProgramComputer(
     /// <summary>Records a line for the story and the diagram.</summary>
     /// <param name="text">The rest of a sentence that begins with the name of the computer.</param>
     /// <param name="isWarning">Whether something has gone wrong.</param>
-    public void Note(string text, bool isWarning)
+    public void AddToStory(string text, bool isWarning)
     {
         if (World.DiagramData is not { } diagram)
             return;
@@ -94,7 +94,7 @@ internal sealed class ProgramComputer(
     /// <summary>Ends the process after its current step, and starts it again a second later, as a supervisor would.</summary>
     public void Exit(string reason)
     {
-        Note($"exited: {reason}", isWarning: true);
+        AddToStory($"exited: {reason}", isWarning: true);
         Running!.End();
         World.Events.Add(World.Now, this, Exits, ProcessNumber);
     }

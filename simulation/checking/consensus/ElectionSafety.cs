@@ -8,7 +8,7 @@ namespace Quorate.Simulation.Checking;
 internal sealed class ElectionSafety : Checker
 {
     private readonly Dictionary<Term, ServerId> _leaders = [];
-    private readonly Dictionary<ServerId, Term> _terms = [];   // since the last start
+    private readonly Dictionary<ServerId, Term> _terms = [];   // the newest term of each member since its last start
     private readonly Dictionary<ServerId, Term> _led = [];
 
     /// <inheritdoc/>

@@ -1,9 +1,9 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of format versions. An ensemble takes the newest only at its start or on a member that was asked to commit, after each
-/// member has run the newest release. The previous release never uses it. A member writes its journal in it only when its superblock keeps
-/// that release out.
+/// The checker of format versions. An ensemble takes the newest version only at its start or on a member that was asked to commit, after
+/// each member has run the newest release. The previous release never uses that version. A member writes its journal in the newest version
+/// only when its superblock keeps the previous release out.
 /// </summary>
 internal sealed class FormatRule(World world) : Checker
 {
@@ -35,7 +35,7 @@ internal sealed class FormatRule(World world) : Checker
     /// <inheritdoc/>
     public override void CutOver(LogIndex start, bool losesWrites) => (_isFounded, IsUpgraded) = (false, false);
 
-    /// <summary>Checks a member at a disk request, and without one after each batch.</summary>
+    /// <summary>Checks a member at a disk request, and after each batch.</summary>
     public void Check(MemberComputer member, in Effect request = default)
     {
         if (member.Server!.Identity.Format != FormatVersion.ForTests)

@@ -3,7 +3,7 @@ namespace Quorate.Simulation.Checking;
 /// <summary>
 /// The checker of members that cannot apply (kernel/docs/design.md#leaders-that-cannot-apply). A leader hands over to a healthy majority
 /// when it has applied nothing for long, although committed entries wait and its snapshot makes no progress. A member whose snapshot has
-/// held it up for two election timeouts starts no election until it applies again.
+/// blocked it for two election timeouts starts no election until it applies again.
 /// </summary>
 internal sealed class HandoverRule(World world) : Checker
 {
@@ -55,7 +55,7 @@ internal sealed class HandoverRule(World world) : Checker
     {
         _obstructedAt = world.Now;
         if (role == Role.Candidate && _stalls[world.NodeOf(member)].IsUnfit)
-            Report($"Member {member} starts an election, although it has not applied since its snapshot held it up.");
+            Report($"Member {member} starts an election, although it has not applied since its snapshot blocked it.");
     }
 
     /// <inheritdoc/>

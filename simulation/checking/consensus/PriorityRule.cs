@@ -1,19 +1,21 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of hand-overs by priority (kernel/docs/design.md#priorities). They go upwards only, and a leader lets a probation pass after
-/// its election, and between two attempts with the same successor. So the leadership does not flap. None undoes an operator's move.
+/// The checker of hand-overs by priority (kernel/docs/design.md#priorities). They go upwards only, and a leader lets the stabilization time
+/// pass after its election, and between two attempts with the same successor. So the leadership does not flap. No hand-over undoes an
+/// operator's move.
 /// </summary>
 internal sealed class PriorityRule(World world) : Checker
 {
     private static readonly TimeSpan MoveHold = TimeSpan.FromMinutes(10);
 
     private readonly Dictionary<ServerId, (Term Term, Instant Until)> _moves = [];
-    private readonly Dictionary<(ServerId Leader, ServerId Successor), Instant> _probationFrom = [];   // without a successor: for all
+    // When the stabilization time began. An entry without a successor applies to all successors.
+    private readonly Dictionary<(ServerId Leader, ServerId Successor), Instant> _stableFrom = [];
 
     /// <inheritdoc/>
     public override void Became(ServerId member, Role role, Term term, ServerId leader) =>
-        _probationFrom[(member, default)] = ClockOf(member);
+        _stableFrom[(member, default)] = ClockOf(member);
 
     /// <inheritdoc/>
     public override void Started(ServerId member) => _moves.Remove(member);
@@ -29,14 +31,14 @@ internal sealed class PriorityRule(World world) : Checker
     public void HandsOver(ServerId member, ServerId to)
     {
         var (leader, successor) = (world.Members[world.NodeOf(member)], world.Members[world.NodeOf(to)]);
-        var from = Instant.Later(_probationFrom[(member, default)], _probationFrom.GetValueOrDefault((member, successor.Id)));
+        var from = Instant.Later(_stableFrom[(member, default)], _stableFrom.GetValueOrDefault((member, successor.Id)));
         if (successor.Settings.Priority <= leader.Settings.Priority)
             Report($"Member {member} hands over to member {successor.Id}, whose priority is not higher.");
         else if (ClockOf(member) - from < 10 * leader.Settings.ElectionTimeout)
-            Report($"Member {member} hands over to member {successor.Id} without a probation, so the leadership can flap.");
+            Report($"Member {member} hands over to member {successor.Id} before the stabilization time, so the leadership can flap.");
         else if (_moves.TryGetValue(member, out var move) && move.Term == leader.Term && ClockOf(member) < move.Until)
             Report($"Member {member} hands over to member {successor.Id}, and so undoes the move of an operator.");
-        _probationFrom[(member, successor.Id)] = ClockOf(member);
+        _stableFrom[(member, successor.Id)] = ClockOf(member);
     }
 
     private static bool IsMoveTo(MemberComputer member, in Input input)

@@ -5,8 +5,9 @@ namespace Quorate.Simulation.Checking;
 /// <summary>
 /// The checker of majorities. A member votes once in a term, for a log that is up to date. A leader has the votes of a majority, and
 /// commits only what a majority has acknowledged. A joint membership needs both of its majorities.
-/// It begins only if both have answered since the reconfig reached the leader, and ends only after its commit. The membership in force is
-/// the last in the member's log. The only voter votes for no other member (kernel/docs/design.md#the-only-voter).
+/// A joint membership begins only if both majorities have responded since the reconfig reached the leader, and ends only after its commit.
+/// The membership in force is the last in the member's log. The only voter votes for no other member
+/// (kernel/docs/design.md#the-only-voter).
 /// </summary>
 /// <remarks>
 /// A wrong majority loses data only if further faults follow at the right moments. So this checker counts the votes and acknowledgements
@@ -20,17 +21,17 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
     private readonly (Term Term, LogPosition End, bool HasInstalled)[] _termStarts = new (Term, LogPosition, bool)[byte.MaxValue + 1];
     private readonly Term[] _enteredAsOnlyVoter = new Term[byte.MaxValue + 1];
     private readonly Dictionary<(ServerId Candidate, Term Term), VoteRequest> _requests = [];
-    private readonly Term[] _answeredIn = new Term[world.Scenario.Servers];
-    private readonly Dictionary<ulong, TrueTime> _answeredByDiskId = [];
+    private readonly Term[] _respondedIn = new Term[world.Scenario.Servers];
+    private readonly Dictionary<ulong, TrueTime> _respondedByDiskId = [];
     private readonly (Term Term, bool IsJoint, TrueTime PendingSince)[] _leading = new (Term, bool, TrueTime)[world.Scenario.Servers];
     private readonly Leadership?[] _leaderships = new Leadership?[world.Scenario.Servers];
     private readonly List<(Leadership Leadership, TrueTime End)> _ended = [];
     private readonly LogPosition[] _checkedEnds = new LogPosition[world.Scenario.Servers];
     private readonly bool _changesMembers = world.Scenario.ChangesMembers;
 
-    /// <summary>Returns whether a member has led since a time, with a membership whose majorities have answered since then.</summary>
-    public bool HasMajorityAnsweredSince(TrueTime since) => _leaderships.Any(it => it is not null && HaveAnswered(it, since))
-        || _ended.Exists(it => it.End >= since && HaveAnswered(it.Leadership, since));
+    /// <summary>Returns whether a member has led since a time, with a membership whose majorities have responded since then.</summary>
+    public bool HasMajorityRespondedSince(TrueTime since) => _leaderships.Any(it => it is not null && HaveResponded(it, since))
+        || _ended.Exists(it => it.End >= since && HaveResponded(it.Leadership, since));
 
     /// <summary>Returns whether a member has sent the vote that it has cast in its present term.</summary>
     public bool HasSentVote(Raft raft) => _votes.TryGetValue((raft.Identity.DiskId, raft.Term), out var vote) && vote == raft.VotedFor;
@@ -53,9 +54,9 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
             CheckMembership(member);
         if (_changesMembers && member.Leads)
             CheckChange(member);
-        if (PeerCodec.KindOf(frame) == PeerKind.Heartbeat && member.Leads && _answeredIn[world.NodeOf(to)] < member.Term
+        if (PeerCodec.KindOf(frame) == PeerKind.Heartbeat && member.Leads && _respondedIn[world.NodeOf(to)] < member.Term
             && Heartbeat.Read(frame[PeerCodec.HeaderBytes..]).Commit > LogIndex.Zero)
-            Report($"Member {member.Id} counts on the log of member {to}, which has not answered in term {member.Term}.");
+            Report($"Member {member.Id} counts on the log of member {to}, which has not responded in term {member.Term}.");
         if (PeerCodec.KindOf(frame) is not (PeerKind.Vote or PeerKind.VoteResponse or PeerKind.AppendResponse or PeerKind.HeartbeatResponse)
             || !PeerCodec.TryRead(frame, out var message))
             return;
@@ -76,10 +77,11 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
                     Report($"Member {member.Id} is the only voter, and votes for member {to} in term {message.Term}.");
                 break;
             case PeerKind.AppendResponse or PeerKind.HeartbeatResponse:
-                _answeredIn[member.Node] = new(Math.Max(message.Term.Value, _answeredIn[member.Node].Value));
-                _answeredByDiskId[message.Sender.DiskId] = world.Now;
-                if (AppendResponse.Read(message.Body) is { RepairToken: 0 } answer && answer.Matched > _acknowledged.GetValueOrDefault(key))
-                    _acknowledged[key] = answer.Matched;
+                _respondedIn[member.Node] = new(Math.Max(message.Term.Value, _respondedIn[member.Node].Value));
+                _respondedByDiskId[message.Sender.DiskId] = world.Now;
+                if (AppendResponse.Read(message.Body) is { RepairToken: 0 } response
+                    && response.Matched > _acknowledged.GetValueOrDefault(key))
+                    _acknowledged[key] = response.Matched;
                 break;
         }
     }
@@ -164,8 +166,8 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
         var since = before.Term == leader.Term ? TrueTime.Earlier(before.PendingSince, world.Now) : world.Now;
         _leading[leader.Node] = (leader.Term, server.Membership.IsJoint, server.HasPendingReconfig ? since : TrueTime.Never);
         if (before.Term == leader.Term && !before.IsJoint && server.Membership.IsJoint
-            && !HaveAnswered(new(server.Identity.DiskId, server.Membership), since))
-            Report($"Member {leader.Id} begins the change to {server.Membership}, but no majority has answered since {since}.");
+            && !HaveResponded(new(server.Identity.DiskId, server.Membership), since))
+            Report($"Member {leader.Id} begins the change to {server.Membership}, but no majority has responded since {since}.");
         var (raft, changes) = (server.Raft, 0);
         // Reading the log counts as work of the server, so the same log is not read again for each frame.
         if (!raft.IsEstablishedLeader || _checkedEnds[leader.Node] == raft.Log.LastPosition)
@@ -176,8 +178,8 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
                 Report($"Member {leader.Id} appends the membership {next} before the one in front of it is committed.");
     }
 
-    private bool HaveAnswered(Leadership leader, TrueTime since) => HasMajorities(
-        leader.Membership, diskId => diskId == leader.DiskId || (_answeredByDiskId.TryGetValue(diskId, out var at) && at >= since));
+    private bool HaveResponded(Leadership leader, TrueTime since) => HasMajorities(
+        leader.Membership, diskId => diskId == leader.DiskId || (_respondedByDiskId.TryGetValue(diskId, out var at) && at >= since));
 
     private static bool IsOnlyVoter(ServerId member, Raft raft) =>
         raft.IsIntact && raft.Membership is { IsJoint: false, Voters: [var voter] }

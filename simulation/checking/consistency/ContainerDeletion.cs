@@ -4,7 +4,9 @@ namespace Quorate.Simulation.Checking;
 /// The checker of the leader's own deletions. It proposes only znodes that are due: without children, and a container that has had some
 /// or is older than the setting and keeps no data, or a TTL znode whose time is over (kernel/docs/semantics.md#containers-and-ttls).
 /// </summary>
-/// <remarks>The leader judges by the entries that it has applied, so the znode may have been due at any earlier zxid of its term.</remarks>
+/// <remarks>
+/// The leader decides by the entries that it has applied, so the znode may have been due at any earlier zxid of its term.
+/// </remarks>
 internal sealed class ContainerDeletion(CommittedHistory history, ServiceRules rules) : CommittedHistoryChecker(history)
 {
     internal override void EntryCommitted(CommittedEntry entry)

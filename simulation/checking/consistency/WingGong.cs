@@ -11,9 +11,9 @@ namespace Quorate.Simulation.Checking;
 /// excluded, since other parties than clients delete these.
 /// </para>
 /// <para>
-/// Writes are linearizable. Reads are if the servers guarantee it, or if they directly follow a sync. Such a read may take effect from the
-/// call of the sync on. An operation with an unknown outcome can have any position after its call. At the end of the order it has no
-/// visible effect, as if it had never been executed.
+/// Writes are linearizable. Reads are linearizable if the servers guarantee it, or if they directly follow a sync. Such a read may take
+/// effect from the call of the sync on. An operation with an unknown outcome can have any position after its call. At the end of the order
+/// it has no visible effect, as if it had never been executed.
 /// </para>
 /// </remarks>
 /// <param name="prefix">The prefix of the subtrees, as in /isle1, /isle2.</param>
@@ -33,7 +33,7 @@ internal sealed class WingGong(string prefix = "/isle", bool readsAreLinearizabl
     }
 
     /// <summary>The number of subtrees with a complete search, and of those where the search gave up.</summary>
-    public (int Judged, int Undecided) Count { get; private set; }
+    public (int Decided, int Undecided) Count { get; private set; }
 
     /// <inheritdoc/>
     public override void CutOver(LogIndex start, bool losesWrites)
@@ -84,7 +84,7 @@ internal sealed class WingGong(string prefix = "/isle", bool readsAreLinearizabl
     {
         var search = new LinearizationSearch<IslandModel, Operation>(island.Tries, stepsMax);
         var verdict = search.Run(IslandModel.Empty);
-        Count = (Count.Judged + (verdict is null ? 0 : 1), Count.Undecided + (verdict is null ? 1 : 0));
+        Count = (Count.Decided + (verdict is null ? 0 : 1), Count.Undecided + (verdict is null ? 1 : 0));
         if (verdict == false)
             Report($"No order explains the {island.Tries.Count} operations on {name}; the longest valid order has {search.Longest}, "
                 + $"and fails at {search.Stuck}.");

@@ -141,21 +141,21 @@ internal sealed class ClientTap(History history, int client, Func<TrueTime> now,
         private const int FrameBytesMax = 1 << 30;
 
         private FrameSplitter _splitter = new(FrameBytesMax);
-        private readonly StreamBuffer _backlog = new();
+        private readonly StreamBuffer _unparsed = new();
         private bool _begun;
 
-        public void Append(ReadOnlySpan<byte> bytes) => _backlog.Add(bytes);
+        public void Append(ReadOnlySpan<byte> bytes) => _unparsed.Add(bytes);
 
         /// <summary>Returns the next complete frame. The span is valid until more bytes are added.</summary>
         public bool TryTake(out ReadOnlySpan<byte> frame, out bool isFirst)
         {
-            var buffered = _backlog.Bytes;
+            var buffered = _unparsed.Bytes;
             isFirst = !_begun;
             frame = default;
             if (_splitter.Next(buffered, out var start, out var length, out var consumed) != FrameKind.Frame)
                 return false;
             frame = buffered.Slice(start, length);
-            _backlog.Skip(consumed);
+            _unparsed.Skip(consumed);
             return _begun = true;
         }
     }

@@ -13,10 +13,10 @@ internal sealed record HistoryCheckerSettings(Func<TrueTime> Now, bool ReadsAreL
     public Func<TimeSpan, TimeSpan> ExpiryLimit { get; init; } = static span => span;
 
     /// <summary>
-    /// Returns since when a server that can touch a session has held back its connection, or null if none does. Such a session must stay
-    /// open.
+    /// Returns since when a server that can touch a session has throttled its connection, or null if no server does. Such a session must
+    /// stay open.
     /// </summary>
-    public Func<SessionId, TrueTime?> HeldSince { get; init; } = static _ => null;
+    public Func<SessionId, TrueTime?> ThrottledSince { get; init; } = static _ => null;
 
     /// <summary>Returns whether the state of a member says that a session is silent.</summary>
     public Func<ServerId, SessionId, bool> IsSilentAt { get; init; } = static (_, _) => false;
@@ -28,7 +28,7 @@ internal sealed record HistoryCheckerSettings(Func<TrueTime> Now, bool ReadsAreL
     public ServiceRules Service { get; init; } = ServiceRules.Default;
 
     /// <summary>Returns whether a majority has answered a leader since a time.</summary>
-    public Func<TrueTime, bool> HasMajorityAnsweredSince { get; init; } = static _ => true;
+    public Func<TrueTime, bool> HasMajorityRespondedSince { get; init; } = static _ => true;
 
     /// <summary>Returns the true time in which the fastest clock advances by a span.</summary>
     public TimeSpan AtFastestClock(TimeSpan span) => TimeSpan.FromTicks(span.Ticks * 1_000_000 / (1_000_000 + DriftPartsPerMillion));

@@ -66,9 +66,12 @@ internal sealed class Liveness(World world) : Checker
             ? TrueTime.Later(_disturbedAt, TrueTime.Later(_roleChangedAt, world.QuorumHealth.ChangedAt)) : TrueTime.Never;
     }
 
-    /// <summary>Returns whether a server may touch the session of a connection, because it has not held it for too long.</summary>
+    /// <summary>
+    /// Returns whether a server may touch the session of a connection, because it has not throttled the connection for too long.
+    /// </summary>
     public bool MayKeepAlive(ClientLink link) =>
-        link.IsKeptAlive && world.Now - TrueTime.Later(link.HeldSince, link.ServedAt) <= OnAnyClock(link.Member.Settings.MaxSessionTimeout);
+        link.IsKeptAlive
+        && world.Now - TrueTime.Later(link.ThrottledSince, link.ServedAt) <= OnAnyClock(link.Member.Settings.MaxSessionTimeout);
 
     /// <summary>Records a ping in the inbox of a member. It must keep its session alive if it can reach the leader in time.</summary>
     public void PingArrived(ClientLink link)
@@ -83,7 +86,7 @@ internal sealed class Liveness(World world) : Checker
             world.HistoryCheckers.Expiry.PingArrived(link, ReportedBy, leader =>
                 leader == world.Leader?.Id && SettledSince(member) + Slack <= at && link.ClosedAt > ReportedBy());
 
-        // A report may wait for the one before it, which is repeated after a third of the shortest session timeout.
+        // A touch report may wait for the previous report, which is repeated after a third of the shortest session timeout.
         TrueTime ReportedBy() => at + OnAnyClock(_settings.MinSessionTimeout / 3 + _settings.HeartbeatInterval) + 10 * Hop;
     }
 
@@ -117,7 +120,7 @@ internal sealed class Liveness(World world) : Checker
             && member is { Server.State: ServerState.Serving, Disk.HasFailed: false }
             && TrueTime.Later(_roleChangedAt, _installedAt) < world.Now
             && member.Limits is { ClientBytes: > 1 << 20, NotificationsPerTransaction: > 1000 }
-                and { NotificationBytesPerTransaction: > 1000, AclEntriesPerTransaction: > 1000 })   // smaller ones close connections
+                and { NotificationBytesPerTransaction: > 1000, AclEntriesPerTransaction: > 1000 })   // smaller limits close connections
             world.Checkers.Report("CloseReply", $"Member {member.Id} drops {link.Client.Name} without the reply to its closeSession.");
     }
 

@@ -11,7 +11,7 @@ internal sealed class QuorumHealth(World world)
     private const int LossMax = 1000;
 
     private uint _majority;   // the majority as a bit mask by node; 0 if there is none
-    private UInt128 _led;     // the same for a working leader and the members that it can reach
+    private UInt128 _led;     // a working leader and the members that it can reach, as a bit mask
     private TimeSpan _ledBefore;
 
     /// <summary>The time since which the same majority has been healthy, or never if there is none.</summary>
@@ -82,7 +82,7 @@ internal sealed class QuorumHealth(World world)
         return connected;
     }
 
-    /// <summary>Returns whether a member can help to commit. A member that is far behind cannot until it has caught up.</summary>
+    /// <summary>Returns whether a member can help to commit. A member that is far behind cannot help until it has caught up.</summary>
     private bool CanVote(MemberComputer member) => member.IsHealthy && !member.IsFarBehind && !world.FaultAtlas.MayNotKnowLoss(member);
 
     private static bool IsFullyConnected(uint group, uint[] connected)

@@ -8,7 +8,7 @@ namespace Quorate.Simulation.Checking;
 /// </summary>
 /// <remarks>
 /// Leaders measure the silence of a session. A dead session expires in bounded time if each leader stays for most of the session timeout.
-/// If leaders change faster, none of them can notice anything (S-73). So the time counts from the last leader that took over too soon.
+/// If leaders change faster, none of them can notice anything (S-73). So the time counts from the last leader that was elected too soon.
 /// <para>
 /// Requests are confirmed by the replies to writes, syncs, pings and session handshakes (kernel/docs/design.md#the-fence). A new session
 /// timeout moves the fence only when the client learns of it. A server that does not read from a connection keeps its session open
@@ -51,8 +51,8 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
     private readonly List<TrackedSession> _open = [];
     private readonly Dictionary<(int Client, int Connection), TimeSpan> _timeouts = [];
     private readonly Dictionary<int, TrackedSession> _sessionOfClient = [];
-    private TimeSpan _electedAt;   // in led time
-    private TimeSpan? _clientsWaitedAt;   // in led time
+    private TimeSpan _electedAt;   // on the clock that runs only while there is a working leader
+    private TimeSpan? _clientsWaitedAt;   // on the same clock
 
     /// <summary>The number of sessions that were open at the last inspection.</summary>
     public int OpenCount => _open.Count;
@@ -66,7 +66,7 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
             Restart(watched, endsSilence: 100 * (now - former) < LeadershipMin * watched.Timeout);
     }
 
-    /// <summary>Records that a member received data from a session, or holds back its connection.</summary>
+    /// <summary>Records that a member received data from a session, or throttles its connection.</summary>
     public void Touched(SessionId session)
     {
         if (!_sessions.TryGetValue(session, out var watched))
@@ -192,7 +192,8 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
 
     internal override void EntryCommitted(CommittedEntry entry)
     {
-        // A leader touches the session of a request that it appends, however long that was under way. A wrong password does not count.
+        // A leader touches the session of a request that it appends, however long the request was under way. A wrong password does not
+        // count.
         if (entry is { Kind: CommandKind.Write or CommandKind.Attach or CommandKind.CloseSession, Answer: not ErrorCode.SessionExpired })
             TouchReported(entry.Session, mayBeLate: false);
         switch (entry.Kind)
@@ -213,7 +214,7 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
                 closed.Expired = rules.Now();
                 if (closed.Expired < closed.Fence)
                     Report($"Session {entry.Session} was expired at {closed.Expired}; it had to live until {closed.Fence}.");
-                if (rules.HeldSince(entry.Session) is { } kept && (closed.TimedOut ?? closed.Expired) - kept > rules.TouchTime)
+                if (rules.ThrottledSince(entry.Session) is { } kept && (closed.TimedOut ?? closed.Expired) - kept > rules.TouchTime)
                     Report($"Session {entry.Session} was expired at {closed.Expired}; since {kept} a server has not read " +
                         "from its connection, so it had to keep the session alive.");
                 CheckLateness(closed);

@@ -65,7 +65,7 @@ internal sealed class LastCopy(World world, LogAgreement log) : Checker
     {
         if (_membership is { IsJoint: false, Voters: [var voter] } && voter.Id == member.Id)
             Report($"Member {member.Id} is the only voter, and begins a repair that no other member needs to be able to finish.");
-        var end = found.WitnessedRecords.Select(static record => record.Entry).Concat(found.NamedSnapshots.Select(static it => it.Position))
+        var end = found.ProvenRecords.Select(static record => record.Entry).Concat(found.NamedSnapshots.Select(static it => it.Position))
             .DefaultIfEmpty().MaxBy(static entry => entry.Index);
         if (_setAside[member.Id.Value]?.Contains(end) != true)
             (_setAside[member.Id.Value] ??= []).Add(end);
@@ -75,12 +75,12 @@ internal sealed class LastCopy(World world, LogAgreement log) : Checker
     {
         if (!member.IsReading && IsDeceived(member))
             return;
-        var held = found.WitnessedRecords.Where(record => file == new DiskFile(DiskFileKind.Journal, record.Segment))
+        var contained = found.ProvenRecords.Where(record => file == new DiskFile(DiskFileKind.Journal, record.Segment))
             .Select(static record => record.Entry).LastOrDefault(entry => log.IsCommitted(entry) == true);
         if (file.Kind == DiskFileKind.Snapshot)
-            held = found.NamedSnapshots.FirstOrDefault(snapshot => snapshot.Number == file.Number).Position;
-        if (held != default && !Holds(DurableLog.Of(member.Disk, without: file), held))
-            Report($"Member {member.Id} deletes {DiskRequests.NameOf(file)} with the committed entry {held.Index}. "
+            contained = found.NamedSnapshots.FirstOrDefault(snapshot => snapshot.Number == file.Number).Position;
+        if (contained != default && !Holds(DurableLog.Of(member.Disk, without: file), contained))
+            Report($"Member {member.Id} deletes {DiskRequests.NameOf(file)} with the committed entry {contained.Index}. "
                 + "It has set no copy aside, and its other files do not contain the log up to there.");
     }
 

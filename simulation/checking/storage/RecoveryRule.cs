@@ -6,10 +6,10 @@ namespace Quorate.Simulation.Checking;
 /// </summary>
 internal sealed class RecoveryRule(World world) : Checker
 {
-    private readonly LogIndex[] _held = new LogIndex[world.Scenario.Servers + 1];
+    private readonly LogIndex[] _acknowledged = new LogIndex[world.Scenario.Servers + 1];
 
     /// <inheritdoc/>
-    public override void Wiped(ServerId member) => _held[member.Value] = LogIndex.Zero;
+    public override void Wiped(ServerId member) => _acknowledged[member.Value] = LogIndex.Zero;
 
     /// <summary>Checks a server that has read its disk. After a kill, it also reads data that only the operating system has.</summary>
     public void Recovered(MemberComputer member)
@@ -22,17 +22,19 @@ internal sealed class RecoveryRule(World world) : Checker
     /// <summary>Checks a member that sends a message to another.</summary>
     public void Sends(MemberComputer member, ReadOnlySpan<byte> frame)
     {
-        var (raft, held, kind) = (member.Server!.Raft, _held[member.Id.Value], PeerCodec.KindOf(frame));
-        var forgets = raft.VotingPosition.Index < held && !(raft.VotingPosition == default && world.FaultAtlas.MayNotKnowLoss(member));
-        if (raft.Log.Last < held && (forgets || kind is PeerKind.PreVote or PeerKind.Vote))
-            Report($"Member {member.Id} had acknowledged the committed entry {held}. Its log ends at entry {raft.Log.Last}, and it "
+        var (raft, acknowledged, kind) = (member.Server!.Raft, _acknowledged[member.Id.Value], PeerCodec.KindOf(frame));
+        var mayNotKnowLoss = raft.VotingPosition == default && world.FaultAtlas.MayNotKnowLoss(member);
+        var forgets = raft.VotingPosition.Index < acknowledged && !mayNotKnowLoss;
+        if (raft.Log.Last < acknowledged && (forgets || kind is PeerKind.PreVote or PeerKind.Vote))
+            Report($"Member {member.Id} had acknowledged the committed entry {acknowledged}. Its log ends at entry {raft.Log.Last}, and it "
                 + $"{(forgets ? "does not know the whole loss" : "starts an election")}.");
-        if (held > LogIndex.Zero && !raft.IsIntact && !member.Disk.HasFailed && world.TakeoverRule?.HasRejectedImport(member.Id) != true)
+        if (acknowledged > LogIndex.Zero && !raft.IsIntact && !member.Disk.HasFailed
+            && world.TakeoverRule?.HasRejectedImport(member.Id) != true)
             Report($"Member {member.Id} takes its journal for damaged, although its disk had no errors.");
         if (kind is PeerKind.AppendResponse or PeerKind.HeartbeatResponse && member.Settings.FlushBeforeReply && raft.IsIntact)
         {
             var matched = AppendResponse.Read(frame[PeerCodec.HeaderBytes..]).Matched;
-            _held[member.Id.Value] = new(Math.Max(held.Value, Math.Min(matched.Value, raft.Committed.Value)));
+            _acknowledged[member.Id.Value] = new(Math.Max(acknowledged.Value, Math.Min(matched.Value, raft.Committed.Value)));
         }
     }
 }

@@ -33,9 +33,11 @@ internal sealed class TrialRecovery(World world, TreeAgreement states) : Checker
         if (flushed == LogIndex.Max || raft.Committed == LogIndex.Zero || !raft.IsIntact)
             return;
         (_trials, _now) = (_trials + 1, member.Clock.Read(world.Now));
-        var (sound, files, held) = (DurableLog.Of(member.Disk), CopyOf(member), flushed < raft.Committed ? flushed : raft.Committed);
+        var sound = DurableLog.Of(member.Disk);
+        var files = CopyOf(member);
+        var required = flushed < raft.Committed ? flushed : raft.Committed;
         (var damage, _seed) = (FlipBit(sound, files), _chance.Next());
-        Try(member, files, damage, () => Judge(member, IsWhole(sound), held));
+        Try(member, files, damage, () => CheckStart(member, IsWhole(sound), required));
         var kind = Swarm.Pick(ref _rare, DiskFileKind.Journal, DiskFileKind.Snapshot, DiskFileKind.Superblock, DiskFileKind.TailMark);
         var isNeeded = kind == DiskFileKind.Journal ? !sound.IsInSnapshot(sound.Last.Index)
             : kind != DiskFileKind.Snapshot || sound.NamedSnapshots.Count > 0;
@@ -44,16 +46,16 @@ internal sealed class TrialRecovery(World world, TreeAgreement states) : Checker
         switch (_rare.Below(16))
         {
             case < 2:
-                Try(member, files, $"{damage}, after a failed start", () => Judge(member, IsWhole(sound), held, isSecond: true));
+                Try(member, files, $"{damage}, after a failed start", () => CheckStart(member, IsWhole(sound), required, isSecond: true));
                 break;
             case 2 when isNeeded && Reseal(files = CopyOf(member), kind, version):
                 Try(member, files, $" with a {kind} of format version {version}", () => Start(member) ? "accepts it."
                     : _disk!.Flushed().SelectMany(it => it.Bytes).SequenceEqual(files.SelectMany(it => it.Bytes)) ? null : "changes it.");
                 break;
-            // A journal that does not continue the snapshot is dropped, so then nothing is known to be held.
+            // A journal that does not continue the snapshot is dropped, so then nothing has to be found.
             case 3 when kind is DiskFileKind.Journal or DiskFileKind.TailMark && Reseal(files = CopyOf(member), kind, version: null):
                 Try(member, files, $" with a {kind} of another history",
-                    () => Judge(member, isWhole: false, kind == DiskFileKind.Journal ? LogIndex.Zero : held));
+                    () => CheckStart(member, isWhole: false, kind == DiskFileKind.Journal ? LogIndex.Zero : required));
                 break;
         }
     }
@@ -62,13 +64,13 @@ internal sealed class TrialRecovery(World world, TreeAgreement states) : Checker
     private static (DiskFile Name, byte[] Bytes)[] CopyOf(MemberComputer member) =>
         Array.FindAll(member.Disk.Flushed(), static file => !file.Name.IsSetAside);
 
-    private void Try(MemberComputer member, (DiskFile Name, byte[] Bytes)[] files, string how, Func<string?> judge)
+    private void Try(MemberComputer member, (DiskFile Name, byte[] Bytes)[] files, string how, Func<string?> check)
     {
         var trial = $"In a trial, member {member.Id} starts on a copy of its disk{how}. It";
         (_disk ??= new(_events, world.Pool, new() { Stalls = 0 }, new(), new(_events, new(), default), default, default, this)).Load(files);
         try
         {
-            if (judge() is { } finding)
+            if (check() is { } finding)
                 Report($"{trial} {finding}");
         }
         catch (Exception e) when (e is not OutOfMemoryException)
@@ -107,7 +109,7 @@ internal sealed class TrialRecovery(World world, TreeAgreement states) : Checker
         var (name, bytes) = candidates[Swarm.Pick(ref _chance, candidates.Length - 1, _chance.Below(candidates.Length))];
         var end = bytes.AsSpan().LastIndexOfAnyExcept((byte)0);
         var at = Swarm.Pick(ref _chance, Math.Max(0, end - _chance.Below(EndBytes)), _chance.Below(bytes.Length));
-        if (kind == DiskFileKind.Journal && !sound.IsWitnessed(name.Number, at / SimFile.SectorBytes))
+        if (kind == DiskFileKind.Journal && !sound.IsProven(name.Number, at / SimFile.SectorBytes))
             return "";   // no server could tell it from a torn tail
         bytes[at] ^= (byte)(1 << _chance.Below(8));
         return $" with a flipped bit at offset {at} of {DiskRequests.NameOf(name)}";
@@ -129,7 +131,7 @@ internal sealed class TrialRecovery(World world, TreeAgreement states) : Checker
         return _server.State is not (ServerState.Failed or ServerState.Recovering);
     }
 
-    private string? Judge(MemberComputer member, bool isWhole, LogIndex held, bool isSecond = false)
+    private string? CheckStart(MemberComputer member, bool isWhole, LogIndex required, bool isSecond = false)
     {
         if (!(isSecond && Start(member, requestsFail: true)) && !Start(member))
             return _server.Failure is not null && !isWhole && (world.Scenario.Members == 1 || world.Scenario.ChangesMembers) ? null
@@ -140,9 +142,10 @@ internal sealed class TrialRecovery(World world, TreeAgreement states) : Checker
         if (member.Server!.Raft is var live && world.QuorumRule!.HasSentVote(live)
             && (raft.Term < live.Term || (raft.Term == live.Term && raft.VotedFor != live.VotedFor)))
             return $"has forgotten its vote for member {live.VotedFor} in term {live.Term}.";
-        var isLossUnknown = !raft.IsIntact && raft.VotingPosition == default;   // it does not vote then
+        var isLossUnknown = !raft.IsIntact && raft.VotingPosition == default;   // such a member does not vote
         return isWhole && !raft.IsIntact ? "reports a loss, although all entries are there."
-            : raft.VotingPosition.Index < held && !isLossUnknown ? $"knows of entry {raft.VotingPosition.Index}, but had flushed {held}."
+            : raft.VotingPosition.Index < required && !isLossUnknown
+                ? $"knows of entry {raft.VotingPosition.Index}, but had flushed {required}."
             : null;
     }
 

@@ -1,12 +1,12 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of held events. A member sends an event when it applies the change. It may hold only a child event of a large directory
-/// that has changed in the second before, and for at most a second. It holds none for the first contender in that directory.
+/// The checker of delayed events. A member sends an event when it applies the change. It may delay only a child event of a large directory
+/// that has changed in the second before, and for at most a second. It delays no event for the first contender in that directory.
 /// </summary>
 internal sealed class EventDelay(World world) : Checker
 {
-    private static readonly TimeSpan HoldMax = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan DelayMax = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<ServerId, Dictionary<Zxid, Instant>> _applied = [];
     private readonly Dictionary<ServerId, (Instant At, Zxid Zxid, Zxid Before)> _newest = [];
@@ -34,7 +34,7 @@ internal sealed class EventDelay(World world) : Checker
             if (_applied[member.Id].TryGetValue(zxid, out var at) && at < ClockOf(member.Id)
                 && RequestReader.Text(sent.Path) is var path and not PathRules.Config
                 && FaultOf(member, session, sent.Event, path, zxid, at) is { } fault)
-                Report($"Member {member.Id} held {sent.Event} {path} at {zxid} for {ClockOf(member.Id) - at}, {fault}.");
+                Report($"Member {member.Id} delayed {sent.Event} {path} at {zxid} for {ClockOf(member.Id) - at}, {fault}.");
         }
     }
 
@@ -45,12 +45,12 @@ internal sealed class EventDelay(World world) : Checker
         if (what != WatchEvent.NodeChildrenChanged || sizeof(int) + listBytes < member.Limits.PacedListBytes)
             return "but it is no child event of a large directory";
         if (model.Find(path, new(zxid.Value - 1)) is { } before && _applied[member.Id].TryGetValue(before.Pzxid, out var changed)
-            && at - changed > HoldMax)
+            && at - changed > DelayMax)
             return "but the directory had been quiet";
         if (session is not null && FirstContenderIn(path, AppliedBeforeNow(member.Id)) == session)
             return "but its session owned the first ephemeral sequential child";
         // A paused member is late without a fault of its own. So it is the deadline that counts.
-        return member.BeforeBatch.Deadline - at > HoldMax ? "and did not ask to be called within a second" : null;
+        return member.BeforeBatch.Deadline - at > DelayMax ? "and did not ask to be called within a second" : null;
     }
 
     private SessionId? FirstContenderIn(string path, Zxid at)

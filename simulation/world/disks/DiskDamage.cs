@@ -5,13 +5,15 @@ namespace Quorate.Simulation.Disks;
 /// may suffer it, so that each entry stays intact on a majority.
 /// </summary>
 /// <remarks>
-/// A server cannot detect a flush that lied, or a misdirected batch before any later witness covers it. A member that may have lost data
+/// A server cannot detect a flush that lied, or a misdirected batch before any later flush mark covers it. A member that may have lost data
 /// in this way must not start again. <see cref="IsUndetectable"/> tells this when it crashes.
 /// </remarks>
 internal sealed class DiskDamage(EventQueue events, FaultCounts counts, RandomStream chance)
 {
-    /// <summary>The time after which the journal has a witness for all earlier flushes. The tail mark follows 10 idle ms.</summary>
-    private static readonly TimeSpan Unwitnessed = TimeSpan.FromMilliseconds(500);
+    /// <summary>
+    /// The time after which the journal has a flush mark for all earlier flushes. The tail mark follows after 10 idle milliseconds.
+    /// </summary>
+    private static readonly TimeSpan FlushMarkDelay = TimeSpan.FromMilliseconds(500);
 
     private RandomStream _chance = chance;
     private DiskFileKind? _misdirected;
@@ -92,7 +94,7 @@ internal sealed class DiskDamage(EventQueue events, FaultCounts counts, RandomSt
         if (offset == place.Offset)
             return offset;
         Happened(FaultClass.Misdirection, place.File.Kind);
-        _doubtfulUntil = events.Now + Unwitnessed;
+        _doubtfulUntil = events.Now + FlushMarkDelay;
         return offset;
     }
 

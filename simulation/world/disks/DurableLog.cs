@@ -7,7 +7,7 @@ internal sealed class DurableLog
     private readonly List<(ulong Segment, JournalRecordReport Record)> _records = [];
     private readonly OrderedDictionary<ulong, LogPosition> _snapshots = [];
     private LogIndex _snapshot;   // the last entry covered by an intact snapshot
-    private LogIndex _witnessed;  // the last entry whose flush a later record or the tail mark proves
+    private LogIndex _proven;     // the last entry whose flush a later record or the tail mark proves
 
     private DurableLog(SimDisk disk, DiskFile without)
     {
@@ -27,7 +27,7 @@ internal sealed class DurableLog
             .SelectMany(static file => DataFolderReport.TailMark(file.Flushed()));
         if (marks.Where(static slot => slot.Condition == BlockCondition.Valid).MaxBy(static slot => slot.Sequence) is { } mark
             && mark.Segment >= superblock.State.FirstSegment)   // an older mark belongs to a journal that a snapshot has replaced
-            Witness(mark.Position.Index);
+            RecordFlushMark(mark.Position.Index);
     }
 
     public LogPosition Last { get; private set; }
@@ -35,9 +35,9 @@ internal sealed class DurableLog
     /// <summary>The snapshots that the superblock names, intact or not.</summary>
     public IReadOnlyList<SnapshotPointer> NamedSnapshots { get; } = [];
 
-    /// <summary>The intact records whose flush a witness proves.</summary>
-    public IEnumerable<(ulong Segment, LogPosition Entry)> WitnessedRecords =>
-        _records.Where(one => one.Record.Position.Index <= _witnessed).Select(static one => (one.Segment, one.Record.Position));
+    /// <summary>The intact records whose flush a flush mark proves.</summary>
+    public IEnumerable<(ulong Segment, LogPosition Entry)> ProvenRecords =>
+        _records.Where(one => one.Record.Position.Index <= _proven).Select(static one => (one.Segment, one.Record.Position));
 
     /// <summary>Whether a segment has no valid header. A server may find entries in it that are not known here.</summary>
     public bool HasSegmentWithoutHeader { get; private set; }
@@ -71,18 +71,20 @@ internal sealed class DurableLog
             .Select(static one => one.Record.Position);
     }
 
-    /// <summary>Returns whether the disk would still prove that the entries of a sector existed. All depend on the header.</summary>
-    public bool IsWitnessed(ulong segment, int sector)
+    /// <summary>
+    /// Returns whether the disk would still prove that the entries of a sector existed. All entries depend on the header of their segment.
+    /// </summary>
+    public bool IsProven(ulong segment, int sector)
     {
         var entries = sector * SimFile.SectorBytes >= SegmentHeader.RecordsAt ? EntriesIn(segment, sector)
             : _records.Where(one => one.Segment == segment).Select(static one => one.Record.Position);
-        return entries.Any() && entries.All(entry => entry.Index <= _witnessed);
+        return entries.Any() && entries.All(entry => entry.Index <= _proven);
     }
 
     /// <summary>Returns the last entry of a snapshot, or null if there is no intact snapshot with this number.</summary>
     public LogPosition? EndOf(ulong snapshot) => _snapshots.TryGetValue(snapshot, out var last) ? last : null;
 
-    private void Witness(LogIndex flushed) => _witnessed = flushed > _witnessed ? flushed : _witnessed;
+    private void RecordFlushMark(LogIndex flushed) => _proven = flushed > _proven ? flushed : _proven;
 
     private static SuperblockSlotReport? SuperblockOf(SimDisk disk)
     {
@@ -119,7 +121,7 @@ internal sealed class DurableLog
                 {
                     _entries[record.Position.Index.Value] = record.Position;
                     _records.Add((segment.Number, record));
-                    Witness(record.Flushed);
+                    RecordFlushMark(record.Flushed);
                     Last = record.Position.Index > Last.Index ? record.Position : Last;
                 }
         foreach (var (_, end) in _snapshots)

@@ -38,7 +38,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     private FrameSplitter _splitter = new(member.Limits.FrameBytes);
     private readonly StreamBuffer _unread = new();
     private bool _isPaused, _isClosedByServer, _isFrameServed;
-    private PendingLink? _applicant;   // until the first reply
+    private PendingLink? _pending;   // the connection as the gate knows it, until the first reply
     private bool _isAdmitted;
     private bool _hasAsked;   // bytes that follow an ignored attempt cause a reset
     private long _pendingToClient;
@@ -49,7 +49,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     private uint _processNumber;
     private Zxid _appliedAtClose;
     private int _unanswered;
-    private int? _closeXid;   // of the first closeSession, until it is answered
+    private int? _closeXid;   // the xid of the first closeSession, until it is answered
 
     public ClientComputer Client => client;
 
@@ -70,11 +70,11 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     /// <summary>Whether the client is connected, and waits for nothing but the reply to its closeSession.</summary>
     public bool AwaitsOnlyClose => _open[0] && _open[1] && _unanswered == 1 && _closeXid is not null;
 
-    /// <summary>Whether the server holds the open connection, and so touches its session itself.</summary>
+    /// <summary>Whether the server throttles the open connection, and so touches its session itself.</summary>
     public bool IsKeptAlive => IsHeld && _open[1];
 
     /// <summary>When the server last stopped or resumed reading.</summary>
-    public TrueTime HeldSince { get; private set; }
+    public TrueTime ThrottledSince { get; private set; }
 
     /// <summary>Whether the connection is open as far as the member knows.</summary>
     public bool IsOpenAtMember => _open[1];
@@ -149,8 +149,8 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     {
         if (!_open[1])
             return;
-        _applicant?.Answered();
-        _applicant = null;
+        _pending?.Answered();
+        _pending = null;
         CountReplies(frames);
         if (_pendingToClient == 0)
             _readAt = world.Now;
@@ -216,8 +216,8 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
         Drop(0);
     }
 
-    /// <summary>Records that the server holds or releases the connection.</summary>
-    public void RecordThrottle() => HeldSince = world.Now;
+    /// <summary>Records that the server starts or stops throttling the connection.</summary>
+    public void RecordThrottle() => ThrottledSince = world.Now;
 
     /// <summary>Records that the oldest frame in the scheduler has had its turn.</summary>
     public void RecordServed()
@@ -351,7 +351,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
         {
             _open[1] = true;
             _processNumber = member.ProcessNumber;
-            _applicant = member.Gate!.Add(this);
+            _pending = member.Gate!.Add(this);
             Send(1, Segment.Accept, default);
         }
         else if (!_open[1] || HasUnreadEnd)
@@ -379,7 +379,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
         if (_isAdmitted)
             Deliver();
         else
-            _applicant!.BytesArrived();
+            _pending!.BytesArrived();
     }
 
     private void Deliver()
@@ -400,7 +400,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
             if (isHandshake)
                 world.Cutovers.TranslatePassword(_unread.Bytes.Slice(done + start, length));
             if (isHandshake && kind == FrameKind.Frame)
-                _applicant!.Asked();
+                _pending!.Asked();
             AskedAt = TrueTime.Earlier(AskedAt, world.Now);
             var frame = _unread.Bytes.Slice(done + start, length);
             // The protocol ends a connection after a closeSession or an unknown type, however long the requests before it take.
@@ -423,9 +423,9 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
 
     private void CountMemory()
     {
-        (long Replies, long Requests) held = _open[1] ? (_pendingToClient, _unread.Length) : (0, 0);
-        member.ClientMemory.Count(held.Replies - _counted.Replies, held.Requests - _counted.Requests);
-        _counted = held;
+        (long Replies, long Requests) retained = _open[1] ? (_pendingToClient, _unread.Length) : (0, 0);
+        member.ClientMemory.Count(retained.Replies - _counted.Replies, retained.Requests - _counted.Requests);
+        _counted = retained;
     }
 
     private void CountReplies(ReadOnlySpan<byte> frames)
@@ -442,7 +442,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     private void CloseServer()
     {
         ClosedAt = world.Now;
-        _applicant?.Leave(byClient: !_isClosedByServer);
+        _pending?.Leave(byClient: !_isClosedByServer);
         if (_isAdmitted && member.ProcessNumber == _processNumber)
             member.Post(new((int)InputKind.ClientClosed, Id.Value, default, default));
         Drop(1);

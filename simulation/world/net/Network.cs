@@ -86,7 +86,9 @@ internal sealed class Network
         return false;
     }
 
-    /// <summary>Returns how long a new connection waits for a name. Of two members, the one with the faster answer opens it.</summary>
+    /// <summary>
+    /// Returns how long a new connection waits for a name. Of two members, the member with the faster lookup opens the connection.
+    /// </summary>
     public TimeSpan LookUp(int from, int to)
     {
         var wait = _world.Computers[from].LookupTime;

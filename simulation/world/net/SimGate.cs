@@ -29,10 +29,10 @@ internal sealed class SimGate(MemberComputer member) : IEventTarget
     /// <summary>Puts a new connection into the backlog of the port.</summary>
     public PendingLink Add(ClientLink link)
     {
-        var applicant = new PendingLink(this, link);
-        _backlog.Enqueue(applicant);
+        var pending = new PendingLink(this, link);
+        _backlog.Enqueue(pending);
         AcceptNext();
-        return applicant;
+        return pending;
     }
 
     /// <summary>Queues work for the thread.</summary>

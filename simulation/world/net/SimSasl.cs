@@ -1,6 +1,6 @@
 namespace Quorate.Simulation.Net;
 
-/// <summary>The SASL mechanism of simulated hosts. Each token, except for two, proves the identity that it spells.</summary>
+/// <summary>The SASL mechanism of simulated hosts. Each token, except for the two below, proves the identity that it spells.</summary>
 internal static class SimSasl
 {
     /// <summary>The token that gets a challenge, and the token that fails.</summary>

@@ -25,7 +25,7 @@ internal sealed class HistoryBuilder
             LedTime = () => Now - TrueTime.Start - Unled,
             // Less than the three seconds of the fastest world, and more than the two that a held connection and its commit take here.
             ExpiryLimit = static span => span + TimeSpan.FromSeconds(2.5),
-            HeldSince = _ => HeldSince,
+            ThrottledSince = _ => ThrottledSince,
             TouchTime = TimeSpan.FromSeconds(1),
         });
         OpenTerm();
@@ -34,7 +34,7 @@ internal sealed class HistoryBuilder
     public HistoryCheckers HistoryCheckers { get; }
 
     /// <summary>The time since when the servers do not read from any connection, or null.</summary>
-    public TrueTime? HeldSince { get; set; }
+    public TrueTime? ThrottledSince { get; set; }
 
     /// <summary>The time so far without a working leader.</summary>
     public TimeSpan Unled { get; set; }

@@ -38,7 +38,7 @@ internal sealed class StoryLoggerProvider(ApplicationProcess process) : ILoggerP
             var isWarning = logLevel >= LogLevel.Warning;
             var verb = isWarning ? "warned" : "logged";
             var cause = exception is null ? "" : $" ({exception.GetType().Name}: {exception.Message})";
-            process.Computer.Note($"{verb}: {formatter(state, exception)}{cause}".ReplaceLineEndings(" "), isWarning);
+            process.Computer.AddToStory($"{verb}: {formatter(state, exception)}{cause}".ReplaceLineEndings(" "), isWarning);
         }
     }
 }

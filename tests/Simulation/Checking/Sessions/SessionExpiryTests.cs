@@ -128,7 +128,7 @@ public class SessionExpiryTests
     {
         var a = _builder.AddClient(1);
         _builder.Pass(HistoryBuilder.TimeoutMilliseconds);
-        _builder.HeldSince = _builder.Now;
+        _builder.ThrottledSince = _builder.Now;
         _builder.Pass(1000 + milliseconds);
         _builder.Expire(a);
         Assert.Equal(isFound, _builder.Close() is not null);
@@ -143,7 +143,7 @@ public class SessionExpiryTests
     {
         var a = _builder.AddClient(1);
         _builder.Pass(HistoryBuilder.TimeoutMilliseconds);
-        _builder.HeldSince = _builder.Now;
+        _builder.ThrottledSince = _builder.Now;
         _builder.Pass(milliseconds);
         _builder.HistoryCheckers.Expiry.TimedOut(a.Session, new(1), position: 0);
         _builder.Pass(1000);
@@ -155,7 +155,7 @@ public class SessionExpiryTests
     public void A_session_that_its_client_closes_need_not_be_kept()
     {
         var a = _builder.AddClient(1);
-        _builder.HeldSince = _builder.Now;
+        _builder.ThrottledSince = _builder.Now;
         _builder.Pass(HistoryBuilder.TimeoutMilliseconds);
         a.Write(new Request.Plain(OpCode.CloseSession));
         Assert.Null(_builder.Close());

@@ -1,0 +1,87 @@
+using static Quorate.Simulation.FaultText;
+using static Quorate.Simulation.Swarm;
+using static Quorate.Simulation.SwarmWorlds;
+
+namespace Quorate.Simulation;
+
+// The worlds for changes of the leader and of the membership.
+internal static partial class SpecialWorlds
+{
+    /// <summary>Lets an operator move the leadership among members with priorities. Many moves outlast the stabilization time.</summary>
+    private static Scenario WithMovesUnderPriorities(Scenario scenario)
+    {
+        const int StormMilliseconds = 20_000;
+        var chance = scenario.Choice("swarm moves");
+        var faults = new List<Fault>();
+        for (var at = 0; at < StormMilliseconds; at += 1 + chance.Below(Pick(ref chance, 20, 5000, 5000, 5000)))
+        {
+            var move = $"ask {Pick(ref chance, "leader", "follower")} moveLeadership {chance.Below(scenario.Members + 1)}";
+            var other = Pick(ref chance, "transfer leader", "restart leader", "kill follower for 400ms", "cut leader | others for 400ms");
+            faults.Add(Parse($"at {(int)scenario.WarmUp.TotalMilliseconds + at}ms {Pick(ref chance, move, move, other)}"));
+        }
+        return scenario with
+        {
+            Storm = TimeSpan.FromMilliseconds(StormMilliseconds),
+            Settings = new() { ElectionTimeout = TimeSpan.FromMilliseconds(150), HeartbeatInterval = TimeSpan.FromMilliseconds(50) },
+            Priorities = [.. scenario.Ids.Select(id => id.Value + chance.Below(2))],
+            Clients = Crowd(2, "mixed", TimeSpan.FromMilliseconds(200)),
+            Faults = faults,
+        };
+    }
+
+    /// <summary>Cuts off the leader of two before it appends its own removal. Only that member can be elected afterwards.</summary>
+    private static Scenario WithInterruptedRemovalOfLeader(Scenario scenario) => WithOperator(scenario) with
+    {
+        Members = 2,
+        Spares = 0,
+        Settings = scenario.Settings with { StandaloneEnabled = false, ReconfigEnabled = true },
+        Network = new() { Datagrams = true },
+        Faults = [Parse("at 2.5s enable 1,2 for 1s stayJoint"), Parse("at 2.6s reconfig leader remove"), Parse("at 3.4s cut 1 | 2 for 2s")],
+    };
+
+    /// <summary>
+    /// Leaves a follower as the only voter, and loses its responses, so that the change is not committed. It is too far behind in applying
+    /// to elect itself. Another member asks for its vote, before or after a restart in which it takes the change for committed.
+    /// </summary>
+    private static Scenario WithOnlyVoterAndRival(Scenario scenario)
+    {
+        var chance = scenario.Choice("swarm only voter");
+        return WithInterruptedRemovalOfLeader(scenario with { Clients = Crowd(16, Writer.Name, TimeSpan.FromMilliseconds(10)) }) with
+        {
+            Members = 3,
+            Limits = Scenario.SmallLimits,
+            Disk = new() { Stalls = 0 },
+            BatchTime = TimeSpan.FromMilliseconds(8),
+            WarmUp = TimeSpan.FromSeconds(1),
+            Faults =
+            [
+                Parse("at 1s enable follower for 3s slowApply"), Parse("at 2.5s enable others for 500ms stayJoint"),
+                Parse("at 2.6s reconfig follower only"), Parse("at 2.95s cut follower -> others for 1s"),
+                Parse("at 3.2s enable others for 1s campaignNow"), Parse($"at {3200 + chance.Below(600)}ms kill follower for 10ms"),
+            ],
+        };
+    }
+
+    /// <summary>Lets a single server grow. During or after the change it is cut off with an entry of its own, and restarts.</summary>
+    private static Scenario WithGrowth(Scenario scenario, int cutAt) => WithOperator(scenario) with
+    {
+        Spares = 2,
+        Faults = [Parse("at 2.5s reconfig 2,3 add"), Parse($"at {cutAt}ms cut 1 | others for 1.5s"),
+            Parse($"at {cutAt + 200}ms {(cutAt % 2 == 0 ? "kill" : "crash")} 1 for 100ms")],
+    };
+
+    /// <summary>Cuts off a single server in a joint membership. It is the majority of the old voters, and must confirm no sync.</summary>
+    private static Scenario WithCutWhileJoint(Scenario scenario) => WithClients(WithOperator(scenario) with
+    {
+        Spares = 2,
+        Faults = [Parse("at 2.4s enable 1 for 2s stayJoint"), Parse("at 2.5s reconfig 2,3 add"), Parse("at 3.5s cut 1 | others for 1.5s")],
+    }, "syncers", 4);
+
+    /// <summary>Drops the entries of a leader, and not its heartbeats, for much longer than it may lead like that (S-25).</summary>
+    private static Scenario WithOnlyHeartbeats(Scenario scenario) => scenario with
+    {
+        Storm = TimeSpan.FromSeconds(8),
+        Network = new() { Datagrams = true },
+        Faults = [Parse("at 3s drop leader -> others for 8s append")],
+    };
+}

@@ -1,0 +1,108 @@
+using static Quorate.Simulation.FaultText;
+using static Quorate.Simulation.Swarm;
+using static Quorate.Simulation.SwarmWorlds;
+
+namespace Quorate.Simulation;
+
+// The worlds for the expiry of sessions.
+internal static partial class SpecialWorlds
+{
+    /// <summary>Makes the members late for every batch. The session of a client that stops must expire in time all the same.</summary>
+    private static Scenario WithBusyMembers(Scenario scenario)
+    {
+        var readers = 6 * scenario.Members;
+        return WithClients(scenario with
+        {
+            Storm = TimeSpan.FromSeconds(18),
+            Settings = new() { ElectionTimeout = TimeSpan.FromMilliseconds(300), MinSessionTimeout = TimeSpan.FromSeconds(2) },
+            BatchTime = TimeSpan.FromMilliseconds(25),
+            Limits = scenario.Limits with { AnswerBytesPerBatch = 1 },
+            Clients = Crowd(readers, "readers", TimeSpan.FromMilliseconds(1)),
+            Faults = [Parse($"at 2.5s pause c{readers + 1} for 18s")],
+        }, LatePinger.Name, 3);
+    }
+
+    /// <summary>
+    /// Pauses a member again and again. The sessions of a silent client and of a throttled client that stops must expire.
+    /// </summary>
+    private static Scenario WithRegularPauses(Scenario scenario) => WithClients(WithClients(scenario with
+    {
+        Storm = TimeSpan.FromSeconds(40),
+        Settings = new() { MinSessionTimeout = TimeSpan.FromSeconds(2), MaxSessionTimeout = TimeSpan.FromSeconds(2) },
+        Limits = scenario.Limits with { RequestsPerConnection = 50 },
+        Clients = [],
+        Faults = [Parse("at 3s pause c1 for 40s"), .. Enumerable.Range(6, 80).Select(n => Parse($"at {500 * n}ms pause 1 for 300ms"))],
+    }, SlowReaderClient.Name, 1), Intruder.Name, 1);
+
+    /// <summary>Lets bursts of requests queue up in punctual members. A session whose ping waits behind them must not expire.</summary>
+    private static Scenario WithQueuedInputs(Scenario scenario) => WithClients(scenario with
+    {
+        Storm = TimeSpan.FromSeconds(12),
+        BatchTime = TimeSpan.FromMilliseconds(2),
+        BatchInputs = 1,
+        Clients = Crowd(4, "pipeline", TimeSpan.FromMilliseconds(100)),
+    }, LatePinger.Name, 12);
+
+    /// <summary>Lets connections wait several batches for a turn. A session whose ping waits for its turn must not expire.</summary>
+    /// <remarks>The load comes and goes, because a steady delay of all pings would endanger no session.</remarks>
+    private static Scenario WithWaitingTurns(Scenario scenario)
+    {
+        var readers = Crowd(16 * scenario.Members, "readers", TimeSpan.FromMilliseconds(60));
+        return WithClients(scenario with
+        {
+            Storm = TimeSpan.FromSeconds(8),
+            Settings = new() { MinSessionTimeout = TimeSpan.FromSeconds(2) },
+            BatchTime = TimeSpan.FromMilliseconds(6),
+            Limits = scenario.Limits with { FramesPerBatch = 1 + scenario.Choice("swarm turns").Below(3) },
+            Clients = readers,
+            Faults = [Parse($"at 3s pause {string.Join(',', readers.Select(static it => $"c{it.Number}"))} for 800ms every 1300ms")],
+        }, LatePinger.Name, 12 * scenario.Members);
+    }
+
+    /// <summary>Makes a follower forward writes again that are in the log. The copies arrive when their sessions are silent.</summary>
+    private static Scenario WithLateCopies(Scenario scenario) => WithClients(scenario with
+    {
+        Settings = new() { MinSessionTimeout = TimeSpan.FromSeconds(2) },
+        Network = new() { Datagrams = true },
+        Faults = [Parse("at 3s drop leader -> follower for 1.5s append"), Parse("at 3.1s hold follower -> leader for 1.4s forward"),
+            Parse("at 3.1s pause clients for 1.6s")],
+    }, Writer.Name, 6);
+
+    /// <summary>Lets silent sessions send syncs, while the leader often has no room for the entry that ends a silence.</summary>
+    private static Scenario WithSyncsAfterSilence(Scenario scenario) => scenario with
+    {
+        Settings = new() { MinSessionTimeout = TimeSpan.FromSeconds(2) },
+        Disk = new() { Flush = TimeSpan.FromMilliseconds(10), Stalls = 0 },
+        Clients = [.. scenario.Clients, .. Enumerable.Range(2, 9).Select(static number => new ClientPlan
+        {
+            Number = number, Workload = ScriptedClient.Name, Script = [.. Enumerable.Repeat(ScriptedRequest.Parse(["2s", "sync", "/"]), 3)],
+            ThinkTime = TimeSpan.FromMilliseconds(1050 + 17 * number), SessionTimeout = TimeSpan.FromSeconds(2),
+        })],
+        Faults = [Parse("at 2s enable others for 3s upkeepFull")],
+    };
+
+    /// <summary>Moves leadership each time before a dead session can time out. The session must expire all the same (S-73).</summary>
+    private static Scenario WithTransfersBeforeExpiry(Scenario scenario) => WithClients(scenario with
+    {
+        Storm = TimeSpan.FromSeconds(40),
+        Clients = [],
+        Faults = [.. Enumerable.Range(0, 12).Select(static turn => Parse($"at {3400 + turn * 3400}ms transfer leader"))],
+    }, Intruder.Name, 1);
+
+    /// <summary>Moves leadership often, while many clients are at the edge of their timeouts.</summary>
+    private static Scenario WithLateClientsAndTransfers(Scenario scenario)
+    {
+        var chance = scenario.Choice("swarm late clients");
+        return WithClients(scenario with
+        {
+            Storm = TimeSpan.FromSeconds(12),
+            Clients = [new() { Number = 1, Workload = TimeoutNegotiator.Name }, new() { Number = 2, Workload = TimeoutNegotiator.Name }],
+            Faults =
+            [
+                .. Enumerable.Range(1, 8).Select(turn => Parse(
+                    $"at {500 + turn * 1500}ms {Pick(ref chance, "transfer leader", "cut leader | others for 1s", "pause leader for 1s")} "
+                    + $"on {Pick(ref chance, "silenceAppended", "silenceEnded", "expiryAppended")}")),
+            ],
+        }, LatePinger.Name, 8);
+    }
+}

@@ -1,0 +1,171 @@
+using static Quorate.Simulation.FaultText;
+using static Quorate.Simulation.Swarm;
+using static Quorate.Simulation.SwarmWorlds;
+
+namespace Quorate.Simulation;
+
+// The worlds for damaged disks, their repair, and restarts.
+internal static partial class SpecialWorlds
+{
+    /// <summary>Resets a disk to an older copy. The other members know what it had acknowledged, so its server must stop.</summary>
+    private static Scenario WithRevertedDisk(Scenario scenario) => scenario with
+    {
+        Faults = [Parse($"at 3s revert {scenario.Ids.Except(scenario.Core).First()} for 2s")],
+        Expectations = [new(ScenarioValueText.Name(RunEvent.Failures), 1)],
+    };
+
+    /// <summary>
+    /// Resets a disk to a copy from before its last start, when the other members have restarted and cannot refuse it. They have all
+    /// writes, and their restarts in turn send clients to the member before and after.
+    /// </summary>
+    private static Scenario WithAcceptedCopy(Scenario scenario) => WithClients(scenario with
+    {
+        Members = 3,
+        Observers = 0,
+        Core = [new(1), new(2)],
+        Storm = TimeSpan.FromSeconds(13),
+        Faults =
+        [
+            Parse("at 2.5s revert 3 for 6.5s"), Parse("at 3s kill 3 for 200ms"),
+            Parse("at 4.5s kill 1 for 200ms"), Parse("at 5.5s kill 2 for 200ms"),
+            Parse("at 7s kill 3 for 2.5s"), Parse("at 8s kill 1 for 500ms"), Parse("at 8s kill 2 for 500ms"),
+            Parse("at 11.5s kill 1 for 200ms"), Parse("at 12.5s kill 2 for 200ms"),
+        ],
+    }, Writer.Name, 3);
+
+    /// <summary>
+    /// Leaves a damaged voter, a voter that is behind, and an observer. No voter can be elected until the observer has repaired the damaged
+    /// voter.
+    /// </summary>
+    private static Scenario WithRepairByObserver(Scenario scenario) => scenario with
+    {
+        Members = 3,
+        Observers = 1,
+        Core = [new(1), new(2), new(4)],
+        Others = OthersState.Down,
+        Faults =
+        [
+            Parse($"at 3s enable 4 for {1 + scenario.Seed % 2 * 3000}ms evictEntries"),
+            Parse("at 3s rot 1 journal"), Parse("at 3.1s kill 2 for 4s"),
+            Parse("at 6.5s pause c1 for 1s"), Parse("at 6.9s kill 1,3 for 1s"),
+        ],
+    };
+
+    /// <summary>Lets the observer delete its journal, so that it has the lost entries only in its snapshot.</summary>
+    private static Scenario WithRepairBySnapshot(Scenario scenario) => scenario with
+    {
+        Settings = scenario.Settings with { SnapshotsKept = 1, SegmentBytes = 8192 },
+        Faults = [Parse("at 2.5s enable 4 for 5s evictEntries"), .. scenario.Faults, Parse("at 6.6s snapshot 4")],
+    };
+
+    /// <summary>Damages a member that is cut off, and again before it is repaired. The same leader must send it entries twice.</summary>
+    private static Scenario WithRepeatedDamage(Scenario scenario) => scenario with
+    {
+        Core = [],
+        Limits = scenario.Limits with { InflightFrames = 1 },
+        Faults =
+        [
+            Parse("at 4s cut 1 | others for 2s"), Parse("at 4s enable others for 3s splitAppend"),
+            .. Enumerable.Range(1, 3).SelectMany(static turn =>
+                (Fault[])[Parse($"at {4000 + 400 * turn}ms rot 1 journal"), Parse($"at {4001 + 400 * turn}ms kill 1 for 1ms")]),
+        ],
+    };
+
+    /// <summary>Cuts the power during the first write of a repair. The damaged member is then needed for a majority.</summary>
+    private static Scenario WithInterruptedRepair(Scenario scenario) => scenario with
+    {
+        Members = 3,
+        Observers = 0,
+        Core = [new(1), new(2)],
+        Others = OthersState.Down,
+        Faults =
+        [
+            Parse("at 3s rot 1 journal"), Parse("at 3.5s cut 1 | others for 1s"), Parse("at 3.5s kill 1 for 100ms"),
+            Parse("at 4.4s crash 1 for 3s tear before journal"),
+        ],
+    };
+
+    /// <summary>
+    /// Leaves a single voter, and damages its only snapshot, which is older or newer than the change. It must refuse to start until the
+    /// operator restores a copy of its disk.
+    /// </summary>
+    private static Scenario WithDamageAfterShrinking(Scenario scenario)
+    {
+        var chance = scenario.Choice("swarm shrinking");
+        return WithSingleVoter(
+            scenario, $"at {Pick(ref chance, "2.4s", "6s")} snapshot 1",
+            "at 7s crash 1 for 100ms keep", "at 7.01s revert 1 for 1s", "at 7.02s rot 1 snapshot");
+    }
+
+    /// <summary>
+    /// Lets a single voter grow to an ensemble, and damages its snapshot or its journal. The others must repair it, also after a second
+    /// start.
+    /// </summary>
+    private static Scenario WithDamageAfterGrowing(Scenario scenario)
+    {
+        var chance = scenario.Choice("swarm growing");
+        return WithSingleVoter(
+            scenario, "at 5s reconfig 2,3 add", $"at {Pick(ref chance, "3.5s", "4.9s", "6.5s")} snapshot 1",
+            $"at 7s rot 1 {Pick(ref chance, "journal", "snapshot")}", "at 7.01s kill 1 for 100ms",
+            $"at 7.02s cut 1 | others for {Pick(ref chance, "10ms", "1s")}", "at 7.5s kill 1 for 100ms");
+    }
+
+    /// <summary>Starts a member so often that only a snapshot keeps the number of its segments bounded. No other snapshot is due.</summary>
+    private static Scenario WithManyStarts(Scenario scenario) => scenario with
+    {
+        Members = 1,
+        Core = [],
+        Disk = new() { Stalls = 0 },
+        Storm = TimeSpan.FromSeconds(9),
+        Faults = [.. Enumerable.Range(0, 40).Select(static turn => Parse($"at {3000 + 200 * turn}ms kill 1 for 10ms"))],
+        Expectations = [new(ScenarioValueText.Name(RunEvent.SnapshotsWritten), 1)],
+    };
+
+    /// <summary>Removes all voters but the first, which keeps a single snapshot, and adds further faults.</summary>
+    private static Scenario WithSingleVoter(Scenario scenario, params string[] faults) => WithOperator(scenario) with
+    {
+        Members = 3,
+        Core = [new(2), new(3)],
+        Settings = scenario.Settings with { StandaloneEnabled = false, SnapshotsKept = 1, ReconfigEnabled = true },
+        Storm = TimeSpan.FromSeconds(7),
+        Faults = [.. faults.Append("at 2.5s reconfig 1 only").Select(Parse).OrderBy(static fault => fault.At)],
+    };
+
+    /// <summary>Damages a cut-off leader with entries that no other member has. A later term without them repairs it.</summary>
+    private static Scenario WithDamageOfFormerLeader(Scenario scenario) => WithClients(scenario with
+    {
+        Core = [],
+        Storm = TimeSpan.FromSeconds(6),
+        Faults = [Parse("at 4s cut leader | others for 2s"), Parse("at 5.9s rot former journal"), Parse("at 5.91s kill former for 10ms")],
+    }, Writer.Name, 4);
+
+    /// <summary>Restarts a member while it replaces its journal by a snapshot, or before it has begun the next journal.</summary>
+    private static Scenario WithRestartAtInstall(Scenario scenario) => scenario with
+    {
+        Settings = scenario.Settings with { SnapshotsKept = 1, SegmentBytes = 4096 },
+        Limits = scenario.Limits with { LogRingEntries = 16 },
+        Faults = [Parse("at 2s kill follower for 1s"), Parse("at 2.8s snapshot others"),
+            Parse($"at 3s crash others for 9ms on {(scenario.Seed % 3 == 0 ? "snapshotReceived" : "snapshotInstalled")}")],
+    };
+
+    /// <summary>Damages the snapshot that a leader must send, or that of a follower which then crashes during its repair.</summary>
+    private static Scenario WithDamageAtCatchUp(Scenario scenario)
+    {
+        string[] faults = scenario.Seed / 64 % 2 == 0
+            ? ["at 2s pause c1 for 400ms", "at 2.1s enable 3 for 300ms campaignNow", "at 2.5s kill 1 for 1.5s",
+                "at 3.5s snapshot others", "at 3.9s rot 3 snapshot"]
+            : ["at 2s enable others for 3s evictEntries", "at 2.5s snapshot others", "at 3.5s rot 3 snapshot",
+                "at 3.5s kill 3 for 9ms", "at 3.5s crash 3 for 9ms on snapshotInstalled"];
+        return scenario with { Members = 3, Core = [new(1), new(2)], Faults = [.. faults.Select(Parse)] };
+    }
+
+    /// <summary>Stops members before they flush batches that span segments. A kill leaves these batches in the page cache.</summary>
+    private static Scenario WithStopsBetweenSegments(Scenario scenario) => scenario with
+    {
+        Settings = new() { SegmentBytes = 4096 },
+        Disk = new() { Flush = TimeSpan.FromMilliseconds(5), Stalls = 0 },
+        Clients = Crowd(4, Writer.Name, TimeSpan.FromMilliseconds(20)),
+        Faults = [.. Enumerable.Range(4, 8).Select(static n =>
+            Parse($"at {500 * n}ms {(n % 3 == 0 ? "crash" : "kill")} others for 9ms before journal"))],
+    };
+}

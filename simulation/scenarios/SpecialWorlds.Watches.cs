@@ -1,0 +1,36 @@
+using static Quorate.Simulation.FaultText;
+using static Quorate.Simulation.SwarmWorlds;
+
+namespace Quorate.Simulation;
+
+// The worlds for watch events that meet broken connections and snapshots.
+internal static partial class SpecialWorlds
+{
+    /// <summary>Breaks connections after half of all watch events. A client then often has only some of the events of a write.</summary>
+    private static Scenario WithBreaksBetweenEvents(Scenario scenario) =>
+        WithClients(WithClients(scenario with { Network = new() { EventBreaks = 500_000 } }, "watchers", 4), "sleepers", 2);
+
+    /// <summary>Cuts off each member for long enough to need a snapshot, and too briefly to lose its idle clients.</summary>
+    private static Scenario WithSnapshotsUnderListeners(Scenario scenario) => scenario with
+    {
+        Storm = TimeSpan.FromSeconds(6),
+        Settings = scenario.Settings with { SnapshotEveryEntries = 3, SnapshotsKept = 1, SegmentBytes = 4096 },
+        Limits = scenario.Limits with { LogRingEntries = 16 },
+        Clients =
+        [
+            .. Crowd(9, "sleepers", TimeSpan.FromMilliseconds(20))
+                .Select(static plan => plan.Number > 3 ? plan : plan with { Workload = "watchers" }),
+        ],
+        Faults = [.. Enumerable.Range(1, 3).Select(static id => Parse($"at {1500 + id * 1500}ms cut {id} | others for 1s"))],
+    };
+
+    /// <summary>Cuts off members so briefly that they still have delayed events when their snapshot arrives.</summary>
+    private static Scenario WithSnapshotsUnderDelayedEvents(Scenario scenario) => scenario with
+    {
+        Network = new() { Datagrams = true },
+        Limits = scenario.Limits with { PacedListBytes = 1, PacedWatchers = 1, PacedBytesPerSecond = 1 },
+        Clients = [.. Crowd(24, "listers", TimeSpan.FromMilliseconds(150))
+            .Select(static plan => plan.Number > 3 ? plan : plan with { Workload = "watchers", ThinkTime = TimeSpan.FromMilliseconds(8) })],
+        Faults = [.. Enumerable.Range(0, 9).Select(static i => Parse($"at {2200 + i * 650}ms cut {1 + i % 3} | others for 250ms"))],
+    };
+}
