@@ -6,7 +6,7 @@ namespace Quorate.Simulation.Checking;
 /// one disk by a stable, empty one, and not too often.
 /// </summary>
 /// <remarks>It uses only the inputs that servers have read and the frames that they have sent, and no response to a survey.</remarks>
-internal sealed class AutopilotRule(World world) : Checker
+internal sealed class AutopilotRule(World world) : MemberChecker
 {
     /// <summary>The largest difference between the wall clocks of two leaders, with their drift.</summary>
     private static readonly TimeSpan ClockSkew = TimeSpan.FromSeconds(2.5);
@@ -56,7 +56,7 @@ internal sealed class AutopilotRule(World world) : Checker
     }
 
     /// <summary>Records an input that a server is about to process.</summary>
-    public void Reads(MemberComputer member, in Input input)
+    public override void Reads(MemberComputer member, in Input input)
     {
         var server = Of(member.Id);
         switch (input.Kind)
@@ -81,7 +81,7 @@ internal sealed class AutopilotRule(World world) : Checker
         }
     }
 
-    public void Sends(MemberComputer member, ReadOnlySpan<byte> frame)
+    public override void Sends(MemberComputer member, ServerId to, ReadOnlySpan<byte> frame)
     {
         var kind = PeerCodec.KindOf(frame);
         if (kind == PeerKind.SurveyQuery)
@@ -94,7 +94,7 @@ internal sealed class AutopilotRule(World world) : Checker
             _acknowledged[key] = matched;
     }
 
-    public void Stepped(MemberComputer member)
+    public override void Stepped(MemberComputer member)
     {
         var server = member.Server!;
         if (_ensemble == 0)

@@ -10,7 +10,7 @@ namespace Quorate.Simulation.Drawing;
 /// </remarks>
 /// <param name="from">Messages before this time are not kept.</param>
 /// <param name="isNewest">Whether to keep the newest messages if there are too many.</param>
-internal sealed class DiagramData(TrueTime from, bool isNewest) : Checker
+internal sealed class DiagramData(TrueTime from, bool isNewest) : MemberChecker
 {
     /// <summary>The maximum numbers of messages, disk requests and commits, for a page of a few megabytes.</summary>
     private const int MessagesMax = 20_000, WorksMax = 10_000, CommitsMax = 10_000;
@@ -76,19 +76,19 @@ internal sealed class DiagramData(TrueTime from, bool isNewest) : Checker
     }
 
     /// <summary>Records a disk request. Reads are ignored.</summary>
-    public void Asked(int node, in Effect request)
+    public override void DiskRequested(MemberComputer member, in Effect request, ReadOnlySpan<byte> bytes)
     {
         if (Now < from || request.Kind is not (EffectKind.DiskWrite or EffectKind.DiskFlush))
             return;
-        var work = new RecordedDiskRequest(node, Now, request.Kind, request.Place, request.Ticket);
+        var work = new RecordedDiskRequest(member.Node, Now, request.Kind, request.Place, request.Ticket);
         _activeDiskRequests.Add(work);
         _diskRequests.Add(Now, work);
     }
 
     /// <summary>Records the end of a disk request.</summary>
-    public void Done(int node, DiskTicket ticket, DiskOutcome outcome)
+    public override void DiskDone(MemberComputer member, DiskTicket ticket, DiskOutcome outcome)
     {
-        var place = _activeDiskRequests.FindIndex(work => work.Node == node && work.Ticket == ticket);
+        var place = _activeDiskRequests.FindIndex(work => work.Node == member.Node && work.Ticket == ticket);
         if (place < 0)
             return;
         (_activeDiskRequests[place].Ended, _activeDiskRequests[place].Outcome) = (Now, outcome);

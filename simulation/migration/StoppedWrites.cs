@@ -2,7 +2,7 @@ namespace Quorate.Simulation.Checking;
 
 /// <summary>The checker of the entry that stops writes: a member that has applied it answers no client, even after a restart.</summary>
 /// <remarks>The model skips all changes after the entry, so the other checkers notice a write that still takes effect.</remarks>
-internal sealed class StoppedWrites : Checker
+internal sealed class StoppedWrites : MemberChecker
 {
     private LogIndex _stop = LogIndex.Max;
 
@@ -20,9 +20,9 @@ internal sealed class StoppedWrites : Checker
     }
 
     /// <summary>Checks a member that sends a reply to a client.</summary>
-    public void Replies(MemberComputer member)
+    public override void Replies(MemberComputer member, ClientLink? link, ReadOnlySpan<byte> frames)
     {
-        if (member.BeforeBatch.Applied >= _stop)
+        if (link is not null && member.BeforeBatch.Applied >= _stop)
             Report($"Member {member.Id} answers a client, although it has applied entry {_stop}, which stopped all writes.");
     }
 }

@@ -6,7 +6,7 @@ namespace Quorate.Simulation.Checking;
 /// members have the same state from the first entry with a membership on. Only then may a member give up its import.
 /// </summary>
 /// <remarks>It gives these transactions to the model. So the other checkers compare replies and trees with what ZooKeeper had.</remarks>
-internal sealed class TakeoverRule(World world, ZooKeeperEnsemble zooKeeper, TreeAgreement states) : Checker
+internal sealed class TakeoverRule(World world, ZooKeeperEnsemble zooKeeper, TreeAgreement states) : MemberChecker
 {
     private readonly HashSet<ServerId> _rejecting = [];
     private bool _hasBegun, _hasAgreed;
@@ -15,7 +15,7 @@ internal sealed class TakeoverRule(World world, ZooKeeperEnsemble zooKeeper, Tre
     public bool HasRejectedImport(ServerId member) => _rejecting.Contains(member);
 
     /// <summary>Checks a member after a batch.</summary>
-    public void Ran(MemberComputer member)
+    public override void BatchEnded(MemberComputer member)
     {
         if (member.Server!.Raft.IsImportRejected && _rejecting.Add(member.Id) && !zooKeeper.HasDifferences)
             Report($"Member {member.Id} gives up its imported state, although the servers of ZooKeeper had the same.");

@@ -1,11 +1,12 @@
 namespace Quorate.Simulation;
 
-/// <summary>The computer of a member: the real server and driver as its process, a disk that survives it, and the work of a host.</summary>
-internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
+/// <summary>The computer of a member: the real server and driver as its process, and a disk that survives the process.</summary>
+/// <remarks>This file starts and ends the process. The other files are the host in the process: its batches, ports and trace.</remarks>
+internal sealed partial class MemberComputer : Computer, IDiskOwner
 {
+    private const int RestartEvent = 1;
+
     private readonly Dictionary<ulong, ClientLink> _connections = [];
-    private readonly Arena _origin = new();
-    private readonly List<TouchReport> _reported = [];
     private Driver<SimPorts>? _driver;
     private ClientScheduler<SimPorts>? _scheduler;
     private MembersFirst _membersFirst;
@@ -14,7 +15,6 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     private TrueTime _snapshotUntil;  // how long it counts as receiving a snapshot
     private int _downgrades;          // active faults that install the previous release
     private int _failedStarts;     // consecutive failed starts
-    private int _idleCalls;    // consecutive calls for a deadline that was due again at once
     private bool _hasServed;     // a server has served clients on the present disk
     private bool _hasRecovered;  // its server has read its disk and takes part
 
@@ -115,6 +115,9 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     /// <summary>Whether the server still reads its disk, or the logs of ZooKeeper.</summary>
     public bool IsReading => IsUp && !_hasRecovered;
 
+    /// <summary>Whether the disk is only a copy of ZooKeeper's data. It need not survive a crash, and its log has gaps.</summary>
+    public bool IsImporting => Server!.Raft.IsImporting;
+
     /// <summary>Whether the disk has been emptied. Such a member is not healthy, unless a new ensemble has begun.</summary>
     public bool IsWiped { get; private set; }
 
@@ -130,9 +133,7 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     /// <summary>The deadline that the server had asked for before the present batch, and what it had applied.</summary>
     public (Instant Deadline, Zxid Zxid, LogIndex Applied) BeforeBatch { get; private set; }
 
-    protected override bool HasWork => base.HasWork || _scheduler!.HasWork;
-
-    protected override Instant NextDeadline => Instant.Earlier(_driver!.Server.NextDeadline, ClientMemory.NextDeadline);
+    private bool KnowsAllDisks => _hasServed && !IsReading && !Server!.Raft.AppliedMembership.HasAnyDiskId;
 
     /// <summary>Starts a server on the current disk, unless a fault keeps the computer down, or its release refuses the disk.</summary>
     public override void Start()
@@ -238,24 +239,9 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
     /// </summary>
     public bool MustRefuse(MemberComputer stranger) => _hasServed || (Server!.Raft.IsProvisional && stranger.KnowsAllDisks);
 
-    /// <summary>Passes on a request of an operator, who cannot reach a member that follows ZooKeeper.</summary>
-    public void Ask(OperatorRequest request, params ReadOnlySpan<byte> argument)
-    {
-        if (Follower is null)
-            Request(request, argument);
-    }
-
-    /// <summary>Passes on a request of the host.</summary>
-    public void Request(OperatorRequest request, ReadOnlySpan<byte> argument)
-    {
-        Post(new((int)InputKind.Operator, (ulong)request, default, argument.IsEmpty ? default : World.Pool.Copy(argument)));
-        Wake();
-    }
-
     void IDiskOwner.DiskDone(DiskTicket ticket, DiskOutcome outcome, PooledBytes found)
     {
-        World.DiagramData?.Done(Node, ticket, outcome);
-        World.DiskFirst?.Done(Id, ticket, outcome);
+        World.MemberCheckers.DiskDone(this, ticket, outcome);
         Post(new((int)InputKind.DiskDone, ticket.Value, outcome, found));
         Wake();
     }
@@ -268,30 +254,6 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         DiskStalledUntil = TrueTime.Later(DiskStalledUntil, World.Now + duration);
     }
 
-    public void Opened(ClientLink link)
-    {
-        _connections.Add(link.Id.Value, link);
-        _origin.Clear();
-        var (address, verified) = World.Scenario.OriginOf(link.Client.Node);
-        ClientOrigin.Write(_origin, Encoding.ASCII.GetBytes($"{address}:{link.Id}"), Encoding.ASCII.GetBytes(address));
-        foreach (var identity in verified)
-            ClientOrigin.WriteIdentity(_origin, Encoding.UTF8.GetBytes(identity.Scheme), Encoding.UTF8.GetBytes(identity.Id));
-        Post(new((int)InputKind.ClientOpened, link.Id.Value, default, World.Pool.Copy(_origin.Written)));
-    }
-
-    /// <summary>Adds a frame of another member to the inbox.</summary>
-    public void Receive(ServerId from, PooledBytes frame)
-    {
-        if (PeerCodec.KindOf(frame.Span) == PeerKind.SnapshotChunk)
-            _snapshotUntil = World.Now + Settings.ElectionTimeoutMax;
-        if (Leads && PeerCodec.KindOf(frame.Span) == PeerKind.TouchReport
-            && TouchReports.TryRead(frame.Span[PeerCodec.HeaderBytes..], out _, _reported))
-            foreach (var touch in _reported)
-                World.Liveness.TouchReported(touch.Session, this, World.Members[World.NodeOf(from)]);
-        _membersFirst.FrameArrived();
-        Post(new((int)InputKind.PeerFrame, from.Value, default, frame));
-    }
-
     /// <inheritdoc/>
     public override void HandleEvent(int what, ulong subject, PooledBytes bytes)
     {
@@ -299,53 +261,6 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
             AllowUp();
         else
             base.HandleEvent(what, subject, bytes);
-    }
-
-    protected override bool HasPriority(in Message message) => ((InputKind)message.Kind).HasPriority();
-
-    protected override TimeSpan Process(in ClockReading now)
-    {
-        var server = _driver!.Server;
-        Processor.BeginBatch(server);
-        Switches.Apply(server.Raft);
-        BeforeBatch = (server.NextDeadline, server.Machine.Zxid, server.Machine.AppliedIndex);
-        // Deadlines come first: one that passed while the process was busy is handled before the inbox.
-        var isDue = server.NextDeadline <= now.Instant;
-        if (InboxCount == 0 || isDue)
-            Deliver(new() { Now = now, Kind = InputKind.Tick });
-        var knowsThatClientsWait = ClientsWaitSince != TrueTime.Never;
-        if (Gate!.Rules.IsOverloaded != knowsThatClientsWait)
-            Deliver(new() { Now = now, Kind = InputKind.ClientsWait, Subject = knowsThatClientsWait ? 0 : 1u });
-        var buffers = ClientMemory.Measure(_scheduler!.QueuedBytes);
-        if (server.ClientBudget is { } budget && budget.Host != buffers)
-            Deliver(new() { Now = now, Kind = InputKind.HostBuffers, Bytes = MemoryMarshal.AsBytes([buffers]) });
-        _scheduler.BeginBatch(now);
-        // After a pause, a timer can wake the server before the host has polled its sockets.
-        var hasPolled = !isDue || !IsInboxUnseen;
-        var takenBefore = TakenInOrder;
-        var inputs = hasPolled ? DeliverInbox(now) : 0;
-        var frames = _scheduler.Serve((int)(TakenInOrder - takenBefore), hasPolled ? InboxCount : 0);
-        IsInboxUnseen = false;
-        Switches.Collect(server.Raft);
-        var work = new StepWork(server, inputBytes: 0);
-        _driver.EndBatch();
-        Switches.Collect(server.Raft);
-        ClientMemory.Enforce(server, _connections.Values, now.Instant);
-        var time = Processor.EndBatch();
-        time += Gate.ShareProcessor(time);
-        Check(work, input: null);
-        CheckIdling(server, now, inputs + frames);
-        World.FormatRule.Check(this);
-        World.Cutovers.Collect(this, server);
-        World.Liveness.Ran(this);
-        World.HandoverRule?.Ran(this);
-        World.TakeoverRule?.Ran(this);
-        _hasServed |= server.State == ServerState.Serving;
-        if (server.State is ServerState.Failed or ServerState.Stopped)
-            ServerEnded(server);
-        else if (server.State is not ServerState.Recovering && !server.Raft.IsImporting && !_hasRecovered)
-            TakePart();
-        return time;
     }
 
     private void TakePart()
@@ -358,81 +273,8 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
             World.Checkers.Write($"member {Id} has taken over from ZooKeeper, with a log up to entry {Server.LogEnd}.", Id);
             World.Network.Began(this);
         }
-        World.LastCopy?.Recovered(this);
-        World.RecoveryRule?.Recovered(this);
+        World.MemberCheckers.Recovered(this);
         World.QuorumHealth.Update();
-    }
-
-    /// <summary>Passes the messages of one batch to the server or the scheduler, and returns their number.</summary>
-    private int DeliverInbox(in ClockReading now)
-    {
-        var inputs = 0;
-        for (; inputs < World.Scenario.BatchInputs && TryDequeue(out var message); inputs++)
-        {
-            var (kind, bytes) = ((InputKind)message.Kind, message.Bytes);
-            if (!_membersFirst.MayTake(kind))
-                World.Checkers.Report(nameof(MembersFirst), $"A frame of another member waits behind the clients of member {Id}.");
-            switch (kind)
-            {
-                case InputKind.ClientFrame or InputKind.ClientFourLetterWord or InputKind.ClientClosed:
-                    _scheduler!.Received(_connections[message.Subject], kind, bytes.Array, bytes.Length);
-                    continue;
-                case InputKind.ClientDrained when _connections.TryGetValue(message.Subject, out var link):
-                    _scheduler!.Drained(link);
-                    break;
-                case InputKind.ClientSasl when _connections.TryGetValue(message.Subject, out var link):
-                    _scheduler!.SaslEvaluated(link, bytes.Span);
-                    break;
-                case not (InputKind.ClientDrained or InputKind.ClientSasl):
-                    Deliver(new() { Now = now, Kind = kind, Subject = message.Subject, Outcome = message.Outcome, Bytes = bytes.Span });
-                    break;
-            }
-            if (kind == InputKind.PeerFrame && !World.Network.IsDiverted(Node, World.NodeOf(new((byte)message.Subject))))
-                World.Liveness.Read(this, new((byte)message.Subject), PeerCodec.KindOf(bytes.Span));
-            World.Pool.Return(bytes);
-            if (kind == InputKind.PeerFrame)
-                World.Network.Between(Node, World.NodeOf(new((byte)message.Subject))).Processed(Node, bytes.Length);
-        }
-        return inputs;
-    }
-
-    private void Deliver(in Input input)
-    {
-        World.Digest.Add(Node, 0x100 + (int)input.Kind, input.Subject, input.Now.Instant.Ticks, input.Bytes);
-        var work = new StepWork(_driver!.Server, input.Bytes.Length);
-        Processor.CountInput();
-        World.Inputs[(int)input.Kind]++;
-        World.PriorityRule?.Reads(this, input);
-        World.HandoverRule?.Reads(this, input);
-        World.AutopilotRule?.Reads(this, input);
-        _driver.Deliver(in input);
-        Check(work, input.Kind);
-        if (input is { Kind: InputKind.Operator, Subject: (ulong)OperatorRequest.Stop })
-            World.Liveness.MustStop(this);
-        if (input.Kind == InputKind.ClientsWait)
-        {
-            ClientsWaitSince = input.Subject == 0 ? TrueTime.Never : World.Now;
-            World.HistoryCheckers.Expiry.ClientsWait();
-        }
-    }
-
-    private void Check(in StepWork work, InputKind? input)
-    {
-        World.Load.Work += work.Done;
-        World.QuorumRule?.Stepped(this);
-        World.AutopilotRule?.Stepped(this);
-        World.Orchestrator?.Stepped(this);
-        if (work.Check() is { } finding)
-            World.Checkers.Report(
-                nameof(StepWork), $"{(input is null ? "The end of a batch" : $"A step ({input})")} of member {Id} {finding}");
-    }
-
-    /// <summary>Detects a server that keeps a core busy, since it asks repeatedly to be called at once.</summary>
-    private void CheckIdling(Server server, in ClockReading now, int inputs)
-    {
-        _idleCalls = inputs == 0 && server.NextDeadline <= now.Instant ? _idleCalls + 1 : 0;
-        if (_idleCalls > IdleCallsMax)
-            World.Checkers.Report("Spinning", $"Member {Id} requested an immediate step {_idleCalls} times in a row.");
     }
 
     /// <summary>Handles a server that stopped, on request or on an error. The computer starts again unless that is pointless.</summary>
@@ -479,152 +321,5 @@ internal sealed class MemberComputer : Computer, IDiskOwner, ITrace
         World.Network.Ended(this);
         World.QuorumHealth.Update();
         _connections.Clear();
-    }
-
-    /// <summary>Whether the disk is only a copy of ZooKeeper's data. It need not survive a crash, and its log has gaps.</summary>
-    private bool IsCopy => Server!.Raft.IsImporting;
-
-    private bool KnowsAllDisks => _hasServed && !IsReading && !Server!.Raft.AppliedMembership.HasAnyDiskId;
-
-    private const int RestartEvent = 1;
-    private const int IdleCallsMax = 1000;
-
-    bool ITrace.SeesEntries => true;
-
-    bool ITrace.SeesCommits => true;
-
-    bool ITrace.SeesRequests => World.Seed % 4 == 1;
-
-    void ITrace.Requested(in AuditedRequest request)
-    {
-        if (AccessRules.PasswordOrHash().IsMatch(request.User))
-            World.Checkers.Report("AuditSecrecy", $"Member {Id} reports a password or its hash for the audit log: {request.User}");
-    }
-
-    void ITrace.Log(LogSeverity level, ulong subject, string text) => World.Checkers.Noted(Id, level, text);
-
-    void ITrace.RoleChanged(Role role, Term term, ServerId leader)
-    {
-        var isElected = role == Role.Leader && (Role, Term) != (role, term);
-        (Role, Term, KnownLeader) = (role, term, leader);
-        World.Checkers.Became(Id, role, term, leader);
-        if (isElected)
-            World.Elected(this);
-        World.QuorumHealth.Update();
-    }
-
-    void ITrace.Committed(LogIndex index, Term term, ulong chain)
-    {
-        if (!IsCopy)
-            World.Checkers.Committed(Id, index, term, chain);
-    }
-
-    void ITrace.Installed(LogIndex index, Zxid zxid, Digest digest)
-    {
-        (AppliedIndex, _snapshotUntil) = (index, default);
-        World.Checkers.Installed(Id, index, zxid, digest);
-    }
-
-    void ITrace.Truncated(LogIndex keep) => World.Checkers.Truncated(Id, keep);
-
-    void ITrace.HandsOver(ServerId successor) => World.PriorityRule?.HandsOver(Id, successor);
-
-    void ITrace.SessionTimedOut(SessionId session) => World.Liveness.TimedOut(session, this);
-
-    void ITrace.Applied(in AppliedEntry entry)
-    {
-        (AppliedIndex, _idleCalls) = (entry.Index, 0);
-        IsWiped &= World.Cutovers.Count == 0;
-        if (entry.Command.Kind == CommandKind.Imported)
-            World.Checkers.Imported(Id, entry.Index, entry.Zxid, entry.Digest);
-        else
-            World.Checkers.Applied(Id, entry);
-    }
-
-    /// <summary>The host functions that a simulated server and its scheduler call. The calls of the server only schedule events.</summary>
-    private readonly struct SimPorts(MemberComputer member) : IPorts, IClientPorts
-    {
-        private World World => member.World;
-
-        public void Send(ServerId to, ReadOnlySpan<byte> frame)
-        {
-            World.Digest.Add(member.Node, (int)EffectKind.Send, to.Value, 0, frame);
-            if (to.Value > World.Members.Length)
-                return;   // a reconfig may name a server that does not exist
-            World.Load.Sent(frame.Length);
-            World.Liveness.Sends(member, frame);
-            World.DiskFirst?.Sends(member.Id, to, frame);
-            World.QuorumRule?.Sends(member, to, frame);
-            World.RecoveryRule?.Sends(member, frame);
-            World.AutopilotRule?.Sends(member, frame);
-            member.Processor.CountSend(ulong.MaxValue - to.Value);
-            World.Network.Between(member.Node, World.NodeOf(to)).Send(member.Node, frame);
-        }
-
-        public void Reply(ConnectionId to, ReadOnlySpan<byte> frames)
-        {
-            World.Digest.Add(member.Node, (int)EffectKind.Reply, to.Value, 0, frames);
-            World.EventDelay?.Sends(member, member._connections.GetValueOrDefault(to.Value)?.Session, frames);
-            if (!member._connections.TryGetValue(to.Value, out var link))
-                return;
-            World.StoppedWrites.Replies(member);
-            member.Processor.CountSend(to.Value);
-            World.Liveness.CountDemand(frames.Length);
-            link.Reply(frames);
-            member._scheduler!.Replied(link);
-        }
-
-        public void Close(ConnectionId connection)
-        {
-            World.Digest.Add(member.Node, (int)EffectKind.Close, connection.Value, 0, default);
-            if (!member._connections.TryGetValue(connection.Value, out var link))
-                return;
-            World.HistoryCheckers.Expiry.ClosedByServer(link.Session, connection);
-            World.Liveness.ServerCloses(link);
-            link.CloseByServer(member.BeforeBatch.Zxid);
-            member._scheduler!.ClosedByServer(link);
-        }
-
-        public void Throttle(ConnectionId connection, bool isThrottled)
-        {
-            World.Digest.Add(member.Node, (int)(isThrottled ? EffectKind.Throttle : EffectKind.Unthrottle), connection.Value, 0, default);
-            if (!member._connections.TryGetValue(connection.Value, out var link))
-                return;
-            link.RecordThrottle();
-            member._scheduler!.Throttle(link, isThrottled);
-        }
-
-        /// <summary>Delivers an input from the scheduler.</summary>
-        public void Deliver(ScheduledConnection? connection, in Input input)
-        {
-            member.Deliver(in input);
-            if (input.Kind is InputKind.ClientFrame or InputKind.ClientAuth or InputKind.ClientFourLetterWord)
-                ((ClientLink)connection!).RecordServed();
-            else if (input.Kind == InputKind.ClientClosed)
-                member._connections.Remove(input.Subject);
-        }
-
-        /// <summary>Evaluates a sasl packet. The result goes through the inbox, as that of another thread does.</summary>
-        public bool TryBeginSasl(ScheduledConnection connection, ReadOnlySpan<byte> frame)
-        {
-            if (!World.Scenario.Settings.SaslEnabled || SimSasl.Evaluate(frame) is not { } step)
-                return false;
-            ((ClientLink)connection).RecordServed();
-            member.Post(new((int)InputKind.ClientSasl, connection.Id.Value, default, World.Pool.Copy(step.Written)));
-            return true;
-        }
-
-        public void Disk(in Effect request, ReadOnlySpan<byte> bytes)
-        {
-            World.Digest.Add(member.Node, (int)request.Kind, request.Ticket.Value, request.Place.Offset, bytes);
-            World.Load.Flushes += request.Kind == EffectKind.DiskFlush ? 1 : 0;
-            World.DiagramData?.Asked(member.Node, request);
-            if (!member.IsCopy)
-                World.DiskFirst?.Asked(member.Id, request, bytes);
-            World.FormatRule.Check(member, request);
-            World.LastCopy?.Asked(member, request);
-            World.Liveness.CountLoad();
-            member.Disk.Take(request, bytes, after: member.Processor.Spent);
-        }
     }
 }

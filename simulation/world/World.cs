@@ -91,6 +91,7 @@ internal sealed class World : IEventTarget
         _fleets = new(this);
         ActiveCheckers = checkers ?? [.. FirstCheckers(isOtherEnsemble: host is not null), .. StandardCheckers()];
         Checkers.Add(diagramData is null ? [FaultAtlas, .. ActiveCheckers] : [FaultAtlas, .. ActiveCheckers, diagramData]);
+        MemberCheckers = NewMemberCheckers();
         _nemesis = new(this);
         _nemesis.Add(scenario.Faults);
     }
@@ -128,6 +129,8 @@ internal sealed class World : IEventTarget
 
     public Checkers Checkers { get; }
 
+    public MemberCheckers MemberCheckers { get; }
+
     public IReadOnlyList<Checker> ActiveCheckers { get; }
 
     /// <summary>Decides which members may suffer damage, and finds what it destroyed.</summary>
@@ -148,17 +151,17 @@ internal sealed class World : IEventTarget
     public QuorumRule? QuorumRule { get; }
 
     /// <summary>The checker of what members know after a restart, or null if other checkers were given.</summary>
-    public RecoveryRule? RecoveryRule { get; }
+    private RecoveryRule? RecoveryRule { get; }
 
-    public PriorityRule? PriorityRule { get; }
+    private PriorityRule? PriorityRule { get; }
 
-    public HandoverRule? HandoverRule { get; }
+    private HandoverRule? HandoverRule { get; }
 
     /// <summary>The checker of deletions, or null if other checkers were given.</summary>
-    public LastCopy? LastCopy { get; }
+    private LastCopy? LastCopy { get; }
 
     /// <summary>The checker of delayed events, or null if other checkers were given.</summary>
-    public EventDelay? EventDelay { get; }
+    private EventDelay? EventDelay { get; }
 
     public Network Network { get; }
 
@@ -504,6 +507,17 @@ internal sealed class World : IEventTarget
         PriorityRule!, HandoverRule!, new TrialRecovery(this, _treeAgreement), new LoadRecovery(this),
         .. HistoryCheckers.All, .. LockHistory.ActiveCheckers, _fleets, new Expectations(this), new FinalTree(this), EventDelay!,
     ];
+
+    /// <summary>Lists the checkers of inputs and effects. Some are called even with other checkers, because the world asks them.</summary>
+    private MemberCheckers NewMemberCheckers()
+    {
+        MemberChecker?[] checkers =
+        [
+            DiagramData, DiskFirst, FormatRule, LastCopy, Liveness, QuorumRule, RecoveryRule, PriorityRule, HandoverRule, AutopilotRule,
+            TakeoverRule, EventDelay, StoppedWrites,
+        ];
+        return new([.. checkers.OfType<MemberChecker>()]);
+    }
 
     private int NodeOf(ClientPlan plan) => _members.Length + (plan.Number - 1) % Scenario.Clients.Count;
 

@@ -5,7 +5,7 @@ namespace Quorate.Simulation.Checking;
 /// each member has run the newest release. The previous release never uses that version. A member writes its journal in the newest version
 /// only when its superblock keeps the previous release out.
 /// </summary>
-internal sealed class FormatRule(World world) : Checker
+internal sealed class FormatRule(World world) : MemberChecker
 {
     private readonly (bool HasRunNewest, bool KeepsPreviousOut)[] _members = new (bool, bool)[world.Scenario.Servers];
     private bool _isFounded;
@@ -35,8 +35,11 @@ internal sealed class FormatRule(World world) : Checker
     /// <inheritdoc/>
     public override void CutOver(LogIndex start, bool losesWrites) => (_isFounded, IsUpgraded) = (false, false);
 
-    /// <summary>Checks a member at a disk request, and after each batch.</summary>
-    public void Check(MemberComputer member, in Effect request = default)
+    public override void BatchEnded(MemberComputer member) => Check(member, request: default);
+
+    public override void DiskRequested(MemberComputer member, in Effect request, ReadOnlySpan<byte> bytes) => Check(member, request);
+
+    private void Check(MemberComputer member, in Effect request)
     {
         if (member.Server!.Identity.Format != FormatVersion.ForTests)
             return;

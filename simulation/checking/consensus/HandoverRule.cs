@@ -5,7 +5,7 @@ namespace Quorate.Simulation.Checking;
 /// when it has applied nothing for long, although committed entries wait and its snapshot makes no progress. A member whose snapshot has
 /// blocked it for two election timeouts starts no election until it applies again.
 /// </summary>
-internal sealed class HandoverRule(World world) : Checker
+internal sealed class HandoverRule(World world) : MemberChecker
 {
     /// <param name="Committed">The last entry that the member knows to be committed.</param>
     /// <param name="Since">The end of the first batch without progress while a committed entry waits; null if none waits.</param>
@@ -16,14 +16,14 @@ internal sealed class HandoverRule(World world) : Checker
     private TrueTime _obstructedAt;   // when a role last changed, or the leader could not hand over
 
     /// <summary>Records an input before the member reads it. A completed request for its snapshot is progress.</summary>
-    public void Reads(MemberComputer member, in Input input)
+    public override void Reads(MemberComputer member, in Input input)
     {
         if (input.Kind == InputKind.DiskDone && DiskTickets.OwnerOf(new(input.Subject)) == DiskFileKind.Snapshot)
             _stalls[member.Node].Since = null;
     }
 
     /// <summary>Records that a member has ended a batch.</summary>
-    public void Ran(MemberComputer member)
+    public override void BatchEnded(MemberComputer member)
     {
         ref var stall = ref _stalls[member.Node];
         var server = member.Server!;

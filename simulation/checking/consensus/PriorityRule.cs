@@ -5,7 +5,7 @@ namespace Quorate.Simulation.Checking;
 /// pass after its election, and between two attempts with the same successor. So the leadership does not flap. No hand-over undoes an
 /// operator's move.
 /// </summary>
-internal sealed class PriorityRule(World world) : Checker
+internal sealed class PriorityRule(World world) : MemberChecker
 {
     private static readonly TimeSpan MoveHold = TimeSpan.FromMinutes(10);
 
@@ -21,14 +21,14 @@ internal sealed class PriorityRule(World world) : Checker
     public override void Started(ServerId member) => _moves.Remove(member);
 
     /// <summary>Records an input that tells a member that an operator has chosen it, before the member reads that input.</summary>
-    public void Reads(MemberComputer member, in Input input)
+    public override void Reads(MemberComputer member, in Input input)
     {
         if (IsMoveTo(member, input) && member.Server!.State == ServerState.Serving)
             _moves[member.Id] = (member.Leads ? member.Term : member.Term.Next, input.Now.Instant + MoveHold);
     }
 
     /// <summary>Checks a hand-over when it begins.</summary>
-    public void HandsOver(ServerId member, ServerId to)
+    public override void HandsOver(ServerId member, ServerId to)
     {
         var (leader, successor) = (world.Members[world.NodeOf(member)], world.Members[world.NodeOf(to)]);
         var from = Instant.Later(_stableFrom[(member, default)], _stableFrom.GetValueOrDefault((member, successor.Id)));

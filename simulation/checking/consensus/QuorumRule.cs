@@ -13,7 +13,7 @@ namespace Quorate.Simulation.Checking;
 /// A wrong majority loses data only if further faults follow at the right moments. So this checker counts the votes and acknowledgements
 /// that members send. It tells members apart by their disk ids, as the kernel must.
 /// </remarks>
-internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
+internal sealed class QuorumRule(World world, DiskFirst disks) : MemberChecker
 {
     private readonly Dictionary<(ulong DiskId, Term Term), ServerId> _votes = [];
     private readonly Dictionary<(ulong DiskId, Term Term), LogIndex> _acknowledged = [];
@@ -37,7 +37,7 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
     public bool HasSentVote(Raft raft) => _votes.TryGetValue((raft.Identity.DiskId, raft.Term), out var vote) && vote == raft.VotedFor;
 
     /// <summary>Records with which membership a member leads after a step.</summary>
-    public void Stepped(MemberComputer member)
+    public override void Stepped(MemberComputer member)
     {
         var (before, membership) = (_leaderships[member.Node], member.Leads ? member.Server!.Membership : null);
         if (ReferenceEquals(before?.Membership, membership))
@@ -48,7 +48,7 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : Checker
     }
 
     /// <summary>Records a message to another member.</summary>
-    public void Sends(MemberComputer member, ServerId to, ReadOnlySpan<byte> frame)
+    public override void Sends(MemberComputer member, ServerId to, ReadOnlySpan<byte> frame)
     {
         if (_hasNewLog[member.Id.Value])
             CheckMembership(member);

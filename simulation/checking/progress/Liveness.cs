@@ -4,7 +4,7 @@ namespace Quorate.Simulation.Checking;
 /// The one place that computes when progress is due (docs/liveness.md), and the checker of the properties that need nothing else. All
 /// conditions and limits follow from the scenario and from what the world saw. What a server says of itself can only count against it.
 /// </summary>
-internal sealed class Liveness(World world) : Checker
+internal sealed class Liveness(World world) : MemberChecker
 {
     /// <summary>The election timeouts for which a member may remember a delay, and the doublings that a delay may cause.</summary>
     private const int MemoryTimeouts = 66, Doublings = 3;
@@ -14,6 +14,7 @@ internal sealed class Liveness(World world) : Checker
     /// <summary>When a member last was not leaderless, was not stopping, and heard its leader or a follower.</summary>
     private record struct LastSeen(TrueTime Led, TrueTime NotStopping, TrueTime Heard, bool HadLeader = false, bool MustStop = false);
 
+    private readonly List<TouchReport> _touches = [];
     private readonly Settings _settings = world.Scenario.Settings;
     private readonly TrueTime[,] _heard = new TrueTime[world.Scenario.Servers, world.Scenario.Servers];   // by receiver and sender
     private readonly TrueTime[] _leftOutAt = new TrueTime[world.Scenario.Servers];
@@ -90,8 +91,44 @@ internal sealed class Liveness(World world) : Checker
         TrueTime ReportedBy() => at + OnAnyClock(_settings.MinSessionTimeout / 3 + _settings.HeartbeatInterval) + 10 * Hop;
     }
 
+    public override void Receives(MemberComputer member, ServerId from, ReadOnlySpan<byte> frame)
+    {
+        if (!member.Leads || PeerCodec.KindOf(frame) != PeerKind.TouchReport)
+            return;
+        if (!TouchReports.TryRead(frame[PeerCodec.HeaderBytes..], out _, _touches))
+            return;
+        foreach (var touch in _touches)
+            TouchReported(touch.Session, member, world.Members[world.NodeOf(from)]);
+    }
+
+    public override void InputRead(MemberComputer member, in Input input)
+    {
+        switch (input.Kind)
+        {
+            case InputKind.Operator when input.Subject == (ulong)OperatorRequest.Stop:
+                _last[member.Node].MustStop = true;
+                break;
+            case InputKind.ClientsWait:
+                world.HistoryCheckers.Expiry.ClientsWait();
+                break;
+            case InputKind.PeerFrame:
+                var from = new ServerId((byte)input.Subject);
+                if (!world.Network.IsDiverted(member.Node, world.NodeOf(from)))
+                    FrameRead(member, from, PeerCodec.KindOf(input.Bytes));
+                break;
+        }
+    }
+
+    public override void Replies(MemberComputer member, ClientLink? link, ReadOnlySpan<byte> frames)
+    {
+        if (link is not null)
+            CountDemand(frames.Length);
+    }
+
+    public override void DiskRequested(MemberComputer member, in Effect request, ReadOnlySpan<byte> bytes) => CountLoad();
+
     /// <summary>Records a report of a touch in the inbox of a leader.</summary>
-    public void TouchReported(SessionId session, MemberComputer leader, MemberComputer from)
+    private void TouchReported(SessionId session, MemberComputer leader, MemberComputer from)
     {
         world.HistoryCheckers.Expiry.TouchReported(session, mayBeLate: SettledSince(from) + Second > world.Now);
         if (leader.ReadsBeforeExpiry)
@@ -99,7 +136,7 @@ internal sealed class Liveness(World world) : Checker
     }
 
     /// <summary>Records that a member reads a frame of another. A long silence of leader or follower justifies a longer timeout.</summary>
-    public void Read(MemberComputer member, ServerId from, PeerKind kind)
+    private void FrameRead(MemberComputer member, ServerId from, PeerKind kind)
     {
         if (kind == PeerKind.ClientsWait && SettledSince(world.Members[world.NodeOf(from)]) + Second > world.Now)
             world.HistoryCheckers.Expiry.ClientsWait();
@@ -113,9 +150,9 @@ internal sealed class Liveness(World world) : Checker
     }
 
     /// <summary>Checks a connection that its server closes. A server that goes on serving first answers a close that took effect.</summary>
-    public void ServerCloses(ClientLink link)
+    public override void Closes(MemberComputer member, ClientLink link)
     {
-        var member = link.Member;
+        world.HistoryCheckers.Expiry.ClosedByServer(link.Session, link.Id);
         if (link.AwaitsOnlyClose && world.HistoryCheckers.Expiry.IsClosedByClient(link.Session) && !world.Scenario.ChangesMembers
             && member is { Server.State: ServerState.Serving, Disk.HasFailed: false }
             && TrueTime.Later(_roleChangedAt, _installedAt) < world.Now
@@ -125,7 +162,7 @@ internal sealed class Liveness(World world) : Checker
     }
 
     /// <summary>Checks the decision of a leader to close a session.</summary>
-    public void TimedOut(SessionId session, MemberComputer leader)
+    public override void SessionTimedOut(MemberComputer leader, SessionId session)
     {
         var expiry = world.HistoryCheckers.Expiry;
         expiry.TimedOut(session, leader.Id, leader.Taken);
@@ -137,7 +174,7 @@ internal sealed class Liveness(World world) : Checker
     }
 
     /// <summary>Records that a member has ended a batch.</summary>
-    public void Ran(MemberComputer member)
+    public override void BatchEnded(MemberComputer member)
     {
         if (member.ClientsWaitSince != TrueTime.Never)
             world.HistoryCheckers.Expiry.ClientsWait();
@@ -146,15 +183,12 @@ internal sealed class Liveness(World world) : Checker
     }
 
     /// <summary>Records a frame to another member. A pre-vote in the first term shows a failed election.</summary>
-    public void Sends(MemberComputer member, ReadOnlySpan<byte> frame)
+    public override void Sends(MemberComputer member, ServerId to, ReadOnlySpan<byte> frame)
     {
         _load += 1 + frame.Length / 1024;
         if (_firstElection != default && member.Term == _firstElection.Term && PeerCodec.KindOf(frame) == PeerKind.PreVote)
             Justify(_settings.ElectionTimeoutMax);
     }
-
-    /// <summary>Records that a member has read a request to stop.</summary>
-    public void MustStop(MemberComputer member) => _last[member.Node].MustStop = true;
 
     /// <summary>Counts a disk request as load, like a frame or a further kilobyte in it.</summary>
     public void CountLoad() => _load++;

@@ -11,7 +11,7 @@ namespace Quorate.Simulation.Checking;
 /// The checker sees disk requests, their results and messages to other members. It knows nothing about data from before a restart until
 /// that data is written again, and does not check it. It believes a disk that lies.
 /// </remarks>
-internal sealed class DiskFirst(World world) : Checker
+internal sealed class DiskFirst(World world) : MemberChecker
 {
     /// <summary>A flush of the journal that is in progress, or that waits for an earlier one.</summary>
     private readonly record struct Batch(DiskTicket Ticket, LogIndex Through);
@@ -80,8 +80,16 @@ internal sealed class DiskFirst(World world) : Checker
     /// <summary>Returns the newest entry that a member has ever written to its journal or named in its superblock.</summary>
     public LogPosition NewestOf(ServerId member) => _newest[member.Value];
 
+    public override void Sends(MemberComputer member, ServerId to, ReadOnlySpan<byte> frame) => CheckFrame(member.Id, to, frame);
+
+    public override void DiskRequested(MemberComputer member, in Effect request, ReadOnlySpan<byte> bytes)
+    {
+        if (!member.IsImporting)
+            CheckRequest(member.Id, request, bytes);
+    }
+
     /// <summary>Checks a message to another member.</summary>
-    public void Sends(ServerId member, ServerId to, ReadOnlySpan<byte> frame)
+    private void CheckFrame(ServerId member, ServerId to, ReadOnlySpan<byte> frame)
     {
         var body = frame[PeerCodec.HeaderBytes..];
         switch (PeerCodec.KindOf(frame))
@@ -98,7 +106,7 @@ internal sealed class DiskFirst(World world) : Checker
     }
 
     /// <summary>Checks and records a disk request.</summary>
-    public void Asked(ServerId member, in Effect request, ReadOnlySpan<byte> bytes)
+    private void CheckRequest(ServerId member, in Effect request, ReadOnlySpan<byte> bytes)
     {
         var known = _members[member.Value]!;
         switch (request.Kind, request.Place.File.Kind)
@@ -140,9 +148,9 @@ internal sealed class DiskFirst(World world) : Checker
     }
 
     /// <summary>Records a completed disk request.</summary>
-    public void Done(ServerId member, DiskTicket ticket, DiskOutcome outcome)
+    public override void DiskDone(MemberComputer member, DiskTicket ticket, DiskOutcome outcome)
     {
-        if (outcome != DiskOutcome.Done || _members[member.Value] is not { } known)
+        if (outcome != DiskOutcome.Done || _members[member.Id.Value] is not { } known)
             return;
         if (known.StateFlush == ticket)
             known.WrittenStates.CopyTo(known.States, 0);

@@ -10,7 +10,7 @@ namespace Quorate.Simulation.Checking;
 /// The checker reads the flushed bytes of the disks, and compares them with the committed log. <see cref="DiskFirst"/> checks the deletions
 /// on disks without damage.
 /// </remarks>
-internal sealed class LastCopy(World world, LogAgreement log) : Checker
+internal sealed class LastCopy(World world, LogAgreement log) : MemberChecker
 {
     private readonly DurableLog?[] _found = new DurableLog?[byte.MaxValue + 1];     // by id: a damaged disk at the last start
     private readonly List<LogPosition>?[] _setAside = new List<LogPosition>?[byte.MaxValue + 1];   // the ends of the folders set aside
@@ -27,13 +27,13 @@ internal sealed class LastCopy(World world, LogAgreement log) : Checker
     }
 
     /// <summary>Checks a server that has read its disk and takes part.</summary>
-    public void Recovered(MemberComputer member)
+    public override void Recovered(MemberComputer member)
     {
         if (member.Disk.HasFailedRead)
             Report($"Member {member.Id} has started although it could not read a file.");
     }
 
-    public void Asked(MemberComputer member, in Effect request)
+    public override void DiskRequested(MemberComputer member, in Effect request, ReadOnlySpan<byte> bytes)
     {
         var file = request.Place.File;
         if (request.Kind is not (EffectKind.DiskWrite or EffectKind.DiskDrop or EffectKind.DiskSetAside))

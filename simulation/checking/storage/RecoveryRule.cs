@@ -4,7 +4,7 @@ namespace Quorate.Simulation.Checking;
 /// The checker of recovery. A member that has lost committed entries which it had acknowledged knows of the loss, and starts no election. A
 /// member whose disk was never damaged finds no loss, however it crashed. What a start counts as flushed survives a loss of power.
 /// </summary>
-internal sealed class RecoveryRule(World world) : Checker
+internal sealed class RecoveryRule(World world) : MemberChecker
 {
     private readonly LogIndex[] _acknowledged = new LogIndex[world.Scenario.Servers + 1];
 
@@ -12,7 +12,7 @@ internal sealed class RecoveryRule(World world) : Checker
     public override void Wiped(ServerId member) => _acknowledged[member.Value] = LogIndex.Zero;
 
     /// <summary>Checks a server that has read its disk. After a kill, it also reads data that only the operating system has.</summary>
-    public void Recovered(MemberComputer member)
+    public override void Recovered(MemberComputer member)
     {
         if (!member.Disk.HasFailed && member.Server!.Flushed is var end
             && DurableLog.Of(member.Disk) is { HasSegmentWithoutHeader: false } durable && !durable.HasAllUpTo(end))
@@ -20,7 +20,7 @@ internal sealed class RecoveryRule(World world) : Checker
     }
 
     /// <summary>Checks a member that sends a message to another.</summary>
-    public void Sends(MemberComputer member, ReadOnlySpan<byte> frame)
+    public override void Sends(MemberComputer member, ServerId to, ReadOnlySpan<byte> frame)
     {
         var (raft, acknowledged, kind) = (member.Server!.Raft, _acknowledged[member.Id.Value], PeerCodec.KindOf(frame));
         var mayNotKnowLoss = raft.VotingPosition == default && world.FaultAtlas.MayNotKnowLoss(member);

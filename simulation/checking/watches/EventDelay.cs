@@ -4,7 +4,7 @@ namespace Quorate.Simulation.Checking;
 /// The checker of delayed events. A member sends an event when it applies the change. It may delay only a child event of a large directory
 /// that has changed in the second before, and for at most a second. It delays no event for the first contender in that directory.
 /// </summary>
-internal sealed class EventDelay(World world) : Checker
+internal sealed class EventDelay(World world) : MemberChecker
 {
     private static readonly TimeSpan DelayMax = TimeSpan.FromSeconds(1);
 
@@ -22,7 +22,7 @@ internal sealed class EventDelay(World world) : Checker
     }
 
     /// <summary>Checks the events among the frames that a member sends to a client.</summary>
-    public void Sends(MemberComputer member, SessionId? session, ReadOnlySpan<byte> frames)
+    public override void Replies(MemberComputer member, ClientLink? link, ReadOnlySpan<byte> frames)
     {
         for (var all = new JuteReader(frames); !all.Rest.IsEmpty && !all.Failed;)
         {
@@ -33,7 +33,7 @@ internal sealed class EventDelay(World world) : Checker
             var sent = NotificationView.Read(ref frame);
             if (_applied[member.Id].TryGetValue(zxid, out var at) && at < ClockOf(member.Id)
                 && RequestReader.Text(sent.Path) is var path and not PathRules.Config
-                && FaultOf(member, session, sent.Event, path, zxid, at) is { } fault)
+                && FaultOf(member, link?.Session, sent.Event, path, zxid, at) is { } fault)
                 Report($"Member {member.Id} delayed {sent.Event} {path} at {zxid} for {ClockOf(member.Id) - at}, {fault}.");
         }
     }
