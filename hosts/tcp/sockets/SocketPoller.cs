@@ -8,32 +8,26 @@ namespace Quorate.Hosts.Tcp;
 [SuppressMessage("Design", "CA1001", Justification = "A thread may wake the poller after its end: a finalizer frees the eventfd.")]
 internal sealed partial class SocketPoller
 {
-    private const int CloseOnExec = 0x80000, Add = 1, Delete = 2, Readable = 1, EdgeTriggered = 1 << 31, NoSocket = -1;
+    private const int NoSocket = -1;
     private const int FinishingMilliseconds = 100;
 
-    /// <summary>The length of the data at the end of an epoll_event, in words of 32 bits.</summary>
-    private const int DataLength = 2;
-
-    /// <summary>The length of an epoll_event in words of 32 bits. Its last two words are our data. Only x86 has no padding.</summary>
-    private static readonly int EventLength = RuntimeInformation.ProcessArchitecture is Architecture.X64 or Architecture.X86 ? 3 : 4;
-
     private readonly object _gate = new();
-    private readonly SafeFileHandle _epoll = new(Checked(EpollCreate(CloseOnExec)), ownsHandle: true);
-    private readonly SafeFileHandle _wakeUp = new(Checked(EventFd(0, CloseOnExec)), ownsHandle: true);
+    private readonly SafeFileHandle _epoll = new(Checked(Epoll.Create()), ownsHandle: true);
+    private readonly SafeFileHandle _wakeUp = new(Checked(EventFd(0, Epoll.CloseOnExec)), ownsHandle: true);
     private PolledTransport?[] _byDescriptor = [];
     private int[] _events = [];
     private int _watched, _ready;
 
     /// <summary>Creates the instance. Each write to an edge-triggered eventfd ends a wait, so the poller never reads it.</summary>
-    public SocketPoller() => Control(Add, (int)_wakeUp.DangerousGetHandle(), Readable | EdgeTriggered, NoSocket);
+    public SocketPoller() => Checked(Epoll.Add(_epoll, (int)_wakeUp.DangerousGetHandle(), token: NoSocket, isEdgeTriggered: true));
 
     /// <summary>Waits for bytes or for <see cref="Wake"/>. May end early. Kernel thread only.</summary>
     public void Wait(int milliseconds)
     {
-        // Room for all sockets: a ping that stayed in its socket would be missing in the backlog, and its session might expire.
-        if (_events.Length <= _watched * EventLength)
-            _events = new int[2 * (_watched + 1) * EventLength];
-        _ready = EpollWait(_epoll, _events, _events.Length / EventLength, milliseconds);
+        // Room for all sockets: a ping that stayed in its socket would be missing in the queued inputs, and its session might expire.
+        if (_events.Length <= _watched * Epoll.EventLength)
+            _events = new int[2 * (_watched + 1) * Epoll.EventLength];
+        _ready = Epoll.Wait(_epoll, _events, milliseconds);
     }
 
     /// <summary>Completes the receives of the sockets that the last wait has found. Kernel thread only.</summary>
@@ -41,8 +35,7 @@ internal sealed partial class SocketPoller
     {
         for (var i = 0; i < _ready; i++)
         {
-            var endOfEvent = (i + 1) * EventLength;
-            var descriptor = _events[endOfEvent - DataLength];
+            var descriptor = Epoll.TokenOf(_events, i);
             if (descriptor != NoSocket)
                 Volatile.Read(ref _byDescriptor)[descriptor]?.OnReadable();
         }
@@ -60,7 +53,7 @@ internal sealed partial class SocketPoller
                 return false;
             if (descriptor >= _byDescriptor.Length)
                 Array.Resize(ref _byDescriptor, 2 * descriptor + 1);
-            Control(Add, descriptor, Readable, descriptor);
+            Checked(Epoll.Add(_epoll, descriptor, token: descriptor));
             // The socket is level-triggered, so an event that comes before this assignment is reported again.
             _byDescriptor[descriptor] = transport;
             _watched++;
@@ -73,7 +66,7 @@ internal sealed partial class SocketPoller
     {
         lock (_gate)
         {
-            Control(Delete, descriptor, 0, 0);
+            Checked(Epoll.Delete(_epoll, descriptor));
             _byDescriptor[descriptor] = null;
             _watched--;
         }
@@ -100,22 +93,7 @@ internal sealed partial class SocketPoller
         }
     }
 
-    private void Control(int operation, int descriptor, int events, int data)
-    {
-        // The data begin in the second word on x86, and in the third word elsewhere. Repeating them fits both layouts.
-        Checked(EpollControl(_epoll, operation, descriptor, [events, data, data, data]));
-    }
-
     private static int Checked(int result) => result >= 0 ? result : throw new SocketException();
-
-    [LibraryImport("libc", EntryPoint = "epoll_create1", SetLastError = true)]
-    private static partial int EpollCreate(int flags);
-
-    [LibraryImport("libc", EntryPoint = "epoll_ctl", SetLastError = true)]
-    private static partial int EpollControl(SafeFileHandle epoll, int operation, int descriptor, ReadOnlySpan<int> epollEvent);
-
-    [LibraryImport("libc", EntryPoint = "epoll_wait")]
-    private static partial int EpollWait(SafeFileHandle epoll, Span<int> events, int count, int milliseconds);
 
     [LibraryImport("libc", EntryPoint = "eventfd", SetLastError = true)]
     private static partial int EventFd(uint count, int flags);

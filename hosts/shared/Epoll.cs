@@ -1,0 +1,46 @@
+using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
+
+namespace Quorate.Hosts;
+
+/// <summary>The epoll calls of Linux. Each watched descriptor has a token, which a wait returns when the descriptor is readable.</summary>
+/// <remarks>A negative result is a failure. After all calls but a wait, the last error of the platform tells the cause.</remarks>
+internal static partial class Epoll
+{
+    public const int CloseOnExec = 0x80000;
+
+    private const int AddOperation = 1, DeleteOperation = 2, Readable = 1, EdgeTriggered = 1 << 31;
+
+    /// <summary>The length of an epoll_event in words of 32 bits. Only x86 has no padding between its flags and its data.</summary>
+    public static readonly int EventLength = RuntimeInformation.ProcessArchitecture is Architecture.X64 or Architecture.X86 ? 3 : 4;
+
+    /// <summary>Creates an instance, and returns its descriptor.</summary>
+    public static int Create() => EpollCreate(CloseOnExec);
+
+    /// <summary>Begins to watch a descriptor.</summary>
+    public static int Add(SafeFileHandle epoll, int descriptor, int token, bool isEdgeTriggered = false)
+    {
+        var flags = isEdgeTriggered ? Readable | EdgeTriggered : Readable;
+        // The data begin in the second word on x86, and in the third word elsewhere. Repeating the token fits both layouts.
+        return EpollControl(epoll, AddOperation, descriptor, [flags, token, token, token]);
+    }
+
+    /// <summary>Stops watching a descriptor, which must still be open.</summary>
+    public static int Delete(SafeFileHandle epoll, int descriptor) => EpollControl(epoll, DeleteOperation, descriptor, [0, 0, 0, 0]);
+
+    /// <summary>Waits for events, and returns their number. A signal makes the wait fail.</summary>
+    public static int Wait(SafeFileHandle epoll, Span<int> events, int milliseconds) =>
+        EpollWait(epoll, events, events.Length / EventLength, milliseconds);
+
+    /// <summary>Returns the token of an event that <see cref="Wait"/> has written. It is the last word of the event.</summary>
+    public static int TokenOf(ReadOnlySpan<int> events, int index) => events[(index + 1) * EventLength - 1];
+
+    [LibraryImport("libc", EntryPoint = "epoll_create1", SetLastError = true)]
+    private static partial int EpollCreate(int flags);
+
+    [LibraryImport("libc", EntryPoint = "epoll_ctl", SetLastError = true)]
+    private static partial int EpollControl(SafeFileHandle epoll, int operation, int descriptor, ReadOnlySpan<int> epollEvent);
+
+    [LibraryImport("libc", EntryPoint = "epoll_wait")]
+    private static partial int EpollWait(SafeFileHandle epoll, Span<int> events, int count, int milliseconds);
+}
