@@ -406,7 +406,7 @@ public sealed class OperatorCommandTests
     public async Task The_status_shows_where_a_member_listens_although_the_member_list_has_no_such_address()
     {
         var cancel = TestContext.Current.CancellationToken;
-        await using var machine = new Mistakes.Machine(1, []) { Lines = [] };
+        await using var machine = new Mistakes.MemberMachine(1, []) { Lines = [] };
         await machine.Start();
         var (_, output, _) = await QuorateProcess.Run(cancel, "status", machine.Config);
         Assert.Contains($" 127.0.0.1:{machine.ClientPort} ", output, StringComparison.Ordinal);

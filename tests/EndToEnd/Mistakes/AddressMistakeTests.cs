@@ -172,9 +172,9 @@ public sealed class AddressMistakeTests : IAsyncLifetime
     {
         // The secrets stand for a firewall between the members 2 and 3: only member 1 knows both.
         const string Other = "the-secret-of-the-third-member";
-        _operator[1].Settings.Remove(Machine.SecretKey);
-        _operator[1].Settings["quorate.peerSecretFile"] = _operator[1].Files.Write("secret", $"{Machine.Secret}\n{Other}");
-        _operator[3].Settings[Machine.SecretKey] = Other;
+        _operator[1].Settings.Remove(MemberMachine.SecretKey);
+        _operator[1].Settings["quorate.peerSecretFile"] = _operator[1].Files.Write("secret", $"{MemberMachine.Secret}\n{Other}");
+        _operator[3].Settings[MemberMachine.SecretKey] = Other;
         await _operator[1].Start();
         await _operator[3].Start();
         await _operator.Until(async () => await _operator[1].Status() is { Members: [_, _, { NotConnectedTo: [2] }] });

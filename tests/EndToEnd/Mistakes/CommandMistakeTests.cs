@@ -192,7 +192,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     [Fact]
     public async Task A_server_with_another_secret_is_added()
     {
-        _operator[4].Settings[Machine.SecretKey] = "the-secret-of-another-ensemble";
+        _operator[4].Settings[MemberMachine.SecretKey] = "the-secret-of-another-ensemble";
         await _operator[4].Start();
         await _operator.IsNotAdded(at: 1, _operator[4].Line, "different values of quorate.peerSecret. Give all members the same secret");
         await _operator.Recovers(at: 4, "same secret", "add");
@@ -201,7 +201,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     [Fact]
     public async Task An_observer_with_another_secret_is_added()
     {
-        _operator[4].Settings[Machine.SecretKey] = "the-secret-of-another-ensemble";
+        _operator[4].Settings[MemberMachine.SecretKey] = "the-secret-of-another-ensemble";
         await _operator[4].Start();
         await _operator.IsNotAdded(
             at: 1, $"server.4={_operator[4].Address}:observer;127.0.0.1:{_operator[4].ClientPort}", "the same secret");

@@ -14,7 +14,7 @@ public sealed class DisagreementTests : IAsyncDisposable
 
     private readonly LiteralOperator _operator = new();
 
-    private IEnumerable<Machine> Three => Enumerable.Range(1, 3).Select(id => _operator[id]);
+    private IEnumerable<MemberMachine> Three => Enumerable.Range(1, 3).Select(id => _operator[id]);
 
     public ValueTask DisposeAsync() => _operator.DisposeAsync();
 
@@ -210,11 +210,11 @@ public sealed class DisagreementTests : IAsyncDisposable
         former.IssuesUntil = next.IssuesUntil = DateTimeOffset.UtcNow.AddYears(1);
         foreach (var machine in Three)
         {
-            machine.Settings.Remove(Machine.SecretKey);
+            machine.Settings.Remove(MemberMachine.SecretKey);
             machine.Settings["sslQuorum"] = "true";
             machine.Settings["ssl.quorum.keyStore.location"] = machine.Files.Write("key", Certificates.Pem(former.Issue("CN=member")));
             machine.Settings["ssl.quorum.trustStore.location"] = machine.Files.Write("trust", former.Authority.ExportCertificatePem());
-            machine.Settings["quorate.peerSecretFile"] = machine.Files.Write("secret", Machine.Secret);
+            machine.Settings["quorate.peerSecretFile"] = machine.Files.Write("secret", MemberMachine.Secret);
             machine.Settings["quorate.digestFile"] = machine.Files.Write("users", Bob);
         }
         await _operator.StartThree();
@@ -236,11 +236,11 @@ public sealed class DisagreementTests : IAsyncDisposable
         foreach (var machine in Three.Take(2))
         {
             machine.Files.Write("key", Certificates.Pem(next.Issue("CN=member")));
-            machine.Files.Write("secret", "the-secret-from-now-on\n" + Machine.Secret);
+            machine.Files.Write("secret", "the-secret-from-now-on\n" + MemberMachine.Secret);
             machine.Reload();
         }
         await DiffersIn("quorate.peerSecretFile");
-        _operator[3].Files.Write("secret", "the-secret-from-now-on\n" + Machine.Secret);
+        _operator[3].Files.Write("secret", "the-secret-from-now-on\n" + MemberMachine.Secret);
         _operator[3].Reload();
         await DiffersIn();
 
@@ -249,10 +249,10 @@ public sealed class DisagreementTests : IAsyncDisposable
             && status.Problems.Where(static it => it.Is(ProblemKinds.SettingsDiffer))
                 .SelectMany(static it => it.ExpectedWhileChanging).SequenceEqual(keys));
 
-        static void Change(Machine machine, params Certificates[] trusted)
+        static void Change(MemberMachine machine, params Certificates[] trusted)
         {
             machine.Files.Write("trust", string.Join('\n', trusted.Select(static it => it.Authority.ExportCertificatePem())));
-            machine.Files.Write("secret", Machine.Secret + "\nthe-secret-from-now-on");
+            machine.Files.Write("secret", MemberMachine.Secret + "\nthe-secret-from-now-on");
             machine.Files.Write("users", $"{Bob}\n{Super}");
             machine.Reload();
         }
@@ -438,8 +438,8 @@ public sealed class DisagreementTests : IAsyncDisposable
     {
         foreach (var machine in Three)
         {
-            machine.Settings.Remove(Machine.SecretKey);
-            machine.Settings["quorate.peerSecretFile"] = machine.Files.Write("shared", Machine.Secret);
+            machine.Settings.Remove(MemberMachine.SecretKey);
+            machine.Settings["quorate.peerSecretFile"] = machine.Files.Write("shared", MemberMachine.Secret);
         }
         await _operator.SetUp();
         _operator[3].Files.Write("shared", "the-secret-of-one-member");

@@ -20,7 +20,7 @@ internal sealed class LiteralOperator : IAsyncDisposable
     /// <summary>The problems whose remedy is in a message of the kernel or of the handshake, which the log has too.</summary>
     private static readonly string[] CodesWithForeignAdvice = ["cannot-join", "handshake-failed", "address-unreached"];
 
-    private readonly List<Machine> _machines = [];
+    private readonly List<MemberMachine> _machines = [];
     private readonly SortedSet<string> _steps = new(StringComparer.Ordinal);
     private bool _hasData;
 
@@ -30,12 +30,12 @@ internal sealed class LiteralOperator : IAsyncDisposable
             _machines.Add(new(id, _machines));
     }
 
-    public Machine this[int id] => _machines[id - 1];
+    public MemberMachine this[int id] => _machines[id - 1];
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     /// <summary>The advice in messages without a code: a name for the step, the words, and the action if the conditions hold.</summary>
-    private (string Step, string Words, Func<Machine, Match, Func<Task>?> Action)[] Advice =>
+    private (string Step, string Words, Func<MemberMachine, Match, Func<Task>?> Action)[] Advice =>
     [
         ("write myid", @"the N of its own server\.N line|or correct \S+myid", static (at, _) => () => SetId(at)),
         ("write myid", @"Write (\d) into its myid and restart it", (_, words) => Of(words) is var it && it.MyId != $"{it.Id}"
@@ -49,7 +49,7 @@ internal sealed class LiteralOperator : IAsyncDisposable
             at.Settings.TryGetValue("dataLogDir", out var journal) ? () => StartEmpty(at, journal) : null),
         ("empty", "Otherwise move everything but myid out|Move everything but myid out", static (at, _) => () => StartEmpty(at)),
         ("empty", "To keep that ensemble and its data, stop this member, move everything", static (at, _) => () => StartEmpty(at)),
-        ("same secret", "Give all members the same secret", (_, _) => Align(Machine.SecretKey, Machine.Secret)),
+        ("same secret", "Give all members the same secret", (_, _) => Align(MemberMachine.SecretKey, MemberMachine.Secret)),
         ("same sslQuorum", "sslQuorum must be the same on all members", (_, _) => Align("sslQuorum", null)),
         ("same lines", "Use the same server lines on all members", (_, _) =>
             _machines.Take(3).FirstOrDefault(static it => it.Lines.Length != 3) is { } odd ? () => SetLines(odd) : null),
@@ -173,7 +173,7 @@ internal sealed class LiteralOperator : IAsyncDisposable
                     _machines.Select(Problems))).SelectMany(static (all, i) => all.Select(problem => $"{i + 1}: {problem}"))));
     }
 
-    public static async Task<(int Code, string Errors)> Run(Machine at, params string[] arguments)
+    public static async Task<(int Code, string Errors)> Run(MemberMachine at, params string[] arguments)
     {
         var (code, output, errors) = await QuorateProcess.Run(Cancel, [.. arguments, "--dir", at.Config]);
         TestContext.Current.TestOutputHelper?.WriteLine($"{at.Id}$ quorate {string.Join(' ', arguments)}\n{output}{errors}");
@@ -182,7 +182,7 @@ internal sealed class LiteralOperator : IAsyncDisposable
 
     public async ValueTask DisposeAsync() => await Task.WhenAll(_machines.Select(static machine => machine.DisposeAsync().AsTask()));
 
-    private static async Task<IReadOnlyList<string>> Problems(Machine machine)
+    private static async Task<IReadOnlyList<string>> Problems(MemberMachine machine)
     {
         if (machine.Refusal is { } refusal)
             return [refusal];
@@ -201,13 +201,13 @@ internal sealed class LiteralOperator : IAsyncDisposable
         return CodesWithForeignAdvice.Contains(problem.Code) && referral.Success ? Number(referral.Groups[1]) : null;
     }
 
-    private static Func<Task>? StartIfDown(Machine machine) => machine.IsRunning ? null : machine.Start;
+    private static Func<Task>? StartIfDown(MemberMachine machine) => machine.IsRunning ? null : machine.Start;
 
-    private static Func<Task>? MountIfAbsent(Machine machine) =>
+    private static Func<Task>? MountIfAbsent(MemberMachine machine) =>
         machine.Data == machine.Files["data"] ? null : () => Mount(machine, machine.Files["data"]);
 
     /// <summary>Takes the first step that a status leads to. Without one, goes to the machine that a problem names.</summary>
-    private async Task<bool> TryFollow(Machine at, ServerStatus status)
+    private async Task<bool> TryFollow(MemberMachine at, ServerStatus status)
     {
         foreach (var problem in status.Problems)
         {
@@ -222,7 +222,7 @@ internal sealed class LiteralOperator : IAsyncDisposable
         return this[other].IsRunning && await TryFollow(this[other], await this[other].Status());
     }
 
-    private async Task<bool> TryFollow(Machine at, string message)
+    private async Task<bool> TryFollow(MemberMachine at, string message)
     {
         foreach (var (step, words, action) in Advice)
             if (Regex.Match(message, words) is { Success: true } match && action(at, match) is { } act)
@@ -230,7 +230,7 @@ internal sealed class LiteralOperator : IAsyncDisposable
         return false;
     }
 
-    private async Task<bool> Take(Machine at, string reason, string step, Func<Task> action)
+    private async Task<bool> Take(MemberMachine at, string reason, string step, Func<Task> action)
     {
         TestContext.Current.TestOutputHelper?.WriteLine($"machine {at.Id}: {reason}\n  -> {step}");
         _steps.Add(step);
@@ -239,7 +239,7 @@ internal sealed class LiteralOperator : IAsyncDisposable
     }
 
     /// <summary>Returns the steps that the guide has for a problem. A step whose conditions do not hold has no action.</summary>
-    private (string Step, Func<Task>? Action)[] StepsFor(Problem problem, Machine at, ServerStatus status)
+    private (string Step, Func<Task>? Action)[] StepsFor(Problem problem, MemberMachine at, ServerStatus status)
     {
         var lacksLeader = status is { Leader: null } or { Missing: not null } or { FailuresSurvived: null, Self.HasOtherDisk: false };
         return (problem.Code, problem.Member) switch
@@ -257,9 +257,9 @@ internal sealed class LiteralOperator : IAsyncDisposable
         };
     }
 
-    private Func<Task>? AddIfNew(Machine machine) => machine.Id == 4 ? () => Run(this[1], "members", "add", machine.Line) : null;
+    private Func<Task>? AddIfNew(MemberMachine machine) => machine.Id == 4 ? () => Run(this[1], "members", "add", machine.Line) : null;
 
-    private Func<Task>? RecoverLostMajority(Machine at) =>
+    private Func<Task>? RecoverLostMajority(MemberMachine at) =>
         _machines.Count(static it => it.IsLost) >= 2 && !_steps.Contains("lost majority") ? () => RestoreFrom(at) : null;
 
     private Func<Task>? MountFormerFolder(ServerStatus status)
@@ -272,7 +272,7 @@ internal sealed class LiteralOperator : IAsyncDisposable
     private Func<Task>? CorrectImpostor(int id) =>
         _machines.Find(machine => machine.MyId == $"{id}" && machine.Id != id) is { } impostor ? () => SetId(impostor) : null;
 
-    private Func<Task>? ReplaceIfLost(Machine at, ServerStatus status, int id) =>
+    private Func<Task>? ReplaceIfLost(MemberMachine at, ServerStatus status, int id) =>
         this[id].IsLost && id != status.Id ? () => Run(at, "members", "replace", $"{id}") : null;
 
     private Func<Task>? AlignWithFirst(string key)
@@ -282,7 +282,7 @@ internal sealed class LiteralOperator : IAsyncDisposable
         return File.Exists(usual) ? null : Align(key, usual, among: 3);
     }
 
-    private Func<Task>? Renew(Machine machine)
+    private Func<Task>? Renew(MemberMachine machine)
     {
         if (_steps.Contains("renew") || !machine.Settings.TryGetValue("ssl.keyStore.location", out var file))
             return null;
@@ -301,7 +301,7 @@ internal sealed class LiteralOperator : IAsyncDisposable
     private async Task<bool> TryStore() =>
         _hasData = await Call(this[1], static client => client.Create("/kept", [], 0, Cancel)) is 0 or (int)ErrorCode.NodeExists;
 
-    private static async Task<int?> Call(Machine at, Func<RawClient, Task<RawReply>> request)
+    private static async Task<int?> Call(MemberMachine at, Func<RawClient, Task<RawReply>> request)
     {
         try
         {
@@ -314,29 +314,29 @@ internal sealed class LiteralOperator : IAsyncDisposable
         }
     }
 
-    private Machine Of(Match words) => this[Number(words.Groups.Values.Skip(1).First(static group => group.Success))];
+    private MemberMachine Of(Match words) => this[Number(words.Groups.Values.Skip(1).First(static group => group.Success))];
 
     private static int Number(Group digits) => int.Parse(digits.Value, CultureInfo.InvariantCulture);
 
-    private static Task SetId(Machine machine)
+    private static Task SetId(MemberMachine machine)
     {
         machine.MyId = $"{machine.Id}";
         return machine.Start();
     }
 
-    private static Task SetLines(Machine machine)
+    private static Task SetLines(MemberMachine machine)
     {
         machine.Lines = [1, 2, 3];
         return machine.Start();
     }
 
-    private static Task Mount(Machine machine, string data)
+    private static Task Mount(MemberMachine machine, string data)
     {
         machine.Data = data;
         return machine.Start();
     }
 
-    private static async Task StartEmpty(Machine machine, string? journal = null, int[]? lines = null)
+    private static async Task StartEmpty(MemberMachine machine, string? journal = null, int[]? lines = null)
     {
         await machine.Empty();
         machine.Lines = lines ?? machine.Lines;
@@ -358,7 +358,7 @@ internal sealed class LiteralOperator : IAsyncDisposable
     }
 
     /// <summary>Takes the steps of the guide for a lost majority. No client holds a lock, so there is nothing to wait for.</summary>
-    private async Task RestoreFrom(Machine survivor)
+    private async Task RestoreFrom(MemberMachine survivor)
     {
         foreach (var machine in _machines)
             await machine.Stop();

@@ -9,7 +9,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
 {
     private readonly LiteralOperator _operator = new();
 
-    private IEnumerable<Machine> Three => Enumerable.Range(1, 3).Select(id => _operator[id]);
+    private IEnumerable<MemberMachine> Three => Enumerable.Range(1, 3).Select(id => _operator[id]);
 
     public ValueTask DisposeAsync() => _operator.DisposeAsync();
 
@@ -203,7 +203,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
     }
 
     /// <summary>Configures a step of the guide "From a secret to TLS", without a restart.</summary>
-    private static void SetStep(Machine machine, int step)
+    private static void SetStep(MemberMachine machine, int step)
     {
         machine.ChecksRestart = true;
         foreach (var (key, isOn) in new[] { ("sslQuorum", step >= 2), ("portUnification", step is 1 or 2) })

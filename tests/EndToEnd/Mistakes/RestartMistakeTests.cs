@@ -44,7 +44,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     [InlineData(3)]
     public async Task A_member_has_another_secret(int at)
     {
-        _operator[3].Settings[Machine.SecretKey] = "the-secret-of-another-ensemble";
+        _operator[3].Settings[MemberMachine.SecretKey] = "the-secret-of-another-ensemble";
         await _operator[3].Start();
         await _operator.Until(async () =>
             (await _operator[at].Status()).Problems is [var first, ..] && first.NextStep == PeerFaults.ShareSecret);
@@ -201,7 +201,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     {
         await _operator[3].Stop();
         await _operator.Finds(at: 1, "member-unreachable", member: 3);
-        _operator[3].Settings.Remove(Machine.SecretKey);
+        _operator[3].Settings.Remove(MemberMachine.SecretKey);
         await _operator[3].Start();
         await _operator.Until(async () =>
         {
@@ -514,7 +514,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         await _operator.Finds(at: 4, "ensembles-mixed", member: 4);
     }
 
-    private async Task CopyToThird(Machine from)
+    private async Task CopyToThird(MemberMachine from)
     {
         await _operator[3].Empty();
         await from.Stop();

@@ -94,7 +94,7 @@ public sealed class SetupMistakeTests : IAsyncDisposable
     [Fact]
     public async Task A_member_has_no_secret()
     {
-        _operator[3].Settings.Remove(Machine.SecretKey);
+        _operator[3].Settings.Remove(MemberMachine.SecretKey);
         await _operator.StartThree();
         await _operator.Recovers(at: 3, "same secret");
     }

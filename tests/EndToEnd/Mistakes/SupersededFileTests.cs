@@ -10,7 +10,7 @@ public sealed class SupersededFileTests : IAsyncLifetime
     private readonly LiteralOperator _operator = new();
     private readonly Certificates _issuer = new(extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) };
 
-    private IEnumerable<Machine> Three => Enumerable.Range(1, 3).Select(id => _operator[id]);
+    private IEnumerable<MemberMachine> Three => Enumerable.Range(1, 3).Select(id => _operator[id]);
 
     public ValueTask InitializeAsync()
     {
@@ -23,8 +23,8 @@ public sealed class SupersededFileTests : IAsyncLifetime
                 settings[$"{prefix}keyStore.location"] = WriteKey(machine, $"{prefix}key", _issuer);
                 settings[$"{prefix}trustStore.location"] = files.Write($"{prefix}trust", _issuer.Authority.ExportCertificatePem());
             }
-            settings.Remove(Machine.SecretKey);
-            settings["quorate.peerSecretFile"] = files.Write("secret", Machine.Secret);
+            settings.Remove(MemberMachine.SecretKey);
+            settings["quorate.peerSecretFile"] = files.Write("secret", MemberMachine.Secret);
             settings["quorate.digestFile"] = files.Write("digests", "");
             settings["java.security.auth.login.config"] = files.Write("jaas", """Server { DigestLoginModule required user_a="b"; };""");
         }
@@ -78,17 +78,17 @@ public sealed class SupersededFileTests : IAsyncLifetime
         await RestartAtGate(machine);
     }
 
-    private static string WriteKey(Machine machine, string name, Certificates issuer, string? password = null) =>
+    private static string WriteKey(MemberMachine machine, string name, Certificates issuer, string? password = null) =>
         machine.Files.Write(name, Certificates.Pem(issuer.Issue("CN=member"), password));
 
-    private static void Configure(Machine machine, string key, string value) =>
+    private static void Configure(MemberMachine machine, string key, string value) =>
         File.AppendAllLines(machine.Config, [$"{key}={machine.Settings[key] = value}"]);
 
-    private Task GateReports(Machine machine, string words) => _operator.Until(async () => (await machine.Status()).Problems.Any(it =>
+    private Task GateReports(MemberMachine machine, string words) => _operator.Until(async () => (await machine.Status()).Problems.Any(it =>
         it.Text.Contains(words, StringComparison.Ordinal) && it.Member == machine.Id
         && RestartRules.ForbidsRestart(it, "zoo.cfg")));
 
-    private async Task RestartAtGate(params IEnumerable<Machine> machines)
+    private async Task RestartAtGate(params IEnumerable<MemberMachine> machines)
     {
         foreach (var machine in machines)
         {

@@ -71,7 +71,7 @@ public class ServerAllocationTests
         {
             public void Send(ServerId to, ReadOnlySpan<byte> frame) { }
             public void Reply(ConnectionId to, ReadOnlySpan<byte> frames) => load._replies += frames.Length;
-            public void Close(ConnectionId connection) => Assert.Fail("hung up");
+            public void Close(ConnectionId connection) => Assert.Fail("the server has closed a connection");
             public void Throttle(ConnectionId connection, bool isThrottled) { }
             public void Disk(in Effect request, ReadOnlySpan<byte> bytes) => load._disk.Enqueue(request.Ticket);
         }

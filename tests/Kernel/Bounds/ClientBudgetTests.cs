@@ -24,7 +24,7 @@ public class ClientBudgetTests
         var table = new WatchTable(hashKey: 1);
         for (var i = 0; i < 2_000_000; i++)
             table.Set(i % 1000, System.Text.Encoding.UTF8.GetBytes($"/topics/tenant-namespace-topic-{i / 2:d7}"), WatchKinds.Data);
-        var limit = World.Serving(limits: MemoryBudgets.Apply(new(), 768 * Megabyte)).Server.ClientBudget!.Usage.Limit;
+        var limit = SoloWorld.Serving(limits: MemoryBudgets.Apply(new(), 768 * Megabyte)).Server.ClientBudget!.Usage.Limit;
         Assert.InRange(Math.Max(table.Bytes, table.RetainedBytes) + 1000 * ClientMemory.PlainConnectionBytes, 0, limit);
     }
 
@@ -33,7 +33,7 @@ public class ClientBudgetTests
     [InlineData(256, 3500, 1600), InlineData(512, 8000, 3700), InlineData(1024, 17_000, 7900), InlineData(4096, 70_000, 33_000)]
     public void A_container_has_room_for_the_connections_of_the_checklist(long megabytes, int plain, int withTls)
     {
-        var limit = World.Serving(limits: MemoryBudgets.Apply(new(), megabytes * Megabyte / 4 * 3)).Server.ClientBudget!.Usage.Limit;
+        var limit = SoloWorld.Serving(limits: MemoryBudgets.Apply(new(), megabytes * Megabyte / 4 * 3)).Server.ClientBudget!.Usage.Limit;
         Assert.InRange(Math.Max(plain * ClientMemory.PlainConnectionBytes, withTls * ClientMemory.TlsConnectionBytes), 0, limit);
     }
 
@@ -42,7 +42,7 @@ public class ClientBudgetTests
     [InlineData(1, false), InlineData(2, false), InlineData(2, true), InlineData(40, false), InlineData(40, true)]
     public void New_sessions_and_few_watches_have_room_beside_any_number_of_large_holders(int count, bool isRestored)
     {
-        var world = World.Serving(limits: Small);
+        var world = SoloWorld.Serving(limits: Small);
         var bystander = world.Client();
         var holders = Enumerable.Range(0, count).Select(i => new Watcher(world, i)).ToList();
         foreach (var holder in holders.Where(_ => isRestored))
@@ -62,7 +62,7 @@ public class ClientBudgetTests
     [InlineData(1), InlineData(2), InlineData(3)]
     public void A_large_holder_displaces_only_those_that_have_eight_times_as_much(int leaks)
     {
-        var world = World.Serving(limits: Small);
+        var world = SoloWorld.Serving(limits: Small);
         var leakers = Enumerable.Range(0, leaks).Select(i => new Watcher(world, i)).ToList();
         for (var round = 0; round < 500 / leaks; round++)
             leakers.ForEach(static leaker => leaker.Grow(1));
@@ -77,7 +77,7 @@ public class ClientBudgetTests
     [Fact]
     public void The_largest_holder_is_closed_when_the_reserve_is_used_up_and_its_session_continues()
     {
-        var world = World.Serving(limits: Small);
+        var world = SoloWorld.Serving(limits: Small);
         var (smaller, largest) = (new Watcher(world, 0), new Watcher(world, 1));
         smaller.Grow(100);
         largest.Grow(500);
@@ -93,7 +93,7 @@ public class ClientBudgetTests
     [InlineData(6, false), InlineData(300, true)]
     public void Sessions_that_have_not_logged_in_displace_only_a_leak(int watches, bool isDisplaced)
     {
-        var world = World.Serving(new() { RequiredSchemes = ["digest"] }, Small);
+        var world = SoloWorld.Serving(new() { RequiredSchemes = ["digest"] }, Small);
         var holder = new Watcher(world, 0);
         holder.Client.Auth("digest", "bob:pw").SendAll().Take();
         holder.Grow(watches);
@@ -106,7 +106,7 @@ public class ClientBudgetTests
     [Fact]
     public void Among_connections_with_few_watches_a_new_session_is_refused_and_nobody_is_closed()
     {
-        var world = World.Serving(limits: Small);
+        var world = SoloWorld.Serving(limits: Small);
         var watchers = Enumerable.Range(0, 100).Select(i => new Watcher(world, i)).ToList();
         watchers.ForEach(static watcher => watcher.Grow(3));
         watchers.ForEach(static watcher => watcher.Grow(1));
@@ -121,7 +121,7 @@ public class ClientBudgetTests
     [InlineData(0), InlineData(200)]
     public void Among_equal_clients_growth_is_refused_and_everything_else_continues(int idleClients)
     {
-        var world = World.Serving(limits: Small);
+        var world = SoloWorld.Serving(limits: Small);
         for (var i = 0; i < idleClients; i++)
             world.Client();
         var light = world.Client();
@@ -131,7 +131,7 @@ public class ClientBudgetTests
         Assert.DoesNotContain(watchers, static watcher => watcher.Client.IsGone);
         watchers[0].Client.AddWatch("/more" + Padding, mode: 0).SendAll().Expect("add SystemError");
         watchers[0].Client.Exists("/more" + Padding, watch: true).SendAll().Expect("exists SystemError");
-        Assert.Contains(world.Notes, static note => note.Contains("exceeds quorate.maxClientBytes", StringComparison.Ordinal));
+        Assert.Contains(world.Log, static note => note.Contains("exceeds quorate.maxClientBytes", StringComparison.Ordinal));
 
         light.Exists("/leader", watch: true).SendAll().Expect("exists NoNode").Ping().SendAll().Expect("pong");
         var fired = watchers[0].Paths[0];
@@ -146,7 +146,7 @@ public class ClientBudgetTests
     [Fact]
     public void A_refused_session_returns_when_there_is_room_for_its_watches_on_shared_paths()
     {
-        var world = World.Serving(limits: Small);
+        var world = SoloWorld.Serving(limits: Small);
         var watchers = Enumerable.Range(0, 20).Select(_ => new Watcher(world, number: 0)).ToList();
         watchers.ForEach(static watcher => watcher.ArriveWith(250));
         var refused = watchers.FindAll(static watcher => watcher.Client.IsGone);
@@ -176,7 +176,7 @@ public class ClientBudgetTests
     public void No_open_connection_lacks_a_watch_and_no_client_is_closed_again_and_again() =>
         Gen.Select(Gen.Int[0, 5], Gen.Int[1, 200], Gen.Bool).Array[1, 10].Sample(static steps =>
         {
-            var world = World.Serving(limits: Small);
+            var world = SoloWorld.Serving(limits: Small);
             var watchers = Enumerable.Range(0, 40).Select(i => new Watcher(world, i)).ToList();
             foreach (var (client, count, isMoving) in steps)
             {
@@ -261,7 +261,7 @@ public class ClientBudgetTests
     [InlineData(3, "children SystemError")]
     public void A_long_list_is_answered_if_it_fits_into_the_budget_twice(int megabytes, string reply)
     {
-        var client = World.Serving(limits: Small with { ClientBytes = megabytes * Megabyte }).Client();
+        var client = SoloWorld.Serving(limits: Small with { ClientBytes = megabytes * Megabyte }).Client();
         client.Create("/d");
         for (var i = 0; i < 40; i++)
             client.Create($"/d/0{i}{new string('x', 50_000)}").SendAll().Take();
@@ -279,21 +279,21 @@ public class ClientBudgetTests
             Assert.True(Math.Min(buffers.RepliesMax(Small, room: 0), buffers.PartialRequestsMax(Small, room: 0)) > Small.FrameBytes);
         });
 
-    private static World WithLargeZnode()
+    private static SoloWorld WithLargeZnode()
     {
-        var world = World.Serving(limits: Small with { ClientBytes = 8 * Megabyte });
+        var world = SoloWorld.Serving(limits: Small with { ClientBytes = 8 * Megabyte });
         world.Client().Create("/large", new('x', 20_000)).SendAll();
         return world;
     }
 
-    private static void ReportUnread(World world, long bytes)
+    private static void ReportUnread(SoloWorld world, long bytes)
     {
         world.Deliver(InputKind.HostBuffers, 0, MemoryMarshal.AsBytes([new HostBuffers(bytes, 0, 0)]));
         world.Settle();
     }
 
     /// <summary>A client that remembers the watches that it was granted, and sets them again on each connection.</summary>
-    private sealed class Watcher(World world, int number)
+    private sealed class Watcher(SoloWorld world, int number)
     {
         public WorldClient Client { get; private set; } = world.Client();
 

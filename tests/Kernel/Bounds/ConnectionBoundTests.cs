@@ -33,7 +33,7 @@ public class ConnectionBoundTests
     [Fact]
     public void Connections_refuses_further_connections_until_one_closes()
     {
-        var world = World.Serving(limits: Base with { Connections = 2 });
+        var world = SoloWorld.Serving(limits: Base with { Connections = 2 });
         var (first, second, third) = (world.Client(), world.Client(), world.Open());
         third.ExpectClose();
         Assert.False(first.IsClosedByServer || second.IsClosedByServer);
@@ -44,43 +44,43 @@ public class ConnectionBoundTests
     [Fact]
     public void RequestsPerConnection_holds_the_connection_until_half_are_answered()
     {
-        var world = World.Serving(limits: Base with { RequestsPerConnection = 4 });
+        var world = SoloWorld.Serving(limits: Base with { RequestsPerConnection = 4 });
         var (client, other) = (world.Client(), world.Client());
         world.SlowDisk = true;
         for (var i = 1; i <= 6; i++)
         {
             client.Create($"/a{i}").SendAll();
-            Assert.Equal(i >= 4, client.IsHeld);
+            Assert.Equal(i >= 4, client.IsThrottled);
         }
         Assert.Equal(2, client.Unread);
         other.Get("/").Ping().SendAll().Expect("pong", "get ");   // other clients are still served
         world.SlowDisk = false;
         world.Settle();
         client.Expect("create /a1", "create /a2", "create /a3", "create /a4", "create /a5", "create /a6");
-        Assert.False(client.IsHeld);
+        Assert.False(client.IsThrottled);
     }
 
     [Fact]
     public void RequestBytesPerConnection_holds_the_connection_until_half_are_answered()
     {
-        var world = World.Serving(limits: Base with { FrameBytes = 4096, RequestBytesPerConnection = 10_000 });
+        var world = SoloWorld.Serving(limits: Base with { FrameBytes = 4096, RequestBytesPerConnection = 10_000 });
         var client = world.Client();
         world.SlowDisk = true;
         for (var i = 1; i <= 4; i++)
         {
             client.Create($"/a{i}", new string('d', 3500)).SendAll();
-            Assert.Equal(i >= 3, client.IsHeld);
+            Assert.Equal(i >= 3, client.IsThrottled);
         }
         world.SlowDisk = false;
         world.Settle();
-        Assert.False(client.IsHeld);
+        Assert.False(client.IsThrottled);
         client.Expect("create /a1", "create /a2", "create /a3", "create /a4");
     }
 
     [Fact]
     public void A_small_answered_request_does_not_end_the_hold_for_large_ones()
     {
-        var world = World.Serving(limits: Base with { FrameBytes = 4096, RequestBytesPerConnection = 10_000 });
+        var world = SoloWorld.Serving(limits: Base with { FrameBytes = 4096, RequestBytesPerConnection = 10_000 });
         var client = world.Client();
         world.SlowDisk = true;
         client.Create("/small").SendAll();
@@ -89,61 +89,61 @@ public class ConnectionBoundTests
         while (client.Count == 0 && world.Disk.Waiting > 0)
             world.Finish(requests: 1);
         client.Expect("create /small");
-        Assert.True(client.IsHeld);
+        Assert.True(client.IsThrottled);
     }
 
     [Fact]
     public void Requests_that_the_host_had_read_before_the_hold_are_accepted()
     {
-        var world = World.Serving(limits: Base with { RequestsPerConnection = 4 });
+        var world = SoloWorld.Serving(limits: Base with { RequestsPerConnection = 4 });
         var client = world.Client();
         for (var i = 1; i <= 100; i++)
             client.Create($"/a{i}").Get($"/a{i}");
         client.SendAll();
         Assert.Equal(200, client.Take().Length);
-        Assert.False(client.IsHeld);
-        Assert.True(world.Holds > 0);
+        Assert.False(client.IsThrottled);
+        Assert.True(world.ThrottleCount > 0);
     }
 
     [Fact]
     public void RequestsOutstanding_holds_active_connections_until_half_are_answered()
     {
-        var world = World.Serving(limits: Base with { RequestsPerConnection = 6, RequestsOutstanding = 6 });
+        var world = SoloWorld.Serving(limits: Base with { RequestsPerConnection = 6, RequestsOutstanding = 6 });
         var (quiet, a, b, c) = (world.Client(), world.Client(), world.Client(), world.Client());
         world.SlowDisk = true;
         a.Create("/a1").Create("/a2").Create("/a3").SendAll();
         b.Create("/b1").Create("/b2").SendAll();
-        Assert.False(a.IsHeld || b.IsHeld);
+        Assert.False(a.IsThrottled || b.IsThrottled);
         c.Create("/c1").SendAll();
-        Assert.True(c.IsHeld);
+        Assert.True(c.IsThrottled);
         b.Create("/b3").SendAll();
-        Assert.True(b.IsHeld);
-        Assert.False(a.IsHeld || quiet.IsHeld);
+        Assert.True(b.IsThrottled);
+        Assert.False(a.IsThrottled || quiet.IsThrottled);
         c.Create("/c2").SendAll();
         Assert.Equal(1, c.Unread);
         world.SlowDisk = false;
         world.Settle();
-        Assert.False(b.IsHeld || c.IsHeld);
+        Assert.False(b.IsThrottled || c.IsThrottled);
         c.Expect("create /c1", "create /c2");
     }
 
     [Fact]
     public void RequestsOutstanding_releases_connections_when_a_busy_one_closes()
     {
-        var world = World.Serving(limits: Base with { RequestsPerConnection = 6, RequestsOutstanding = 6 });
+        var world = SoloWorld.Serving(limits: Base with { RequestsPerConnection = 6, RequestsOutstanding = 6 });
         var (leaving, remaining) = (world.Client(), world.Client());
         world.SlowDisk = true;
         leaving.Create("/a1").Create("/a2").Create("/a3").Create("/a4").Create("/a5").SendAll();
         remaining.Create("/b1").SendAll();
-        Assert.True(remaining.IsHeld);
+        Assert.True(remaining.IsThrottled);
         world.Close(leaving);
-        Assert.False(remaining.IsHeld);
+        Assert.False(remaining.IsThrottled);
     }
 
     [Fact]
     public void AnswerBytesPerBatch_defers_reads_to_the_next_batch_or_until_the_client_reads()
     {
-        var world = World.Serving(limits: Base with { AnswerBytesPerBatch = 3000 });
+        var world = SoloWorld.Serving(limits: Base with { AnswerBytesPerBatch = 3000 });
         var (greedy, other) = (world.Client(), world.Client());
         other.Create("/big", new string('d', 1000)).SendAll().Expect("create /big");
         for (var i = 0; i < 50; i++)
@@ -165,7 +165,7 @@ public class ConnectionBoundTests
     [Fact]
     public void ReadWindowMax_delays_writes_behind_more_reads()
     {
-        var world = World.Serving(limits: Base with { ReadWindowMax = 2 });
+        var world = SoloWorld.Serving(limits: Base with { ReadWindowMax = 2 });
         var client = world.Client();
         world.SlowDisk = true;
         client.Create("/a").Get("/a").Get("/a").Set("/a", "1").Get("/a").Set("/a", "2").SendAll();
@@ -178,7 +178,7 @@ public class ConnectionBoundTests
     [Fact]
     public void WatchesPerConnection_closes_the_connection_and_keeps_its_session()
     {
-        var world = World.Serving(limits: Base with { WatchesPerConnection = 3 });
+        var world = SoloWorld.Serving(limits: Base with { WatchesPerConnection = 3 });
         var client = world.Client();
         client.Exists("/a", watch: true).Exists("/b", watch: true).AddWatch("/c", 0).Exists("/a", watch: true).SendAll();
         client.Expect("exists NoNode", "exists NoNode", "add", "exists NoNode");
@@ -193,7 +193,7 @@ public class ConnectionBoundTests
     [Fact]
     public void IdentityBytes_makes_further_auth_packets_fail()
     {
-        var world = World.Serving(limits: Base with { IdentityBytes = 500 });
+        var world = SoloWorld.Serving(limits: Base with { IdentityBytes = 500 });
         var client = world.Client();
         for (var i = 0; i < 20 && !client.IsGone; i++)
             client.Auth("digest", $"user{i}:password").SendAll();
@@ -207,7 +207,7 @@ public class ConnectionBoundTests
     [Fact]
     public void IdentityBytes_includes_identities_that_the_host_has_verified()
     {
-        var world = World.Serving(limits: Base with { FrameBytes = 1024, IdentityBytes = 500, LogRingBytes = 4096 });
+        var world = SoloWorld.Serving(limits: Base with { FrameBytes = 1024, IdentityBytes = 500, LogRingBytes = 4096 });
         world.Open(verifiedIdentities: w => Identities.Write(w, "x509"u8, new byte[600])).ExpectClose();
         var client = world.Open(verifiedIdentities: w => Identities.Write(w, "x509"u8, new byte[400])).Connect();
         client.Create("/a", new string('d', 900)).SendAll().Expect("create /a");

@@ -11,7 +11,7 @@ public class FullStateTests
 
     /// <summary>A limit with its key, requests that reach it, a request that would exceed it, and its answer.</summary>
     private sealed record Case(
-        string Key, Limits Limits, Action<WorldClient> Fill, Func<World, WorldClient, WorldClient> Grow, string Refusal);
+        string Key, Limits Limits, Action<WorldClient> Fill, Func<SoloWorld, WorldClient, WorldClient> Grow, string Refusal);
 
     private static readonly Dictionary<string, Case> Cases = new()
     {
@@ -90,14 +90,14 @@ public class FullStateTests
     public void At_a_limit_growth_is_refused_and_reads_deletes_and_heartbeats_continue(string name)
     {
         var limit = Cases[name];
-        var world = World.Serving(limits: limit.Limits);
+        var world = SoloWorld.Serving(limits: limit.Limits);
         var client = world.Client();
         client.Create("/kept", "data").Create("/gone").SendAll().Expect("create /kept", "create /gone");
         limit.Fill(client);
         client.SendAll().Take();
         limit.Grow(world, client).SendAll().Expect(limit.Refusal);
         client.Get("/kept").Ping().SendAll().Expect("pong", "get data");
-        Assert.Single(world.Notes, note => note.Contains($" exceeds {limit.Key} (", StringComparison.Ordinal));
+        Assert.Single(world.Log, note => note.Contains($" exceeds {limit.Key} (", StringComparison.Ordinal));
 
         world.KillAndRestart();
         client = client.Reattach().Expect("granted");

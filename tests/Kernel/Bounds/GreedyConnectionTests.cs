@@ -79,14 +79,14 @@ public class GreedyConnectionTests
     public void A_greedy_connection_is_closed_and_reads_deletes_and_heartbeats_of_others_continue(string name)
     {
         var limit = Cases[name];
-        var world = World.Serving(limits: limit.Limits);
+        var world = SoloWorld.Serving(limits: limit.Limits);
         var (greedy, other) = (world.Client(), world.Client());
         other.Create("/a").Create("/b").Create("/kept", "data").SendAll().Take();
         limit.Exceed(greedy, other);
         other.Take();
         greedy.ExpectClose();
         Assert.False(other.IsClosedByServer);
-        var line = Assert.Single(world.Notes, static note => note.Contains("Closed the connection", StringComparison.Ordinal));
+        var line = Assert.Single(world.Log, static note => note.Contains("Closed the connection", StringComparison.Ordinal));
         Assert.Contains(limit.Key, line, StringComparison.Ordinal);
         other.Get("/kept").Ping().Delete("/a").SendAll().Expect("pong", "get data", "delete");
         greedy.Reattach().Expect("granted").Get("/kept").Ping().SendAll().Expect("pong", "get data");

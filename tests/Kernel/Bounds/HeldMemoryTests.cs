@@ -85,7 +85,7 @@ public class HeldMemoryTests(ITestOutputHelper output)
     [Fact]
     public void Entries_wait_while_a_snapshot_needs_the_data_that_an_earlier_one_deleted()
     {
-        var world = World.Serving(limits: new() { SnapshotBytesInFlight = 100_000 });
+        var world = SoloWorld.Serving(limits: new() { SnapshotBytesInFlight = 100_000 });
         var (owner, other) = (world.Client(), world.Client());
         for (var i = 0; i < 60; i++)
             owner.Create($"/{i}", new('x', 100_000), flags: 1).SendAll();
@@ -120,7 +120,7 @@ public class HeldMemoryTests(ITestOutputHelper output)
     [Fact]
     public void Clients_whose_requests_take_the_most_memory_are_closed_and_the_others_continue()
     {
-        var world = World.Serving(limits: new() { FrameBytes = 100_000, ClientBytes = 915_000 });
+        var world = SoloWorld.Serving(limits: new() { FrameBytes = 100_000, ClientBytes = 915_000 });
         var modest = world.Client();
         var greedy = Enumerable.Range(0, 10).Select(_ => world.Client()).ToList();
         foreach (var client in greedy.Prepend(modest))
@@ -129,7 +129,7 @@ public class HeldMemoryTests(ITestOutputHelper output)
             client.Exists(client == modest ? "/" : "/" + new string('x', 90_000)).SendAll();
         }
         Assert.InRange(greedy.Count(static client => !client.IsClosedByServer), 3, 4);
-        Assert.Contains(world.Notes, static note => note.Contains("quorate.maxClientBytes", StringComparison.Ordinal));
+        Assert.Contains(world.Log, static note => note.Contains("quorate.maxClientBytes", StringComparison.Ordinal));
         world.Deliver(InputKind.ClientDrained, modest.Id.Value, default);
         world.Settle();
         modest.Expect("exists v0");

@@ -17,14 +17,14 @@ public class LogBoundTests
     [MemberData(nameof(Bounds))]
     public void A_full_log_delays_writes_and_nothing_else(string bound, Limits limits)
     {
-        var world = World.Serving(limits: limits);
+        var world = SoloWorld.Serving(limits: limits);
         var writers = new[] { world.Client(timeout: 4000), world.Client(timeout: 4000), world.Client(timeout: 4000) };
         var reader = world.Client(timeout: 8000);
         world.SlowDisk = true;
         for (var i = 0; i < 30; i++)
             foreach (var writer in writers)
                 writer.Create($"/w{writer.Session}-{i}", new string('d', 150)).SendAll();
-        Assert.All(writers, writer => Assert.True(writer.IsHeld, bound));
+        Assert.All(writers, writer => Assert.True(writer.IsThrottled, bound));
         Assert.All(writers, writer => Assert.True(writer.Unread > 0, bound));
 
         // A client that reads is served, a new client has to wait, and no waiting client loses its session.
@@ -39,7 +39,7 @@ public class LogBoundTests
 
         world.SlowDisk = false;
         world.Settle();
-        Assert.All(writers, writer => Assert.False(writer.IsHeld));
+        Assert.All(writers, writer => Assert.False(writer.IsThrottled));
         foreach (var writer in writers)
             writer.Expect([.. Enumerable.Range(0, 30).Select(i => $"create /w{writer.Session}-{i}")]);
         newcomer.Expect("granted", "create /newcomer");
@@ -53,7 +53,7 @@ public class LogBoundTests
     [Fact]
     public void A_batch_applies_a_bounded_number_of_changes()
     {
-        var world = World.Serving(limits: new() { WriteWindowFloor = 1 << 20 });
+        var world = SoloWorld.Serving(limits: new() { WriteWindowFloor = 1 << 20 });
         var client = world.Client();
         client.Create("/a").SendAll().Take();
         world.SlowDisk = true;
@@ -72,7 +72,7 @@ public class LogBoundTests
     [Fact]
     public void EntriesPerBatch_defers_further_entries_to_the_next_batch()
     {
-        var world = World.Serving(limits: new() { LogRingBytes = 8 << 20, LogRingEntries = 1 << 12, EntriesPerBatch = 10 });
+        var world = SoloWorld.Serving(limits: new() { LogRingBytes = 8 << 20, LogRingEntries = 1 << 12, EntriesPerBatch = 10 });
         var client = world.Client();
         world.SlowDisk = true;
         for (var i = 0; i < 100; i++)
@@ -89,7 +89,7 @@ public class LogBoundTests
     [Fact]
     public void UncommittedBytes_is_exceeded_by_at_most_one_entry()
     {
-        var world = World.Serving(limits: new() { LogRingBytes = 8 << 20, UncommittedBytes = 4096 });
+        var world = SoloWorld.Serving(limits: new() { LogRingBytes = 8 << 20, UncommittedBytes = 4096 });
         var client = world.Client();
         world.SlowDisk = true;
         for (var i = 0; i < 100; i++)
@@ -110,7 +110,7 @@ public class LogBoundTests
     [InlineData(true), InlineData(false)]
     public void Held_writes_wait_until_the_hold_is_ended_or_over(bool isEnded)
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var client = world.Client();
         world.Execute(OperatorRequest.PauseWrites, 10);
         client.Create("/held", "").SendAll();
@@ -127,7 +127,7 @@ public class LogBoundTests
     public void SnapshotBytesInFlight_makes_the_cursor_wait_for_the_disk()
     {
         const int InFlight = 200_000, Chunk = 64 << 10;
-        var world = World.Serving(limits: new() { LogRingBytes = 8 << 20, SnapshotBytesInFlight = InFlight });
+        var world = SoloWorld.Serving(limits: new() { LogRingBytes = 8 << 20, SnapshotBytesInFlight = InFlight });
         var client = world.Client(timeout: 40_000);
         client.Create("/n").SendAll();
         for (var i = 0; i < 3000; i++)
@@ -154,7 +154,7 @@ public class LogBoundTests
         }
         Assert.InRange(most, 1, InFlight + 2 * Chunk);
         Assert.True(ended > 3_000_000);
-        Assert.Contains(world.Notes, note => note.Contains("Wrote snapshot 1", StringComparison.Ordinal));
+        Assert.Contains(world.Log, note => note.Contains("Wrote snapshot 1", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -176,7 +176,7 @@ public class LogBoundTests
         ];
         Assert.All(contradictions, limits =>
         {
-            var refusal = Assert.Throws<ArgumentException>(() => new World(limits: limits).Start());
+            var refusal = Assert.Throws<ArgumentException>(() => new SoloWorld(limits: limits).Start());
             Assert.StartsWith("Limits: ", refusal.Message, StringComparison.Ordinal);
         });
     }

@@ -11,7 +11,7 @@ public class LoggedLimitTests
     [Fact]
     public void A_list_that_is_too_long_is_logged_once_for_each_connection()
     {
-        var world = World.Serving(limits: Base with { ListBytes = 100 });
+        var world = SoloWorld.Serving(limits: Base with { ListBytes = 100 });
         var (owner, other) = (world.Client(), world.Client());
         owner.Ephemeral("/" + new string('a', 100)).SendAll().Take();
         other.Children("/").Children("/").SendAll().Take();
@@ -23,7 +23,7 @@ public class LoggedLimitTests
     [Fact]
     public void A_multiRead_that_is_too_long_is_logged()
     {
-        var world = World.Serving(limits: Base with { MultiReadBytes = 1000 });
+        var world = SoloWorld.Serving(limits: Base with { MultiReadBytes = 1000 });
         var client = world.Client().Create("/a", new string('d', 600));
         client.Request("multiRead", OpCode.MultiRead, static w => MultiOperations.Write(w, [.. Enumerable.Repeat(Get("/a"), 5)]));
         client.SendAll().Take();
@@ -33,7 +33,7 @@ public class LoggedLimitTests
     [Fact]
     public void A_limit_is_logged_for_the_request_that_it_refuses_and_for_no_later_one()
     {
-        var world = World.Serving(limits: Base with { DataBytes = 1000 });
+        var world = SoloWorld.Serving(limits: Base with { DataBytes = 1000 });
         var (refused, other) = (world.Client(), world.Client());
         refused.Multi(MultiOperations.Create("/a"), MultiOperations.Create("/b", new string('d', 1000))).SendAll().Take();
         other.Delete("/a").SendAll().Expect("delete NoNode");
@@ -43,7 +43,7 @@ public class LoggedLimitTests
     [Fact]
     public void A_four_letter_word_whose_list_is_cut_is_logged()
     {
-        var world = World.Serving(limits: Base with { ListingLines = 1 }, settings: new() { FourLetterWordsAllowed = ["cons"] });
+        var world = SoloWorld.Serving(limits: Base with { ListingLines = 1 }, settings: new() { FourLetterWordsAllowed = ["cons"] });
         world.Client();
         world.Client();
         Ask(world, "cons"u8);
@@ -53,7 +53,7 @@ public class LoggedLimitTests
     [Fact]
     public void A_path_that_the_caller_may_not_see_exceeds_no_limit()
     {
-        var world = World.Serving(limits: Base, settings: new() { FourLetterWordsAllowed = ["dump"] });
+        var world = SoloWorld.Serving(limits: Base, settings: new() { FourLetterWordsAllowed = ["dump"] });
         world.Client().Ephemeral("/secret").Request("setACL", OpCode.SetAcl, MultiOperations.SetAcl("/secret", users: 1, anyone: 0))
             .SendAll().Expect("create /secret", "setACL");
         Ask(world, "dump"u8);
@@ -63,7 +63,7 @@ public class LoggedLimitTests
     [Fact]
     public void A_connection_too_many_is_logged()
     {
-        var world = World.Serving(limits: Base with { Connections = 1 });
+        var world = SoloWorld.Serving(limits: Base with { Connections = 1 });
         world.Client();
         world.Open().ExpectClose();
         Assert.Equal(1, Lines(world, "(maxCnxns)"));
@@ -76,12 +76,12 @@ public class LoggedLimitTests
     }
     );
 
-    private static void Ask(World world, ReadOnlySpan<byte> word)
+    private static void Ask(SoloWorld world, ReadOnlySpan<byte> word)
     {
         var caller = world.Open();
         caller.IgnoresReplies = true;
         world.Deliver(InputKind.ClientFourLetterWord, caller.Id.Value, word);
     }
 
-    private static int Lines(World world, string text) => world.Notes.Count(note => note.Contains(text, StringComparison.Ordinal));
+    private static int Lines(SoloWorld world, string text) => world.Log.Count(note => note.Contains(text, StringComparison.Ordinal));
 }

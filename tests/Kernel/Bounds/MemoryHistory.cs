@@ -80,7 +80,7 @@ internal sealed class MemoryHistory
         + 2 * 40 * Limits.EphemeralsPerSession   // the changes and the freed blobs of one entry
         + (1 << 20);                    // the undo log, and all small tables
 
-    private readonly World _world = World.Serving(new() { SnapshotsKept = 1, SegmentBytes = 64 << 10 }, Limits);
+    private readonly SoloWorld _world = SoloWorld.Serving(new() { SnapshotsKept = 1, SegmentBytes = 64 << 10 }, Limits);
     private readonly List<string> _paths = [];
     private WorldClient _client, _keeper;
     private int _names, _largestWrite;

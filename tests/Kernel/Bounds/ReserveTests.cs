@@ -21,9 +21,9 @@ public class ReserveTests
     [Theory, MemberData(nameof(Leaks))]
     public void After_a_leak_a_new_session_can_create_and_update_an_ephemeral(string key, int leaked)
     {
-        var world = World.Serving(limits: Small[key]);
+        var world = SoloWorld.Serving(limits: Small[key]);
         Fill(world, "/leak", leaked);
-        Assert.Contains(world.Notes, note => note.Contains(key, StringComparison.Ordinal));
+        Assert.Contains(world.Log, note => note.Contains(key, StringComparison.Ordinal));
 
         var other = world.Client();
         other.Create("/persistent").SendAll().Expect("create QuotaExceeded");
@@ -37,7 +37,7 @@ public class ReserveTests
     [Fact]
     public void The_reserve_ends_at_the_limit_and_a_new_session_can_still_delete()
     {
-        var world = World.Serving(limits: new() { Znodes = 320 });
+        var world = SoloWorld.Serving(limits: new() { Znodes = 320 });
         Fill(world, "/leak", Persistent);
         Assert.Equal(310, world.Server.ZnodeCount);
         Fill(world, "/container", Container);
@@ -47,7 +47,7 @@ public class ReserveTests
         world.Client().Delete("/leak0").SendAll().Expect("delete");
     }
 
-    private static void Fill(World world, string prefix, int flags)
+    private static void Fill(SoloWorld world, string prefix, int flags)
     {
         var client = world.Client();
         for (var i = 0; i < 400; i++)

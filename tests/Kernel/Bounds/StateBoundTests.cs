@@ -13,7 +13,7 @@ public class StateBoundTests
     [Fact]
     public void Sessions_refuses_new_sessions_until_one_ends()
     {
-        var world = World.Serving(limits: Base with { Sessions = 2 });
+        var world = SoloWorld.Serving(limits: Base with { Sessions = 2 });
         var (first, _) = (world.Client(), world.Client());
         var third = world.Open().Handshake(0, new byte[16], 8000).SendAll();
         third.Expect("refused");
@@ -25,7 +25,7 @@ public class StateBoundTests
     [Fact]
     public void EphemeralsPerSession_refuses_further_creates_of_that_session()
     {
-        var world = World.Serving(limits: Base with { EphemeralsPerSession = 2 });
+        var world = SoloWorld.Serving(limits: Base with { EphemeralsPerSession = 2 });
         var (client, other) = (world.Client(), world.Client());
         client.Ephemeral("/1").Ephemeral("/2").Ephemeral("/3").Create("/persistent").Delete("/1").Ephemeral("/3").SendAll();
         client.Expect("create /1", "create /2", "create QuotaExceeded", "create /persistent", "delete", "create /3");
@@ -35,7 +35,7 @@ public class StateBoundTests
     [Fact]
     public void Znodes_refuses_further_creates_also_in_a_multi()
     {
-        var world = World.Serving(limits: Base with { Znodes = 16 });
+        var world = SoloWorld.Serving(limits: Base with { Znodes = 16 });
         var client = world.Client();
         for (var i = 0; i < 12; i++)
             client.Create($"/{i}");
@@ -50,7 +50,7 @@ public class StateBoundTests
     [Fact]
     public void BlobBytes_refuses_writes_that_need_more_memory()
     {
-        var world = World.Serving(limits: Base with { DataBytes = 1000 });
+        var world = SoloWorld.Serving(limits: Base with { DataBytes = 1000 });
         var client = world.Client();
         client.Create("/a", new string('d', 500)).Create("/b", new string('d', 500)).SendAll();
         client.Set("/a", new string('e', 990)).Set("/a", new string('e', 499)).SendAll();
@@ -61,7 +61,7 @@ public class StateBoundTests
     [Fact]
     public void MultiOperations_makes_a_longer_multi_malformed()
     {
-        var world = World.Serving(limits: Base with { MultiOperations = 3 });
+        var world = SoloWorld.Serving(limits: Base with { MultiOperations = 3 });
         var client = world.Client();
         var creates = Enumerable.Range(1, 7).Select(i => MultiOperations.Create($"/{i}")).ToArray();
         client.Multi(creates[..3]).Multi(creates[3..]).SendAll();
@@ -72,7 +72,7 @@ public class StateBoundTests
     [Fact]
     public void By_default_a_multi_has_as_many_operations_as_fit_into_a_frame()
     {
-        var world = World.Serving(limits: Base);
+        var world = SoloWorld.Serving(limits: Base);
         var client = world.Client();
         string[] paths = [.. Enumerable.Range(0, 18_000).Select(static i => $"/{i}")];
         client.Multi([.. paths.Select(static path => MultiOperations.Create(path))]).SendAll().Expect("multi");
@@ -85,7 +85,7 @@ public class StateBoundTests
     [Fact]
     public void PathLevels_refuses_deeper_creates()
     {
-        var world = World.Serving(limits: Base with { PathDepth = 9 });
+        var world = SoloWorld.Serving(limits: Base with { PathDepth = 9 });
         var client = world.Client();
         for (var levels = 1; levels <= 9; levels++)
             client.Create(string.Concat(Enumerable.Repeat("/l", levels))).SendAll().Take();
@@ -96,7 +96,7 @@ public class StateBoundTests
     [Fact]
     public void AclEntries_refuses_longer_lists()
     {
-        var world = World.Serving(limits: Base with { AclEntries = 10 });
+        var world = SoloWorld.Serving(limits: Base with { AclEntries = 10 });
         var client = world.Client();
         client.Create("/a").SendAll().Take();
         client.Request("setACL", OpCode.SetAcl, MultiOperations.SetAcl("/a", users: 10)).SendAll().Expect("setACL InvalidAcl");
@@ -107,7 +107,7 @@ public class StateBoundTests
     public void BytesPerAcl_refuses_larger_lists()
     {
         const string shortId = "u:1", longId = "u:12345678901234567890";
-        var world = World.Serving(limits: Base with { BytesPerAcl = 64 });
+        var world = SoloWorld.Serving(limits: Base with { BytesPerAcl = 64 });
         var client = world.Client();
         client.Create("/a").SendAll().Take();
         foreach (var (user, answer) in new[] { (longId, "setACL InvalidAcl"), (shortId, "setACL") })
@@ -124,7 +124,7 @@ public class StateBoundTests
     [Fact]
     public void StateBytes_refuses_new_lists_and_accepts_known_ones()
     {
-        var world = World.Serving(limits: Base with { StateBytes = 4500 });
+        var world = SoloWorld.Serving(limits: Base with { StateBytes = 4500 });
         var client = world.Client();
         client.Create("/a").Create("/b").SendAll().Take();
         client.Request("setACL", OpCode.SetAcl, MultiOperations.SetAcl("/a", users: 15)).SendAll().Expect("setACL");
@@ -139,7 +139,7 @@ public class StateBoundTests
     [Fact]
     public void A_request_reads_a_long_list_once()
     {
-        var world = World.Serving(limits: Base);
+        var world = SoloWorld.Serving(limits: Base);
         var client = world.Client();
         client.Create("/a").SendAll().Take();
         client.Request("setACL", OpCode.SetAcl, MultiOperations.SetAcl("/a", users: 900)).SendAll().Take();
@@ -152,7 +152,7 @@ public class StateBoundTests
     [Fact]
     public void The_check_of_a_long_list_compares_a_few_entries()
     {
-        var world = World.Serving(limits: Base);
+        var world = SoloWorld.Serving(limits: Base);
         var writer = world.Client();
         string[] paths = [.. Enumerable.Range(0, 100).Select(static i => $"/{i}")];
         for (var i = 0; i < paths.Length; i++)
@@ -177,7 +177,7 @@ public class StateBoundTests
     [Fact]
     public void A_transaction_causes_a_bounded_number_of_notifications()
     {
-        var world = World.Serving(limits: Base);
+        var world = SoloWorld.Serving(limits: Base);
         var writer = world.Client();
         writer.Create("/a").SendAll().Take();
         WorldClient[] watchers = [.. Enumerable.Range(0, 105).Select(_ => world.Client().AddWatch("/", 1).SendAll())];
@@ -194,7 +194,7 @@ public class StateBoundTests
     [Fact]
     public void Notifications_of_one_transaction_are_one_reply_for_each_watcher()
     {
-        var world = World.Serving(limits: Base);
+        var world = SoloWorld.Serving(limits: Base);
         var writer = world.Client();
         writer.Create("/a").SendAll().Take();
         WorldClient[] watchers = [.. Enumerable.Range(0, 5).Select(_ => world.Client().AddWatch("/", 1).SendAll())];

@@ -69,10 +69,10 @@ public class WorkTests
         var (world, client, path) = WithDeepPath(new() { SnapshotEveryBytes = 256 << 10 }, Base);
         world.Execute(OperatorRequest.Snapshot);
         world.Wait(1);
-        world.Notes.Clear();
+        world.Log.Clear();
         SendFailingMultis(client, path, 300);
         world.Wait(1);
-        Assert.Contains(world.Notes, static note => note.Contains("Wrote snapshot", StringComparison.Ordinal));
+        Assert.Contains(world.Log, static note => note.Contains("Wrote snapshot", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -104,7 +104,7 @@ public class WorkTests
     {
         const string limits = "/zookeeper/quota/a/zookeeper_limits";
         var padding = new string(',', 1000);
-        var world = World.Serving(new() { EnforceQuota = true });
+        var world = SoloWorld.Serving(new() { EnforceQuota = true });
         var client = world.Client();
         client.Create("/a").Create("/zookeeper/quota/a").Create(limits, padding + "countHardLimit=2")
             .Create("/zookeeper/quota/a/zookeeper_stats").Multi(
@@ -118,9 +118,9 @@ public class WorkTests
         world.CheckInvariants();
     }
 
-    private static (World World, WorldClient Client, string Path) WithDeepPath(Settings settings, Limits limits)
+    private static (SoloWorld SoloWorld, WorldClient Client, string Path) WithDeepPath(Settings settings, Limits limits)
     {
-        var world = World.Serving(settings, limits);
+        var world = SoloWorld.Serving(settings, limits);
         var (client, path) = (world.Client(timeout: 40_000), "");
         for (var level = 0; level < 250; level++)
             client.Create(path += "/l");

@@ -30,7 +30,7 @@ internal static class ClientEffectText
     private static IEnumerable<string> Of(ClientEffect effect, byte[] bytes) => effect.Kind switch
     {
         ClientEffectKind.Connect => [$"connect {effect.Subject} to {effect.Server}"],
-        ClientEffectKind.Close => [$"hang up {effect.Subject}"],
+        ClientEffectKind.Close => [$"close {effect.Subject}"],
         ClientEffectKind.Send => Frames(bytes).Select(frame => $"send {effect.Subject}: {Frame(frame)}"),
         ClientEffectKind.State => [$"{effect.State}"],
         ClientEffectKind.Event => [$"{effect.Event} {Encoding.UTF8.GetString(bytes)} for {effect.Watches}"],

@@ -147,9 +147,9 @@ public class HeartbeatTests
         var client = new ScriptedClient().Attached();
         for (var i = 1; i <= 11; i++)
             client.Ask((ulong)i, OpCode.GetData).Advance(0.5).Reply(i, 5);
-        Assert.DoesNotContain("hang up 1", client.TakeEffects());
+        Assert.DoesNotContain("close 1", client.TakeEffects());
         client.Advance(0.5);
-        Assert.Equal(["hang up 1", "Suspended"], client.TakeEffects().Take(2));
+        Assert.Equal(["close 1", "Suspended"], client.TakeEffects().Take(2));
         Assert.Equal(LinkFault.Unconfirmed, client.Client.Fault);
         Assert.True(client.Client.FenceAt > client.Now);
     }
@@ -185,7 +185,7 @@ public class HeartbeatTests
     {
         var client = new ScriptedClient().Attached();
         client.Pong(5);
-        Assert.Equal(["hang up 1", "Suspended"], client.TakeEffects());
+        Assert.Equal(["close 1", "Suspended"], client.TakeEffects());
     }
 
     [Fact]

@@ -38,7 +38,7 @@ public class LostHistoryTests
         UntilAskedForAnother(client);
         var server = client.Server;
         client.Granted(session: 0x99);
-        Assert.Equal([$"hang up {client.Link}"], client.TakeEffects());
+        Assert.Equal([$"close {client.Link}"], client.TakeEffects());
         client.Tick().Opened();
         Assert.Equal(server, client.Server);
         Assert.Contains(client.TakeEffects(), said => said.Contains(OldSession, StringComparison.Ordinal));

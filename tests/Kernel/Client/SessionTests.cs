@@ -39,7 +39,7 @@ public class SessionTests
         var client = new ScriptedClient().Attached();
         client.Ask(1, OpCode.Create).Ask(2, OpCode.Create).TakeEffects();
         client.Reply(2, 10);
-        Assert.Equal(["hang up 1", "Suspended", "done 1: Create Unknown ConnectionLoss", "done 2: Create Unknown ConnectionLoss"],
+        Assert.Equal(["close 1", "Suspended", "done 1: Create Unknown ConnectionLoss", "done 2: Create Unknown ConnectionLoss"],
             client.TakeEffects());
         Assert.Equal(LinkFault.OutOfOrder, client.Client.Fault);
     }
@@ -52,7 +52,7 @@ public class SessionTests
         var client = new ScriptedClient().Attached();
         client.Ask(1, OpCode.GetData).Reply(1, 10).Ask(2, OpCode.GetData).Advance(3).TakeEffects();
         client.Reply(xid == 1 ? 2 : xid, 9);
-        Assert.Equal(["hang up 1", "Suspended", "done 2: GetData NotExecuted ConnectionLoss"], client.TakeEffects());
+        Assert.Equal(["close 1", "Suspended", "done 2: GetData NotExecuted ConnectionLoss"], client.TakeEffects());
         Assert.Equal(LinkFault.ZxidWentBack, client.Client.Fault);
     }
 
@@ -62,7 +62,7 @@ public class SessionTests
         var client = new ScriptedClient().Attached();
         client.Ask(1, OpCode.GetData, watch: true).Reply(1, 10).Event(WatchEvent.NodeDataChanged, "/a", 12).TakeEffects();
         client.Ask(2, OpCode.GetData).Reply(2, 11);
-        Assert.Contains("hang up 1", client.TakeEffects());
+        Assert.Contains("close 1", client.TakeEffects());
     }
 
     [Fact]
@@ -99,7 +99,7 @@ public class SessionTests
         client.Closed().Ask(1, OpCode.Create).Advance(2).TakeEffects();
         client.Refuse();
         Assert.Equal(
-            ["send 2: session 0x51 zxid 0x0 timeout 10000 password 7", "hang up 2", "Expired", "done 1: Create NotExecuted SessionExpired"],
+            ["send 2: session 0x51 zxid 0x0 timeout 10000 password 7", "close 2", "Expired", "done 1: Create NotExecuted SessionExpired"],
             client.TakeEffects());
         Assert.Equal(Instant.Never, client.Client.NextDeadline);
         Assert.Equal(Instant.Origin, client.Client.FenceAt);
@@ -134,7 +134,7 @@ public class SessionTests
         client.Ask(1, OpCode.Create).Ask(2, OpCode.CloseSession).Ask(3, OpCode.GetData);
         Assert.Equal(["send 1: 1 Create /a", "send 1: 2 CloseSession", "done 3: GetData NotExecuted SessionExpired"], client.TakeEffects());
         client.Reply(1, 5).Reply(2, 6);
-        Assert.Equal(["done 1: Create Answered Ok", "done 2: CloseSession Answered Ok", "hang up 1", "Closed"], client.TakeEffects());
+        Assert.Equal(["done 1: Create Answered Ok", "done 2: CloseSession Answered Ok", "close 1", "Closed"], client.TakeEffects());
     }
 
     [Fact]
@@ -176,7 +176,7 @@ public class SessionTests
         client.Ask(1, OpCode.Auth, "a:1").Ask(2, OpCode.Create).TakeEffects();
         client.Reply(-4, 0, ErrorCode.AuthFailed);
         Assert.Equal(
-            ["done 1: Auth Answered AuthFailed", "hang up 1", "AuthFailed", "done 2: Create Unknown AuthFailed"], client.TakeEffects());
+            ["done 1: Auth Answered AuthFailed", "close 1", "AuthFailed", "done 2: Create Unknown AuthFailed"], client.TakeEffects());
     }
 
     [Fact]
@@ -196,7 +196,7 @@ public class SessionTests
         client.Advance(3.3);
         Assert.Empty(client.TakeEffects());
         client.Advance(0.1);
-        Assert.Equal(["hang up 1"], client.TakeEffects().Take(1));
+        Assert.Equal(["close 1"], client.TakeEffects().Take(1));
         Assert.Equal(LinkFault.HandshakeTimedOut, client.Client.Fault);
     }
 

@@ -212,7 +212,7 @@ public class WatchTests
         client.Ask(1, OpCode.GetData, watch: true).Reply(1, 5).Reconnect();
         client.TakeEffects();
         client.Reply(-8, 9, ErrorCode.ThrottledOp);
-        Assert.Equal(["hang up 2", "Suspended"], client.TakeEffects());
+        Assert.Equal(["close 2", "Suspended"], client.TakeEffects());
         Assert.Equal(1, client.Client.WatchedPaths);
     }
 

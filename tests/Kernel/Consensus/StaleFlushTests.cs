@@ -39,7 +39,7 @@ public class StaleFlushTests
 
         private readonly DiskTickets _tickets = new();
         private readonly Effects _effects = new();
-        private readonly MemoryDisk _disk = new();
+        private readonly CrashingDisk _disk = new();
         private readonly Journal _journal;
         private readonly Raft _raft;
         private readonly List<string> _answers = [];

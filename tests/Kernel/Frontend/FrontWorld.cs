@@ -225,8 +225,8 @@ internal sealed class FrontWorld : IProposer
             {
                 case EffectKind.Reply: client.Receive(_effects.Bytes(effect)); break;
                 case EffectKind.Close: client.IsClosedByServer = true; break;
-                case EffectKind.Throttle: Assert.False(client.IsHeld); client.IsHeld = true; break;
-                case EffectKind.Unthrottle: Assert.True(client.IsHeld); client.IsHeld = false; break;
+                case EffectKind.Throttle: Assert.False(client.IsThrottled); client.IsThrottled = true; break;
+                case EffectKind.Unthrottle: Assert.True(client.IsThrottled); client.IsThrottled = false; break;
                 default: Assert.Fail($"unexpected {effect.Kind}"); break;
             }
         }
@@ -269,7 +269,7 @@ internal sealed class TestClient(FrontWorld world, ConnectionId id)
 
     public ConnectionId Id { get; } = id;
     public bool IsClosedByServer { get; set; }
-    public bool IsHeld { get; set; }
+    public bool IsThrottled { get; set; }
     public long Session { get; private set; }
     public byte[] Password { get; private set; } = [];
     public int Timeout { get; private set; }
@@ -282,7 +282,7 @@ internal sealed class TestClient(FrontWorld world, ConnectionId id)
 
     public void Receive(ReadOnlySpan<byte> bytes)
     {
-        Assert.False(IsClosedByServer, "something was sent after the hang-up");
+        Assert.False(IsClosedByServer, "something was sent after the close");
         var reader = new JuteReader(bytes);
         while (!reader.Rest.IsEmpty)
             _frames.Enqueue(reader.Buffer(out _).ToArray());

@@ -6,8 +6,6 @@ using Quorate.Kernel.Importing;
 using Quorate.Kernel.Storage;
 using Quorate.Kernel.Wire;
 using Quorate.Tests.Storage;
-using CrashingDisk = Quorate.Tests.Storage.MemoryDisk;
-using ServedDisk = Quorate.Hosts.Memory.MemoryDisk;
 
 namespace Quorate.Tests.Import;
 
@@ -214,10 +212,10 @@ public class ImportedFolderTests
         return import;
     }
 
-    private static ServedDisk Written(Dictionary<string, byte[]> files, string? promised = null) =>
+    private static MemoryDisk Written(Dictionary<string, byte[]> files, string? promised = null) =>
         MemoryFolder.WriteImport(Import(files, promised));
 
-    private static MemoryEnsemble Serve(ServedDisk disk) =>
+    private static MemoryEnsemble Serve(MemoryDisk disk) =>
         MemoryEnsemble.Start(new()
         {
             Disk = disk,

@@ -9,14 +9,14 @@ namespace Quorate.Tests.Import;
 /// <summary>The rollback window, and the end of all writes before an export.</summary>
 public class WayBackTests
 {
-    /// <summary>The time at which a <see cref="Trio"/> starts.</summary>
+    /// <summary>The time at which a <see cref="MemoryTrio"/> starts.</summary>
     private static readonly long Start = new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero).ToUnixTimeMilliseconds();
 
     [Fact]
     public void Only_sessions_of_a_rollback_window_get_the_password_of_ZooKeeper_and_are_counted_until_they_end() =>
         Gen.Select(Gen.Bool, Gen.Int[1, 4]).Sample(static (hasRollbackWindow, count) =>
         {
-            using var trio = new Trio(settings: hasRollbackWindow ? new() { RollbackWindowEnd = new(Start + 10_000) } : new());
+            using var trio = new MemoryTrio(settings: hasRollbackWindow ? new() { RollbackWindowEnd = new(Start + 10_000) } : new());
             for (var i = 0; i < count; i++)
                 Assert.Equal(hasRollbackWindow, IsGuessable(trio, trio.Connect(trio.Members[i % 3], timeout: 15_000)));
             trio.Advance(TimeSpan.FromSeconds(10));
@@ -32,7 +32,7 @@ public class WayBackTests
     public void The_state_at_which_writes_stop_has_every_acknowledged_write_and_never_changes() =>
         Gen.Select(Gen.Int[0, 2], Gen.Int[0, 8], Gen.Int[0, 2], Gen.Bool).Sample(static (asked, stopAt, slow, snapshots) =>
         {
-            using var trio = new Trio();
+            using var trio = new MemoryTrio();
             var clients = trio.Members.Select(member => trio.Connect(member, timeout: 4_000)).ToArray();
             trio.Until(() => clients.All(static client => client.IsConnected));
             var (writes, member) = (new List<(MemoryClient Client, int Xid, string Path)>(), trio.Members[asked]);
@@ -62,7 +62,7 @@ public class WayBackTests
             Assert.True(member.Server.Machine.Zxid.Epoch > zxid.Epoch);
         }, iter: 12);
 
-    private static bool IsGuessable(Trio trio, MemoryClient client)
+    private static bool IsGuessable(MemoryTrio trio, MemoryClient client)
     {
         trio.Until(() => client.IsConnected);
         return client.Password.AsSpan().SequenceEqual(ImportedTree.PasswordOf(new(client.Session)));

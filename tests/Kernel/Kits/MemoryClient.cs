@@ -9,11 +9,11 @@ namespace Quorate.Tests.Kits;
 /// <summary>A simple client for a member in this process. It sends each request at once, and keeps no state but its session.</summary>
 internal sealed class MemoryClient
 {
-    private const int Create = 1, Delete = 2, GetData = 4, SetData = 5, GetChildren = 8, Sync = 9, Reconfig = 16, SetWatches = 101, Auth =
-        100;
-    private const int NoticeXid = -1;
+    private const int Create = 1, Delete = 2, GetData = 4, SetData = 5, GetChildren = 8, Sync = 9;
+    private const int Reconfig = 16, Auth = 100, SetWatches = 101;
+    private const int NotificationXid = -1;
 
-    private readonly Trio _trio;
+    private readonly MemoryTrio _trio;
     private readonly List<byte> _unread = [];
     private readonly Dictionary<int, RawReply> _replies = [];
     private readonly List<string> _events = [];
@@ -21,7 +21,7 @@ internal sealed class MemoryClient
     private byte[]? _handshake;
     private int _xid;
 
-    public MemoryClient(Trio trio, MemoryMember member, int timeout, bool acceptsReadOnly = false)
+    public MemoryClient(MemoryTrio trio, MemoryMember member, int timeout, bool acceptsReadOnly = false)
     {
         _trio = trio;
         _connection = Dial(member, timeout, acceptsReadOnly);
@@ -153,7 +153,7 @@ internal sealed class MemoryClient
             return;
         }
         var xid = BinaryPrimitives.ReadInt32BigEndian(frame.AsSpan(4));
-        if (xid == NoticeXid)
+        if (xid == NotificationXid)
             _events.Add(Encoding.UTF8.GetString(frame.AsSpan(32)));
         else
             _replies[xid] = new(frame);

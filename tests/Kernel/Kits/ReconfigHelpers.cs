@@ -18,7 +18,7 @@ internal static class ReconfigHelpers
         string.Create(CultureInfo.InvariantCulture, $"server.{id}=member-{id}:2888:3888:{role};2181");
 
     /// <summary>Connects to a member as the superuser.</summary>
-    public static MemoryClient Operator(this Trio trio, MemoryMember member)
+    public static MemoryClient Operator(this MemoryTrio trio, MemoryMember member)
     {
         var client = trio.Connect(member);
         client.BecomeSuper();
@@ -26,7 +26,7 @@ internal static class ReconfigHelpers
     }
 
     /// <summary>Returns the lines of /zookeeper/config that a client of a member reads.</summary>
-    public static string[] Configuration(this Trio trio, MemoryMember member)
+    public static string[] Configuration(this MemoryTrio trio, MemoryMember member)
     {
         var client = trio.Connect(member);
         client.Await(client.BeginSync());
@@ -34,6 +34,6 @@ internal static class ReconfigHelpers
     }
 
     /// <summary>Returns a serving member that is not the leader.</summary>
-    public static MemoryMember Serving(this Trio trio) =>
+    public static MemoryMember Serving(this MemoryTrio trio) =>
         trio.Members.First(member => !member.IsDown && !member.Leads && member.State == ServerState.Serving);
 }

@@ -15,12 +15,14 @@ internal sealed class ServerClient
 
     /// <param name="name">The name in the script.</param>
     /// <param name="member">The member to connect to.</param>
-    /// <param name="told">Receives the description of each received message.</param>
+    /// <param name="output">Receives the description of each received message.</param>
     /// <param name="before">The same client with its last connection, whose session is resumed; null for a new session.</param>
     /// <param name="isOperator">Whether the client comes through the socket in the data folder.</param>
-    public ServerClient(string name, ServerMember member, Action<string> told, ServerClient? before = null, bool isOperator = false)
+    public ServerClient(string name, ServerMember member, Action<string> output, ServerClient? before = null, bool isOperator = false)
     {
-        (Name, _member, _output) = (name, member, told);
+        Name = name;
+        _member = member;
+        _output = output;
         Id = member.Open(this);
         var origin = RequestFrames.Origin(
             "10.0.0.1", verified: isOperator ? static writer => ClientOrigin.WriteOperator(writer.Arena) : null);
@@ -73,7 +75,7 @@ internal sealed class ServerClient
         Assert.False(reader.Failed, "the reply is no whole frame");
     }
 
-    public void ClosedByServer() => _output($"{Name} is hung up");
+    public void ClosedByServer() => _output($"{Name} is disconnected");
 
     private void Send(string verb, string path, Func<int, byte[]> frame)
     {

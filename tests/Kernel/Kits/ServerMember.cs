@@ -4,35 +4,17 @@ using Quorate.Tests.Storage;
 
 namespace Quorate.Tests.Kits;
 
-/// <summary>
-/// A complete member in a script: the real server and driver, and a disk that survives them and completes requests only on command.
-/// </summary>
-internal sealed class ServerMember : ITrace
+/// <summary>A member of a <see cref="ServerWorld"/>. Its disk survives the process, and completes requests only on command.</summary>
+internal sealed class ServerMember(ServerWorld world, Settings settings) : TestHost, ITrace
 {
-    private readonly ServerWorld _world;
-    private readonly Settings _settings;
     private readonly SortedDictionary<ulong, ServerClient> _clients = [];
-    private readonly Queue<ServerClient> _gone = new();
+    private readonly Queue<ServerClient> _closed = new();
     private readonly Queue<(Effect Request, byte[] Bytes)> _hung = new();
-    private Driver<Ports>? _driver;
     private ulong _starts;
     private ulong _lastConnection;
 
-    private readonly struct Ports(ServerMember member) : IPorts
-    {
-        public void Send(ServerId to, ReadOnlySpan<byte> frame) => member._world.Sent(member.Id, to, frame.ToArray());
-        public void Reply(ConnectionId to, ReadOnlySpan<byte> frames) => member._clients.GetValueOrDefault(to.Value)?.Receive(frames);
-        public void Close(ConnectionId connection) => member.ClosedByServer(connection);
-        public void Throttle(ConnectionId connection, bool isThrottled) { }   // frames that a host received before are still processed
-        public void Disk(in Effect request, ReadOnlySpan<byte> bytes) => member.Take(request, bytes);
-    }
-
-    public ServerMember(ServerWorld world, Settings settings) => (_world, _settings) = (world, settings);
-
-    public ServerId Id => _settings.Id;
-    public MemoryDisk Disk { get; set; } = new();
-    public bool IsUp => _driver is not null;
-    public Server Server => _driver?.Server ?? throw new InvalidOperationException($"member {Id} is down");
+    public ServerId Id => settings.Id;
+    public CrashingDisk Disk { get; set; } = new();
     public Role Role { get; private set; }
     public ServerId Leader { get; private set; }
     public bool SeesRequests { get; set; }
@@ -56,21 +38,21 @@ internal sealed class ServerMember : ITrace
     public bool IsSuspended { get; set; }
 
     /// <summary>The next deadline of the server, by the clock of the world.</summary>
-    public Instant NextDeadline => !IsSuspended && _driver is { } driver && driver.Server.NextDeadline is var next && next != Instant.Never
-        ? next + -Ahead
+    public Instant NextDeadline => IsUp && !IsSuspended && Server.NextDeadline != Instant.Never
+        ? Server.NextDeadline + -Ahead
         : Instant.Never;
 
-    bool ITrace.SeesEntries => false;
-    bool ITrace.SeesCommits => true;
+    public override ClockReading Now =>
+        new(world.Now + Ahead, new((world.Now + Ahead - Instant.Origin).Ticks / TimeSpan.TicksPerMillisecond));
 
-    private ClockReading Now => new(_world.Now + Ahead, new((_world.Now + Ahead - Instant.Origin).Ticks / TimeSpan.TicksPerMillisecond));
+    bool ITrace.SeesCommits => true;
 
     public void Start()
     {
         Assert.False(IsUp, $"member {Id} is up");
         (Role, Leader) = (Role.Follower, default);
-        var settings = _settings with { NewestFormat = NewestFormat ?? _settings.NewestFormat };
-        _driver = new(new(settings, Limits ?? _world.Limits, Id.Value + 1000 * ++_starts, this), new(this));
+        var current = settings with { NewestFormat = NewestFormat ?? settings.NewestFormat };
+        StartProcess(new(current, Limits ?? world.Limits, Id.Value + 1000 * ++_starts, this));
         Step(InputKind.Tick, 0, default);
     }
 
@@ -79,7 +61,7 @@ internal sealed class ServerMember : ITrace
     /// </summary>
     public void End(Func<bool>? keeps)
     {
-        _driver = null;
+        EndProcess();
         _clients.Clear();
         _hung.Clear();
         if (keeps is null)
@@ -91,18 +73,16 @@ internal sealed class ServerMember : ITrace
     /// <summary>Runs a batch with one input and everything that is due.</summary>
     public void Step(InputKind kind, ulong subject, ReadOnlySpan<byte> bytes, DiskOutcome outcome = DiskOutcome.Done)
     {
-        if (_driver is not { } driver)
+        if (!IsUp)
             return;
-        driver.Deliver(new() { Now = Now, Kind = kind, Subject = subject, Bytes = bytes, Outcome = outcome });
-        driver.EndBatch();
-        for (var turns = 0; _gone.Count > 0 || driver.Server.NextDeadline == Now.Instant; turns++)
+        RunBatch(kind, subject, bytes, outcome);
+        for (var turns = 0; _closed.Count > 0 || Server.NextDeadline == Now.Instant; turns++)
         {
-            Assert.True(turns < 1000, "the server has never done");
-            if (_gone.TryDequeue(out var client))
-                driver.Deliver(new() { Now = Now, Kind = InputKind.ClientClosed, Subject = client.Id.Value });
+            Assert.True(turns < 1000, "the server asks for ticks without end");
+            if (_closed.TryDequeue(out var client))
+                RunBatch(InputKind.ClientClosed, client.Id.Value, default);
             else
-                driver.Deliver(new() { Now = Now, Kind = InputKind.Tick });
-            driver.EndBatch();
+                RunBatch(InputKind.Tick, 0, default);
         }
     }
 
@@ -146,23 +126,26 @@ internal sealed class ServerMember : ITrace
         return id;
     }
 
-    void ITrace.Log(LogSeverity level, ulong subject, string text) => _world.Report(Id, "notes: " + text);
+    void ITrace.Log(LogSeverity level, ulong subject, string text) => world.Report(Id, "notes: " + text);
 
     void ITrace.RoleChanged(Role role, Term term, ServerId leader)
     {
         (Role, Leader) = (role, leader);
-        _world.Report(Id, $"{role.ToString().ToLowerInvariant()} of term {term}{(leader == default ? "" : $", leader {leader}")}");
+        world.Report(Id, $"{role.ToString().ToLowerInvariant()} of term {term}{(leader == default ? "" : $", leader {leader}")}");
     }
 
-    void ITrace.Committed(LogIndex index, Term term, ulong chain) => _world.Report(Id, $"committed {term}/{index}");
+    void ITrace.Committed(LogIndex index, Term term, ulong chain) => world.Report(Id, $"committed {term}/{index}");
 
-    void ITrace.Truncated(LogIndex keep) => _world.Report(Id, $"cuts its log after {keep}");
+    void ITrace.Truncated(LogIndex keep) => world.Report(Id, $"cuts its log after {keep}");
 
-    void ITrace.Installed(LogIndex index, Zxid zxid, Digest digest) { }
+    protected override void Send(ServerId to, ReadOnlySpan<byte> frame) => world.Sent(Id, to, frame.ToArray());
 
-    void ITrace.Applied(in AppliedEntry entry) { }
+    protected override void Reply(ConnectionId to, ReadOnlySpan<byte> frames) => _clients.GetValueOrDefault(to.Value)?.Receive(frames);
 
-    private void Take(in Effect request, ReadOnlySpan<byte> bytes)
+    /// <summary>Ignores the request, since a server also processes the frames that its host has received before.</summary>
+    protected override void Throttle(ConnectionId connection, bool isThrottled) { }
+
+    protected override void RequestDisk(in Effect request, ReadOnlySpan<byte> bytes)
     {
         if (HungFiles.Contains(request.Place.File.Kind))
             _hung.Enqueue((request, bytes.ToArray()));
@@ -170,11 +153,11 @@ internal sealed class ServerMember : ITrace
             Disk.Take(request, bytes);
     }
 
-    private void ClosedByServer(ConnectionId connection)
+    protected override void CloseConnection(ConnectionId connection)
     {
         if (!_clients.Remove(connection.Value, out var client))
             return;
         client.ClosedByServer();
-        _gone.Enqueue(client);
+        _closed.Enqueue(client);
     }
 }

@@ -18,15 +18,18 @@ internal sealed class ServerWorld
     /// <param name="observers">The number of observers.</param>
     /// <param name="settings">The settings of all members.</param>
     /// <param name="limits">The limits of all members.</param>
-    /// <param name="told">Receives the log of the members.</param>
-    /// <param name="clientTold">Receives what clients receive.</param>
+    /// <param name="memberOutput">Receives the log of the members.</param>
+    /// <param name="clientOutput">Receives what clients receive.</param>
     /// <param name="configured">Returns the line of the second member in the configuration of the first, or null for equal lines.</param>
     /// <param name="priorities">The priorities of the members, in the order of their ids.</param>
     public ServerWorld(
-        int voters, int observers, Settings settings, Limits limits, Action<ServerId, string> told, Action<string> clientTold,
+        int voters, int observers, Settings settings, Limits limits, Action<ServerId, string> memberOutput, Action<string> clientOutput,
         Func<ServerId, EnsembleMember, EnsembleMember>? configured = null, int[]? priorities = null)
     {
-        (Settings, Limits, _memberOutput, _clientOutput) = (settings, limits, told, clientTold);
+        Settings = settings;
+        Limits = limits;
+        _memberOutput = memberOutput;
+        _clientOutput = clientOutput;
         var ensemble = Enumerable.Range(1, voters + observers)
             .Select(id => new EnsembleMember(new((byte)id), $"member-{id}:2888", IsObserver: id > voters)).ToArray();
         foreach (var member in ensemble)
@@ -72,7 +75,7 @@ internal sealed class ServerWorld
         for (var turns = 0; !this[id].Server.Leads; turns++)
         {
             Assert.True(turns < 1000, $"{id} is not elected");
-            this[id].Ahead += Later(this[id].NextDeadline, Now) - Now;
+            this[id].Ahead += Instant.Later(this[id].NextDeadline, Now) - Now;
             this[id].Step(InputKind.Tick, 0, default);
             Settle();
         }
@@ -97,7 +100,7 @@ internal sealed class ServerWorld
             other.Step(InputKind.PeerDisconnected, member.Id.Value, default);
     }
 
-    /// <summary>Restarts a member. The others notice the end of the old links, and new ones.</summary>
+    /// <summary>Restarts a member. The other members notice that its old links end and new links begin.</summary>
     public void Restart(int id)
     {
         var member = this[id];
@@ -159,7 +162,7 @@ internal sealed class ServerWorld
         Settle();
         while (All.Select(member => member.NextDeadline).Append(end).Min() is var next && next < end)
         {
-            Wait(Later(next, Now) - Now);
+            Wait(Instant.Later(next, Now) - Now);
             Settle();
         }
         Wait(end - Now);
@@ -171,7 +174,7 @@ internal sealed class ServerWorld
     {
         for (var turns = 0; until?.Invoke() != true; turns++)
         {
-            Assert.True(turns < 100_000, "it does not come to rest");
+            Assert.True(turns < 100_000, "the members do not come to rest");
             if (Flights.Find(flight => !this[flight.To.Value].IsSuspended) is { } flight)
                 Deliver(flight);
             else if (All.FirstOrDefault(member => member.Disk.Waiting > 0 && !member.IsDiskSlow && !member.IsSuspended) is { } member)
@@ -198,6 +201,4 @@ internal sealed class ServerWorld
 
     private string NameOf(SessionId session) =>
         _clients.Values.FirstOrDefault(client => client.Session == session && session != SessionId.None)?.Name ?? "new";
-
-    private static Instant Later(Instant one, Instant other) => Instant.Later(one, other);
 }

@@ -9,7 +9,7 @@ namespace Quorate.Tests.Kits;
 /// batch. Replies are described in the words of the request. For each reply it checks that header zxids never decrease
 /// (kernel/docs/design.md#writes-behind-a-sync).
 /// </summary>
-internal sealed class WorldClient(World world, ConnectionId id)
+internal sealed class WorldClient(SoloWorld world, ConnectionId id)
 {
     private readonly List<byte[]> _pending = [];
     private readonly Queue<byte[]> _inbox = new();
@@ -24,7 +24,7 @@ internal sealed class WorldClient(World world, ConnectionId id)
     public int Timeout { get; private set; }
     public bool IsClosedByServer { get; set; }
     public bool IsGone { get; set; }
-    public bool IsHeld { get; set; }
+    public bool IsThrottled { get; set; }
 
     /// <summary>Whether the client accepts any reply.</summary>
     public bool IgnoresReplies { get; set; }
@@ -32,7 +32,7 @@ internal sealed class WorldClient(World world, ConnectionId id)
     public long LastZxid { get; private set; }
 
     /// <summary>Whether the host has frames to deliver.</summary>
-    public bool CanFeed => !IsHeld && !IsGone && _inbox.Count > 0;
+    public bool CanFeed => !IsThrottled && !IsGone && _inbox.Count > 0;
 
     /// <summary>The number of frames that the host does not read, because it throttles the connection.</summary>
     public int Unread => _inbox.Count;
@@ -142,9 +142,9 @@ internal sealed class WorldClient(World world, ConnectionId id)
     }
 
     /// <summary>Asserts that exactly these messages have arrived since the last call, in order.</summary>
-    public WorldClient Expect(params string[] heard)
+    public WorldClient Expect(params string[] received)
     {
-        Assert.Equal<IEnumerable<string>>(heard, _received);
+        Assert.Equal<IEnumerable<string>>(received, _received);
         _received.Clear();
         return this;
     }
@@ -152,9 +152,9 @@ internal sealed class WorldClient(World world, ConnectionId id)
     /// <summary>Returns the messages since the last call.</summary>
     public string[] Take()
     {
-        var heard = _received.ToArray();
+        var received = _received.ToArray();
         _received.Clear();
-        return heard;
+        return received;
     }
 
     /// <summary>Sends the collected request and returns its reply.</summary>
@@ -164,11 +164,11 @@ internal sealed class WorldClient(World world, ConnectionId id)
         return Assert.Single(Take());
     }
 
-    public void ExpectClose() => Assert.True(IsClosedByServer, "the server should have hung up");
+    public void ExpectClose() => Assert.True(IsClosedByServer, "the server should have closed the connection");
 
     public void Receive(ReadOnlySpan<byte> frames)
     {
-        Assert.False(IsClosedByServer, "something was sent after the hang-up");
+        Assert.False(IsClosedByServer, "something was sent after the close");
         if (IgnoresReplies)
             return;
         var reader = new JuteReader(frames);
@@ -199,8 +199,8 @@ internal sealed class WorldClient(World world, ConnectionId id)
             Assert.True(zxid >= LastZxid, $"a header zxid went back from {LastZxid:x} to {zxid:x}");
             LastZxid = zxid;
         }
-        var heard = new ReceivedReply(xid, zxid, error, reader.Rest.ToArray());
-        _received.Add(xid == Notification.Xid ? "! " + heard.Event : Render(_asked.GetValueOrDefault(xid, $"xid {xid}"), heard));
+        var received = new ReceivedReply(xid, zxid, error, reader.Rest.ToArray());
+        _received.Add(xid == Notification.Xid ? "! " + received.Event : Render(_asked.GetValueOrDefault(xid, $"xid {xid}"), received));
     }
 
     private void Granted(ref JuteReader reader)
@@ -213,15 +213,15 @@ internal sealed class WorldClient(World world, ConnectionId id)
         _received.Add(session == 0 ? "refused" : "granted");
     }
 
-    private static string Render(string name, ReceivedReply heard)
+    private static string Render(string name, ReceivedReply received)
     {
-        if (heard.Error != ErrorCode.Ok)
-            return $"{name} {heard.Error}";
+        if (received.Error != ErrorCode.Ok)
+            return $"{name} {received.Error}";
         return name switch
         {
-            "create" or "get" => $"{name} {heard.Text}",
-            "set" or "exists" => $"{name} v{VersionIn(heard.Body)}",
-            "children" => $"{name} {string.Join(',', Texts(heard.Body))}".TrimEnd(),
+            "create" or "get" => $"{name} {received.Text}",
+            "set" or "exists" => $"{name} v{VersionIn(received.Body)}",
+            "children" => $"{name} {string.Join(',', Texts(received.Body))}".TrimEnd(),
             _ => name,
         };
     }

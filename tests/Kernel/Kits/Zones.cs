@@ -20,7 +20,7 @@ internal sealed class Zones
     public Zones(int[] priorities, int observers = 0, Settings? settings = null, Limits? limits = null)
     {
         World = new(
-            priorities.Length - observers, observers, settings ?? new(), limits ?? new(), Noted, line => Replied?.Invoke(line),
+            priorities.Length - observers, observers, settings ?? new(), limits ?? new(), CountLeadersAndTransfers, line => Replied?.Invoke(line),
             priorities: priorities);
         World.Elect(3);
         Assert.Equal(3, Leader);
@@ -61,11 +61,11 @@ internal sealed class Zones
     {
         var start = World.Now;
         Run(60 * Second, condition);
-        Assert.True(condition(), "It did not come about.");
+        Assert.True(condition(), "The condition did not become true in time.");
         return World.Now - start;
     }
 
-    /// <summary>Advances the time. Disks take none.</summary>
+    /// <summary>Advances the time. Disk requests complete at once.</summary>
     public void Run(TimeSpan span, Func<bool>? until = null)
     {
         for (var end = World.Now + span; World.Now < end && until?.Invoke() != true;)
@@ -92,7 +92,7 @@ internal sealed class Zones
             _inTransit.Enqueue(flight, ((_lineFreeAt[line] + RoundTrip(flight.From.Value, flight.To.Value) / 2 + delay).Ticks, _frames++));
     }
 
-    private void Noted(ServerId member, string text)
+    private void CountLeadersAndTransfers(ServerId member, string text)
     {
         if (text.StartsWith("leader of term", StringComparison.Ordinal))
             Leaders.Add(member.Value);

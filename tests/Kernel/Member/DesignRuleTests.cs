@@ -9,7 +9,7 @@ public class DesignRuleTests
     [Fact]
     public void After_an_installed_snapshot_client_connections_are_closed_so_that_no_watch_misses_a_change()
     {
-        using var trio = new Trio(Small, new() { SnapshotEveryEntries = 20, SnapshotsKept = 1, SegmentBytes = 4 << 10 });
+        using var trio = new MemoryTrio(Small, new() { SnapshotEveryEntries = 20, SnapshotsKept = 1, SegmentBytes = 4 << 10 });
         var behind = trio.Follower;
         var watcher = trio.Connect(behind);
         var creator = trio.Connect(trio.Leader);
@@ -36,7 +36,7 @@ public class DesignRuleTests
     [Fact]
     public void A_session_that_is_requested_twice_is_created_once()
     {
-        using var trio = new Trio();
+        using var trio = new MemoryTrio();
         var (leader, origin, third) = (trio.Leader, trio.Follower, trio.OtherFollower);
         origin.HangDisk();
         third.HangDisk();
@@ -55,7 +55,7 @@ public class DesignRuleTests
     [Fact]
     public void A_repeated_write_is_applied_once_and_in_order()
     {
-        using var trio = new Trio();
+        using var trio = new MemoryTrio();
         var (leader, origin, third) = (trio.Leader, trio.Follower, trio.OtherFollower);
         var client = trio.Connect(origin);
         client.Await(client.BeginCreate("/log"));
@@ -76,7 +76,7 @@ public class DesignRuleTests
     [Fact]
     public void A_write_whose_link_broke_is_sent_again_on_the_new_link_to_the_same_leader()
     {
-        using var trio = new Trio();
+        using var trio = new MemoryTrio();
         var (leader, origin) = (trio.Leader, trio.Follower);
         var term = leader.Server.Term;
         var client = trio.Connect(origin);
@@ -93,7 +93,7 @@ public class DesignRuleTests
     [Fact]
     public void A_member_with_an_empty_disk_does_not_vote()
     {
-        using var trio = new Trio();
+        using var trio = new MemoryTrio();
         var (first, second, third) = (trio.Leader, trio.Follower, trio.OtherFollower);
         third.Kill();
         var client = trio.Connect(first);

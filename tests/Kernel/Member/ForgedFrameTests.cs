@@ -29,7 +29,7 @@ public class ForgedFrameTests
     [MemberData(nameof(Commands))]
     public void An_invalid_command_stops_no_member(byte kind, OpCode op, uint attachment, int body)
     {
-        using var trio = new Trio();
+        using var trio = new MemoryTrio();
         var (leader, forger) = (trio.Leader, trio.Follower);
         var client = trio.Connect(trio.OtherFollower);
         trio.Until(() => client.IsConnected);
@@ -62,7 +62,7 @@ public class ForgedFrameTests
     [InlineData(1), InlineData(2), InlineData(3), InlineData(4)]
     public void Random_frames_stop_no_member(int seed)
     {
-        using var trio = new Trio();
+        using var trio = new MemoryTrio();
         var client = trio.Connect(trio.Leader);
         client.Await(client.BeginCreate("/a"));
         trio.Until(trio.Agree);

@@ -10,7 +10,7 @@ namespace Quorate.Tests.Scans;
 /// <summary>The listings that lead to the session that leaks.</summary>
 public sealed class SessionListingTests
 {
-    private readonly World _world = World.Serving(limits: new() { ListingLines = 4 });
+    private readonly SoloWorld _world = SoloWorld.Serving(limits: new() { ListingLines = 4 });
     private readonly WorldClient _watcher, _owner, _reader;
 
     public SessionListingTests()

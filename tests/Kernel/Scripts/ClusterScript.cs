@@ -8,7 +8,7 @@ namespace Quorate.Tests.Scripts;
 /// Time advances only with wait and run, frames move only with deliver, settle and run, and disk requests complete only with disk, settle
 /// and run. So a script shows which message must wait for which event.
 /// </remarks>
-internal sealed class ClusterScript : Script
+internal sealed class ClusterScript : MemberScript
 {
     private RaftWorld _world = null!;
 

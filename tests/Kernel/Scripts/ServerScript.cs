@@ -9,7 +9,7 @@ namespace Quorate.Tests.Scripts;
 /// Time advances only with wait and run, frames move only with deliver, double, settle and run, and disk requests complete only with disk,
 /// settle and run. Recovery and new sessions are not part of the results.
 /// </remarks>
-internal sealed class ServerScript : Script
+internal sealed class ServerScript : MemberScript
 {
     private ServerWorld _world = null!;
 

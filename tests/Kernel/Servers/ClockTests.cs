@@ -14,7 +14,7 @@ public sealed class ClockTests
     [Fact]
     public void A_clock_that_jumps_by_a_year_is_logged_and_affects_neither_sessions_nor_order()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var client = world.Client(timeout: 8000);
         client.Ephemeral("/mine").SendAll().Expect("create /mine");
         world.SetWallClock(Year);
@@ -28,7 +28,7 @@ public sealed class ClockTests
         world.Client().Exists("/mine").SendAll().Expect("exists v0");
         Assert.Equal(
             ["was set forward by 365 days", "was set back by 730 days"],
-            world.Notes.Where(IsAboutTheClock)
+            world.Log.Where(IsAboutTheClock)
                 .Select(note => note["Warning: The computer's clock ".Length..note.IndexOf('.', StringComparison.Ordinal)]));
 
         var (own, forward, back) = (CreatedAt(world, "/mine"), CreatedAt(world, "/forward"), CreatedAt(world, "/back"));
@@ -43,7 +43,7 @@ public sealed class ClockTests
     [Fact]
     public void Small_corrections_and_late_hosts_are_not_logged()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         for (var i = 0; i < 100; i++)
         {
             world.SetWallClock(TimeSpan.FromSeconds(59));
@@ -51,13 +51,13 @@ public sealed class ClockTests
         }
         world.Sleep(3600);
         world.Tick();
-        Assert.DoesNotContain(world.Notes, IsAboutTheClock);
+        Assert.DoesNotContain(world.Log, IsAboutTheClock);
     }
 
     [Fact]
     public void The_times_of_znodes_wait_for_a_clock_that_is_set_back_by_up_to_twenty_minutes()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         world.Client().Create("/first").Call();
         world.SetWallClock(TimeSpan.FromMinutes(-20));
         world.Client().Create("/second").Call();
@@ -71,7 +71,7 @@ public sealed class ClockTests
         var hours = Gen.Int[0, errors.Length - 1].Select(index => errors[index]);
         Gen.Select(hours, Gen.Int[1, 60], Gen.Int[0, 30], Gen.Int[0, 3]).Array[1, 8].Sample(static steps =>
         {
-            var world = World.Serving(Cleaning);
+            var world = SoloWorld.Serving(Cleaning);
             var znodes = new List<(string Path, Instant End, bool IsAhead)>();
             var error = 0;
             foreach (var (nextError, ttl, seconds, restart) in steps.Append((0, 5, 0, 3)))
@@ -110,7 +110,7 @@ public sealed class ClockTests
     [InlineData(-1, 3600, 2)]
     public void A_long_TTL_that_begins_under_a_clock_that_is_behind_outlasts_the_correction(int hours, int ttl, int restarts)
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         world.SetWallClock(TimeSpan.FromHours(hours));
         CreateTtl(world, "/ttl", ttl);
         world.SetWallClock(TimeSpan.FromHours(-hours));
@@ -125,7 +125,7 @@ public sealed class ClockTests
     [Fact]
     public void A_restart_delays_the_end_of_a_long_TTL_by_at_most_an_hour()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         CreateTtl(world, "/ttl", seconds: 7200);
         world.Wait(7000);
         world.Client().Create("/other").Call();
@@ -133,7 +133,7 @@ public sealed class ClockTests
         Assert.False(Exists(world, "/ttl"));
     }
 
-    private static void CreateTtl(World world, string path, int seconds) => world.Client().Request("ttl", OpCode.CreateTtl, writer =>
+    private static void CreateTtl(SoloWorld world, string path, int seconds) => world.Client().Request("ttl", OpCode.CreateTtl, writer =>
     {
         RequestFrames.Text(writer, path);
         RequestFrames.Text(writer, "");
@@ -142,12 +142,12 @@ public sealed class ClockTests
         writer.Long(seconds * 1000L);
     }).Call();
 
-    private static bool Exists(World world, string path) =>
+    private static bool Exists(SoloWorld world, string path) =>
         world.Server.Machine.Tree.Find(System.Text.Encoding.UTF8.GetBytes(path)) != Kernel.Trees.Tree.None;
 
     private static bool IsAboutTheClock(string note) => note.Contains("clock was set", StringComparison.Ordinal);
 
-    private static long CreatedAt(World world, string path)
+    private static long CreatedAt(SoloWorld world, string path)
     {
         var tree = world.Server.Machine.Tree;
         return tree.StatOf(tree.Find(System.Text.Encoding.UTF8.GetBytes(path))).Ctime;

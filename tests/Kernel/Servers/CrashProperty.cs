@@ -54,14 +54,14 @@ public class CrashProperty
 
     private sealed class ServerRun
     {
-        private readonly World _world;
+        private readonly SoloWorld _world;
         private readonly SeededRandom _random;
         private readonly List<SessionModel> _sessions = [];
         private readonly Dictionary<LogIndex, (Zxid Zxid, Digest Digest)> _applied = [];
 
         public ServerRun(Settings settings, Limits limits, ulong seed)
         {
-            _world = World.Serving(settings, limits, seed);
+            _world = SoloWorld.Serving(settings, limits, seed);
             _world.SlowDisk = true;
             _random = new(seed);
             Open();

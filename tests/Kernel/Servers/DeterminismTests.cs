@@ -19,10 +19,10 @@ public class DeterminismTests
     private static string RunWorkload(ulong inputs, ulong seed)
     {
         var random = new SeededRandom(inputs);
-        var world = new World(
+        var world = new SoloWorld(
             new() { SnapshotEveryEntries = 20, SegmentBytes = 8192, ContainerCheckInterval = TimeSpan.FromSeconds(1) },
             new() { SnapshotBytesInFlight = 1, RequestsPerConnection = 8, ZxidCounter = 100, LogRingBytes = 8 << 20, LogRingEntries = 64 },
-            seed, taped: true);
+            seed, hashesEffects: true);
         world.Start();
         var clients = Enumerable.Range(0, 4).Select(i => world.Client(timeout: 4000 + 1000 * i)).ToArray();
         for (var i = 0; i < 150; i++)

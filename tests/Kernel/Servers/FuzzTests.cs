@@ -30,7 +30,7 @@ public class FuzzTests
     public void Random_frames_leave_the_server_consistent() =>
         Gen.Select(Gen.Bool.Array[3], GenSent.Array[1, 60], Gen.Int[1, 4]).Sample((connected, sent, slow) =>
         {
-            var world = World.Serving(limits: Small);
+            var world = SoloWorld.Serving(limits: Small);
             var healthy = world.Client(timeout: 40_000);
             healthy.Create("/healthy", "0").SendAll().Expect("create /healthy");
             var wild = connected.Select(up => Wild(world, up)).ToArray();
@@ -54,7 +54,7 @@ public class FuzzTests
     public void Random_streams_of_bytes_leave_the_server_consistent() =>
         Gen.Select(FuzzFrames.GenStream.Array[1, 4], Gen.Int[1, 700]).Sample((streams, split) =>
         {
-            var world = World.Serving(new() { FourLetterWordsAllowed = ["*"] }, Small);
+            var world = SoloWorld.Serving(new() { FourLetterWordsAllowed = ["*"] }, Small);
             var healthy = world.Client(timeout: 40_000);
             healthy.Create("/healthy", "0").SendAll().Expect("create /healthy");
             foreach (var stream in streams)
@@ -62,7 +62,7 @@ public class FuzzTests
             AssertSound(world, healthy);
         }, print: run => $"{run.Item2} " + string.Join('\n', run.Item1.Select(Convert.ToHexString)));
 
-    private static WorldClient Wild(World world, bool up)
+    private static WorldClient Wild(SoloWorld world, bool up)
     {
         var client = up ? world.Client() : world.Open();
         client.IgnoresReplies = true;
@@ -70,7 +70,7 @@ public class FuzzTests
     }
 
     /// <summary>Delivers the bytes of a connection as a host does.</summary>
-    private static void Pour(World world, byte[] stream, int split)
+    private static void Pour(SoloWorld world, byte[] stream, int split)
     {
         var client = world.Open();
         client.IgnoresReplies = true;
@@ -96,7 +96,7 @@ public class FuzzTests
         world.Close(client);
     }
 
-    private static void AssertSound(World world, WorldClient healthy)
+    private static void AssertSound(SoloWorld world, WorldClient healthy)
     {
         Assert.Equal(ServerState.Serving, world.Server.State);
         healthy.Set("/healthy", "1").Get("/healthy").Ping().SendAll();
@@ -104,7 +104,7 @@ public class FuzzTests
         Assert.Equal(3, heard.Length);
         Assert.Contains("pong", heard);
         Assert.StartsWith("set ", heard.First(h => h != "pong"), StringComparison.Ordinal);
-        Assert.False(healthy.IsHeld || healthy.IsClosedByServer);
+        Assert.False(healthy.IsThrottled || healthy.IsClosedByServer);
         world.CheckInvariants();
         var digest = world.Server.Machine.Digest;
         var index = world.Server.Machine.AppliedIndex;

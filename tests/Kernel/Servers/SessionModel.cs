@@ -17,7 +17,7 @@ internal sealed class SessionModel
     private bool _closed;
     private int _answered;   // in _history
 
-    public SessionModel(World world, int number)
+    public SessionModel(SoloWorld world, int number)
     {
         Root = $"/s{number}";
         Client = world.Open().Handshake(0, new byte[16], 40_000);

@@ -47,13 +47,13 @@ internal sealed class StorageHarness
     private readonly Effects _effects = new();
     private Instant _now = Instant.Origin;
 
-    public StorageHarness(MemoryDisk? disk = null, long segmentBytes = 1 << 20)
+    public StorageHarness(CrashingDisk? disk = null, long segmentBytes = 1 << 20)
     {
         Disk = disk ?? new();
         SegmentBytes = segmentBytes;
     }
 
-    public MemoryDisk Disk { get; }
+    public CrashingDisk Disk { get; }
     public long SegmentBytes { get; }
     public DiskTickets Tickets { get; } = new();
     public Effects Effects => _effects;

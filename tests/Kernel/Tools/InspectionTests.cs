@@ -46,7 +46,7 @@ public class InspectionTests
         var history = ServerWithHistory();
         history.Disk.Kill();
         var sectors = history.Disk.Files
-            .SelectMany(file => Enumerable.Range(0, history.Disk[file.Kind, file.Number].Length / MemoryDisk.SectorBytes + 1)
+            .SelectMany(file => Enumerable.Range(0, history.Disk[file.Kind, file.Number].Length / CrashingDisk.SectorBytes + 1)
                 .Select(sector => (file.Kind, file.Number, Sector: sector)))
             .ToArray();
         Gen.Int[0, sectors.Length - 1].Array[1, 2].Sample(damaged =>
@@ -55,7 +55,7 @@ public class InspectionTests
             foreach (var (kind, number, sector) in damaged.Select(at => sectors[at]))
                 disk.Flip(kind, number, sector);
             var inspection = Inspect(disk);
-            var world = new World(SmallSegments, disk: disk).Start();
+            var world = new SoloWorld(SmallSegments, disk: disk).Start();
             Assert.Equal(world.Server.State == ServerState.Failed, inspection.Refusal is not null);
             if (inspection.Refusal is { } refusal)
                 Assert.Equal(world.Server.Failure, refusal);
@@ -67,7 +67,7 @@ public class InspectionTests
     [Fact]
     public void The_state_before_a_damaged_record_is_shown()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var client = world.Client();
         for (var i = 0; i < 20; i++)
             client.Create($"/n{i}").SendAll();
@@ -87,7 +87,7 @@ public class InspectionTests
     [Fact]
     public void A_torn_tail_is_no_damage_and_is_superseded_after_the_next_start()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var client = world.Client();
         client.Create("/a").SendAll();
         world.Wait(1);
@@ -117,7 +117,7 @@ public class InspectionTests
     [Fact]
     public void Records_show_their_command_and_path()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var client = world.Client();
         client.Create("/a").Set("/a", "x").Delete("/a").Multi((OpCode.Create, Made), (OpCode.Check, Checked)).CloseSession().SendAll();
         var file = world.Disk[DiskFileKind.Journal, 1];
@@ -144,9 +144,9 @@ public class InspectionTests
     }
 
     /// <summary>Creates a server with segments, snapshots, sessions and an ephemeral znode.</summary>
-    private static World ServerWithHistory()
+    private static SoloWorld ServerWithHistory()
     {
-        var world = World.Serving(SmallSegments);
+        var world = SoloWorld.Serving(SmallSegments);
         var (client, other) = (world.Client(timeout: 40_000), world.Client(timeout: 40_000));
         client.Create("/n").SendAll();
         for (var i = 0; i < 60; i++)
@@ -160,7 +160,7 @@ public class InspectionTests
         return world;
     }
 
-    private static FolderInspection Inspect(MemoryDisk disk)
+    private static FolderInspection Inspect(CrashingDisk disk)
     {
         var before = disk.Contents();
         var (inspection, effects) = (new FolderInspection(), new Effects());
@@ -177,19 +177,19 @@ public class InspectionTests
         return inspection;
     }
 
-    private static JournalSegmentReport Segment(MemoryDisk disk, ulong number) => DataFolderReport.Segment(
+    private static JournalSegmentReport Segment(CrashingDisk disk, ulong number) => DataFolderReport.Segment(
         number, DataFolderReport.Superblock(disk[DiskFileKind.Superblock])[0].State.DiskId, disk[DiskFileKind.Journal, number]);
 
-    private static JournalClassifier Worth(MemoryDisk disk, FolderInspection inspection) => new(
+    private static JournalClassifier Worth(CrashingDisk disk, FolderInspection inspection) => new(
         [.. disk.Files.Where(file => file.Kind == DiskFileKind.Journal).Select(file => Segment(disk, file.Number))],
         firstSegment: 0, inspection.State!.Index, inspection.TornAt);
 
-    private static void Flip(MemoryDisk disk, ulong segment, long offset)
+    private static void Flip(CrashingDisk disk, ulong segment, long offset)
     {
         var bytes = disk[DiskFileKind.Journal, segment];
         bytes[offset] ^= 1;
         disk[DiskFileKind.Journal, segment] = bytes;
     }
 
-    private static bool IsFlush(MemoryDisk disk) => disk.Next.Kind == EffectKind.DiskFlush;
+    private static bool IsFlush(CrashingDisk disk) => disk.Next.Kind == EffectKind.DiskFlush;
 }

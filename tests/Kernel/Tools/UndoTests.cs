@@ -16,8 +16,8 @@ public sealed class UndoTests
     public void Backups_neither_shorten_the_history_nor_keep_it_from_being_trimmed() => Gen.Bool.Array[1, 90].Sample(static backups =>
     {
         var settings = new Settings { SegmentBytes = 4096, SnapshotEveryEntries = 20, SnapshotsKept = 2 };
-        var with = World.Serving(settings, Small);
-        var without = World.Serving(settings, Small);
+        var with = SoloWorld.Serving(settings, Small);
+        var without = SoloWorld.Serving(settings, Small);
         WorldClient[] clients = [with.Client(), without.Client()];
         foreach (var takesBackup in backups)
         {
@@ -36,7 +36,7 @@ public sealed class UndoTests
     public void A_backup_at_any_zxid_has_the_state_of_then_and_restores_beyond_every_later_term() =>
         Gen.Select(Gen.Int[0, 7].Array[1, 14], Gen.Int[0, 1000]).Sample(static (steps, choice) =>
         {
-            var world = World.Serving(new() { SnapshotsKept = 15 }, Small);
+            var world = SoloWorld.Serving(new() { SnapshotsKept = 15 }, Small);
             world.Execute(OperatorRequest.Snapshot);
             var client = world.Client();
             var states = new List<(Zxid Zxid, Digest Digest)>();
@@ -66,7 +66,7 @@ public sealed class UndoTests
     [Fact]
     public void A_zxid_that_the_history_lacks_is_refused_with_the_nearest_ones()
     {
-        var world = World.Serving(new() { SnapshotsKept = 1 });
+        var world = SoloWorld.Serving(new() { SnapshotsKept = 1 });
         world.KillAndRestart().Client();
         world.Execute(OperatorRequest.Snapshot);
         world.KillAndRestart().Client();
@@ -83,7 +83,7 @@ public sealed class UndoTests
     [InlineData(true)]
     public void Damage_before_a_snapshot_or_after_the_zxid_does_not_matter(bool hasOlderSnapshot)
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var client = world.Client();
         var first = world.Server.Machine.Zxid;
         if (hasOlderSnapshot)
@@ -111,7 +111,7 @@ public sealed class UndoTests
     [InlineData(3)]
     public void An_entry_that_crashes_the_server_is_named_and_the_state_before_it_can_be_saved(int length)
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         world.Client().Create("/kept").Call();
         var last = world.Server.Machine.Zxid;
         var digest = world.Server.Machine.ContentDigest;
@@ -139,31 +139,31 @@ public sealed class UndoTests
         return [.. segment.AsSpan(0, (int)(last.Offset + last.Bytes)), .. record];
     }
 
-    private static void BackUp(World world)
+    private static void BackUp(SoloWorld world)
     {
         world.Execute(OperatorRequest.Backup);
         Assert.Equal(BackupStage.Ready, world.Server.Backup.Stage);
         world.Execute(OperatorRequest.EndBackup);
     }
 
-    private static List<Zxid> HistoryOf(World world) =>
+    private static List<Zxid> HistoryOf(SoloWorld world) =>
         Inspect(world, new(new ZnodeHistory("/"))).History!.Events.ConvertAll(static change => change.Zxid);
 
-    private static BackupReader BackupAt(World world, Zxid zxid)
+    private static BackupReader BackupAt(SoloWorld world, Zxid zxid)
     {
         var backup = new FolderBackup(Inspect(world, new(zxid)), world.Now.Wall);
-        var disk = new MemoryDisk();
+        var disk = new CrashingDisk();
         Run(disk, backup.Begin, (ticket, outcome, _, next) => backup.Completed(ticket, outcome, next));
         return Backups.Read([.. backup.Header, .. disk[DiskFileKind.Snapshot, 1]]);
     }
 
-    private static FolderInspection Inspect(World world, FolderInspection inspection)
+    private static FolderInspection Inspect(SoloWorld world, FolderInspection inspection)
     {
         Run(world.Disk, inspection.Begin, inspection.Completed);
         return inspection;
     }
 
-    private static void Run(MemoryDisk disk, Action<Effects> begin, Quorate.Hosts.Tcp.DiskCompletion completed)
+    private static void Run(CrashingDisk disk, Action<Effects> begin, Quorate.Hosts.Tcp.DiskCompletion completed)
     {
         var effects = new Effects();
         begin(effects);

@@ -12,7 +12,7 @@ public class PendingReplyTests
     [Fact]
     public void Long_listings_are_handed_over_before_their_batch_ends()
     {
-        var world = World.Serving(new() { FourLetterWordsAllowed = ["dump"] });
+        var world = SoloWorld.Serving(new() { FourLetterWordsAllowed = ["dump"] });
         world.Client().Ephemeral("/" + new string('a', 1_000_000)).Call();
         var operators = Enumerable.Range(0, 20).Select(_ => world.Open()).ToArray();
         var (asked, answered) = (0, 0);
@@ -33,7 +33,7 @@ public class PendingReplyTests
     public void The_missed_events_of_many_clients_are_handed_over_in_slices()
     {
         const int paths = 50_000, eventBytes = 33;
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var clients = Enumerable.Range(0, 12).Select(_ => world.Client()).ToArray();
         var request = RequestFrames.SetWatches(0, [.. Enumerable.Repeat("q", paths)], [], []);
         var before = world.Server.BytesSent;
@@ -57,7 +57,7 @@ public class PendingReplyTests
     [Fact]
     public void Long_syncs_are_handed_over_in_slices_and_keep_their_place_among_the_replies()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var clients = Enumerable.Range(0, 8).Select(_ => world.Client()).ToArray();
         var path = Enumerable.Repeat((byte)0xFF, 500_000).ToArray();
         var before = world.Server.BytesSent;

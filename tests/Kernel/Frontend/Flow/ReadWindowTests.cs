@@ -109,7 +109,7 @@ public class ReadWindowTests
         world.Front.Stalled(stalled.Id);
         Gets(stalled, 5);
         other.Send(RequestFrames.Create(1, "/a"));
-        Assert.False(other.IsHeld);
+        Assert.False(other.IsThrottled);
         world.Close(stalled);
         world.Settle();
         Assert.Equal(["1 Ok"], other.TakeAll());

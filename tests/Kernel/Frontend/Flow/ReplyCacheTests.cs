@@ -72,7 +72,7 @@ public class ReplyCacheTests
     public void The_cache_is_counted_and_stays_within_twice_its_limit()
     {
         const int Limit = 1 << 20;
-        var world = Kits.World.Serving(new(), new() { ListBytes = Limit });
+        var world = Kits.SoloWorld.Serving(new(), new() { ListBytes = Limit });
         var client = world.Client();
         client.Create("/big", new string('d', 100_000)).SendAll();
         world.Settle();

@@ -10,7 +10,7 @@ public class HandshakeOrderTests
     [Fact]
     public void A_client_with_a_newer_zxid_is_disconnected_without_a_reply_and_gets_no_session()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var client = world.Open().Handshake(0, new byte[16], 8000, lastZxid: world.Server.Machine.Zxid.Value + 1).SendAll();
         client.ExpectClose();
         client.Expect();
@@ -26,12 +26,12 @@ public class HandshakeOrderTests
     [Fact]
     public void A_server_that_has_lost_its_data_takes_a_later_term_than_its_former_clients_know()
     {
-        var former = World.Serving();
+        var former = SoloWorld.Serving();
         for (var i = 0; i < 5; i++)
             former.KillAndRestart();
         var seen = former.Server.Machine.Zxid;
 
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var other = world.Client();
         Assert.True(world.Server.Machine.Zxid < seen);
         world.Open().Handshake(0, new byte[16], 8000, seen.Value).SendAll().ExpectClose();
@@ -44,7 +44,7 @@ public class HandshakeOrderTests
     [Fact]
     public void A_false_zxid_does_not_use_up_the_terms()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var term = world.Server.Term;
         foreach (var epoch in (uint[])[1 << 13, 0x6100_0000, int.MaxValue])
             world.Open().Handshake(0, new byte[16], 8000, new Zxid(new(epoch), 1).Value).SendAll().ExpectClose();
@@ -60,7 +60,7 @@ public class HandshakeOrderTests
     [Fact]
     public void A_wrong_password_does_not_affect_the_connection_of_the_session()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var owner = world.Client();
         var stranger = world.Open().Handshake(owner.Session, new byte[16], 8000).SendAll();
         stranger.Expect("refused");
@@ -72,7 +72,7 @@ public class HandshakeOrderTests
     [Fact]
     public void A_wrong_password_moves_no_attachment()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var owner = world.Client();
         world.SlowDisk = true;
         owner.Create("/a").SendAll();
@@ -86,7 +86,7 @@ public class HandshakeOrderTests
     [Fact]
     public void Earlier_writes_of_the_old_connection_are_applied_before_the_new_one_is_answered()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var owner = world.Client();
         world.SlowDisk = true;
         owner.Create("/a", "0").Set("/a", "1").SendAll();
@@ -102,7 +102,7 @@ public class HandshakeOrderTests
     [Fact]
     public void Of_two_connections_that_request_a_session_the_later_gets_it()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var owner = world.Client();
         world.SlowDisk = true;
         var (first, second) = (owner.Reattach(), owner.Reattach());
@@ -118,7 +118,7 @@ public class HandshakeOrderTests
     [Fact]
     public void A_session_that_ends_during_a_reattach_is_refused()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var owner = world.Client();
         world.SlowDisk = true;
         owner.CloseSession().SendAll();
@@ -134,7 +134,7 @@ public class HandshakeOrderTests
     [Fact]
     public void Requests_pipelined_behind_the_handshake_are_served_in_order()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var client = world.Open().Handshake(0, new byte[16], 8000).Create("/a", "0").Get("/a").Ping().Set("/a", "1").Get("/a").SendAll();
         Assert.Equal(["granted", "create /a", "get 0", "set v1", "get 1"], client.Take().Where(received => received != "pong"));
     }

@@ -87,9 +87,9 @@ public class HandshakeTests
         var world = new FrontWorld(limits: new() { RequestsPerConnection = 3 });
         var client = world.Open();
         client.Send(RequestFrames.Connect(), RequestFrames.Create(1, "/a"), RequestFrames.Create(2, "/b"), RequestFrames.Create(3, "/c"));
-        Assert.True(client.IsHeld);
+        Assert.True(client.IsThrottled);
         world.Settle();
-        Assert.False(client.IsHeld);
+        Assert.False(client.IsThrottled);
         client.TakeGrant();
         Assert.Equal(["1 Ok", "2 Ok", "3 Ok"], client.TakeAll());
     }

@@ -10,7 +10,7 @@ public class OrderTests
     [Fact]
     public void Reads_between_writes_see_earlier_writes_and_no_later_ones()
     {
-        var client = World.Serving().Client();
+        var client = SoloWorld.Serving().Client();
         client.Create("/a", "0").Get("/a").Set("/a", "1").Get("/a").Delete("/a").Exists("/a").SendAll();
         client.Expect("create /a", "get 0", "set v1", "get 1", "delete", "exists NoNode");
     }
@@ -18,7 +18,7 @@ public class OrderTests
     [Fact]
     public void Reads_between_writes_keep_their_place_when_one_slow_flush_commits_all_writes()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var (client, other) = (world.Client(), world.Client());
         other.Create("/a", "0").Create("/b").SendAll().Take();
         world.SlowDisk = true;
@@ -38,7 +38,7 @@ public class OrderTests
     [Fact]
     public void A_watch_set_by_a_read_sees_the_next_write()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var client = world.Client();
         client.Create("/a", "0").SendAll().Expect("create /a");
         client.Get("/a", watch: true).Set("/a", "1").SendAll().Expect("get 0", "! NodeDataChanged /a", "set v1");
@@ -50,7 +50,7 @@ public class OrderTests
     [Fact]
     public void A_close_behind_reads_answers_them_first()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var client = world.Client();
         client.Create("/a", "0").Ephemeral("/e").Get("/a").Exists("/e").CloseSession().Get("/a").SendAll();
         client.Expect("create /a", "create /e", "get 0", "exists v0", "close");
@@ -61,7 +61,7 @@ public class OrderTests
     [Fact]
     public void An_expiry_does_not_overtake_an_earlier_read()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var client = world.Client(timeout: 4000);
         client.Create("/a", "0").Ephemeral("/e").SendAll().Take();
         world.Wait(3.99);
@@ -79,7 +79,7 @@ public class OrderTests
     [Fact]
     public void A_request_in_the_batch_in_which_its_session_is_due_keeps_it_open()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var client = world.Client(timeout: 4000);
         client.Ephemeral("/e").SendAll().Take();
         world.Wait(3.99);
@@ -97,7 +97,7 @@ public class OrderTests
     public void Zxids_in_reply_headers_never_decrease_after_a_sync()
     {
         // The client compares the zxid of each reply with the previous one.
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var (client, other) = (world.Client(), world.Client());
         client.Create("/a").SendAll().Take();
         world.SlowDisk = true;
@@ -117,7 +117,7 @@ public class OrderTests
     [Fact]
     public void Pings_neither_delay_requests_nor_wait_for_them()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var client = world.Client();
         client.Create("/a").SendAll().Take();
         world.SlowDisk = true;
@@ -132,7 +132,7 @@ public class OrderTests
     [Fact]
     public void Watch_requests_take_effect_in_the_order_of_reads()
     {
-        var client = World.Serving().Client();
+        var client = SoloWorld.Serving().Client();
         client.Create("/a", "0").SendAll().Take();
         client.Get("/a", watch: true).RemoveWatches("/a", 2).CheckWatches("/a", 2).Set("/a", "1").SendAll();
         client.Expect("get 0", "remove", "check NoWatcher", "set v1");
@@ -145,7 +145,7 @@ public class OrderTests
     [Fact]
     public void Requests_that_take_a_zxid()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var client = world.Client();
         long Taken(Action request)
         {
@@ -173,7 +173,7 @@ public class OrderTests
     [Fact]
     public void A_well_formed_reconfig_that_is_refused_takes_a_zxid()
     {
-        var world = World.Serving(new() { ReconfigEnabled = true });
+        var world = SoloWorld.Serving(new() { ReconfigEnabled = true });
         var client = world.Client();
         var before = world.Server.Machine.Zxid.Value;
         var reconfig = (JuteWriter w) =>

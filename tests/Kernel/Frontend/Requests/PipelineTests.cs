@@ -224,16 +224,16 @@ public class PipelineTests
         var client = world.Client();
         for (var xid = 1; xid <= 4; xid++)
         {
-            Assert.False(client.IsHeld);
+            Assert.False(client.IsThrottled);
             client.Send(RequestFrames.Create(xid, "/n" + xid));
         }
-        Assert.True(client.IsHeld);
+        Assert.True(client.IsThrottled);
         client.Send(RequestFrames.Create(5, "/n5"));   // the host had received it already
         world.ApplyOne();
         world.ApplyOne();
-        Assert.True(client.IsHeld);
+        Assert.True(client.IsThrottled);
         world.ApplyOne();
-        Assert.False(client.IsHeld);
+        Assert.False(client.IsThrottled);
         world.Settle();
         Assert.Equal(["1 Ok", "2 Ok", "3 Ok", "4 Ok", "5 Ok"], client.TakeAll());
     }
@@ -244,11 +244,11 @@ public class PipelineTests
         var world = new FrontWorld(limits: new() { FrameBytes = 1024, RequestBytesPerConnection = 2048 });
         var client = world.Client();
         client.Send(RequestFrames.Create(1, "/a", new('x', 900)), RequestFrames.Create(2, "/b", new('x', 900)));
-        Assert.False(client.IsHeld);
+        Assert.False(client.IsThrottled);
         client.Send(RequestFrames.Create(3, "/c", new('x', 900)));
-        Assert.True(client.IsHeld);
+        Assert.True(client.IsThrottled);
         world.Settle();
-        Assert.False(client.IsHeld);
+        Assert.False(client.IsThrottled);
     }
 
     [Fact]
@@ -258,17 +258,17 @@ public class PipelineTests
         var (a, b, c) = (world.Client(), world.Client(), world.Client());
         a.Send(RequestFrames.Create(1, "/a1"), RequestFrames.Create(2, "/a2"));
         b.Send(RequestFrames.Create(1, "/b1"), RequestFrames.Create(2, "/b2"));
-        Assert.False(a.IsHeld);
-        Assert.True(b.IsHeld);
+        Assert.False(a.IsThrottled);
+        Assert.True(b.IsThrottled);
         c.Send(RequestFrames.Ping);
-        Assert.True(c.IsHeld);
+        Assert.True(c.IsThrottled);
         world.ApplyOne();
         world.ApplyOne();
         world.Pump();
-        Assert.True(b.IsHeld && c.IsHeld);
+        Assert.True(b.IsThrottled && c.IsThrottled);
         world.ApplyOne();
         world.Pump();
-        Assert.False(b.IsHeld || c.IsHeld);
+        Assert.False(b.IsThrottled || c.IsThrottled);
     }
 
     [Fact]
@@ -278,10 +278,10 @@ public class PipelineTests
         var (busy, idle) = (world.Client(), world.Client());
         busy.Send(RequestFrames.Create(1, "/a"), RequestFrames.Create(2, "/b"), RequestFrames.Create(3, "/c"));
         idle.Send(RequestFrames.Ping);
-        Assert.True(idle.IsHeld);
+        Assert.True(idle.IsThrottled);
         world.Close(busy);
         world.Pump();
-        Assert.False(idle.IsHeld);
+        Assert.False(idle.IsThrottled);
     }
 
     [Fact]
@@ -292,7 +292,7 @@ public class PipelineTests
         var large = RequestFrames.Create(3, "/a/b", new string('x', 4096));
         a.Send(RequestFrames.Create(1, "/a"), RequestFrames.Read(2, OpCode.Exists, "/a"), large);
         b.Send(RequestFrames.Read(1, OpCode.Exists, "/"), RequestFrames.Create(2, "/b"));
-        Assert.Equal((true, false), (a.IsHeld, b.IsHeld));
+        Assert.Equal((true, false), (a.IsThrottled, b.IsThrottled));
         _world.AnswerReads();
         Assert.Equal(["1 Ok"], b.TakeAll());
         _world.Pump();
@@ -301,7 +301,7 @@ public class PipelineTests
         _world.MayPropose = true;
         _world.Pump();
         Assert.Equal(3, _world.Pending);
-        Assert.False(a.IsHeld || b.IsHeld);
+        Assert.False(a.IsThrottled || b.IsThrottled);
         _world.Settle();
         Assert.Equal(["1 Ok", "2 Ok", "3 Ok"], a.TakeAll());
         Assert.Equal(["2 Ok"], b.TakeAll());
@@ -326,7 +326,7 @@ public class PipelineTests
         var world = new FrontWorld(limits: new() { RequestsPerConnection = 1 });
         var client = world.Client(timeout: 4000);
         client.Send(RequestFrames.Create(1, "/a"));
-        Assert.True(client.IsHeld);
+        Assert.True(client.IsThrottled);
         for (var waited = 0; waited < 38_000; waited += 1000)
         {
             world.Wait(1000);
@@ -460,7 +460,7 @@ public class PipelineTests
 
         public void Check()
         {
-            Assert.False(_client.IsHeld);
+            Assert.False(_client.IsThrottled);
             var zxid = 0L;
             var next = 0;
             while (_client.HasReceived)

@@ -10,7 +10,7 @@ public class StatisticsTests
     [Fact]
     public void Proposals_commits_and_expired_sessions_are_counted()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var statistics = world.Server.Admin.Statistics;
         var (proposals, commits) = (statistics.Proposals, statistics.Commits);
         var (client, silent) = (world.Client(timeout: 40_000), world.Client(timeout: 4000));
@@ -26,7 +26,7 @@ public class StatisticsTests
     [Fact]
     public void A_connection_that_ends_before_its_session_counts_as_lost()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var (closing, lost) = (world.Client(), world.Client());
         closing.CloseSession().SendAll();
         world.Wait(1);
@@ -38,7 +38,7 @@ public class StatisticsTests
     [Fact]
     public void The_duration_of_a_flush_is_from_its_request_to_its_completion()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var client = world.Client();
         world.Wait(1);
         var flushes = world.Server.Admin.Statistics.Flushes;
@@ -55,7 +55,7 @@ public class StatisticsTests
     public void A_snapshot_is_counted_and_timed_and_the_bytes_on_disk_are_those_of_the_files()
     {
         var world =
-            World.Serving(new() { SnapshotsKept = 1, SegmentBytes = 20_000 }, new() { SnapshotBytesInFlight = 1, LogRingBytes = 8 << 20 });
+            SoloWorld.Serving(new() { SnapshotsKept = 1, SegmentBytes = 20_000 }, new() { SnapshotBytesInFlight = 1, LogRingBytes = 8 << 20 });
         var client = world.Client(timeout: 40_000);
         for (var round = 0; round < 3; round++)
         {
@@ -79,7 +79,7 @@ public class StatisticsTests
         AssertBytes(world);
     }
 
-    private static void AssertBytes(World world)
+    private static void AssertBytes(SoloWorld world)
     {
         var (snapshots, journal) = world.Server.Admin.DiskBytes;
         Assert.Equal(Bytes(DiskFileKind.Snapshot), snapshots);

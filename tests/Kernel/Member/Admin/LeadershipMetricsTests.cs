@@ -10,7 +10,7 @@ public class LeadershipMetricsTests
     [Fact]
     public void Members_count_elections_and_measure_the_time_without_a_leader()
     {
-        using var trio = new Trio();
+        using var trio = new MemoryTrio();
         trio.Until(trio.Agree);
         trio.Advance(TimeSpan.FromSeconds(5));
         var former = trio.Leader;

@@ -39,7 +39,7 @@ public class ReplicatedRulesTests
     public void Members_with_different_settings_apply_the_same_log_to_the_same_state(bool writtenLeniently)
     {
         var (own, other) = writtenLeniently ? (Lenient, Strict) : (Strict, Lenient);
-        var world = World.Serving(own, Small);
+        var world = SoloWorld.Serving(own, Small);
         Converse(world);
         var (index, digest) = (world.Server.Machine.AppliedIndex, world.Server.Machine.Digest);
 
@@ -54,7 +54,7 @@ public class ReplicatedRulesTests
     [Fact]
     public void New_limits_reach_the_machine_through_the_log()
     {
-        var world = World.Serving(limits: new() { Znodes = 16, LogRingBytes = 8 << 20 });
+        var world = SoloWorld.Serving(limits: new() { Znodes = 16, LogRingBytes = 8 << 20 });
         var client = world.Client();
         for (var i = 0; i < 20; i++)
             client.Create($"/n{i}");
@@ -68,7 +68,7 @@ public class ReplicatedRulesTests
         client.Reattach().Create("/more").SendAll().Expect("granted", "create /more");
     }
 
-    private static void Converse(World world)
+    private static void Converse(SoloWorld world)
     {
         var client = world.Client();
         client.Auth("digest", "me:secret").SendAll();
@@ -112,9 +112,9 @@ public class ReplicatedRulesTests
     }
 
     /// <summary>Creates a server that has read its disk and written nothing yet.</summary>
-    private static World Recovered(Storage.MemoryDisk disk, Settings settings, Limits limits)
+    private static SoloWorld Recovered(Storage.CrashingDisk disk, Settings settings, Limits limits)
     {
-        var world = new World(settings, limits with { LogRingBytes = 8 << 20 }, seed: 99, disk) { SlowDisk = true };
+        var world = new SoloWorld(settings, limits with { LogRingBytes = 8 << 20 }, seed: 99, disk) { SlowDisk = true };
         world.Start();
         while (world.Server.State == ServerState.Recovering)
             world.Finish(1);

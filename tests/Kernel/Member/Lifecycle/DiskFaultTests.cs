@@ -16,7 +16,7 @@ public class DiskFaultTests
     /// <summary>
     /// Runs a workload with several segments, marks, snapshots and deletions of old files. Adds the acknowledged writes to the list.
     /// </summary>
-    private static WorldClient Work(World world, List<string> answered)
+    private static WorldClient Work(SoloWorld world, List<string> answered)
     {
         var client = world.Open().Handshake(0, new byte[16], 40_000).SendAll();
         client.Take();
@@ -30,7 +30,7 @@ public class DiskFaultTests
 
     private static int RequestsOfWork()
     {
-        var world = new World(Small, Few);
+        var world = new SoloWorld(Small, Few);
         var requests = 0;
         world.Disk.OutcomeOf = _ =>
         {
@@ -42,7 +42,7 @@ public class DiskFaultTests
         return requests;
     }
 
-    private static void AssertNothingAcknowledgedIsLost(World world, WorldClient client, List<string> answered)
+    private static void AssertNothingAcknowledgedIsLost(SoloWorld world, WorldClient client, List<string> answered)
     {
         Assert.Equal(ServerState.Serving, world.Server.State);
         world.CheckInvariants();
@@ -66,7 +66,7 @@ public class DiskFaultTests
         var (stopped, wentOn) = (0, 0);
         for (var failing = RequestsOfWork() - 1; failing >= 0; failing--)
         {
-            var world = new World(Small, Few);
+            var world = new SoloWorld(Small, Few);
             var (requests, failed) = (0, default(Effect));
             world.Disk.OutcomeOf = effect =>
             {
@@ -97,20 +97,20 @@ public class DiskFaultTests
     [Fact]
     public void A_failed_snapshot_is_followed_by_a_successful_one()
     {
-        var world = World.Serving(Small, Few);
+        var world = SoloWorld.Serving(Small, Few);
         world.Disk.OutcomeOf =
             effect => effect.Place.File is { Kind: DiskFileKind.Snapshot, Number: 1 } ? DiskOutcome.Full : DiskOutcome.Done;
         Work(world, []);
-        var reason = Assert.Single(world.Notes, note => note.Contains("Writing a snapshot failed", StringComparison.Ordinal));
+        var reason = Assert.Single(world.Log, note => note.Contains("Writing a snapshot failed", StringComparison.Ordinal));
         Assert.Contains("no space", reason, StringComparison.Ordinal);
-        Assert.Contains(world.Notes, note => note.Contains("Wrote snapshot 2", StringComparison.Ordinal));
+        Assert.Contains(world.Log, note => note.Contains("Wrote snapshot 2", StringComparison.Ordinal));
     }
 
     [Fact]
     public void A_server_that_fails_while_entries_wait_for_reads_ends_its_batch()
     {
         // A batch commits writes with a read between them and contains the failure of another request. Nothing may wait for that read.
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var client = world.Client();
         client.Create("/a", "0").SendAll().Take();
         world.Wait(1);
@@ -133,7 +133,7 @@ public class DiskFaultTests
         for (var performed = 0; performed < total; performed++)
         {
             var random = new SeededRandom((ulong)performed);
-            var world = new World(Small, Few);
+            var world = new SoloWorld(Small, Few);
             var requests = 0;
             var answered = new List<string>();
             // From here on no request completes, as if the disk hung until the power fails.
@@ -161,17 +161,17 @@ public class DiskFaultTests
     {
         for (var starts = 1; starts <= 3; starts++)
         {
-            var world = World.Serving();
+            var world = SoloWorld.Serving();
             for (var i = 1; i < starts; i++)
                 world.KillAndRestart();
             Assert.Equal((uint)starts, world.Server.Machine.Zxid.Epoch.Value);
-            world.Disk.Flip(DiskFileKind.Superblock, 0, slot * SuperblockImage.SlotBytes / Storage.MemoryDisk.SectorBytes);
+            world.Disk.Flip(DiskFileKind.Superblock, 0, slot * SuperblockImage.SlotBytes / Storage.CrashingDisk.SectorBytes);
             world.KillAndRestart();
             Assert.Equal(ServerState.Serving, world.Server.State);
             Assert.Equal((uint)starts + 1, world.Server.Machine.Zxid.Epoch.Value);   // it never votes twice in a term
 
             // The other slot was repaired at the same time.
-            world.Disk.Flip(DiskFileKind.Superblock, 0, (1 - slot) * SuperblockImage.SlotBytes / Storage.MemoryDisk.SectorBytes);
+            world.Disk.Flip(DiskFileKind.Superblock, 0, (1 - slot) * SuperblockImage.SlotBytes / Storage.CrashingDisk.SectorBytes);
             world.KillAndRestart();
             Assert.Equal((uint)starts + 2, world.Server.Machine.Zxid.Epoch.Value);
         }
@@ -180,9 +180,9 @@ public class DiskFaultTests
     [Fact]
     public void Without_a_valid_superblock_slot_the_server_refuses_to_start_and_says_so()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         world.Disk.Flip(DiskFileKind.Superblock, 0, 0);
-        world.Disk.Flip(DiskFileKind.Superblock, 0, SuperblockImage.SlotBytes / Storage.MemoryDisk.SectorBytes);
+        world.Disk.Flip(DiskFileKind.Superblock, 0, SuperblockImage.SlotBytes / Storage.CrashingDisk.SectorBytes);
         world.KillAndRestart();
         Assert.Equal(ServerState.Failed, world.Server.State);
         Assert.Contains("superblock", world.Server.Failure, StringComparison.Ordinal);
@@ -191,12 +191,12 @@ public class DiskFaultTests
     [Fact]
     public void A_bad_sector_in_the_last_batch_before_a_pause_is_damage_and_no_torn_tail()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var client = world.Client();
         client.Create("/a", new string('x', 4000)).SendAll().Expect("create /a");
         world.Wait(3600);
         var segment = world.Disk.Files.Last(file => file.Kind == DiskFileKind.Journal);
-        var last = world.Disk[segment.Kind, segment.Number].Length / Storage.MemoryDisk.SectorBytes - 1;
+        var last = world.Disk[segment.Kind, segment.Number].Length / Storage.CrashingDisk.SectorBytes - 1;
         world.Disk.Flip(segment.Kind, segment.Number, last);
         world.KillAndRestart();
         Assert.Equal(ServerState.Failed, world.Server.State);
@@ -209,7 +209,7 @@ public class DiskFaultTests
         for (ulong seed = 0; seed < 40; seed++)
         {
             var random = new SeededRandom(seed);
-            var world = World.Serving();
+            var world = SoloWorld.Serving();
             var client = world.Client(timeout: 40_000);
             client.Create("/a").SendAll().Expect("create /a");
             for (var round = 0; round < 5; round++)

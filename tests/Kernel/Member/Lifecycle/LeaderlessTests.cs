@@ -17,7 +17,7 @@ public class LeaderlessTests
     [InlineData(true)]
     public void An_isolated_member_closes_all_connections_after_the_limit_and_later_ones_soon(bool isLeader)
     {
-        using var trio = new Trio();
+        using var trio = new MemoryTrio();
         var isolated = isLeader ? trio.Leader : trio.Follower;
         var (reading, writing) = (trio.Connect(isolated), trio.Connect(isolated));
         reading.Await(reading.BeginCreate("/x", "1"));
@@ -53,7 +53,7 @@ public class LeaderlessTests
     [Fact]
     public void After_late_heartbeats_the_limit_is_five_seconds()
     {
-        using var trio = new Trio();
+        using var trio = new MemoryTrio();
         var isolated = trio.Follower;
         foreach (var milliseconds in (int[])[400, 800, 1200])
         {
@@ -75,7 +75,7 @@ public class LeaderlessTests
     [Fact]
     public void An_election_closes_no_connection()
     {
-        using var trio = new Trio();
+        using var trio = new MemoryTrio();
         var leader = trio.Leader;
         var followers = trio.Members.Where(member => member != leader).ToList();
         var clients = followers.ConvertAll(member => trio.Connect(member));
@@ -90,7 +90,7 @@ public class LeaderlessTests
     [Fact]
     public void After_a_start_without_a_majority_the_limit_counts_once_for_all_connections()
     {
-        using var trio = new Trio();
+        using var trio = new MemoryTrio();
         var members = trio.Members;
         foreach (var member in members)
             member.Kill();

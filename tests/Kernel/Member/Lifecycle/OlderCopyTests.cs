@@ -67,7 +67,7 @@ public sealed class OlderCopyTests
     }
 
     /// <summary>Returns a copy of the disk of member 3, which then starts some times and opens a session each time.</summary>
-    private static MemoryDisk ForgetStarts(ServerWorld world, int starts)
+    private static CrashingDisk ForgetStarts(ServerWorld world, int starts)
     {
         world.End(3, keeps: null);
         var copy = world[3].Disk.Copy();
@@ -82,7 +82,7 @@ public sealed class OlderCopyTests
         return copy;
     }
 
-    private static void StartOn(MemoryDisk copy, ServerWorld world)
+    private static void StartOn(CrashingDisk copy, ServerWorld world)
     {
         var disk = world[3].Disk;
         foreach (var (kind, number) in disk.Files)

@@ -8,7 +8,7 @@ namespace Quorate.Tests.Members;
 /// <summary>Members whose disk is reset to an older copy.</summary>
 public class OutdatedDiskTests
 {
-    private static void Write(Trio trio, MemoryMember through, string prefix)
+    private static void Write(MemoryTrio trio, MemoryMember through, string prefix)
     {
         var client = trio.Connect(through);
         for (var i = 0; i < 20; i++)
@@ -16,7 +16,7 @@ public class OutdatedDiskTests
         trio.Advance(TimeSpan.FromMilliseconds(200));   // a heartbeat announces the committed entries
     }
 
-    private static void IsRefused(Trio trio, MemoryMember member)
+    private static void IsRefused(MemoryTrio trio, MemoryMember member)
     {
         trio.Until(() => member.State is ServerState.Failed);
         Assert.Contains("older copy", member.Failure, StringComparison.Ordinal);
@@ -28,7 +28,7 @@ public class OutdatedDiskTests
     [Fact]
     public void A_follower_with_an_older_copy_of_its_disk_is_refused_now_and_at_its_next_start()
     {
-        using var trio = new Trio();
+        using var trio = new MemoryTrio();
         var outdated = trio.Follower;
         var copy = outdated.CopyDisk();
         Write(trio, trio.Leader, "a");
@@ -40,7 +40,7 @@ public class OutdatedDiskTests
     [Fact]
     public void A_forged_notice_does_not_stop_a_member_that_has_just_started()
     {
-        using var trio = new Trio();
+        using var trio = new MemoryTrio();
         var (leader, behind, forger) = (trio.Leader, trio.Follower, trio.OtherFollower);
         behind.Kill();
         Write(trio, leader, "a");
@@ -65,7 +65,7 @@ public class OutdatedDiskTests
     [Fact]
     public void A_refused_member_elects_no_leader_that_lacks_acknowledged_writes()
     {
-        using var trio = new Trio();
+        using var trio = new MemoryTrio();
         var (knows, outdated, behind) = (trio.Leader, trio.Follower, trio.OtherFollower);
         var copy = outdated.CopyDisk();
         behind.Kill();
@@ -85,7 +85,7 @@ public class OutdatedDiskTests
     [Fact]
     public void A_leader_with_an_older_copy_of_its_disk_is_refused_by_its_followers()
     {
-        using var trio = new Trio();
+        using var trio = new MemoryTrio();
         var outdated = trio.Leader;
         var copy = outdated.CopyDisk();
         Write(trio, outdated, "a");
@@ -98,7 +98,7 @@ public class OutdatedDiskTests
     [Fact]
     public void A_leader_of_an_earlier_term_still_knows_what_was_acknowledged()
     {
-        using var trio = new Trio();
+        using var trio = new MemoryTrio();
         var (first, outdated, third) = (trio.Leader, trio.Follower, trio.OtherFollower);
         var copy = outdated.CopyDisk();
         Write(trio, first, "a");
@@ -113,7 +113,7 @@ public class OutdatedDiskTests
     [Fact]
     public void An_outdated_member_is_removed_and_added_again_with_an_empty_disk()
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         var outdated = trio.Follower;
         var copy = outdated.CopyDisk();
         Write(trio, trio.Leader, "a");
@@ -131,7 +131,7 @@ public class OutdatedDiskTests
     [Fact]
     public void A_member_that_acknowledges_before_flushing_may_lose_writes_and_is_accepted_again()
     {
-        using var trio = new Trio(settings: new() { FlushBeforeReply = false });
+        using var trio = new MemoryTrio(settings: new() { FlushBeforeReply = false });
         var member = trio.Follower;
         var copy = member.CopyDisk();
         Write(trio, trio.Leader, "a");
@@ -142,7 +142,7 @@ public class OutdatedDiskTests
     [Fact]
     public void A_member_that_has_everything_it_had_flushed_is_accepted()
     {
-        using var trio = new Trio();
+        using var trio = new MemoryTrio();
         foreach (var member in trio.Members)
         {
             Write(trio, trio.Leader, $"{member.Id}");

@@ -9,9 +9,9 @@ public class ReadOnlyTests
     private static readonly Settings Offered = new() { ReadOnlyMode = true, FourLetterWordsAllowed = ["*"] };
 
     /// <summary>Creates an ensemble with a znode, and a member that is isolated and has noticed it.</summary>
-    private static Trio CutOff(Settings settings, out Quorate.Hosts.Memory.MemoryMember alone)
+    private static MemoryTrio CutOff(Settings settings, out Quorate.Hosts.Memory.MemoryMember alone)
     {
-        var trio = new Trio(settings: settings);
+        var trio = new MemoryTrio(settings: settings);
         var client = trio.Connect(trio.Leader);
         client.Await(client.BeginCreate("/before", "1"));
         trio.Until(trio.Agree);
@@ -56,7 +56,7 @@ public class ReadOnlyTests
     [Fact]
     public void A_waiting_client_is_served_when_no_leader_appears()
     {
-        using var trio = new Trio(settings: Offered);
+        using var trio = new MemoryTrio(settings: Offered);
         var alone = trio.Follower;
         trio.Ensemble.Partition(alone.Id.Value);
         trio.Until(() => alone.State == ServerState.Looking);

@@ -12,7 +12,7 @@ public sealed class RestartTests
     [InlineData(true)]
     public void The_number_of_files_is_bounded_over_any_number_of_crashes(bool losesPower)
     {
-        var world = World.Serving(new() { SnapshotsKept = 2 }, new() { LogRingBytes = 8 << 20 });
+        var world = SoloWorld.Serving(new() { SnapshotsKept = 2 }, new() { LogRingBytes = 8 << 20 });
         for (var start = 0; start < 150; start++)
         {
             world.Wait(0.01);
@@ -24,7 +24,7 @@ public sealed class RestartTests
     [Fact]
     public void The_disk_use_in_a_report_includes_the_reserved_space()
     {
-        var world = World.Serving(new() { SegmentBytes = 1 << 20 });
+        var world = SoloWorld.Serving(new() { SegmentBytes = 1 << 20 });
         Assert.Equal(1 << 20, world.Server.ReportEnsemble().Members.Single().State!.DiskBytes);
     }
 
@@ -32,7 +32,7 @@ public sealed class RestartTests
     [Fact]
     public void The_only_voter_does_not_take_its_log_for_committed_while_it_is_under_repair()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         world.Client().Create("/last").SendAll();
         var (end, file) = (world.Server.Raft.Log.LastPosition, world.Disk[DiskFileKind.Superblock]);
         SuperblockImage.Read(file, 0, out var image);

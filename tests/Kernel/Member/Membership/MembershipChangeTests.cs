@@ -7,14 +7,14 @@ namespace Quorate.Tests.Members;
 /// <summary>Servers that join, leave, change their role, or return with an empty disk, while the ensemble serves clients.</summary>
 public class MembershipChangeTests
 {
-    private static void Change(Trio trio, MemoryMember through, string? joining = null, string? leaving = null)
+    private static void Change(MemoryTrio trio, MemoryMember through, string? joining = null, string? leaving = null)
     {
         var client = trio.Operator(through);
         var reply = client.Await(client.BeginReconfig(joining, leaving));
         Assert.Equal(ErrorCode.Ok, (ErrorCode)reply.Error);
     }
 
-    private static MemoryMember Filled(Trio trio)
+    private static MemoryMember Filled(MemoryTrio trio)
     {
         var client = trio.Connect(trio.Leader);
         for (var i = 0; i < 20; i++)
@@ -22,7 +22,7 @@ public class MembershipChangeTests
         return trio.Leader;
     }
 
-    private static bool Has(Trio trio, MemoryMember member, string path)
+    private static bool Has(MemoryTrio trio, MemoryMember member, string path)
     {
         var client = trio.Connect(member);
         return client.Await(client.BeginGet(path)).Error == 0;
@@ -31,7 +31,7 @@ public class MembershipChangeTests
     [Fact]
     public void A_server_with_an_empty_disk_joins_and_then_votes()
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         Filled(trio);
         var fourth = trio.Ensemble.Join();
         trio.Advance(TimeSpan.FromSeconds(1));
@@ -50,7 +50,7 @@ public class MembershipChangeTests
     [Fact]
     public void A_reconfig_waits_for_an_added_server_that_starts_late()
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         Filled(trio);
         var client = trio.Operator(trio.Follower);
         var asked = client.BeginReconfig(ReconfigHelpers.Line(4));
@@ -63,7 +63,7 @@ public class MembershipChangeTests
     [Fact]
     public void Writes_do_not_prolong_the_wait_for_a_server_that_never_starts()
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         trio.Ensemble.Join();
         var (writer, client) = (trio.Connect(trio.Leader), trio.Operator(trio.Leader));
         var asked = client.BeginReconfig($"{ReconfigHelpers.Line(4)},{ReconfigHelpers.Line(5)}");
@@ -78,7 +78,7 @@ public class MembershipChangeTests
     [Fact]
     public void A_voter_that_starts_long_after_it_was_added_counts_from_then_on()
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         Change(trio, Filled(trio), ReconfigHelpers.Line(4));
         trio.Follower.Kill();                                     // a majority of four is three, and only two are left
         var client = trio.Connect(trio.Leader);
@@ -104,7 +104,7 @@ public class MembershipChangeTests
     [Fact]
     public void An_observer_that_starts_after_it_was_added_serves()
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         Change(trio, Filled(trio), ReconfigHelpers.Line(4, "observer"));
         Assert.Equal("1 2 3 (4)", trio.Leader.Server.Membership.ToString());
         var fourth = trio.Ensemble.Join();
@@ -115,7 +115,7 @@ public class MembershipChangeTests
     [Fact]
     public void A_server_that_was_never_added_never_counts()
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         Filled(trio);
         var fourth = trio.Ensemble.Join();
         trio.Advance(TimeSpan.FromSeconds(1));
@@ -129,7 +129,7 @@ public class MembershipChangeTests
     [Fact]
     public void The_leader_is_removed_and_another_member_takes_over()
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         var removed = Filled(trio);
         var its = trio.Connect(removed);
         trio.Until(() => its.IsConnected);
@@ -148,7 +148,7 @@ public class MembershipChangeTests
     [Fact]
     public void Removed_members_are_not_needed_once_the_reply_is_sent()
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings, members: 5);
+        using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings, members: 5);
         var leaving = trio.Members.Where(member => !member.Leads).Take(2).ToArray();
         var client = trio.Operator(trio.Leader);
         var asked = client.BeginReconfig(leaving: string.Join(',', leaving.Select(member => member.Id)));
@@ -180,7 +180,7 @@ public class MembershipChangeTests
     [Fact]
     public void A_reconfig_that_its_leader_could_not_finish_is_finished_by_the_next()
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         var (old, origin) = (trio.Leader, trio.Follower);
         var client = trio.Operator(origin);
         client.Await(client.BeginSync());
@@ -199,7 +199,7 @@ public class MembershipChangeTests
     [Fact]
     public void An_observer_becomes_a_participant_and_back()
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         var third = trio.OtherFollower;
         var id = third.Id.Value;
         Change(trio, third, ReconfigHelpers.Line(id, "observer"));
@@ -215,7 +215,7 @@ public class MembershipChangeTests
     [Fact]
     public void The_leader_becomes_an_observer_and_continues_to_serve()
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         var old = trio.Leader;
         Change(trio, old, ReconfigHelpers.Line(old.Id.Value, "observer"));
         trio.Until(() => trio.Ensemble.Leader is { } leader && leader != old);
@@ -226,7 +226,7 @@ public class MembershipChangeTests
     [Fact]
     public void A_member_with_a_wiped_disk_does_not_count_until_it_is_removed_and_added_again()
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         var (first, second, wiped) = (Filled(trio), trio.Follower, trio.OtherFollower);
         wiped.Kill();
         wiped.Wipe();
@@ -251,7 +251,7 @@ public class MembershipChangeTests
     [Fact]
     public void One_reconfig_accepts_a_new_disk_while_every_write_is_answered()
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         var (leader, other, wiped) = (Filled(trio), trio.Follower, trio.OtherFollower);
         wiped.Kill();
         wiped.Wipe();
@@ -299,7 +299,7 @@ public class MembershipChangeTests
     [Fact]
     public void A_new_disk_is_refused_while_the_others_are_no_majority()
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         var (leader, other, wiped) = (Filled(trio), trio.Follower, trio.OtherFollower);
         var client = trio.Operator(leader);
         client.Await(client.BeginSync());
@@ -322,7 +322,7 @@ public class MembershipChangeTests
     [Fact]
     public void A_server_that_may_join_receives_the_log_although_reconfig_is_disabled()
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings with { ReconfigEnabled = false });
+        using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings with { ReconfigEnabled = false });
         Filled(trio);
         var fourth = trio.Ensemble.Join();
         trio.Advance(TimeSpan.FromSeconds(1));
@@ -332,7 +332,7 @@ public class MembershipChangeTests
     [Fact]
     public void An_empty_disk_starts_no_new_ensemble_while_the_other_members_are_down()
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         Filled(trio);
         var wiped = trio.Follower;
         foreach (var member in trio.Members)
@@ -354,7 +354,7 @@ public class MembershipChangeTests
     [Fact]
     public void A_server_that_was_down_when_it_was_removed_learns_of_it_and_disturbs_no_member()
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         var removed = trio.OtherFollower;
         removed.Kill();
         Change(trio, trio.Leader, leaving: $"{removed.Id}");
@@ -372,7 +372,7 @@ public class MembershipChangeTests
     public void The_membership_survives_snapshots_and_restarts()
     {
         using var trio =
-            new Trio(settings: ReconfigHelpers.Settings with { SnapshotEveryEntries = 5, SnapshotsKept = 1, SegmentBytes = 4 << 10 });
+            new MemoryTrio(settings: ReconfigHelpers.Settings with { SnapshotEveryEntries = 5, SnapshotsKept = 1, SegmentBytes = 4 << 10 });
         trio.Ensemble.Join();
         trio.Advance(TimeSpan.FromSeconds(1));
         Change(trio, trio.Follower, ReconfigHelpers.Line(4));

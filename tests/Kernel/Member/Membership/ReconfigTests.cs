@@ -6,7 +6,7 @@ namespace Quorate.Tests.Members;
 /// <summary>All possible replies to a reconfig (kernel/docs/semantics.md#reconfig), and /zookeeper/config.</summary>
 public class ReconfigTests
 {
-    private static ErrorCode Answer(Trio trio, string? joining = null, string? leaving = null, string? members = null, long version = -1)
+    private static ErrorCode Answer(MemoryTrio trio, string? joining = null, string? leaving = null, string? members = null, long version = -1)
     {
         var client = trio.Operator(trio.Follower);
         return (ErrorCode)client.Await(client.BeginReconfig(joining, leaving, members, version)).Error;
@@ -15,14 +15,14 @@ public class ReconfigTests
     [Fact]
     public void Reconfig_is_refused_while_it_is_disabled()
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings with { ReconfigEnabled = false });
+        using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings with { ReconfigEnabled = false });
         Assert.Equal(ErrorCode.ReconfigDisabled, Answer(trio, leaving: "3"));
     }
 
     [Fact]
     public void A_standalone_server_refuses_reconfig()
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings, members: 1);
+        using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings, members: 1);
         var client = trio.Operator(trio.Leader);
         var before = client.Await(client.BeginSync()).Zxid;
         var reply = client.Await(client.BeginReconfig(ReconfigHelpers.Line(2)));
@@ -42,7 +42,7 @@ public class ReconfigTests
     [InlineData(null, null, "group.1=1:2:3")]                                // no hierarchy
     public void An_impossible_ensemble_is_refused(string? joining, string? leaving, string? members)
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         Assert.Equal(ErrorCode.BadArguments, Answer(trio, joining, leaving, members));
         Assert.Equal("1 2 3", trio.Leader.Server.Membership.ToString());
     }
@@ -52,14 +52,14 @@ public class ReconfigTests
     [InlineData(null, "x")]
     public void An_id_that_is_not_a_number_is_invalid(string? joining, string? leaving)
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         Assert.Equal(ErrorCode.MarshallingError, Answer(trio, joining, leaving));
     }
 
     [Fact]
     public void A_reconfig_that_names_an_older_configuration_is_refused()
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         var version = Convert.ToInt64(trio.Configuration(trio.Follower)[^1]["version=".Length..], 16);
         Assert.Equal(ErrorCode.BadVersion, Answer(trio, leaving: "3", version: version + 1));
         Assert.Equal(ErrorCode.Ok, Answer(trio, ReconfigHelpers.Line(3), version: version));
@@ -69,13 +69,13 @@ public class ReconfigTests
     [Fact]
     public void Only_clients_that_may_write_the_configuration_can_change_it()
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         var client = trio.Connect(trio.Follower);
         foreach (var leaving in (string[])["3", "x", "1,2,3"])
             Assert.Equal(ErrorCode.NoAuth, (ErrorCode)client.Await(client.BeginReconfig(leaving: leaving)).Error);
         Assert.Equal(ErrorCode.NoAuth, (ErrorCode)client.Await(client.BeginReconfig(leaving: "3", version: 1)).Error);
         Assert.Equal("1 2 3", trio.Leader.Server.Membership.ToString());
-        using var open = new Trio(settings: ReconfigHelpers.Settings with { SkipAcl = true });
+        using var open = new MemoryTrio(settings: ReconfigHelpers.Settings with { SkipAcl = true });
         var anonymous = open.Connect(open.Follower);
         Assert.Equal(ErrorCode.Ok, (ErrorCode)anonymous.Await(anonymous.BeginReconfig(leaving: "3")).Error);
     }
@@ -83,7 +83,7 @@ public class ReconfigTests
     [Fact]
     public void A_closed_ensemble_lets_only_the_super_user_change_the_members()
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings with { SkipAcl = true, ClosedRoot = true });
+        using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings with { SkipAcl = true, ClosedRoot = true });
         var client = trio.Connect(trio.Follower);
         Assert.Equal(ErrorCode.NoAuth, (ErrorCode)client.Await(client.BeginReconfig(leaving: "3")).Error);
         Assert.Equal(ErrorCode.Ok, Answer(trio, leaving: "3"));
@@ -92,7 +92,7 @@ public class ReconfigTests
     [Fact]
     public void Absent_voters_can_be_added_while_they_are_not_needed()
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         Assert.Equal(
             ErrorCode.NewConfigNoQuorum, Answer(trio, string.Join(',', Enumerable.Range(4, 3).Select(id => ReconfigHelpers.Line(id)))));
         Assert.Equal(ErrorCode.Ok, Answer(trio, $"{ReconfigHelpers.Line(4)},{ReconfigHelpers.Line(5)}"));
@@ -102,7 +102,7 @@ public class ReconfigTests
     [Fact]
     public void New_voters_without_a_running_majority_cannot_take_over()
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings, members: 5);
+        using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings, members: 5);
         var (leader, down) = (trio.Leader, trio.Members.Where(member => !member.Leads).Take(2).ToArray());
         foreach (var member in down)
             member.Kill();
@@ -113,7 +113,7 @@ public class ReconfigTests
     [Fact]
     public void Only_one_change_runs_at_a_time()
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         var (first, second) = (trio.Operator(trio.Follower), trio.Operator(trio.OtherFollower));
         var waits = first.BeginReconfig(string.Join(',', Enumerable.Range(4, 3).Select(id => ReconfigHelpers.Line(id))));
         trio.Advance(TimeSpan.FromMilliseconds(50));
@@ -125,7 +125,7 @@ public class ReconfigTests
     [Fact]
     public void The_reply_and_the_znode_show_the_configuration_in_force_with_the_zxid_of_the_change()
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         Assert.Equal(
             ["server.1=member-1:2888:3888:participant", "server.2=member-2:2888:3888:participant",
                 "server.3=member-3:2888:3888:participant",
@@ -143,7 +143,7 @@ public class ReconfigTests
     [Fact]
     public void Watches_on_the_configuration_fire()
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         var watchers = trio.Members.Select(member => trio.Connect(member)).ToArray();
         foreach (var watcher in watchers)
             watcher.Await(watcher.BeginGet(ReconfigHelpers.Config, watch: true));
@@ -154,7 +154,7 @@ public class ReconfigTests
     [Fact]
     public void A_complete_configuration_can_be_given_as_it_was_read()
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         Assert.Equal(ErrorCode.Ok,
             Answer(trio, members: string.Join(',', ReconfigHelpers.Line(1), ReconfigHelpers.Line(2), ReconfigHelpers.Line(3, "observer"))));
         var text = string.Join('\n', trio.Configuration(trio.Leader));
@@ -165,7 +165,7 @@ public class ReconfigTests
     [Fact]
     public void Later_requests_of_a_session_are_answered_after_its_reconfig()
     {
-        using var trio = new Trio(settings: ReconfigHelpers.Settings);
+        using var trio = new MemoryTrio(settings: ReconfigHelpers.Settings);
         var client = trio.Operator(trio.Follower);
         int[] asked =
             [client.BeginCreate("/before"), client.BeginReconfig(leaving: "3"), client.BeginCreate("/behind"), client.BeginGet("/behind")];

@@ -15,7 +15,7 @@ public class FullLogTests
     [Fact]
     public void A_dead_session_is_closed_before_the_commands_that_wait_for_a_full_log()
     {
-        var world = World.Serving(limits: Small);
+        var world = SoloWorld.Serving(limits: Small);
         var (writer, dead) = (world.Client(timeout: 40_000), world.Client(timeout: 4000));
         dead.Ephemeral("/e").SendAll().Expect("create /e");
         writer.Exists("/e", watch: true).SendAll().Expect("exists v0");
@@ -30,7 +30,7 @@ public class FullLogTests
     [Fact]
     public void A_new_session_waits_for_one_request_of_each_other_client()
     {
-        var world = World.Serving(limits: Small);
+        var world = SoloWorld.Serving(limits: Small);
         var writer = world.Client(timeout: 40_000);
         world.SlowDisk = true;
         Write(writer);

@@ -15,7 +15,7 @@ public class HousekeepingTests
     [Fact]
     public void All_containers_are_checked_for_the_same_instant_although_one_step_checks_only_some()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var client = world.Client(timeout: 40_000);
         for (var i = 0; i < 1000; i++)
         {
@@ -36,7 +36,7 @@ public class HousekeepingTests
     [Fact]
     public void A_ttl_znode_is_deleted_after_its_ttl_and_not_before()
     {
-        var world = World.Serving(new() { ContainerCheckInterval = TimeSpan.FromSeconds(1) });
+        var world = SoloWorld.Serving(new() { ContainerCheckInterval = TimeSpan.FromSeconds(1) });
         var client = world.Client(timeout: 40_000);
         client.Request("ttl", OpCode.CreateTtl, w =>
         {
@@ -54,7 +54,7 @@ public class HousekeepingTests
     public void An_empty_container_is_deleted_although_clients_keep_the_log_full()
     {
         const int Ring = 16;
-        var world = World.Serving(
+        var world = SoloWorld.Serving(
             new() { ContainerCheckInterval = TimeSpan.FromSeconds(5) }, new() { LogRingBytes = 8 << 20, LogRingEntries = Ring });
         var client = world.Client(timeout: 40_000);
         client.Request("container", OpCode.CreateContainer, w => Create(w, "/c", 4))
@@ -76,18 +76,18 @@ public class HousekeepingTests
     [InlineData("/{0}", 1 << 20, 80_000)]
     public void Locks_on_fresh_keys_never_fill_the_server(string key, int znodes, int dataBytes)
     {
-        var world = World.Serving(limits: new() { Znodes = znodes, DataBytes = dataBytes, FrameBytes = 1 << 17, LogRingBytes = 1 << 19 });
+        var world = SoloWorld.Serving(limits: new() { Znodes = znodes, DataBytes = dataBytes, FrameBytes = 1 << 17, LogRingBytes = 1 << 19 });
         var client = world.Client();
         for (var first = 0; first < 30_000; first += 300)
             LockAndRelease(client, key, first, 300);
         Assert.Equal(Enumerable.Repeat("multi", 100), client.SendAll().Take());
-        Assert.DoesNotContain(world.Notes, static note => note.Contains("quorate.max", StringComparison.Ordinal));
+        Assert.DoesNotContain(world.Log, static note => note.Contains("quorate.max", StringComparison.Ordinal));
     }
 
     [Fact]
     public void Many_empty_containers_do_not_wait_for_a_round_but_a_few_do()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var client = world.Client();
         const int Half = ContainerCleaner.EmptiedMax / 2;
         LockAndRelease(client, "/{0}", 0, Half).SendAll();
@@ -101,7 +101,7 @@ public class HousekeepingTests
     [Fact]
     public void A_new_leader_with_little_room_cleans_within_a_second_but_no_faster_than_configured()
     {
-        var world = World.Serving(new() { ContainerDeletesPerMinute = 30 });
+        var world = SoloWorld.Serving(new() { ContainerDeletesPerMinute = 30 });
         LockAndRelease(world.Client(), "/{0}", 0, 90).SendAll();
         world.Limits = new() { Znodes = 100 };
         world.KillAndRestart().Wait(1.1);
@@ -115,7 +115,7 @@ public class HousekeepingTests
     [Fact]
     public void A_write_beyond_a_quota_starts_the_cleaner()
     {
-        var world = World.Serving(new() { EnforceQuota = true });
+        var world = SoloWorld.Serving(new() { EnforceQuota = true });
         var client = world.Client().Create("/q").Create("/zookeeper/quota/q")
             .Create("/zookeeper/quota/q/zookeeper_limits", "count=-1,bytes=-1=;countHardLimit=3")
             .Create("/zookeeper/quota/q/zookeeper_stats", "count=0,bytes=0");
@@ -128,7 +128,7 @@ public class HousekeepingTests
     [Fact]
     public void One_round_deletes_a_nested_path_up_to_a_container_with_written_data()
     {
-        var world = World.Serving(new() { ContainerCheckInterval = Second });
+        var world = SoloWorld.Serving(new() { ContainerCheckInterval = Second });
         var client = LockAndRelease(world.Client(), "/locks/customer/7/order/9").Set("/locks/customer", "checkpoint").SendAll();
         world.Wait(1.5);
         Assert.Equal(SystemZnodes + 2, world.Server.ZnodeCount);
@@ -141,7 +141,7 @@ public class HousekeepingTests
     [InlineData(false), InlineData(true)]
     public void A_proposed_deletion_spares_a_container_that_was_written_or_created_again(bool isCreatedAgain)
     {
-        var world = World.Serving(new() { ContainerCheckInterval = Second });
+        var world = SoloWorld.Serving(new() { ContainerCheckInterval = Second });
         var client = LockAndRelease(world.Client(), "/c").SendAll();
         world.SlowDisk = true;
         if (isCreatedAgain)
@@ -160,7 +160,7 @@ public class HousekeepingTests
     [InlineData(16), InlineData(1 << 16)]
     public void A_session_expires_in_time_and_ahead_of_a_backlog_of_containers(int ring)
     {
-        var world = World.Serving(new() { ContainerCheckInterval = Second }, new() { LogRingEntries = ring });
+        var world = SoloWorld.Serving(new() { ContainerCheckInterval = Second }, new() { LogRingEntries = ring });
         world.Client(timeout: 4000).Ephemeral("/dead").SendAll();
         var watcher = LockAndRelease(world.Client(timeout: 40_000), "/{0}", 0, 2000).AddWatch("/", mode: 1).SendAll();
         var writer = world.Client(timeout: 40_000);
@@ -169,7 +169,7 @@ public class HousekeepingTests
         for (var i = 0; i < 16; i++)
             writer.Delete("/n").SendAll();
         world.Wait(4.5);
-        Assert.Contains(world.Notes, static note => note.Contains("has timed out", StringComparison.Ordinal));
+        Assert.Contains(world.Log, static note => note.Contains("has timed out", StringComparison.Ordinal));
         world.SlowDisk = false;
         world.Finish();
         Assert.InRange(Array.IndexOf(watcher.Take(), "! NodeDeleted /dead"), 0, ContainerCleaner.Window);

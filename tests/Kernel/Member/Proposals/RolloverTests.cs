@@ -13,7 +13,7 @@ public class RolloverTests
     [Fact]
     public void Clients_notice_only_larger_zxids()
     {
-        var world = World.Serving(limits: Tiny);
+        var world = SoloWorld.Serving(limits: Tiny);
         var clients = new[] { world.Client(), world.Client(), world.Client() };
         clients[0].Create("/a").SendAll().Expect("create /a");
         for (var round = 1; round <= 100; round++)
@@ -36,7 +36,7 @@ public class RolloverTests
     [Fact]
     public void A_burst_that_needs_several_terms_is_applied_in_order()
     {
-        var world = World.Serving(limits: Tiny);
+        var world = SoloWorld.Serving(limits: Tiny);
         var client = world.Client();
         client.Create("/a").SendAll().Take();
         for (var i = 0; i < 200; i++)
@@ -49,7 +49,7 @@ public class RolloverTests
     [Fact]
     public void A_slow_disk_does_not_let_the_counter_wrap()
     {
-        var world = World.Serving(limits: Tiny);
+        var world = SoloWorld.Serving(limits: Tiny);
         var clients = Enumerable.Range(0, 10).Select(_ => world.Client()).ToArray();
         world.SlowDisk = true;
         foreach (var client in clients)
@@ -67,7 +67,7 @@ public class RolloverTests
     [Fact]
     public void A_new_term_keeps_the_silence_of_sessions_that_is_in_the_log()
     {
-        var world = World.Serving(limits: Tiny);
+        var world = SoloWorld.Serving(limits: Tiny);
         var silent = world.Client(timeout: 4000);
         var busy = world.Client(timeout: 40_000);
         busy.Create("/a").SendAll().Take();

@@ -11,8 +11,8 @@ public class UnflushedTests
     [Fact]
     public void With_the_setting_a_write_is_answered_before_its_flush_and_the_start_warns()
     {
-        var world = World.Serving(Hasty);
-        Assert.Contains(world.Notes, note => note.StartsWith("Warning: Writes are acknowledged before", StringComparison.Ordinal));
+        var world = SoloWorld.Serving(Hasty);
+        Assert.Contains(world.Log, note => note.StartsWith("Warning: Writes are acknowledged before", StringComparison.Ordinal));
         var client = world.Client();
         world.SlowDisk = true;
         client.Create("/a").SendAll().Expect("create /a");
@@ -29,8 +29,8 @@ public class UnflushedTests
     [Fact]
     public void Without_the_setting_the_same_write_waits_and_no_start_warns()
     {
-        var world = World.Serving();
-        Assert.DoesNotContain(world.Notes, note => note.StartsWith("Warning:", StringComparison.Ordinal));
+        var world = SoloWorld.Serving();
+        Assert.DoesNotContain(world.Log, note => note.StartsWith("Warning:", StringComparison.Ordinal));
         var client = world.Client();
         world.SlowDisk = true;
         client.Create("/a").SendAll().Expect();
@@ -42,7 +42,7 @@ public class UnflushedTests
     [Fact]
     public void Beyond_the_limit_replies_wait_for_the_disk()
     {
-        var world = World.Serving(Hasty, new() { UnflushedBytes = 4000, LogRingBytes = 8 << 20 });
+        var world = SoloWorld.Serving(Hasty, new() { UnflushedBytes = 4000, LogRingBytes = 8 << 20 });
         var client = world.Client();
         world.SlowDisk = true;
         for (var i = 0; i < 20; i++)
@@ -57,7 +57,7 @@ public class UnflushedTests
     [Fact]
     public void A_disk_error_stops_this_server_too()
     {
-        var world = World.Serving(Hasty);
+        var world = SoloWorld.Serving(Hasty);
         var client = world.Client();
         world.Disk.OutcomeOf = effect => effect.Kind == EffectKind.DiskFlush ? DiskOutcome.Full : DiskOutcome.Done;
         client.Create("/a").SendAll();
@@ -75,7 +75,7 @@ public class UnflushedTests
         for (var seed = 0; seed < 50; seed++)
         {
             var random = new Random(seed);
-            var world = World.Serving(Hasty with { SnapshotEveryEntries = 25 }, seed: (ulong)seed);
+            var world = SoloWorld.Serving(Hasty with { SnapshotEveryEntries = 25 }, seed: (ulong)seed);
             var client = world.Client();
             client.Create("/n").SendAll();
             world.Wait(1);

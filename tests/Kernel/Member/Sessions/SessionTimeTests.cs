@@ -11,7 +11,7 @@ public class SessionTimeTests
     [Fact]
     public void A_silent_session_ends_after_its_timeout_with_its_ephemerals()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var (silent, other) = (world.Client(timeout: 4000), world.Client(timeout: 40_000));
         silent.Ephemeral("/e").SendAll().Expect("create /e");
         other.Exists("/e", watch: true).SendAll().Expect("exists v0");
@@ -30,7 +30,7 @@ public class SessionTimeTests
         // Random pings, then silence. The session must exist until its timeout after the last ping, and end shortly afterwards.
         Gen.Select(Gen.Int[4000, 9000], Gen.Int[1, 3900].Array[0, 12], Gen.Int[1, 60_000]).Sample((timeout, pauses, seed) =>
         {
-            var world = World.Serving(seed: (ulong)seed);
+            var world = SoloWorld.Serving(seed: (ulong)seed);
             var client = world.Client(timeout);
             foreach (var pause in pauses)
             {
@@ -49,7 +49,7 @@ public class SessionTimeTests
     [Fact]
     public void A_shorter_timeout_applies_from_the_first_request_on_the_new_attachment()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var owner = world.Client(timeout: 10_000);
         owner.Ping().SendAll().Expect("pong");                    // the client may act until 10 s
         world.Wait(1);
@@ -73,7 +73,7 @@ public class SessionTimeTests
     [InlineData(true)]
     public void A_longer_timeout_survives_a_restart(bool fromSnapshot)
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var owner = world.Client(timeout: 10_000);
         owner.Ping().SendAll().Expect("pong");                    // the client may act until 10 s
         world.Wait(1);
@@ -91,7 +91,7 @@ public class SessionTimeTests
     [Fact]
     public void An_appended_write_touches_its_session_before_it_is_committed()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var (client, other) = (world.Client(timeout: 4000), world.Client(timeout: 40_000));
         world.Wait(3.9);
         world.SlowDisk = true;
@@ -110,7 +110,7 @@ public class SessionTimeTests
     [Fact]
     public void An_attach_touches_its_session_when_it_is_appended()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var client = world.Client(timeout: 4000);
         world.Wait(3.9);
         world.SlowDisk = true;
@@ -125,7 +125,7 @@ public class SessionTimeTests
     [Fact]
     public void A_wrong_password_does_not_touch_the_session()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var client = world.Client(timeout: 4000);
         world.Close(client);
         for (var i = 0; i < 3; i++)
@@ -140,7 +140,7 @@ public class SessionTimeTests
     [Fact]
     public void A_session_gets_no_pong_after_its_close_is_proposed()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var client = world.Client(timeout: 4000);
         client.Create("/a").SendAll().Take();
         world.Wait(3.9);
@@ -158,7 +158,7 @@ public class SessionTimeTests
     [Fact]
     public void A_host_that_is_seconds_late_expires_no_session_with_a_pending_ping()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var clients = Enumerable.Range(0, 50).Select(_ => world.Client(timeout: 4000)).ToArray();
         world.Wait(1);
         world.Sleep(30);
@@ -169,7 +169,7 @@ public class SessionTimeTests
             world.Wait(0.01);
         }
         Assert.Equal(50, world.Server.SessionCount);
-        Assert.DoesNotContain(world.Notes, note => note.Contains("timed out", StringComparison.Ordinal));
+        Assert.DoesNotContain(world.Log, note => note.Contains("timed out", StringComparison.Ordinal));
         world.Wait(4.1);
         Assert.Equal(0, world.Server.SessionCount);
     }
@@ -179,7 +179,7 @@ public class SessionTimeTests
     [InlineData(3.96875)]
     public void A_pause_that_ends_at_the_deadline_expires_no_session_with_a_pending_ping(double begin)
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var client = world.Client(timeout: 4000);
         world.Wait(begin);
         world.Sleep(4 - begin);
@@ -189,7 +189,7 @@ public class SessionTimeTests
     [Fact]
     public void A_pause_while_expiries_wait_for_room_in_the_log_expires_no_session_with_a_pending_ping()
     {
-        var world = World.Serving(limits: new() { LogRingBytes = 8 << 20, LogRingEntries = 16 });
+        var world = SoloWorld.Serving(limits: new() { LogRingBytes = 8 << 20, LogRingEntries = 16 });
         for (var i = 0; i < 300; i++)
             world.Client(timeout: 4000);
         var client = world.Client(timeout: 8000);
@@ -206,7 +206,7 @@ public class SessionTimeTests
     public void A_delay_is_excused_once_for_any_number_of_inputs()
     {
         // The clock advances within a batch, so each input is a little later than the previous one.
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         world.Client(timeout: 4000);
         var busy = world.Client(timeout: 40_000);
         world.Wait(1);
@@ -227,7 +227,7 @@ public class SessionTimeTests
     [Fact]
     public void A_stalled_client_keeps_its_session_only_while_it_pings()
     {
-        var world = World.Serving();
+        var world = SoloWorld.Serving();
         var client = world.Client(timeout: 4000);
         world.Deliver(InputKind.ClientStalled, client.Id.Value, []);
         for (var second = 0; second < 100; second++)
@@ -243,23 +243,23 @@ public class SessionTimeTests
     [Fact]
     public void A_stalled_client_is_held_when_its_unread_replies_reach_the_limit_of_requests()
     {
-        var world = World.Serving(limits: new() { RequestsPerConnection = 4 });
+        var world = SoloWorld.Serving(limits: new() { RequestsPerConnection = 4 });
         var client = world.Client(timeout: 4000);
         world.Deliver(InputKind.ClientStalled, client.Id.Value, []);
         for (var i = 1; i <= 4; i++)
         {
             client.Ping().SendAll();
-            Assert.Equal(i == 4, client.IsHeld);
+            Assert.Equal(i == 4, client.IsThrottled);
         }
         world.Deliver(InputKind.ClientDrained, client.Id.Value, []);
         world.Settle();
-        Assert.False(client.IsHeld);
+        Assert.False(client.IsThrottled);
     }
 
     [Fact]
     public void A_held_connection_keeps_its_session_for_as_long_as_its_client_reads()
     {
-        var world = World.Serving(limits: new() { RequestsPerConnection = 4, LogRingBytes = 8 << 20 });
+        var world = SoloWorld.Serving(limits: new() { RequestsPerConnection = 4, LogRingBytes = 8 << 20 });
         var client = world.Client(timeout: 4000);
         world.SlowDisk = true;
         for (var i = 0; i < 4; i++)
@@ -278,26 +278,26 @@ public class SessionTimeTests
     [Fact]
     public void A_held_connection_keeps_its_session()
     {
-        var world = World.Serving(limits: new() { RequestsPerConnection = 4, LogRingBytes = 8 << 20 });
+        var world = SoloWorld.Serving(limits: new() { RequestsPerConnection = 4, LogRingBytes = 8 << 20 });
         var client = world.Client(timeout: 4000);
         world.SlowDisk = true;
         for (var i = 0; i < 4; i++)
             client.Create($"/a{i}").SendAll();
-        Assert.True(client.IsHeld);
+        Assert.True(client.IsThrottled);
         client.Ping().SendAll();
         Assert.Equal(1, client.Unread);
         world.Wait(20);                                      // its pings are not read while the disk hangs
         world.SlowDisk = false;
         world.Settle();
         Assert.Equal(1, world.Server.SessionCount);
-        Assert.False(client.IsHeld);
+        Assert.False(client.IsThrottled);
         client.Expect("create /a0", "create /a1", "create /a2", "create /a3", "pong");
     }
 
     [Fact]
     public void A_held_connection_does_not_keep_its_session_for_ever()
     {
-        var world = World.Serving(limits: new() { RequestsPerConnection = 4, LogRingBytes = 8 << 20 });
+        var world = SoloWorld.Serving(limits: new() { RequestsPerConnection = 4, LogRingBytes = 8 << 20 });
         var client = world.Client(timeout: 4000);
         world.SlowDisk = true;
         for (var i = 0; i < 4; i++)
@@ -311,12 +311,12 @@ public class SessionTimeTests
     [Fact]
     public void Passwords_differ_and_cannot_be_derived_from_ids_or_random_numbers()
     {
-        var world = World.Serving(seed: 77);
+        var world = SoloWorld.Serving(seed: 77);
         var passwords = Enumerable.Range(0, 200).Select(_ => Convert.ToHexString(world.Client().Password)).ToList();
         Assert.Equal(200, passwords.Distinct().Count());
 
         // The same session ids have other passwords with another seed.
-        var elsewhere = World.Serving(seed: 78);
+        var elsewhere = SoloWorld.Serving(seed: 78);
         var others = Enumerable.Range(0, 200).Select(_ => Convert.ToHexString(elsewhere.Client().Password));
         Assert.Empty(passwords.Intersect(others));
 

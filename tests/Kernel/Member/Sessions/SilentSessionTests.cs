@@ -16,7 +16,7 @@ public class SilentSessionTests
     [InlineData(60)]    // and here it waits for room first
     public void A_confirmed_write_keeps_its_session_alive_with_a_full_log(int writesBefore)
     {
-        var world = World.Serving(limits: new() { LogRingBytes = 8 << 20, LogRingEntries = 16 });
+        var world = SoloWorld.Serving(limits: new() { LogRingBytes = 8 << 20, LogRingEntries = 16 });
         var (flood, silent) = (world.Client(timeout: 40_000), world.Client(timeout: 4000));
         silent.Ping().SendAll().Expect("pong");
         world.Wait(3.9);

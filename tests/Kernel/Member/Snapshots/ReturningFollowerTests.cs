@@ -84,7 +84,7 @@ public class ReturningFollowerTests
     }
 
     /// <summary>Lets the ensemble accept an empty disk of a member, and ends that member. Returns its former disk.</summary>
-    private MemoryDisk ReplaceDisk(int id)
+    private CrashingDisk ReplaceDisk(int id)
     {
         _world.End(id, keeps: null);
         _world.Heal();

@@ -133,14 +133,14 @@ public class SnapshotInstallTests
     {
         var told = new List<string>();
         var world = WithFollowerBehind(200_000, told);
-        Assert.DoesNotContain("reader is hung up", told);
+        Assert.DoesNotContain("reader is disconnected", told);
         FinishDiskUntil(world, static follower => follower.Server.HasReleasedState);
         _ = new ServerClient("late", world[3], told.Add, null, false);
         world[3].Step(InputKind.Operator, (ulong)OperatorRequest.Snapshot, default);
         Write(world, 5);
         world.Run(TimeSpan.FromSeconds(1));
-        Assert.Contains("reader is hung up", told);
-        Assert.Contains("late is hung up", told);
+        Assert.Contains("reader is disconnected", told);
+        Assert.Contains("late is disconnected", told);
         Assert.False(world[3].Server.ServesReads);
         Assert.Equal(1, world[3].Disk.Waiting);   // the read of the snapshot
         ExpectCatchUp(world);

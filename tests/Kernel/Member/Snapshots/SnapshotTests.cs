@@ -6,9 +6,9 @@ namespace Quorate.Tests.Members;
 /// <summary>Snapshots of servers that are busy or idle.</summary>
 public class SnapshotTests
 {
-    private static World Populated(int znodes, Limits? limits = null)
+    private static SoloWorld Populated(int znodes, Limits? limits = null)
     {
-        var world = World.Serving(limits: limits ?? new() { SnapshotBytesInFlight = 1, LogRingBytes = 8 << 20 });
+        var world = SoloWorld.Serving(limits: limits ?? new() { SnapshotBytesInFlight = 1, LogRingBytes = 8 << 20 });
         var client = world.Client(timeout: 40_000);
         client.Create("/n").SendAll();
         for (var i = 0; i < znodes; i++)
@@ -22,9 +22,9 @@ public class SnapshotTests
     {
         var world = Populated(5000);
         world.Execute(OperatorRequest.Snapshot);
-        Assert.DoesNotContain(world.Notes, note => note.Contains("Wrote snapshot 1", StringComparison.Ordinal));
+        Assert.DoesNotContain(world.Log, note => note.Contains("Wrote snapshot 1", StringComparison.Ordinal));
         world.Wait(1);
-        Assert.Contains(world.Notes, note => note.Contains("Wrote snapshot 1", StringComparison.Ordinal));
+        Assert.Contains(world.Log, note => note.Contains("Wrote snapshot 1", StringComparison.Ordinal));
         AssertSameAfterRestart(world);
     }
 
@@ -48,7 +48,7 @@ public class SnapshotTests
         world.SlowDisk = false;
         world.Wait(1);
         client.Expect("close");
-        Assert.Contains(world.Notes, note => note.Contains("Wrote snapshot 1", StringComparison.Ordinal));
+        Assert.Contains(world.Log, note => note.Contains("Wrote snapshot 1", StringComparison.Ordinal));
         Assert.Equal(0, world.Server.Machine.Tree.EphemeralCount);
         AssertSameAfterRestart(world);
     }
@@ -67,7 +67,7 @@ public class SnapshotTests
             client.Set(path, "later").SendAll();
         }
         world.Wait(1);
-        Assert.Contains(world.Notes, note => note.Contains("Wrote snapshot 1", StringComparison.Ordinal));
+        Assert.Contains(world.Log, note => note.Contains("Wrote snapshot 1", StringComparison.Ordinal));
         AssertSameAfterRestart(world);
     }
 
@@ -114,7 +114,7 @@ public class SnapshotTests
     {
         for (var completions = 0; ; completions++)
         {
-            var world = new World { SlowDisk = true }.Start();
+            var world = new SoloWorld { SlowDisk = true }.Start();
             for (var i = 0; i < completions; i++)
                 world.Finish(1);
             if (world.Server.State is ServerState.Serving)
@@ -134,7 +134,7 @@ public class SnapshotTests
     [Fact]
     public void The_journal_is_bounded_by_the_snapshots()
     {
-        var world = World.Serving(new() { SegmentBytes = 8192, SnapshotEveryEntries = 50, SnapshotsKept = 2 });
+        var world = SoloWorld.Serving(new() { SegmentBytes = 8192, SnapshotEveryEntries = 50, SnapshotsKept = 2 });
         var client = world.Client();
         client.Create("/a").SendAll().Take();
         for (var i = 0; i < 2000; i++)
@@ -146,7 +146,7 @@ public class SnapshotTests
         Assert.InRange(world.Disk.Files.Count(file => file.Kind == DiskFileKind.Journal), 1, 8);
     }
 
-    private static void AssertSameAfterRestart(World world)
+    private static void AssertSameAfterRestart(SoloWorld world)
     {
         world.CheckInvariants();
         var (index, digest) = (world.Server.Machine.AppliedIndex, world.Server.Machine.Digest);

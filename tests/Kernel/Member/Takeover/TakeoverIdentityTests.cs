@@ -99,7 +99,7 @@ public class TakeoverIdentityTests
         var world = new TakeoverWorld(3, 1, Small);
         var members = Ensemble(world, 'A', epoch: 3, 1, 2);
         var late = TakeOver(world, 3, 'A', epoch: 3);
-        while (Array.Exists(members, static member => member.Settle())) ;
+        while (Array.Exists(members, static member => member.DeliverNext())) ;
         late.LoseFrames();
         Assert.True(world.Until(world.Agree));
     }

@@ -2,6 +2,7 @@ using Quorate.Hosts.Memory;
 using Quorate.Kernel;
 using Quorate.Kernel.Importing;
 using Quorate.Tests.Import;
+using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
 
@@ -39,24 +40,24 @@ internal sealed class TakeoverWorld(int size, ulong seed, Limits limits, int obs
     }
 
     /// <summary>Lets time pass until a condition is true, or for ten seconds. Returns the condition.</summary>
-    public bool Until(Func<bool> holds)
+    public bool Until(Func<bool> condition)
     {
-        for (var steps = 0; steps < 500 && !holds(); steps++)
+        for (var steps = 0; steps < 500 && !condition(); steps++)
         {
             Tick();
-            while (_running.FindAll(static member => member.Settle()).Count > 0) ;
+            while (DeliverNextInputs()) ;
         }
-        return holds();
+        return condition();
     }
 
     /// <summary>Like <see cref="Until"/>, but delivers at most one input to each member between two checks of the condition.</summary>
-    public bool StepUntil(Func<bool> holds)
+    public bool StepUntil(Func<bool> condition)
     {
         for (var ticks = 0; ticks < 500;)
         {
-            if (holds())
+            if (condition())
                 return true;
-            if (_running.FindAll(static member => member.Settle()).Count > 0)
+            if (DeliverNextInputs())
                 continue;
             Tick();
             ticks++;
@@ -77,9 +78,12 @@ internal sealed class TakeoverWorld(int size, ulong seed, Limits limits, int obs
         _running.ForEach(static member => member.Post(InputKind.Tick, 0, []));
     }
 
+    /// <summary>Delivers the next input of each running member. Returns false if no member had an input.</summary>
+    private bool DeliverNextInputs() => _running.FindAll(static member => member.DeliverNext()).Count > 0;
+
     private Server NewServer(Settings settings, ITrace trace) => new(settings, limits, _seeds++, trace);
 
-    internal sealed class Follower : ITrace
+    internal sealed class Follower : TestHost, ITrace
     {
         private readonly Queue<(InputKind Kind, ulong Subject, byte[] Bytes, DiskOutcome Outcome)> _inputs = new();
         private readonly Dictionary<ServerId, Follower> _links = [];
@@ -87,7 +91,6 @@ internal sealed class TakeoverWorld(int size, ulong seed, Limits limits, int obs
         private readonly ZooKeeperMember _source;
         private readonly ZooKeeperTail _tail;
         private readonly Settings _settings;
-        private Driver<Ports> _driver = null!;
 
         public Follower(TakeoverWorld world, ZooKeeperMember source, ZooKeeperTail tail, Settings settings, MemoryDisk disk)
         {
@@ -95,7 +98,7 @@ internal sealed class TakeoverWorld(int size, ulong seed, Limits limits, int obs
             Boot(settings with { FollowsZooKeeper = true });
         }
 
-        public Server Server => _driver.Server;
+        public override ClockReading Now => _world._now;
 
         public MemoryDisk Disk { get; }
 
@@ -187,14 +190,21 @@ internal sealed class TakeoverWorld(int size, ulong seed, Limits limits, int obs
             _inputs.Enqueue((kind, subject, bytes, outcome));
 
         /// <summary>Delivers the next input. Returns false if there was none.</summary>
-        public bool Settle()
+        public bool DeliverNext()
         {
             if (!_inputs.TryDequeue(out var input))
                 return false;
-            _driver.Deliver(
-                new() { Now = _world._now, Kind = input.Kind, Subject = input.Subject, Bytes = input.Bytes, Outcome = input.Outcome });
-            _driver.EndBatch();
+            RunBatch(input.Kind, input.Subject, input.Bytes, input.Outcome);
             return true;
+        }
+
+        protected override void Send(ServerId to, ReadOnlySpan<byte> frame) =>
+            _links.GetValueOrDefault(to)?.Post(InputKind.PeerFrame, _settings.Id.Value, frame.ToArray());
+
+        protected override void RequestDisk(in Effect request, ReadOnlySpan<byte> bytes)
+        {
+            var (outcome, found) = Disk.Perform(request, bytes);
+            Post(InputKind.DiskDone, request.Ticket.Value, found, outcome);
         }
 
         private void EndImport(uint acceptedEpoch)
@@ -218,39 +228,18 @@ internal sealed class TakeoverWorld(int size, ulong seed, Limits limits, int obs
         private void Boot(Settings settings)
         {
             _inputs.Clear();
-            _driver = new(_world.NewServer(settings, this), new(this));
+            StartProcess(_world.NewServer(settings, this));
             Until(() => Server.State != ServerState.Recovering);
         }
 
-        private void Until(Func<bool> holds)
+        private void Until(Func<bool> condition)
         {
-            for (var steps = 0; _inputs.Any(static input => input.Kind == InputKind.Operator) || !holds(); steps++)
+            for (var steps = 0; _inputs.Any(static input => input.Kind == InputKind.Operator) || !condition(); steps++)
             {
                 Assert.True(steps < 100_000 && Server.Failure is null, Server.Failure ?? "The member makes no progress.");
-                if (!Settle())
+                if (!DeliverNext())
                     Post(InputKind.Tick, 0, []);
             }
-        }
-
-        private readonly struct Ports(Follower member) : IPorts
-        {
-            public void Send(ServerId to, ReadOnlySpan<byte> frame)
-            {
-                var from = member._settings.Id.Value;
-                member._links.GetValueOrDefault(to)?.Post(InputKind.PeerFrame, from, frame.ToArray());
-            }
-
-            public void Disk(in Effect request, ReadOnlySpan<byte> bytes)
-            {
-                var (outcome, found) = member.Disk.Perform(request, bytes);
-                member.Post(InputKind.DiskDone, request.Ticket.Value, found, outcome);
-            }
-
-            public void Reply(ConnectionId to, ReadOnlySpan<byte> frames) => Assert.Fail("There is no client.");
-
-            public void Close(ConnectionId connection) => Assert.Fail("There is no client.");
-
-            public void Throttle(ConnectionId connection, bool isThrottled) => Assert.Fail("There is no client.");
         }
     }
 }

@@ -138,7 +138,7 @@ public class RecoveryProperties
             var (folder, bodies, _, snapshot, lastBatch) = RunMember(segmentBytes, batches, snapshotAt, restarts, hasOlder, isAlone: true);
             var marked = folder.Journal.Marked.Index;
             foreach (var (kind, number) in folder.Disk.Files)
-                for (var sector = 0; sector * MemoryDisk.SectorBytes < folder.Disk[kind, number].Length; sector++)
+                for (var sector = 0; sector * CrashingDisk.SectorBytes < folder.Disk[kind, number].Length; sector++)
                 {
                     var next = new StorageHarness(folder.Disk.Copy());
                     next.Disk.Flip(kind, number, sector);
@@ -212,7 +212,7 @@ public class RecoveryProperties
             var (folder, bodies, log) = (history.Folder, history.Bodies, history.Log);
             var witnessed = Math.Max(folder.Journal.Marked.Index.Value, (ulong)(bodies.Count - history.LastBatch));
             foreach (var (kind, number) in folder.Disk.Files)
-                for (var sector = 0; sector * MemoryDisk.SectorBytes < folder.Disk[kind, number].Length; sector++)
+                for (var sector = 0; sector * CrashingDisk.SectorBytes < folder.Disk[kind, number].Length; sector++)
                 {
                     var next = new StorageHarness(folder.Disk.Copy(), segmentBytes) { IsAlone = false };
                     next.Disk.Flip(kind, number, sector);

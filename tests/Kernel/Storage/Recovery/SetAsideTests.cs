@@ -23,9 +23,9 @@ public class SetAsideTests
     }
 
     /// <summary>Returns the files that are set aside, as a folder of their own.</summary>
-    private static MemoryDisk SetAsideOf(MemoryDisk disk)
+    private static CrashingDisk SetAsideOf(CrashingDisk disk)
     {
-        var folder = new MemoryDisk();
+        var folder = new CrashingDisk();
         foreach (var (kind, number) in disk.Files)
             if (new DiskFile(kind, number).ToOriginal() is var original && original.Kind != kind)
                 folder[original.Kind, number] = [.. disk[kind, number]];

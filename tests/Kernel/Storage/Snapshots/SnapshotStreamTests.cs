@@ -226,7 +226,7 @@ public class SnapshotStreamTests
     public void Any_changed_sector_of_the_source_is_noticed_before_the_chunk_is_complete()
     {
         var transfer = new Transfer(Records[..60]);
-        for (var sector = 0; sector * MemoryDisk.SectorBytes < transfer.Source.Bytes; sector++)
+        for (var sector = 0; sector * CrashingDisk.SectorBytes < transfer.Source.Bytes; sector++)
         {
             var source = new SnapshotSource(transfer.Theirs, transfer.Source.Bytes, transfer.From.Tickets);
             transfer.From.Disk.Flip(DiskFileKind.Snapshot, transfer.Theirs.Number, sector);

@@ -125,7 +125,7 @@ public class SnapshotTests
         var folder = StorageHarness.Founded().Append(1, "a").Rest();
         folder.TakeSnapshot(1, [.. Records[..50], new string('L', 20_000), .. Records[500..520]]);
         folder.Append(1, "b").Rest();
-        for (var sector = 0; sector * MemoryDisk.SectorBytes < folder.Disk[DiskFileKind.Snapshot, 1].Length; sector++)
+        for (var sector = 0; sector * CrashingDisk.SectorBytes < folder.Disk[DiskFileKind.Snapshot, 1].Length; sector++)
         {
             var next = new StorageHarness(folder.Disk.Copy());
             next.Disk.Flip(DiskFileKind.Snapshot, 1, sector);

@@ -32,7 +32,7 @@ public class SuperblockTests
         var pointer = folder.TakeSnapshot(1, "state of a");
         folder.Superblock.Write(folder.Superblock.State with { Term = new(5), VotedFor = new(3) }, folder.Effects);
         folder.Settle();
-        folder.Disk.Flip(DiskFileKind.Superblock, 0, slot * SuperblockImage.SlotBytes / MemoryDisk.SectorBytes);
+        folder.Disk.Flip(DiskFileKind.Superblock, 0, slot * SuperblockImage.SlotBytes / CrashingDisk.SectorBytes);
         for (var start = 0; start < 2; start++)
         {
             var next = folder.Restarted();
@@ -42,7 +42,7 @@ public class SuperblockTests
             // The damaged slot was restored, so now the other may be damaged.
             var file = folder.Disk[DiskFileKind.Superblock];
             Assert.Equal(SuperblockImage.Bytes(file, 0), SuperblockImage.Bytes(file, 1));
-            folder.Disk.Flip(DiskFileKind.Superblock, 0, (slot ^ 1) * SuperblockImage.SlotBytes / MemoryDisk.SectorBytes);
+            folder.Disk.Flip(DiskFileKind.Superblock, 0, (slot ^ 1) * SuperblockImage.SlotBytes / CrashingDisk.SectorBytes);
         }
     }
 

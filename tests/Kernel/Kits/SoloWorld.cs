@@ -5,44 +5,36 @@ using Quorate.Tests.Storage;
 namespace Quorate.Tests.Kits;
 
 /// <summary>
-/// The real server and driver in a simulated environment. The test controls the time, the disk, and the inputs of each batch. It can stop
-/// the server, cut the power, and start it again.
+/// A single server with its clients. The test controls the time, the disk, and the inputs of each batch. It can stop the server,
+/// cut the power, and start it again.
 /// </summary>
-internal sealed class World : ITrace
+internal sealed class SoloWorld : TestHost, ITrace
 {
-    private readonly Queue<ConnectionId> _gone = new();
+    private readonly Queue<ConnectionId> _closed = new();
     private readonly IncrementalHash? _effectHash;
     private Dictionary<ulong, WorldClient> _clients = [];
-    private Driver<Ports> _driver = null!;
+    private ClockReading _now = new(Instant.Origin + TimeSpan.FromHours(1), new(1_700_000_000_000));
     private ulong _nextConnection;
     private ulong _starts;
     private bool _batching;
 
-    private readonly struct Ports(World world) : IPorts
-    {
-        public void Send(ServerId to, ReadOnlySpan<byte> frame) => Assert.Fail("an ensemble of one has no peers");
-        public void Reply(ConnectionId to, ReadOnlySpan<byte> frames) => world.Reply(to, frames);
-        public void Close(ConnectionId connection) => world.ClosedByServer(connection);
-        public void Throttle(ConnectionId connection, bool isThrottled) => world.Throttle(connection, isThrottled);
-        public void Disk(in Effect request, ReadOnlySpan<byte> bytes) => world.Take(request, bytes);
-    }
-
-    public World(Settings? settings = null, Limits? limits = null, ulong seed = 1, MemoryDisk? disk = null, bool taped = false)
+    public SoloWorld(Settings? settings = null, Limits? limits = null, ulong seed = 1, CrashingDisk? disk = null, bool hashesEffects = false)
     {
         Settings = settings ?? new();
         Limits = limits ?? new() { LogRingBytes = 8 << 20, LogRingEntries = 1 << 12 };
         Seed = seed;
         Disk = disk ?? new();
-        _effectHash = taped ? IncrementalHash.CreateHash(HashAlgorithmName.SHA256) : null;
+        _effectHash = hashesEffects ? IncrementalHash.CreateHash(HashAlgorithmName.SHA256) : null;
     }
 
     public Settings Settings { get; set; }
     public Limits Limits { get; set; }
     public ulong Seed { get; }
-    public MemoryDisk Disk { get; }
-    public ClockReading Now { get; private set; } = new(Instant.Origin + TimeSpan.FromHours(1), new(1_700_000_000_000));
-    public Kernel.Server Server => _driver.Server;
-    public List<string> Notes { get; } = [];
+    public CrashingDisk Disk { get; }
+    public override ClockReading Now => _now;
+
+    /// <summary>The log of all servers so far. Each line begins with its severity.</summary>
+    public List<string> Log { get; } = [];
 
     /// <summary>The digest of the state after each entry that was applied since the last start.</summary>
     public List<(LogIndex Index, Zxid Zxid, Digest Digest)> Applied { get; } = [];
@@ -57,7 +49,7 @@ internal sealed class World : ITrace
     public Action<ConnectionId>? Replied { get; set; }
 
     /// <summary>The number of times that a connection was throttled.</summary>
-    public int Holds { get; private set; }
+    public int ThrottleCount { get; private set; }
 
     /// <summary>The most bytes of effects that had collected before they were performed.</summary>
     public int LargestEffects { get; private set; }
@@ -67,50 +59,44 @@ internal sealed class World : ITrace
 
     bool ITrace.SeesEntries => true;
 
-    void ITrace.Log(LogSeverity level, ulong subject, string text) => Notes.Add($"{level}: {text}");
-
-    bool ITrace.SeesCommits => false;
+    void ITrace.Log(LogSeverity level, ulong subject, string text) => Log.Add($"{level}: {text}");
 
     void ITrace.RoleChanged(Role role, Term term, ServerId leader) { }
-
-    void ITrace.Committed(LogIndex index, Term term, ulong chain) { }
-
-    void ITrace.Installed(LogIndex index, Zxid zxid, Digest digest) { }
 
     void ITrace.Applied(in AppliedEntry entry) => Applied.Add((entry.Index, entry.Zxid, entry.Digest));
 
     /// <summary>Creates a world with a server that serves clients.</summary>
-    public static World Serving(Settings? settings = null, Limits? limits = null, ulong seed = 1)
+    public static SoloWorld Serving(Settings? settings = null, Limits? limits = null, ulong seed = 1)
     {
-        var world = new World(settings, limits, seed);
+        var world = new SoloWorld(settings, limits, seed);
         world.Start();
         Assert.Equal(ServerState.Serving, world.Server.State);
         return world;
     }
 
     /// <summary>Starts a server with the existing disk.</summary>
-    public World Start()
+    public SoloWorld Start()
     {
         Applied.Clear();
-        _gone.Clear();
+        _closed.Clear();
         _clients = [];
-        _driver = new(new(Settings, Limits, Seed + 1000 * _starts++, this), new(this));
+        StartProcess(new(Settings, Limits, Seed + 1000 * _starts++, this));
         Tick();
         return this;
     }
 
     /// <summary>Kills the process and restarts it. Written data remain, and pending requests are lost.</summary>
-    public World KillAndRestart()
+    public SoloWorld KillAndRestart()
     {
         Disk.Kill();
-        return AfterEnd();
+        return Restart();
     }
 
     /// <summary>Cuts the power and restarts the server. The function decides which unflushed sectors remain.</summary>
-    public World CrashAndRestart(Func<bool> keeps)
+    public SoloWorld CrashAndRestart(Func<bool> keeps)
     {
         Disk.Crash(keeps);
-        return AfterEnd();
+        return Restart();
     }
 
     /// <summary>Opens a connection.</summary>
@@ -143,10 +129,6 @@ internal sealed class World : ITrace
         Settle();
     }
 
-    /// <summary>Delivers an input. Outside of a batch, the effects are complete only after <see cref="Settle"/>.</summary>
-    public void Deliver(InputKind kind, ulong subject, ReadOnlySpan<byte> bytes, DiskOutcome outcome = DiskOutcome.Done) =>
-        _driver.Deliver(new() { Now = Now, Kind = kind, Subject = subject, Bytes = bytes, Outcome = outcome });
-
     /// <summary>Ends the batch, and continues until disk and connections have nothing left to do.</summary>
     public void Settle()
     {
@@ -154,20 +136,20 @@ internal sealed class World : ITrace
             return;
         do
         {
-            _driver.EndBatch();
-            while (_gone.TryDequeue(out var id))
+            EndBatch();
+            while (_closed.TryDequeue(out var id))
                 Leave(id);
             foreach (var client in _clients.Values.ToArray())
                 client.Feed();
             while (!SlowDisk && Disk.Waiting > 0)
                 Complete();
-            _driver.EndBatch();
+            EndBatch();
         }
-        while (_gone.Count > 0 || (!SlowDisk && Disk.Waiting > 0) || _clients.Values.Any(client => client.CanFeed) || IsDue());
+        while (_closed.Count > 0 || (!SlowDisk && Disk.Waiting > 0) || _clients.Values.Any(client => client.CanFeed) || TickIfDue());
     }
 
-    /// <summary>Returns whether the server has a deadline now, because it left work for the next batch.</summary>
-    private bool IsDue()
+    /// <summary>Delivers a tick if the server has left work for the next batch. Returns whether it has.</summary>
+    private bool TickIfDue()
     {
         if (Server.NextDeadline != Now.Instant)
             return false;
@@ -203,7 +185,7 @@ internal sealed class World : ITrace
     public void Sleep(double seconds) => MoveTo(Now.Instant + TimeSpan.FromSeconds(seconds));
 
     /// <summary>Changes the wall clock, but not the monotonic clock.</summary>
-    public void SetWallClock(TimeSpan by) => Now = Now with { Wall = new(Now.Wall.Milliseconds + (long)by.TotalMilliseconds) };
+    public void SetWallClock(TimeSpan by) => _now = Now with { Wall = new(Now.Wall.Milliseconds + (long)by.TotalMilliseconds) };
 
     public void Tick()
     {
@@ -220,14 +202,47 @@ internal sealed class World : ITrace
     /// <summary>Closes the connection of a client.</summary>
     public void Close(WorldClient client)
     {
-        _gone.Enqueue(client.Id);
+        _closed.Enqueue(client.Id);
         Settle();
     }
 
     /// <summary>Checks the consistency of the state, and compares its digest with a complete computation.</summary>
     public void CheckInvariants() => Server.Machine.Tree.CheckInvariants();
 
-    private World AfterEnd()
+    protected override void Reply(ConnectionId to, ReadOnlySpan<byte> frames)
+    {
+        Record('R', to.Value, frames);
+        Replied?.Invoke(to);
+        if (_clients.TryGetValue(to.Value, out var client))
+            client.Receive(frames);
+    }
+
+    protected override void CloseConnection(ConnectionId connection)
+    {
+        Record('C', connection.Value, default);
+        if (_clients.TryGetValue(connection.Value, out var client))
+            client.IsClosedByServer = true;
+        _closed.Enqueue(connection);
+    }
+
+    protected override void Throttle(ConnectionId connection, bool isThrottled)
+    {
+        Record(isThrottled ? 'T' : 'U', connection.Value, default);
+        ThrottleCount += isThrottled ? 1 : 0;
+        if (!_clients.TryGetValue(connection.Value, out var client))
+            return;
+        Assert.NotEqual(isThrottled, client.IsThrottled);
+        client.IsThrottled = isThrottled;
+    }
+
+    protected override void RequestDisk(in Effect request, ReadOnlySpan<byte> bytes)
+    {
+        Record((char)('0' + (int)request.Kind), request.Ticket.Value, bytes);
+        DiskRequested?.Invoke(request);
+        Disk.Take(request, bytes);
+    }
+
+    private SoloWorld Restart()
     {
         foreach (var client in _clients.Values)
             client.IsGone = true;
@@ -237,7 +252,7 @@ internal sealed class World : ITrace
     private void MoveTo(Instant instant)
     {
         var passed = (instant - Now.Instant).Ticks / TimeSpan.TicksPerMillisecond;
-        Now = new(instant, new(Now.Wall.Milliseconds + passed));
+        _now = new(instant, new(Now.Wall.Milliseconds + passed));
     }
 
     private void Complete()
@@ -254,42 +269,9 @@ internal sealed class World : ITrace
         Deliver(InputKind.ClientClosed, id.Value, default);
     }
 
-    private void Reply(ConnectionId to, ReadOnlySpan<byte> frames)
-    {
-        Record('R', to.Value, frames);
-        Replied?.Invoke(to);
-        if (_clients.TryGetValue(to.Value, out var client))
-            client.Receive(frames);
-    }
-
-    private void ClosedByServer(ConnectionId id)
-    {
-        Record('H', id.Value, default);
-        if (_clients.TryGetValue(id.Value, out var client))
-            client.IsClosedByServer = true;
-        _gone.Enqueue(id);
-    }
-
-    private void Throttle(ConnectionId id, bool isThrottled)
-    {
-        Record(isThrottled ? 'h' : 'r', id.Value, default);
-        Holds += isThrottled ? 1 : 0;
-        if (!_clients.TryGetValue(id.Value, out var client))
-            return;
-        Assert.NotEqual(isThrottled, client.IsHeld);
-        client.IsHeld = isThrottled;
-    }
-
-    private void Take(in Effect request, ReadOnlySpan<byte> bytes)
-    {
-        Record((char)('0' + (int)request.Kind), request.Ticket.Value, bytes);
-        DiskRequested?.Invoke(request);
-        Disk.Take(request, bytes);
-    }
-
     private void Record(char kind, ulong subject, ReadOnlySpan<byte> bytes)
     {
-        LargestEffects = Math.Max(LargestEffects, _driver.EffectBytes);
+        LargestEffects = Math.Max(LargestEffects, EffectBytes);
         if (_effectHash is null)
             return;
         Span<byte> head = stackalloc byte[13];

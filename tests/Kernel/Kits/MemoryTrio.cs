@@ -4,11 +4,11 @@ using Quorate.Kernel;
 namespace Quorate.Tests.Kits;
 
 /// <summary>Three complete members in this process and in virtual time. The test controls their links, disks and processes.</summary>
-internal sealed class Trio : IDisposable
+internal sealed class MemoryTrio : IDisposable
 {
     private readonly ManualTime _time = new(new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero));
 
-    public Trio(Limits? limits = null, Settings? settings = null, int members = 3, ulong seed = 1)
+    public MemoryTrio(Limits? limits = null, Settings? settings = null, int members = 3, ulong seed = 1)
     {
         var options = new MemoryOptions { Time = _time, Seed = seed };
         Ensemble =
@@ -26,11 +26,11 @@ internal sealed class Trio : IDisposable
     public MemoryMember OtherFollower => Members.Last(member => !member.IsDown && member != Leader);
 
     /// <summary>Advances the time until a condition is true, and fails the test if that takes too long.</summary>
-    public void Until(Func<bool> isSo, int seconds = 30)
+    public void Until(Func<bool> condition, int seconds = 30)
     {
-        for (var waited = 0; !isSo(); waited++)
+        for (var waited = 0; !condition(); waited++)
         {
-            Assert.True(waited < seconds * 100, "It did not come about.");
+            Assert.True(waited < seconds * 100, "The condition did not become true in time.");
             Ensemble.Advance(TimeSpan.FromMilliseconds(10));
         }
     }

@@ -6,15 +6,15 @@ using Quorate.Tests.Hosts;
 namespace Quorate.Tests.Mistakes;
 
 /// <summary>The machine that is meant to run a member: its files, and its server in this process.</summary>
-internal sealed class Machine : IAsyncDisposable
+internal sealed class MemberMachine : IAsyncDisposable
 {
     public const string SecretKey = "quorate.peerSecret", Secret = "the-secret-of-all-members";
 
-    private readonly IReadOnlyList<Machine> _all;
+    private readonly IReadOnlyList<MemberMachine> _all;
     private readonly int _peerPort = ServerProcess.FreePort(), _electionPort = ServerProcess.FreePort();
     private RunningServer? _running;
 
-    public Machine(int id, IReadOnlyList<Machine> all)
+    public MemberMachine(int id, IReadOnlyList<MemberMachine> all)
     {
         (Id, _all, Data) = (id, all, Files["data"]);
         Lines = id <= 3 ? [1, 2, 3] : [1, 2, 3, id];

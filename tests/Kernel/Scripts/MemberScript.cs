@@ -4,7 +4,7 @@ using Quorate.Kernel;
 namespace Quorate.Tests.Scripts;
 
 /// <summary>The common part of scripts for several members. A command is a line of words, and its result is a list of lines.</summary>
-internal abstract class Script
+internal abstract class MemberScript
 {
     private readonly List<string> _output = [];
 

@@ -4,7 +4,7 @@ using Quorate.Kernel;
 namespace Quorate.Tests.Storage;
 
 /// <summary>A disk in memory that knows which data were flushed. The test decides which unflushed sectors survive a crash.</summary>
-internal sealed class MemoryDisk
+internal sealed class CrashingDisk
 {
     public const int SectorBytes = 512;
 
@@ -106,9 +106,9 @@ internal sealed class MemoryDisk
     /// <summary>Kills the process. Written data remain, flushed or not, and pending requests are lost.</summary>
     public void Kill() => _requests.Clear();
 
-    public MemoryDisk Copy()
+    public CrashingDisk Copy()
     {
-        var copy = new MemoryDisk();
+        var copy = new CrashingDisk();
         foreach (var (key, image) in _files)
             copy._files[key] = image.Copy();
         return copy;
