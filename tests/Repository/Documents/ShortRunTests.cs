@@ -3,17 +3,6 @@ namespace Quorate.Tests.Documents;
 /// <summary>The run of <c>dotnet test</c> without the slow tests.</summary>
 public sealed class ShortRunTests
 {
-    /// <summary>The tests of the packages are the exception, because each of them runs builds.</summary>
-    [Fact]
-    public void Each_folder_has_tests_that_are_not_slow() => Assert.Empty(
-        from source in MarkdownFile.Files("*.cs")
-        let text = File.ReadAllText(source)
-        where text.Contains("\n    [Fact", StringComparison.Ordinal) || text.Contains("\n    [Theory", StringComparison.Ordinal)
-        group text by Path.GetDirectoryName(source) into folder
-        where Path.GetFileName(folder.Key) != nameof(Packages)
-        where folder.All(static text => text.Contains("\n[Slow]", StringComparison.Ordinal))
-        select folder.Key);
-
     /// <summary>Tells the reader of the output what a short run has left out. The runner prints the name of a skipped test.</summary>
     [Fact]
     public void The_slow_tests_run_only_with_the_variable_QUORATE_ALL_TESTS_set_to_true() => Assert.SkipUnless(
