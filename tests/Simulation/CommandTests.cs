@@ -137,7 +137,7 @@ public sealed partial class CommandTests : IDisposable
     {
         const ulong First = 7, Count = 1_000_000;
         string[] line = [QuorateProcess.CommandFile(), "simulate", "--seed", "7", "--seeds", "1000000", "--members", "1", "--jobs", "1"];
-        var command = new ProcessStartInfo(ForeignTools.Dotnet, line) { RedirectStandardOutput = true };
+        var command = new ProcessStartInfo(Tools.Dotnet, line) { RedirectStandardOutput = true };
         using var process = Process.Start(command)!;
         try
         {
@@ -164,7 +164,7 @@ public sealed partial class CommandTests : IDisposable
         var start = new ProcessStartInfo(Path.Combine(DotnetCommand.Root, "simulation", "nightly"), ["2/2", "20"])
         {
             RedirectStandardOutput = true,
-            Environment = { ["QUORATE"] = $"{ForeignTools.Dotnet} {QuorateProcess.CommandFile()}", ["NIGHT"] = "3" },
+            Environment = { ["QUORATE"] = $"{Tools.Dotnet} {QuorateProcess.CommandFile()}", ["NIGHT"] = "3" },
         };
         using var process = Process.Start(start)!;
         var output = await process.StandardOutput.ReadToEndAsync(Cancel);

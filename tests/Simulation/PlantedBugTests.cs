@@ -75,7 +75,7 @@ public sealed class PlantedBugTests(PlantedBugTests.Replay replay) : IClassFixtu
         var command = new FileInfo(QuorateProcess.CommandFile()).Directory!;
         var program = Path.Combine(
             Root.FullName, "tests", "planted-bugs", "bin", command.Parent!.Name, command.Name, "quorate-planted-bugs.dll");
-        var start = new ProcessStartInfo(ForeignTools.Dotnet, [program, .. arguments])
+        var start = new ProcessStartInfo(Tools.Dotnet, [program, .. arguments])
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,

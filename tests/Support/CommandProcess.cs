@@ -11,7 +11,7 @@ internal sealed class CommandProcess : IDisposable
     private readonly Process _process;
 
     public CommandProcess(params string[] arguments)
-        : this(ForeignTools.StartOf(QuorateProcess.DefaultProgram, arguments))
+        : this(Tools.StartOf(QuorateProcess.DefaultProgram, arguments))
     {
     }
 

@@ -26,7 +26,7 @@ internal static class DotnetCommand
     /// <summary>Runs a command, which must succeed. Returns its output.</summary>
     public static async Task<string> Run(string folder, CancellationToken cancel, params string[] arguments)
     {
-        var (code, output) = await Script.Run(Of(folder, ForeignTools.Dotnet, arguments), cancel, TestTimeout);
+        var (code, output) = await Script.Run(Of(folder, Tools.Dotnet, arguments), cancel, TestTimeout);
         Assert.True(code == 0, $"dotnet {string.Join(' ', arguments)} ended with {code}\n{output}");
         return output;
     }

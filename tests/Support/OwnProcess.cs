@@ -15,7 +15,7 @@ internal static class OwnProcess
         }
         var context = TestContext.Current;
         var name = $"{context.TestClass!.TestClassName}.{context.TestMethod!.MethodName}";
-        var line = ForeignTools.CommandLine(typeof(OwnProcess).Assembly.Location, "-method", name, "-noColor");
+        var line = Tools.CommandLine(typeof(OwnProcess).Assembly.Location, "-method", name, "-noColor");
         var command = DotnetCommand.Of(AppContext.BaseDirectory, line[0], line[1..]);
         command.Environment[Variable] = "1";
         var (code, output) = await Script.Run(command, context.CancellationToken);

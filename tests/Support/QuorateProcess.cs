@@ -11,7 +11,7 @@ internal sealed class QuorateProcess(IReadOnlyDictionary<string, string> setting
     public static string DefaultProgram => Environment.GetEnvironmentVariable("NATIVE_QUORATE") ?? CommandFile();
 
     /// <summary>The words that start <see cref="DefaultProgram"/>.</summary>
-    public static string[] Words => ForeignTools.CommandLine(DefaultProgram);
+    public static string[] Words => Tools.CommandLine(DefaultProgram);
 
     /// <summary>The program: the command of this repository, or that of another version. It is a .dll or a native program.</summary>
     public string Program { get => field ??= DefaultProgram; set; }
@@ -20,7 +20,7 @@ internal sealed class QuorateProcess(IReadOnlyDictionary<string, string> setting
     {
         get
         {
-            var serve = ForeignTools.CommandLine(Program, "serve", Config);
+            var serve = Tools.CommandLine(Program, "serve", Config);
             return space is null ? new(serve[0], serve[1..]) : new("ip", ["netns", "exec", space, .. serve]);
         }
     }
@@ -28,7 +28,7 @@ internal sealed class QuorateProcess(IReadOnlyDictionary<string, string> setting
     /// <summary>Runs another command to its end. Returns its exit code and its output.</summary>
     public static async Task<(int Code, string Output, string Errors)> Run(CancellationToken cancel, params string[] arguments)
     {
-        using var process = Process.Start(ForeignTools.StartOf(DefaultProgram, arguments))!;
+        using var process = Process.Start(Tools.StartOf(DefaultProgram, arguments))!;
         var output = process.StandardOutput.ReadToEndAsync(cancel);
         var errors = process.StandardError.ReadToEndAsync(cancel);
         await process.WaitForExitAsync(cancel);

@@ -12,7 +12,7 @@ internal sealed class ZooKeeperProcess(IReadOnlyDictionary<string, string> setti
 
     /// <summary>The jars of the server. The default is ZOOKEEPER_CLASSPATH, or else Debian's package.</summary>
     public string ClassPath { get; init; } = Environment.GetEnvironmentVariable("ZOOKEEPER_CLASSPATH")
-        ?? string.Join(':', DebianJars.Select(static jar => $"{ForeignTools.JarFolder}/{jar}.jar"));
+        ?? string.Join(':', DebianJars.Select(static jar => $"{Tools.JarFolder}/{jar}.jar"));
 
     public override bool IsZooKeeper => true;
 
@@ -20,7 +20,7 @@ internal sealed class ZooKeeperProcess(IReadOnlyDictionary<string, string> setti
     {
         get
         {
-            string[] java = [ForeignTools.Java!, "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
+            string[] java = [Tools.Java!, "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
             var command = space is null ? new ProcessStartInfo(java[0], java[1..]) : new("ip", ["netns", "exec", space, .. java]);
             // The keys of containers and of Java are system properties without a prefix, so a zoo.cfg cannot set them.
             foreach (var (key, value) in settings)

@@ -13,8 +13,8 @@ internal static class UnitTests
     /// <summary>The namespaces of tests/Kernel and of the transcripts. Purity is left out: any mutated kernel fails it.</summary>
     private static readonly string[] Areas =
     [
-        "", ".Admission", ".Allocation", ".Bounds", ".Clients", ".Consensus", ".Discovery", ".Frontend", ".Import", ".Members",
-        ".Primitives", ".Recipes", ".Scans", ".Scripts", ".Servers", ".StateMachine", ".Storage", ".Tools", ".Trees", ".Wire",
+        "", ".Admission", ".Allocation", ".Bounds", ".Clients", ".Consensus", ".Discovery", ".FolderTools", ".Frontend", ".Import",
+        ".Members", ".Primitives", ".Recipes", ".Scans", ".Scripts", ".Servers", ".StateMachine", ".Storage", ".Trees", ".Wire",
         ".Transcripts",
     ];
 

@@ -135,14 +135,14 @@ internal abstract class Application(int nodes) : IAsyncDisposable
 
     /// <summary>Returns the command that starts a JVM with the compiled programs and some jars.</summary>
     protected string[] Java(string jars, params string[] arguments) =>
-        [ForeignTools.Java!, .. JavaOptions, $"-Djava.io.tmpdir={Folder.Path}", "-cp", $"{Folder["classes"]}:{jars}", .. arguments];
+        [Tools.Java!, .. JavaOptions, $"-Djava.io.tmpdir={Folder.Path}", "-cp", $"{Folder["classes"]}:{jars}", .. arguments];
 
     /// <summary>Compiles a program of the folder programs.</summary>
     protected async Task Compile(string program, string jars)
     {
         var source = Path.Combine(AppContext.BaseDirectory, "EndToEnd", "Applications", "programs", $"{program}.java");
         string[] arguments = [.. JavaOptions.Select(static option => $"-J{option}"), "-proc:none", "-cp", jars, "-d", Folder["classes"]];
-        var (exit, output) = await Script.Run(new(ForeignTools.JavaCompiler!, [.. arguments, source]), Cancel);
+        var (exit, output) = await Script.Run(new(Tools.JavaCompiler!, [.. arguments, source]), Cancel);
         Assert.True(exit == 0, output);
     }
 

@@ -11,7 +11,7 @@ public sealed class ApplicationTests
     [Fact(Timeout = 900_000)]
     public async Task A_Kafka_broker_and_a_Solr_node_keep_sessions_and_records_through_an_import_and_the_loss_of_the_leader()
     {
-        ForeignTools.NeedPackage(ForeignTools.SolrPackage, "solr");
+        Tools.NeedPackage(Tools.SolrPackage, "solr");
         await using var course = new Course(TimeSpan.FromMinutes(3), TestContext.Current.CancellationToken);
         await course.Start(new Kafka(course.Hosts, nodes: 1), new Solr(course.Hosts, nodes: 1));
         await course.Import();
@@ -23,49 +23,49 @@ public sealed class ApplicationTests
     [Fact(Explicit = true)]
     public Task Course_of_Kafka()
     {
-        ForeignTools.NeedPackage(ForeignTools.SolrPackage, "solr");
+        Tools.NeedPackage(Tools.SolrPackage, "solr");
         return WholeCourse(static hosts => new Kafka(hosts, nodes: 3));
     }
 
     [Fact(Explicit = true)]
     public Task Course_of_Solr()
     {
-        ForeignTools.NeedPackage(ForeignTools.SolrPackage, "solr");
+        Tools.NeedPackage(Tools.SolrPackage, "solr");
         return WholeCourse(static hosts => new Solr(hosts, nodes: 2));
     }
 
     [Fact(Explicit = true)]
     public Task Course_of_Spark()
     {
-        ForeignTools.NeedPackage(ForeignTools.SparkPackage, "spark");
+        Tools.NeedPackage(Tools.SparkPackage, "spark");
         return WholeCourse(static hosts => new Spark(hosts));
     }
 
     [Fact(Explicit = true)]
     public Task Course_of_Flink()
     {
-        ForeignTools.NeedPackage(ForeignTools.FlinkPackage, "flink");
+        Tools.NeedPackage(Tools.FlinkPackage, "flink");
         return WholeCourse(static hosts => new Flink(hosts));
     }
 
     [Fact(Explicit = true)]
     public Task Course_of_ClickHouse()
     {
-        ForeignTools.NeedClickHouse();
+        Tools.NeedClickHouse();
         return WholeCourse(static hosts => new ClickHouse(hosts));
     }
 
     [Fact(Explicit = true)]
     public Task Course_of_Hadoop()
     {
-        ForeignTools.NeedPackage(ForeignTools.SolrPackage, "solr");
+        Tools.NeedPackage(Tools.SolrPackage, "solr");
         return WholeCourse(static hosts => new Hadoop(hosts));
     }
 
     [Fact(Explicit = true)]
     public Task Course_of_Patroni()
     {
-        ForeignTools.NeedPatroni();
+        Tools.NeedPatroni();
         return WholeCourse(static hosts => new Patroni(hosts));
     }
 

@@ -39,7 +39,7 @@ internal sealed class ClickHouse(string hosts) : Store(nodes: 2)
     protected override void Launch(int node)
     {
         var members = hosts.Split(',').Select(static host => $"<node><host>127.0.0.1</host><port>{host.Split(':')[1]}</port></node>");
-        Run(NameOf(node), [ForeignTools.ClickHouse!, "--config-file=" + Folder.Write($"{NameOf(node)}.xml", $"""
+        Run(NameOf(node), [Tools.ClickHouse!, "--config-file=" + Folder.Write($"{NameOf(node)}.xml", $"""
             <yandex>
               <logger><level>warning</level><console>1</console></logger>
               <listen_host>127.0.0.1</listen_host>

@@ -19,7 +19,7 @@ internal sealed partial class Course : IAsyncDisposable
     /// <param name="cancel">Ends the course.</param>
     public Course(TimeSpan sessionTimeout, CancellationToken cancel)
     {
-        ForeignTools.NeedZooKeeper39();
+        Tools.NeedZooKeeper39();
         var timeout = sessionTimeout.TotalMilliseconds.ToString(CultureInfo.InvariantCulture);
         _cancel = cancel;
         // With reconfigEnabled, ZooKeeper would move the server lines out of the zoo.cfg.
@@ -176,9 +176,9 @@ internal sealed partial class Course : IAsyncDisposable
         public override bool IsZooKeeper => !IsQuorate;
 
         protected override ProcessStartInfo Command => IsQuorate
-            ? ForeignTools.StartOf(QuorateProcess.DefaultProgram, "serve", Config)
-            : new(ForeignTools.Java!, [
-                .. Application.JavaOptions, "-cp", $"{ForeignTools.ZooKeeper39Folder}/*", "org.apache.zookeeper.server.quorum.QuorumPeerMain",
+            ? Tools.StartOf(QuorateProcess.DefaultProgram, "serve", Config)
+            : new(Tools.Java!, [
+                .. Application.JavaOptions, "-cp", $"{Tools.ZooKeeper39Folder}/*", "org.apache.zookeeper.server.quorum.QuorumPeerMain",
                 Config]);
     }
 }

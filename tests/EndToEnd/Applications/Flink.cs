@@ -6,7 +6,7 @@ namespace Quorate.Tests.Applications;
 /// <summary>Two JobManagers of Flink, of which one leads, a TaskManager, and a job that counts. ZooKeeper names its checkpoints.</summary>
 internal sealed class Flink(string hosts) : Application(nodes: 2)
 {
-    private static readonly string Jars = Path.Combine(ForeignTools.FlinkPackage, "pyflink", "lib", "*");
+    private static readonly string Jars = Path.Combine(Tools.FlinkPackage, "pyflink", "lib", "*");
 
     private readonly int _firstPort = ServerProcess.FreePorts(2);
     private string? _job;

@@ -34,7 +34,7 @@ internal sealed class Patroni(string hosts) : Store(nodes: 2)
         return await Query(primary, "SELECT sync_state FROM pg_stat_replication") == "sync\n";
     });
 
-    protected override void Launch(int node) => Run(NameOf(node), [.. AsUser, ForeignTools.Patroni!, Folder.Write($"{NameOf(node)}.yml", $$"""
+    protected override void Launch(int node) => Run(NameOf(node), [.. AsUser, Tools.Patroni!, Folder.Write($"{NameOf(node)}.yml", $$"""
         scope: numbers
         name: {{NameOf(node)}}
         zookeeper: { hosts: "{{hosts}}" }
@@ -53,7 +53,7 @@ internal sealed class Patroni(string hosts) : Store(nodes: 2)
           listen: 127.0.0.1:{{_firstPort + node}}
           connect_address: 127.0.0.1:{{_firstPort + node}}
           data_dir: {{Folder[NameOf(node)]}}
-          bin_dir: {{ForeignTools.PostgreSqlFolder}}
+          bin_dir: {{Tools.PostgreSqlFolder}}
           pgpass: {{Folder[$"{NameOf(node)}.pgpass"]}}
           authentication: { superuser: { username: postgres }, replication: { username: replicator } }
           parameters: { unix_socket_directories: "", shared_buffers: 16MB }
@@ -81,7 +81,7 @@ internal sealed class Patroni(string hosts) : Store(nodes: 2)
     private async Task<string> Query(int node, string sql)
     {
         string[] arguments = ["-XAqt", "-h", "127.0.0.1", "-p", $"{_firstPort + node}", "-U", "postgres", "-c", sql];
-        var (exit, output) = await Script.Run(new($"{ForeignTools.PostgreSqlFolder}/psql", arguments), Cancel, TimeSpan.FromSeconds(30));
+        var (exit, output) = await Script.Run(new($"{Tools.PostgreSqlFolder}/psql", arguments), Cancel, TimeSpan.FromSeconds(30));
         Assert.True(exit == 0, output);
         return string.Concat(output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static line => line + "\n"));
     }

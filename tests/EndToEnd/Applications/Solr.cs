@@ -6,7 +6,7 @@ namespace Quorate.Tests.Applications;
 /// <summary>SolrCloud, with a collection that has a replica on each node. The overseer leads.</summary>
 internal sealed class Solr(string hosts, int nodes) : Store(nodes)
 {
-    private static readonly string Home = Path.Combine(ForeignTools.SolrPackage, "libexec", "apache-solr");
+    private static readonly string Home = Path.Combine(Tools.SolrPackage, "libexec", "apache-solr");
 
     // Each node also has a port for the command that stops it.
     private readonly int _firstPort = ServerProcess.FreePorts(2 * nodes);

@@ -5,7 +5,7 @@ namespace Quorate.Tests.Applications;
 /// <summary>Two masters of Spark, of which one leads, a worker, and an application that runs jobs and is registered in ZooKeeper.</summary>
 internal sealed class Spark(string hosts) : Application(nodes: 2)
 {
-    private static readonly string Home = Path.Combine(ForeignTools.SparkPackage, "pyspark"), Jars = Path.Combine(Home, "jars", "*");
+    private static readonly string Home = Path.Combine(Tools.SparkPackage, "pyspark"), Jars = Path.Combine(Home, "jars", "*");
 
     // The masters, their pages, and the page of the worker.
     private readonly int _firstPort = ServerProcess.FreePorts(5);

@@ -32,7 +32,7 @@ public sealed class BackupPipeTests
         using var folder = new TempFolder();
         await using var server = await RunningServer.Start(folder["data"], cancel);
         var script = $$"""
-            quorate() { "{{ForeignTools.Dotnet}}" "{{QuorateProcess.CommandFile()}}" "$@"; }
+            quorate() { "{{Tools.Dotnet}}" "{{QuorateProcess.CommandFile()}}" "$@"; }
             mkdir drafts; export TMPDIR=$PWD/drafts DOTNET_EnableDiagnostics=0
             (quorate export data --to - --no-wait 2>&1 || true) | grep 'cannot write to standard output'
             echo dataDir=$PWD/data > zoo.cfg.new; quorate export zoo.cfg.new --to by-name --no-wait
@@ -58,7 +58,7 @@ public sealed class BackupPipeTests
             test "$(grep -ao 'QUORBKUP' joined | wc -l)" = 2; if grep -aq 'Wrote a backup' joined; then exit 1; fi
 
             if [ "$(id -u)" = 0 ]; then   # only the owner of a pipe may open it again
-                { chown 1234 /dev/fd/3; setpriv --bounding-set -all --inh-caps -all "{{ForeignTools.Dotnet}}" "{{QuorateProcess.CommandFile()}}" \
+                { chown 1234 /dev/fd/3; setpriv --bounding-set -all --inh-caps -all "{{Tools.Dotnet}}" "{{QuorateProcess.CommandFile()}}" \
                     snapshot data --to /dev/fd/3; } 3>&1 > /dev/null | quorate inspect -
             fi
 

@@ -209,10 +209,10 @@ public sealed class BackupTests
     private static async Task Read(string endpoints, CancellationToken cancel)
     {
         // Without kazoo, the rest of the test is still useful. With CI=true, kazoo must be installed.
-        if (ForeignTools.PythonWithKazoo is null && Environment.GetEnvironmentVariable("CI") != "true")
+        if (Tools.PythonWithKazoo is null && Environment.GetEnvironmentVariable("CI") != "true")
             return;
-        ForeignTools.NeedKazoo();
-        await Script.RunToVerdict(new(ForeignTools.PythonWithKazoo!) { ArgumentList = { "-B", Script.PathOf("restored.py"), endpoints } }, cancel);
+        Tools.NeedKazoo();
+        await Script.RunToVerdict(new(Tools.PythonWithKazoo!) { ArgumentList = { "-B", Script.PathOf("restored.py"), endpoints } }, cancel);
     }
 
     /// <summary>Runs a command that must return an exit code. Returns its output.</summary>

@@ -13,7 +13,7 @@ public sealed class CommandTlsTests(TlsAuthority authority) : IClassFixture<TlsA
     public async Task The_files_are_named_by_options_or_variables_and_the_guard_of_a_lock_uses_them_too()
     {
         var cancel = TestContext.Current.CancellationToken;
-        ForeignTools.NeedOpenSsl();
+        Tools.NeedOpenSsl();
         Assert.SkipUnless(OperatingSystem.IsLinux(), "requires signals and /proc");
         await using var server = await SecureServer.Start(authority, cancel, ("maxSessionTimeout", "60000"));
         using var holder = new CommandProcess(
@@ -23,7 +23,7 @@ public sealed class CommandTlsTests(TlsAuthority authority) : IClassFixture<TlsA
             await Task.Delay(20, cancel);
         holder.Signal(Signals.Kill);
         await holder.Exit(cancel);   // also waits until the guard has closed the output
-        var list = new ProcessStartInfo(ForeignTools.Dotnet, [QuorateProcess.CommandFile(), "ls", "/job", "-s", server.Endpoint, "--wait", "60"])
+        var list = new ProcessStartInfo(Tools.Dotnet, [QuorateProcess.CommandFile(), "ls", "/job", "-s", server.Endpoint, "--wait", "60"])
         {
             Environment =
             {
@@ -53,7 +53,7 @@ public sealed class CommandTlsTests(TlsAuthority authority) : IClassFixture<TlsA
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         var list = new ProcessStartInfo(
-            ForeignTools.Dotnet, [QuorateProcess.CommandFile(), "ls", "/", "-s", $"{listener.LocalEndpoint}", "--wait", "120"]);
+            Tools.Dotnet, [QuorateProcess.CommandFile(), "ls", "/", "-s", $"{listener.LocalEndpoint}", "--wait", "120"]);
         list.Environment["QUORATE_TLS"] = "True";
         using var command = Process.Start(list)!;
         try
@@ -78,7 +78,7 @@ public sealed class CommandTlsTests(TlsAuthority authority) : IClassFixture<TlsA
     public async Task A_witness_closes_a_session_on_a_closed_ensemble_with_its_own_certificate_even_if_it_cannot_log(string redirect)
     {
         var cancel = TestContext.Current.CancellationToken;
-        ForeignTools.NeedOpenSsl();
+        Tools.NeedOpenSsl();
         if (!OperatingSystem.IsLinux())
         {
             Assert.Skip("a witness needs Linux");
@@ -98,7 +98,7 @@ public sealed class CommandTlsTests(TlsAuthority authority) : IClassFixture<TlsA
         new SessionFile(servers, client.Session, client.SessionPassword, Linux.Self() with { Pid = int.MaxValue }, TimeSpan.Zero)
             .WriteTo(folder.Path);
         using var witness = Process.Start("sh", [
-            "-c", redirect + "; exec \"$@\"", folder["pipe"], ForeignTools.Dotnet, QuorateProcess.CommandFile(),
+            "-c", redirect + "; exec \"$@\"", folder["pipe"], Tools.Dotnet, QuorateProcess.CommandFile(),
             "witness", folder.Path, "--wait", "120",
             "--tls-ca", authority["authority.pem"], "--tls-cert", authority["bob.crt"], "--tls-key", authority["bob.key"]]);
         try

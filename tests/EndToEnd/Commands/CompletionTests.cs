@@ -26,7 +26,7 @@ public sealed class CompletionTests : IAsyncLifetime
     [InlineData("fish", "--no-config", "quorate completion fish | source")]
     public async Task A_completed_name_is_one_argument_and_nothing_in_it_runs(string shell, string option, string setup)
     {
-        ForeignTools.NeedShell(shell);
+        Tools.NeedShell(shell);
         var cancel = TestContext.Current.CancellationToken;
         string[] names = [.. Escaped, .. Expanding];
         await using (var client = await ZooClient.ConnectAsync(_server.Endpoint, cancel))
@@ -43,7 +43,7 @@ public sealed class CompletionTests : IAsyncLifetime
     [Fact(Timeout = 300_000)]
     public async Task Bash_completes_a_name_after_the_characters_at_which_it_splits_words()
     {
-        ForeignTools.NeedShell("bash");
+        Tools.NeedShell("bash");
         const string name = "/db 1:5432=a@b;touch ran";
         string[] beginnings = [@"/db\", @"/db\ 1:", @"/db\ 1:54", @"/db\ 1:5432=", @"/db\ 1:5432=a@", @"/db\ 1:5432=a@b\;t"];
         await using (var client = await ZooClient.ConnectAsync(_server.Endpoint, TestContext.Current.CancellationToken))
@@ -57,7 +57,7 @@ public sealed class CompletionTests : IAsyncLifetime
     [Fact(Timeout = 300_000)]
     public async Task Nothing_in_a_name_runs_that_zsh_completes_inside_backquotes()
     {
-        ForeignTools.NeedShell("zsh");
+        Tools.NeedShell("zsh");
         string[] names = ["/1`mark`", @"/2\;mark", "/3;mark"];
         await using (var client = await ZooClient.ConnectAsync(_server.Endpoint, TestContext.Current.CancellationToken))
             foreach (var name in names)
@@ -76,7 +76,7 @@ public sealed class CompletionTests : IAsyncLifetime
     private async Task Type(string shell, string[] lines)
     {
         var cancel = TestContext.Current.CancellationToken;
-        _folder.Write("quorate", $"#!/bin/sh\nexec '{ForeignTools.Dotnet}' '{QuorateProcess.CommandFile()}' \"$@\"\n");
+        _folder.Write("quorate", $"#!/bin/sh\nexec '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' \"$@\"\n");
         var start = new ProcessStartInfo("script", ["-qc", $"chmod +x quorate; exec {shell}", "/dev/null"])
         {
             WorkingDirectory = _folder.Path,

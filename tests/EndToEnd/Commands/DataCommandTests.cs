@@ -58,7 +58,7 @@ public sealed class DataCommandTests : IAsyncLifetime
     public async Task The_shell_runs_all_lines_in_one_session_and_accepts_those_of_zkCli()
     {
         var cancel = TestContext.Current.CancellationToken;
-        var start = new ProcessStartInfo(ForeignTools.Dotnet, [QuorateProcess.CommandFile(), "shell", "--server", _server.Endpoint])
+        var start = new ProcessStartInfo(Tools.Dotnet, [QuorateProcess.CommandFile(), "shell", "--server", _server.Endpoint])
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
@@ -85,7 +85,7 @@ public sealed class DataCommandTests : IAsyncLifetime
 
         async Task<string> Shell(string line)
         {
-            var start = ForeignTools.StartOf(QuorateProcess.CommandFile(), ["shell", "--server", _server.Endpoint]);
+            var start = Tools.StartOf(QuorateProcess.CommandFile(), ["shell", "--server", _server.Endpoint]);
             start.RedirectStandardInput = true;
             using var shell = Process.Start(start)!;
             await shell.StandardInput.WriteAsync($"{line}\nquit\n");
@@ -98,7 +98,7 @@ public sealed class DataCommandTests : IAsyncLifetime
     public async Task The_shell_keeps_the_quotes_in_data_and_skips_comments()
     {
         var cancel = TestContext.Current.CancellationToken;
-        var start = new ProcessStartInfo(ForeignTools.Dotnet, [QuorateProcess.CommandFile(), "shell", "--server", _server.Endpoint])
+        var start = new ProcessStartInfo(Tools.Dotnet, [QuorateProcess.CommandFile(), "shell", "--server", _server.Endpoint])
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
@@ -133,7 +133,7 @@ public sealed class DataCommandTests : IAsyncLifetime
     {
         Assert.SkipUnless(OperatingSystem.IsLinux() || expected is not "held", "jobs need Linux");
         var cancel = TestContext.Current.CancellationToken;
-        var start = ForeignTools.StartOf(QuorateProcess.CommandFile(), ["shell", option, option is "--dir" ? _server.Data : _server.Endpoint]);
+        var start = Tools.StartOf(QuorateProcess.CommandFile(), ["shell", option, option is "--dir" ? _server.Data : _server.Endpoint]);
         start.RedirectStandardInput = true;
         using var shell = Process.Start(start)!;
         await shell.StandardInput.WriteAsync($"{line}\n");
@@ -149,8 +149,8 @@ public sealed class DataCommandTests : IAsyncLifetime
     public async Task The_shell_runs_each_line_that_is_pasted_into_its_terminal(string lineEnd, string begin = "", string end = "")
     {
         var cancel = TestContext.Current.CancellationToken;
-        ForeignTools.NeedShell("sh");
-        var command = $"stty rows 40 cols 120; '{ForeignTools.Dotnet}' '{QuorateProcess.CommandFile()}' shell --server {_server.Endpoint}";
+        Tools.NeedShell("sh");
+        var command = $"stty rows 40 cols 120; '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' shell --server {_server.Endpoint}";
         using var terminal = Process.Start(new ProcessStartInfo("script", ["-qc", command, "/dev/null"])
         {
             RedirectStandardInput = true,
@@ -175,10 +175,10 @@ public sealed class DataCommandTests : IAsyncLifetime
     public async Task The_shell_ends_the_line_mode_before_it_connects()
     {
         var cancel = TestContext.Current.CancellationToken;
-        ForeignTools.NeedShell("sh");
+        Tools.NeedShell("sh");
         using var silent = new System.Net.Sockets.TcpListener(System.Net.IPAddress.Loopback, 0);
         silent.Start();
-        var command = $"tty; '{ForeignTools.Dotnet}' '{QuorateProcess.CommandFile()}' shell --server {silent.LocalEndpoint} --wait 300";
+        var command = $"tty; '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' shell --server {silent.LocalEndpoint} --wait 300";
         using var terminal = Process.Start(
             new ProcessStartInfo("script", ["-qc", command, "/dev/null"]) { RedirectStandardInput = true, RedirectStandardOutput = true })!;
         try
@@ -197,8 +197,8 @@ public sealed class DataCommandTests : IAsyncLifetime
     public async Task The_shell_does_not_run_a_line_that_the_terminal_has_cut_before_its_start()
     {
         var cancel = TestContext.Current.CancellationToken;
-        ForeignTools.NeedShell("sh");
-        var command = $"stty rows 0 cols 0; '{ForeignTools.Dotnet}' '{QuorateProcess.CommandFile()}' shell --server {_server.Endpoint}";
+        Tools.NeedShell("sh");
+        var command = $"stty rows 0 cols 0; '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' shell --server {_server.Endpoint}";
         using var terminal = Process.Start(
             new ProcessStartInfo("script", ["-qc", command, "/dev/null"]) { RedirectStandardInput = true, RedirectStandardOutput = true })!;
         using var kill = cancel.Register(() => terminal.Kill(entireProcessTree: true));
@@ -215,8 +215,8 @@ public sealed class DataCommandTests : IAsyncLifetime
     public async Task The_shell_works_on_a_terminal_without_a_size()
     {
         var cancel = TestContext.Current.CancellationToken;
-        ForeignTools.NeedShell("sh");
-        var command = $"stty rows 0 cols 0; '{ForeignTools.Dotnet}' '{QuorateProcess.CommandFile()}' shell --server {_server.Endpoint}";
+        Tools.NeedShell("sh");
+        var command = $"stty rows 0 cols 0; '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' shell --server {_server.Endpoint}";
         using var terminal = Process.Start(new ProcessStartInfo("script", ["-qc", command, "/dev/null"])
         {
             RedirectStandardInput = true,

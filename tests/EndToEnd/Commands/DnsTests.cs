@@ -26,7 +26,7 @@ public sealed partial class DnsTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        ForeignTools.NeedDig();
+        Tools.NeedDig();
         await _server.Start(Cancel);
         _connection = new(new ZooClientOptions { ConnectionString = _server.Endpoint, SessionTimeout = TimeSpan.FromSeconds(60) });
         _registry = new(_connection);
@@ -201,8 +201,8 @@ public sealed partial class DnsTests : IAsyncLifetime
     public async Task HAProxy_and_Prometheus_follow_the_instances_with_the_documented_settings()
     {
         var cancel = TestContext.Current.CancellationToken;
-        ForeignTools.NeedHAProxy();
-        ForeignTools.NeedPrometheus();
+        Tools.NeedHAProxy();
+        Tools.NeedPrometheus();
         var (front, targets) = (ServerProcess.FreePort(), ServerProcess.FreePort());
         string[] urls = [$"http://127.0.0.1:{ServerProcess.FreePort()}", $"http://127.0.0.1:{ServerProcess.FreePort()}"];
         var builder = WebApplication.CreateSlimBuilder(["--urls", string.Join(';', urls)]);
@@ -222,7 +222,7 @@ public sealed partial class DnsTests : IAsyncLifetime
         var job = string.Join(", ", guide[guide.IndexOf("job_name", StringComparison.Ordinal)..].Split('\n')[..3]);
         using var prometheus = new PrometheusProcess($"{{ {job.Replace(":8680", $":{targets}", StringComparison.Ordinal)} }}", "");
         var config = await HAProxyConfig(front);
-        using var haproxy = Process.Start(ForeignTools.HAProxy!, ["-db", "-q", "-f", _folder.Write("haproxy.cfg", config)]);
+        using var haproxy = Process.Start(Tools.HAProxy!, ["-db", "-q", "-f", _folder.Write("haproxy.cfg", config)]);
         try
         {
             using var http = new HttpClient { BaseAddress = new($"http://127.0.0.1:{front}") };
@@ -254,14 +254,14 @@ public sealed partial class DnsTests : IAsyncLifetime
     [Fact(Timeout = 300_000)]
     public async Task Host_names_of_instances_resolve_through_dnsmasq_and_callers_cannot_resolve_names_of_their_choice()
     {
-        ForeignTools.NeedDnsmasq();
+        Tools.NeedDnsmasq();
         var (host, address) = await OwnHost(TestContext.Current.CancellationToken);
         await Register("orders", $"http://{host}:80");
         await Register("orders", "http://0.0.0.7:80");
         await Register("orders", "http://gone.invalid:80");
         using var dns = Start();
         var port = ServerProcess.FreePort();
-        using var dnsmasq = Process.Start(ForeignTools.Dnsmasq!,
+        using var dnsmasq = Process.Start(Tools.Dnsmasq!,
         [
             "--keep-in-foreground", "--conf-file=/dev/null", "--pid-file", "--no-resolv", "--no-hosts", "--bind-interfaces",
             "--listen-address=127.0.0.1", $"--port={port}", $"--server=/quorate/127.0.0.1#{_port}",
@@ -284,7 +284,7 @@ public sealed partial class DnsTests : IAsyncLifetime
     public async Task A_canary_with_a_host_name_gets_its_share_of_the_calls_from_HAProxy(int weight, int canaryWeight)
     {
         var cancel = TestContext.Current.CancellationToken;
-        ForeignTools.NeedHAProxy();
+        Tools.NeedHAProxy();
         var (host, address) = await OwnHost(cancel);
         var front = ServerProcess.FreePorts(3);
         await _registry.RegisterAsync(At("orders", $"http://127.0.0.1:{front + 1}") with { Weight = weight }, cancel);
@@ -300,7 +300,7 @@ public sealed partial class DnsTests : IAsyncLifetime
                 http-request return status 201
 
             """;
-        using var haproxy = Process.Start(ForeignTools.HAProxy!, ["-db", "-q", "-f", _folder.Write("haproxy.cfg", config)]);
+        using var haproxy = Process.Start(Tools.HAProxy!, ["-db", "-q", "-f", _folder.Write("haproxy.cfg", config)]);
         try
         {
             using var http = new HttpClient { BaseAddress = new($"http://127.0.0.1:{front}") };
@@ -388,7 +388,7 @@ public sealed partial class DnsTests : IAsyncLifetime
     private async Task<string> Dig(params string[] question)
     {
         var (_, output) = await Script.Run(
-            new(ForeignTools.Dig!, ["-r", "@127.0.0.1", "-p", $"{_port}", "+timeout=10", "+noall", "+comments", "+answer", .. question]), Cancel);
+            new(Tools.Dig!, ["-r", "@127.0.0.1", "-p", $"{_port}", "+timeout=10", "+noall", "+comments", "+answer", .. question]), Cancel);
         var records = output.Split('\n').Where(static line => line is [not ';', ..])
             .Select(static line => line.Split([' ', '\t'], 5, StringSplitOptions.RemoveEmptyEntries)).ToList();
         Assert.All(records, static record => Assert.Equal("0", record[1]));

@@ -32,7 +32,7 @@ public sealed class ExportTests
     [Fact(Timeout = 300_000)]
     public async Task ZooKeeper_shows_the_data_of_a_stopped_server_without_its_sessions()
     {
-        ForeignTools.NeedZooKeeper();
+        Tools.NeedZooKeeper();
         await using var quorate = new QuorateProcess(ServerSettings.Undisturbed);
         await using var zooKeeper = new ZooKeeperProcess(ServerSettings.Undisturbed);
         await quorate.Start(TestContext.Current.CancellationToken);
@@ -70,13 +70,13 @@ public sealed class ExportTests
     [Fact(Timeout = 640_000)]
     public async Task Clients_of_a_running_ensemble_continue_at_an_ensemble_of_ZooKeeper()
     {
-        ForeignTools.NeedZooKeeper();
-        ForeignTools.NeedKazoo();
+        Tools.NeedZooKeeper();
+        Tools.NeedKazoo();
         await using var quorate = Trio.OfQuorate();
         await using var zooKeeper = Trio.OfZooKeeper();
         await quorate.Start(TestContext.Current.CancellationToken);
         var endpoints = string.Join(',', quorate.Members.Concat(zooKeeper.Members).Select(static member => member.Endpoint));
-        var client = Script.RunToVerdict(new(ForeignTools.PythonWithKazoo!, ["-B", Script.PathOf("moved.py"), endpoints]), Cancel);
+        var client = Script.RunToVerdict(new(Tools.PythonWithKazoo!, ["-B", Script.PathOf("moved.py"), endpoints]), Cancel);
         await using var connection = new QuorateConnection(endpoints);
         var before = await connection.GetSessionAsync(Cancel);
         var old = await before.CreateAsync("/net-", kind: ZnodeKind.PersistentSequential, cancellationToken: Cancel);
@@ -103,7 +103,7 @@ public sealed class ExportTests
     [Fact(Timeout = 300_000)]
     public async Task Sessions_of_ZooKeeper_continue_there_after_an_import_and_an_export()
     {
-        ForeignTools.NeedZooKeeper();
+        Tools.NeedZooKeeper();
         await using var before = new ZooKeeperProcess(ServerSettings.Undisturbed);
         await using var quorate = new QuorateProcess(ServerSettings.Undisturbed);
         await using var after = new ZooKeeperProcess(ServerSettings.Undisturbed);

@@ -125,9 +125,9 @@ public sealed class FlockTests(JobShell shell) : IClassFixture<JobShell>
     [InlineData("--ignore-signal --block-signal")]
     public async Task The_program_inherits_the_signals_that_dotnet_changes(string signals)
     {
-        ForeignTools.NeedCCompiler();
+        Tools.NeedCCompiler();
         var script = $"""
-            {ForeignTools.CCompiler} -Wall -Wextra -shared -fPIC -o note.so '{DotnetCommand.Root}/hosts/quorate/jobs/caller_signals.c'
+            {Tools.CCompiler} -Wall -Wextra -shared -fPIC -o note.so '{DotnetCommand.Root}/hosts/quorate/jobs/caller_signals.c'
             env {signals} LD_PRELOAD=$PWD/note.so $LOCK grep -aE '^Sig(Ign|Blk)|CALLER' /proc/self/status /proc/self/environ
             """;
         var expected = await shell.Run(script.Replace("LD_PRELOAD=", "UNUSED=", StringComparison.Ordinal), underFlock: true);

@@ -39,7 +39,7 @@ public sealed class HostileInputTests : IDisposable
         Assert.Equal($"world:anyone:cdrwa\ndigest:{Escaped}\\u000aworld:x:r\n", (await QuorateProcess.Run(Cancel, ["acl", .. at])).Output);
         Assert.Equal(Hostile + "x", (await QuorateProcess.Run(Cancel, ["get", .. at])).Output);
         using var terminal = Process.Start(new ProcessStartInfo(
-            "script", ["-qc", $"'{ForeignTools.Dotnet}' '{QuorateProcess.CommandFile()}' get {string.Join(' ', at)}", "/dev/null"])
+            "script", ["-qc", $"'{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' get {string.Join(' ', at)}", "/dev/null"])
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,

@@ -43,8 +43,8 @@ public sealed class JobShell : IAsyncLifetime
     /// <param name="options">Options of quorate lock.</param>
     public async Task<string> Run(string script, bool underFlock = false, string options = "")
     {
-        ForeignTools.NeedShell("bash");
-        ForeignTools.NeedFlock();
+        Tools.NeedShell("bash");
+        Tools.NeedFlock();
         using var folder = new TempFolder();
         var (quorate, job) = (string.Join(' ', QuorateProcess.Words), $"/{Guid.NewGuid():N}");
         // .NET ignores SIGPIPE, and a script cannot undo that.
@@ -57,7 +57,7 @@ public sealed class JobShell : IAsyncLifetime
                 ["QUORATE_SERVER"] = Endpoint,
                 ["JOB"] = job,
                 ["LOCK"] = underFlock
-                    ? $"{ForeignTools.Flock} --close {folder["lock"]}"
+                    ? $"{Tools.Flock} --close {folder["lock"]}"
                     : $"{quorate} lock {job} --session-timeout 60 {options} --",
             },
         };

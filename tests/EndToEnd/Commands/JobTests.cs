@@ -210,8 +210,8 @@ public sealed class JobTests : IAsyncLifetime
     }
 
     /// <summary>Starts a job without a terminal. At one, a killed guard can make Linux hang up the group of a stopped holder.</summary>
-    private CommandProcess Start(string command, string? server = null, string program = Program) => new(ForeignTools.StartOf(
-        "setsid", ForeignTools.CommandLine(
+    private CommandProcess Start(string command, string? server = null, string program = Program) => new(Tools.StartOf(
+        "setsid", Tools.CommandLine(
             QuorateProcess.CommandFile(),
             command, "/job", "--session-timeout", "4", "--server", server ?? _server.Endpoint, "--", "sh", "-c", program, _ledger)));
 

@@ -50,13 +50,13 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
     [Fact]
     public async Task Without_a_cgroup_a_program_whose_first_thread_has_ended_is_killed_after_quorate_and_its_guard()
     {
-        ForeignTools.NeedKazoo();
+        Tools.NeedKazoo();
         if (Environment.IsPrivilegedProcess)
             await JobShell.NeedNamespaces();
         Assert.Equal("ended", await shell.Run(JobShell.WithoutCgroup + $"""
             program threads.py 'import ctypes, os, threading, time; threading.Thread(target=time.sleep, args=[600]).start()
             print(os.getpid(), os.getppid(), flush=True); ctypes.CDLL(None).pthread_exit(0)'
-            $LOCK {ForeignTools.PythonWithKazoo} threads.py >up & holder=$!; disown; read p guard <up; until_ended $p
+            $LOCK {Tools.PythonWithKazoo} threads.py >up & holder=$!; disown; read p guard <up; until_ended $p
             kill -STOP $holder; kill -KILL $guard $holder
             while grep -qs '^State:.[^Z]' /proc/$p/task/*/status; do sleep 0.05; done; echo ended
             """));

@@ -15,7 +15,7 @@ public class RoundTripTests
     [Fact]
     public async Task Sessions_and_writes_survive_a_takeover_and_the_way_back()
     {
-        ForeignTools.NeedZooKeeper();
+        Tools.NeedZooKeeper();
         await using var trio = Trio.OfZooKeeper();
         foreach (var member in trio.Members)
         {

@@ -27,7 +27,7 @@ public sealed class StopTests(JobShell shell) : IClassFixture<JobShell>
         """, "signal 15")]
     public async Task Only_a_signal_that_has_ended_the_command_becomes_its_cause_of_death(string script, string end)
     {
-        ForeignTools.NeedPerl();
+        Tools.NeedPerl();
         Assert.Equal(end, await shell.Run(Prelude + script));
     }
 }

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Text.RegularExpressions;
 using Quorate.Kernel.StateMachine;
 using Quorate.Tests.Documents;
-using Quorate.Tests.Tools;
+using Quorate.Tests.FolderTools;
 
 namespace Quorate.Tests.Processes;
 
@@ -20,7 +20,7 @@ public sealed class UndoGuideTests : IAsyncDisposable
     public async Task A_deleted_subtree_comes_back_with_its_data_and_ACLs_while_the_server_runs()
     {
         var cancel = TestContext.Current.CancellationToken;
-        ForeignTools.NeedJq();
+        Tools.NeedJq();
         await _server.Start(cancel);
         await using var client = await ZooClient.ConnectAsync(_server.Endpoint, cancel);
         await client.AddAuthAsync("digest", "bob:secret"u8.ToArray(), cancel);
@@ -75,7 +75,7 @@ public sealed class UndoGuideTests : IAsyncDisposable
 
     private async Task Follow(Range blocks, string zxid)
     {
-        ForeignTools.NeedShell("bash");
+        Tools.NeedShell("bash");
         var all = MarkdownFile.Of("hosts/docs/operating/undo.md").Blocks("bash");
         var port = ServerProcess.FreePort();
         var script = Regex.Replace(string.Concat(all.Take(blocks)), @"/var/lib/quorate|quorate|12181|0x\w+", word => word.Value switch

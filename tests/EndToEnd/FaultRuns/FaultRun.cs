@@ -9,7 +9,7 @@ internal static class FaultRun
     public static async Task<List<string>> Run(FaultOptions options, Action<string> print, CancellationToken cancel)
     {
         if (options.IsZooKeeper)
-            ForeignTools.NeedZooKeeper();
+            Tools.NeedZooKeeper();
         Directory.CreateDirectory(options.Output);
         var history = new RecordedHistory(print);
         history.Note($"{options.Members} members of {options.Server ?? "quorate"}, seed {options.Seed}, {DateTime.UtcNow:O}");

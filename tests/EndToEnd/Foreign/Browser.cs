@@ -21,7 +21,7 @@ internal sealed partial class Browser : IAsyncDisposable
     public static async Task<Browser> Open(string address, string profile, CancellationToken cancel)
     {
         var start = new ProcessStartInfo(
-            ForeignTools.Chromium!,
+            Tools.Chromium!,
             ["--headless", "--no-sandbox", "--disable-gpu", $"--user-data-dir={profile}", "--remote-debugging-port=0", address])
         { RedirectStandardError = true };
         var browser = new Browser(Process.Start(start)!);

@@ -18,7 +18,7 @@ public sealed partial class BrowserTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        ForeignTools.NeedChromium();
+        Tools.NeedChromium();
         await _server.Start(Cancel);
         _client = await ZooClient.ConnectAsync(_server.Endpoint, Cancel);
     }
@@ -165,7 +165,7 @@ public sealed partial class BrowserTests : IAsyncLifetime
     /// <summary>Returns the document after its scripts have run.</summary>
     private async Task<string> Dom(string page)
     {
-        var start = new ProcessStartInfo(ForeignTools.Chromium!,
+        var start = new ProcessStartInfo(Tools.Chromium!,
         [
             "--headless", "--no-sandbox", "--disable-gpu", $"--user-data-dir={Path.Combine(_server.Folder, "browser")}",
             "--virtual-time-budget=1500", "--dump-dom", $"http://localhost:{_port}/{page}",

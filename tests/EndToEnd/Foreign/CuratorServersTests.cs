@@ -10,7 +10,7 @@ public sealed class CuratorServersTests
     [Fact(Timeout = 300_000)]
     public async Task Curator_keeps_its_servers_through_a_restart_after_a_member_was_added_with_a_client_port()
     {
-        ForeignTools.NeedCurator();
+        Tools.NeedCurator();
         var cancel = TestContext.Current.CancellationToken;
         await using var trio = Trio.OfQuorate();
         await trio.Start(cancel);
@@ -19,10 +19,10 @@ public sealed class CuratorServersTests
         var line = File.ReadLines(third.Config).Single(static line => line.StartsWith("server.3=", StringComparison.Ordinal));
         await Members("remove", "3");
 
-        var jars = $"{ForeignTools.JarFolder}/curator-recipes.jar:{ForeignTools.JarFolder}/zookeeper.jar:{ForeignTools.JarFolder}/slf4j-nop.jar";
+        var jars = $"{Tools.JarFolder}/curator-recipes.jar:{Tools.JarFolder}/zookeeper.jar:{Tools.JarFolder}/slf4j-nop.jar";
         string[] options = ["-XX:TieredStopAtLevel=1", "-cp", jars];
         var program = Script.PathOf("CuratorServers.java");
-        using var curator = Process.Start(new ProcessStartInfo(ForeignTools.Java!, [.. options, program, first.Endpoint])
+        using var curator = Process.Start(new ProcessStartInfo(Tools.Java!, [.. options, program, first.Endpoint])
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,

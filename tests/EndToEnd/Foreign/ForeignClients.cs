@@ -27,9 +27,9 @@ public abstract class ForeignClients
     [InlineData("children_watch")]
     public async Task Kazoo(string script)
     {
-        ForeignTools.NeedKazoo();
+        Tools.NeedKazoo();
         var server = await _fixture.Server();
-        var command = new ProcessStartInfo(ForeignTools.PythonWithKazoo!)
+        var command = new ProcessStartInfo(Tools.PythonWithKazoo!)
         {
             ArgumentList = { "-B", Script.PathOf(script + ".py"), server.Endpoint },
         };
@@ -39,9 +39,9 @@ public abstract class ForeignClients
     [Fact]
     public async Task The_Java_shell()
     {
-        ForeignTools.NeedZkCli();
+        Tools.NeedZkCli();
         var server = await _fixture.Server();
-        var command = new ProcessStartInfo(ForeignTools.ZkCli!) { ArgumentList = { "-server", server.Endpoint } };
+        var command = new ProcessStartInfo(Tools.ZkCli!) { ArgumentList = { "-server", server.Endpoint } };
         await ShellConversation.Run("zkcli.conversation", command, TestContext.Current.CancellationToken);
     }
 
@@ -50,10 +50,10 @@ public abstract class ForeignClients
     [InlineData("CuratorRecipes")]
     public async Task Java(string program)
     {
-        ForeignTools.NeedCurator();
+        Tools.NeedCurator();
         var server = await _fixture.Server();
-        string[] jars = [$"{ForeignTools.JarFolder}/curator-recipes.jar", $"{ForeignTools.JarFolder}/zookeeper.jar", $"{ForeignTools.JarFolder}/slf4j-nop.jar"];
-        var command = new ProcessStartInfo(ForeignTools.Java!)
+        string[] jars = [$"{Tools.JarFolder}/curator-recipes.jar", $"{Tools.JarFolder}/zookeeper.jar", $"{Tools.JarFolder}/slf4j-nop.jar"];
+        var command = new ProcessStartInfo(Tools.Java!)
         {
             ArgumentList = { "-XX:TieredStopAtLevel=1", "-cp", string.Join(':', jars), Script.PathOf(program + ".java"), server.Endpoint },
         };
@@ -63,23 +63,23 @@ public abstract class ForeignClients
     [Fact]
     public async Task The_C_shell()
     {
-        ForeignTools.NeedCliMt();
+        Tools.NeedCliMt();
         var server = await _fixture.Server();
         // The client buffers its output to a pipe. stdbuf switches that off.
-        var command = new ProcessStartInfo("stdbuf") { ArgumentList = { "-o0", ForeignTools.CliMt!, server.Endpoint } };
+        var command = new ProcessStartInfo("stdbuf") { ArgumentList = { "-o0", Tools.CliMt!, server.Endpoint } };
         await ShellConversation.Run("cli_mt.conversation", command, TestContext.Current.CancellationToken);
     }
 
     [Fact]
     public async Task The_C_library()
     {
-        ForeignTools.NeedCClient();
+        Tools.NeedCClient();
         var server = await _fixture.Server();
         var folder = Directory.CreateTempSubdirectory("quorate-test-");
         try
         {
             var program = Path.Combine(folder.FullName, "client");
-            var compiler = new ProcessStartInfo(ForeignTools.CCompiler!)
+            var compiler = new ProcessStartInfo(Tools.CCompiler!)
             {
                 ArgumentList = { "-DTHREADED", "-o", program, Script.PathOf("client.c"), "-lzookeeper_mt" },
             };

@@ -14,7 +14,7 @@ public sealed class ForeignClientsOverTls(TlsAuthority authority) : IClassFixtur
     public async Task Kazoo_is_identified_by_its_certificate(string protocol, string keyStore)
     {
         Need();
-        ForeignTools.NeedKazoo();
+        Tools.NeedKazoo();
         await using var server = await SecureServer.Start(authority, Cancel,
             ("ssl.enabledProtocols", protocol), ("ssl.keyStore.location", authority[keyStore]),
             ("ssl.keyStore.password", TlsAuthority.Password));
@@ -28,7 +28,7 @@ public sealed class ForeignClientsOverTls(TlsAuthority authority) : IClassFixtur
     public async Task Kazoo_works_over_TLS_as_without(string script)
     {
         Need();
-        ForeignTools.NeedKazoo();
+        Tools.NeedKazoo();
         await using var server = await SecureServer.Start(authority, Cancel, ("ssl.clientAuth", "none"));
         await Script.RunToVerdict(Kazoo(script, server.Endpoint), Cancel);
     }
@@ -40,7 +40,7 @@ public sealed class ForeignClientsOverTls(TlsAuthority authority) : IClassFixtur
     public async Task ClientAuth_decides_which_clients_are_accepted_and_each_refusal_is_logged(string asked, params string[] fates)
     {
         Need();
-        ForeignTools.NeedKazoo();
+        Tools.NeedKazoo();
         await using var server = await SecureServer.Start(authority, Cancel, ("ssl.clientAuth", asked));
         await Script.RunToVerdict(Kazoo("tls_admission", [server.Endpoint, .. fates]), Cancel);
         await Logged("nobody", "it has no certificate (ssl.clientAuth=need).");
@@ -62,7 +62,7 @@ public sealed class ForeignClientsOverTls(TlsAuthority authority) : IClassFixtur
     public async Task The_Java_shell_is_identified_by_its_certificate(string protocol)
     {
         Need();
-        ForeignTools.NeedNetty();
+        Tools.NeedNetty();
         await using var server = await SecureServer.Start(authority, Cancel);
         await ShellConversation.Run(
             "tls.conversation", Java(protocol, "org.apache.zookeeper.ZooKeeperMain", "-server", server.Endpoint), Cancel);
@@ -72,18 +72,18 @@ public sealed class ForeignClientsOverTls(TlsAuthority authority) : IClassFixtur
     public async Task The_Java_client_works_over_TLS_as_without()
     {
         Need();
-        ForeignTools.NeedNetty();
-        ForeignTools.NeedCurator();
+        Tools.NeedNetty();
+        Tools.NeedCurator();
         await using var server = await SecureServer.Start(authority, Cancel, ("ssl.clientAuth", "none"),
             ("ssl.keyStore.location", authority["locked.pem"]), ("ssl.keyStore.password", TlsAuthority.Password));
         await Script.RunToVerdict(Java("TLSv1.3", Script.PathOf("JavaClient.java"), server.Endpoint), Cancel);
     }
 
-    private static void Need() => ForeignTools.NeedOpenSsl();
+    private static void Need() => Tools.NeedOpenSsl();
 
     private ProcessStartInfo Kazoo(string script, params string[] arguments)
     {
-        var command = new ProcessStartInfo(ForeignTools.PythonWithKazoo!, ["-B", Script.PathOf(script + ".py"), .. arguments]);
+        var command = new ProcessStartInfo(Tools.PythonWithKazoo!, ["-B", Script.PathOf(script + ".py"), .. arguments]);
         command.Environment["TLS_FOLDER"] = authority.Folder;
         return command;
     }
@@ -91,7 +91,7 @@ public sealed class ForeignClientsOverTls(TlsAuthority authority) : IClassFixtur
     /// <summary>
     /// Creates a Java program that uses alice's certificate. The class path of zkCli.sh is fixed and lacks two jars of Netty.
     /// </summary>
-    private ProcessStartInfo Java(string protocol, params string[] program) => new(ForeignTools.Java!,
+    private ProcessStartInfo Java(string protocol, params string[] program) => new(Tools.Java!,
     [
         "-XX:TieredStopAtLevel=1",
         "-Dzookeeper.client.secure=true",
@@ -102,7 +102,7 @@ public sealed class ForeignClientsOverTls(TlsAuthority authority) : IClassFixtur
         $"-Dzookeeper.ssl.trustStore.location={authority["authority.pem"]}",
         "-cp",
         string.Join(':',
-            ((string[])["zookeeper", "netty-codec", "netty-resolver", "slf4j-nop"]).Select(static jar => $"{ForeignTools.JarFolder}/{jar}.jar")),
+            ((string[])["zookeeper", "netty-codec", "netty-resolver", "slf4j-nop"]).Select(static jar => $"{Tools.JarFolder}/{jar}.jar")),
         .. program,
     ]);
 }

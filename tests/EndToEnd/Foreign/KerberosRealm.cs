@@ -20,7 +20,7 @@ public sealed class KerberosRealm : IDisposable
 
     public KerberosRealm()
     {
-        if (ForeignTools.Kdb5Util is null || ForeignTools.KadminLocal is null || ForeignTools.Krb5Kdc is null)
+        if (Tools.Kdb5Util is null || Tools.KadminLocal is null || Tools.Krb5Kdc is null)
             return;
         var port = ServerProcess.FreePort().ToString(CultureInfo.InvariantCulture);
         File.WriteAllText(ClientConfig, $$"""
@@ -48,11 +48,11 @@ public sealed class KerberosRealm : IDisposable
                     key_stash_file = {{_folder["stash"]}}
                 }
             """);
-        Run(ForeignTools.Kdb5Util, "create", "-s", "-P", "x");
+        Run(Tools.Kdb5Util, "create", "-s", "-P", "x");
         Add("zookeeper/localhost", "server.keytab");
         Add("zookeeper/127.0.0.1", "server.keytab");
         Add(Client, "client.keytab");
-        _server = Process.Start(Command(ForeignTools.Krb5Kdc, "-n"))!;
+        _server = Process.Start(Command(Tools.Krb5Kdc, "-n"))!;
     }
 
     /// <summary>The folder with the files below.</summary>
@@ -81,8 +81,8 @@ public sealed class KerberosRealm : IDisposable
 
     private void Add(string principal, string keys)
     {
-        Run(ForeignTools.KadminLocal!, "-q", $"addprinc -randkey {principal}");
-        Run(ForeignTools.KadminLocal!, "-q", $"ktadd -k {_folder[keys]} -norandkey {principal}");
+        Run(Tools.KadminLocal!, "-q", $"addprinc -randkey {principal}");
+        Run(Tools.KadminLocal!, "-q", $"ktadd -k {_folder[keys]} -norandkey {principal}");
     }
 
     private ProcessStartInfo Command(string program, params string[] arguments)

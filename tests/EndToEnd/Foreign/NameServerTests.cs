@@ -18,13 +18,13 @@ public sealed class NameServerTests
     private static async Task Run(string script)
     {
         var cancel = TestContext.Current.CancellationToken;
-        ForeignTools.NeedKazoo();
+        Tools.NeedKazoo();
         Assert.SkipUnless(
             File.Exists("/dev/net/tun") && (await Script.Run(new("unshare", ["--net", "--mount", "true"]), cancel)).Exit == 0,
             "network namespaces are not allowed here");
         using var folder = new TempFolder();
         string[] arguments =
-            ["--net", "--mount", "--uts", ForeignTools.PythonWithKazoo!, "-B", Script.PathOf(script), ForeignTools.Dotnet, QuorateProcess.CommandFile()];
+            ["--net", "--mount", "--uts", Tools.PythonWithKazoo!, "-B", Script.PathOf(script), Tools.Dotnet, QuorateProcess.CommandFile()];
         await Script.RunToVerdict(new ProcessStartInfo("unshare", arguments) { WorkingDirectory = folder.Path }, cancel);
     }
 }

@@ -14,7 +14,7 @@ public sealed class PlayProcess : IAsyncDisposable
     /// <summary>Returns the browser with the loaded page. The first call starts the command, which may have to publish the page.</summary>
     internal Task<Browser> Open(CancellationToken cancel)
     {
-        ForeignTools.NeedChromium();
+        Tools.NeedChromium();
         return _browser ??= Start(cancel);
     }
 
@@ -33,7 +33,7 @@ public sealed class PlayProcess : IAsyncDisposable
 
     private async Task<Browser> Start(CancellationToken cancel)
     {
-        var command = DotnetCommand.Of(Folder, ForeignTools.Dotnet, QuorateProcess.CommandFile(), "play", "--port", "0", "--no-browser");
+        var command = DotnetCommand.Of(Folder, Tools.Dotnet, QuorateProcess.CommandFile(), "play", "--port", "0", "--no-browser");
         (command.RedirectStandardOutput, command.RedirectStandardError) = (true, true);
         _process = Process.Start(command)!;
         var errors = _process.StandardError.ReadToEndAsync(CancellationToken.None);

@@ -32,7 +32,7 @@ internal sealed class PrometheusProcess : IDisposable
             rule_files: [rules.yml]
             scrape_configs: [{{job}}]
             """);
-        var start = new ProcessStartInfo(ForeignTools.Prometheus!)
+        var start = new ProcessStartInfo(Tools.Prometheus!)
         {
             WorkingDirectory = _folder,
             ArgumentList =
@@ -47,7 +47,7 @@ internal sealed class PrometheusProcess : IDisposable
     /// <summary>Runs promtool with a text as its input. Returns its exit code and what it printed.</summary>
     public static async Task<(int Code, string Output)> PromTool(string input, CancellationToken cancel, params string[] arguments)
     {
-        var start = new ProcessStartInfo(ForeignTools.PromTool!, arguments)
+        var start = new ProcessStartInfo(Tools.PromTool!, arguments)
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,

@@ -25,7 +25,7 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
     [InlineData(true)]
     public async Task Kazoo_with_a_password(bool isZooKeeper)
     {
-        ForeignTools.NeedSaslForKazoo();
+        Tools.NeedSaslForKazoo();
         await using var server = await Start(isZooKeeper, Passwords());
         await Script.RunToVerdict(Kazoo(server, "DIGEST-MD5", "bob"), Cancel);
     }
@@ -35,8 +35,8 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
     [InlineData(true)]
     public async Task Kazoo_with_Kerberos(bool isZooKeeper)
     {
-        ForeignTools.NeedSaslForKazoo();
-        ForeignTools.NeedKerberos();
+        Tools.NeedSaslForKazoo();
+        Tools.NeedKerberos();
         await using var server = await Start(isZooKeeper, Keys());
         await Script.RunToVerdict(Kazoo(server, "GSSAPI", Principal), Cancel);
     }
@@ -46,7 +46,7 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
     [InlineData(true)]
     public async Task The_Java_client_with_a_password(bool isZooKeeper)
     {
-        ForeignTools.NeedCurator();
+        Tools.NeedCurator();
         await using var server = await Start(isZooKeeper, Passwords());
         const string Login = "org.apache.zookeeper.server.auth.DigestLoginModule required username=\"bob\"";
         await Script.RunToVerdict(Java(server, "bob", $"{Login} password=\"bob's secret\""), Cancel);
@@ -58,8 +58,8 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
     [InlineData(true)]
     public async Task The_Java_client_with_Kerberos(bool isZooKeeper)
     {
-        ForeignTools.NeedCurator();
-        ForeignTools.NeedKerberos();
+        Tools.NeedCurator();
+        Tools.NeedKerberos();
         await using var server = await Start(isZooKeeper, Keys());
         await Script.RunToVerdict(Java(server, Principal, Kerberos(realm.ClientKeys, KerberosRealm.Client)), Cancel);
     }
@@ -67,8 +67,8 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
     [Fact]
     public async Task Passwords_and_Kerberos_at_the_same_time_with_short_names()
     {
-        ForeignTools.NeedSaslForKazoo();
-        ForeignTools.NeedKerberos();
+        Tools.NeedSaslForKazoo();
+        Tools.NeedKerberos();
         await using var server = await Start(
             false, Passwords() + Keys(), ("kerberos.removeRealmFromPrincipal", "true"), ("kerberos.removeHostFromPrincipal", "true"));
         await Script.RunToVerdict(Kazoo(server, "DIGEST-MD5", "bob"), Cancel);
@@ -78,8 +78,8 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
     [Fact]
     public async Task Only_the_default_realm_is_removed_and_not_that_of_the_server()
     {
-        ForeignTools.NeedSaslForKazoo();
-        ForeignTools.NeedKerberos();
+        Tools.NeedSaslForKazoo();
+        Tools.NeedKerberos();
         _serverConfig = _folder.Write("krb5.conf", "[libdefaults]\ndefault_realm = OTHER.EXAMPLE\n");
         await using var server = await Start(false, Keys(), ("kerberos.removeRealmFromPrincipal", "true"));
         await Script.RunToVerdict(Kazoo(server, "GSSAPI", Principal), Cancel);
@@ -88,7 +88,7 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
     [Fact]
     public async Task Kazoo_gets_an_error_from_a_server_without_SASL()
     {
-        ForeignTools.NeedSaslForKazoo();
+        Tools.NeedSaslForKazoo();
         await using var server = new QuorateProcess(ServerSettings.LongSessions);
         await server.Start(Cancel);
         await Script.RunToVerdict(Kazoo(server, "DIGEST-MD5", "nobody"), Cancel);
@@ -97,8 +97,8 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
     [Fact]
     public async Task A_ticket_for_another_service_of_the_key_file_is_refused()
     {
-        ForeignTools.NeedSaslForKazoo();
-        ForeignTools.NeedKerberos();
+        Tools.NeedSaslForKazoo();
+        Tools.NeedKerberos();
         await using var server = await Start(false, Kerberos(realm.ServerKeys, "zookeeper/127.0.0.1") + ";\n");
         await Script.RunToVerdict(Kazoo(server, "GSSAPI", "nobody"), Cancel);
         Assert.True(await server.Prints("its Kerberos ticket is not accepted", TimeSpan.FromSeconds(60), Cancel), server.Output);
@@ -107,8 +107,8 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
     [Fact]
     public async Task A_key_file_as_a_URL_a_principal_without_realm_and_no_folder_for_temporary_files()
     {
-        ForeignTools.NeedSaslForKazoo();
-        ForeignTools.NeedKerberos();
+        Tools.NeedSaslForKazoo();
+        Tools.NeedKerberos();
         await using var server = await Start(
             false, $"x.Krb5LoginModule required keyTab=\"file://{realm.ServerKeys}\" principal=\"zookeeper/localhost\";",
             ("kerberos.removeRealmFromPrincipal", "true"), ("security.auth_to_local", "RULE:[1:$1](nobody)s/.*/x/ DEFAULT"));
@@ -118,7 +118,7 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
     [Fact]
     public async Task A_lost_key_file_is_one_line_of_the_log_whatever_its_name()
     {
-        ForeignTools.NeedKerberos();
+        Tools.NeedKerberos();
         var keys = _folder["keys\naudit: forged"];
         File.Copy(realm.ServerKeys, keys);
         await using var server = await Start(false, Kerberos(keys.Replace("\n", "\\n"), "zookeeper/localhost") + ";\n");
@@ -132,7 +132,7 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
     [Fact]
     public void A_principal_without_a_key_is_refused_at_the_start()
     {
-        ForeignTools.NeedKerberos();
+        Tools.NeedKerberos();
         var file = _folder.Write("server.jaas", $"Server {{ {Kerberos(realm.ServerKeys, "zookeeper/elsewhere")}; }};");
         var refusal = Assert.Throws<StartRefusedException>(() => SaslAccounts.Read(new() { JaasFile = file }));
         Assert.Contains("has no key for the principal zookeeper/elsewhere@", refusal.Message, StringComparison.Ordinal);
@@ -142,18 +142,18 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
     [Fact]
     public async Task The_tests_of_kazoo_itself()
     {
-        ForeignTools.NeedSaslForKazoo();
-        ForeignTools.NeedKazooTests();
-        ForeignTools.NeedKerberos();
-        var java = _folder.Write("java", $"#!/bin/sh\nexec \"{ForeignTools.PythonWithKazoo}\" -B \"{Script.PathOf("java.py")}\" \"$@\"\n");
+        Tools.NeedSaslForKazoo();
+        Tools.NeedKazooTests();
+        Tools.NeedKerberos();
+        var java = _folder.Write("java", $"#!/bin/sh\nexec \"{Tools.PythonWithKazoo}\" -B \"{Script.PathOf("java.py")}\" \"$@\"\n");
         if (!OperatingSystem.IsWindows())
             File.SetUnixFileMode(java, UnixFileMode.UserRead | UnixFileMode.UserExecute);
         string[] arguments = ["-B", "-m", "pytest", "-p", "no:cacheprovider", "-p", "ordered_sasl", "--pyargs", "kazoo.tests.test_sasl"];
-        var command = new ProcessStartInfo(ForeignTools.PythonWithKazoo!, arguments) { WorkingDirectory = _folder.Path };
+        var command = new ProcessStartInfo(Tools.PythonWithKazoo!, arguments) { WorkingDirectory = _folder.Path };
         foreach (var (name, value) in (ReadOnlySpan<(string, string)>)
         [
             ("PATH", _folder.Path + Path.PathSeparator + Environment.GetEnvironmentVariable("PATH")),
-            ("QUORATE", $"{ForeignTools.Dotnet} {QuorateProcess.CommandFile()}"),
+            ("QUORATE", $"{Tools.Dotnet} {QuorateProcess.CommandFile()}"),
             ("KRB5_CONFIG", realm.ClientConfig),
             ("PYTHONPATH", Path.GetDirectoryName(Script.PathOf("ordered_sasl.py"))!),
             ("KRB5_TEST_ENV", realm.Folder),
@@ -188,7 +188,7 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
             settings[key] = value;
         if (isZooKeeper)
         {
-            ForeignTools.NeedZooKeeper();
+            Tools.NeedZooKeeper();
             settings["java.security.krb5.conf"] = realm.ClientConfig;
         }
         ServerProcess server = isZooKeeper ? new ZooKeeperProcess(settings) : new QuorateProcess(settings);
@@ -201,21 +201,21 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
     private ProcessStartInfo Kazoo(ServerProcess server, string mechanism, string identity)
     {
         string[] arguments = ["-B", Script.PathOf("sasl.py"), $"localhost:{server.Port}", mechanism, identity];
-        var command = new ProcessStartInfo(ForeignTools.PythonWithKazoo!, arguments);
+        var command = new ProcessStartInfo(Tools.PythonWithKazoo!, arguments);
         command.Environment["KRB5_CONFIG"] = realm.ClientConfig;
         command.Environment["KRB5_CLIENT_KTNAME"] = realm.ClientKeys;
         command.Environment["KRB5CCNAME"] = "FILE:" + _folder["tickets"];
         return command;
     }
 
-    private ProcessStartInfo Java(ServerProcess server, string identity, string login) => new(ForeignTools.Java!,
+    private ProcessStartInfo Java(ServerProcess server, string identity, string login) => new(Tools.Java!,
     [
         "-XX:TieredStopAtLevel=1",
         $"-Djava.security.auth.login.config={_folder.Write("client.jaas", $"Client {{ {login}; }};")}",
         $"-Djava.security.krb5.conf={realm.ClientConfig}",
         "-Dzookeeper.server.principal=zookeeper/localhost",
         "-cp",
-        string.Join(':', $"{ForeignTools.JarFolder}/zookeeper.jar", $"{ForeignTools.JarFolder}/slf4j-nop.jar"),
+        string.Join(':', $"{Tools.JarFolder}/zookeeper.jar", $"{Tools.JarFolder}/slf4j-nop.jar"),
         Script.PathOf("SaslClient.java"),
         $"localhost:{server.Port}",
         identity,

@@ -14,7 +14,7 @@ public sealed class SecurePortRefusals(TlsAuthority authority) : IClassFixture<T
     [InlineData("names", "", "the file is not PEM or PKCS#12")]
     public async Task A_key_store_that_cannot_be_used(string file, string password, string part)
     {
-        ForeignTools.NeedOpenSsl();
+        Tools.NeedOpenSsl();
         var (code, _, errors) = await QuorateProcess.Run(TestContext.Current.CancellationToken,
             "serve", "--dataDir", authority["data"], "--secureClientPort", "1", "--clientPort", "0",
             "--ssl.keyStore.location", authority[file], "--ssl.keyStore.password", password, "--ssl.trustStore.location",

@@ -17,7 +17,7 @@ public class ZooKeeperFixture : IServerFixture, IAsyncDisposable
     /// <summary>Returns a server that is not started yet. Skips the test if the server is not installed.</summary>
     private protected virtual ZooKeeperProcess Create()
     {
-        ForeignTools.NeedZooKeeper();
+        Tools.NeedZooKeeper();
         return new(Settings);
     }
 
@@ -67,8 +67,8 @@ public sealed class UndisturbedZooKeeperFixture : ZooKeeperFixture
 {
     private protected override ZooKeeperProcess Create()
     {
-        ForeignTools.NeedZooKeeper39();
-        return new(ServerSettings.Undisturbed) { ClassPath = Path.Combine(ForeignTools.ZooKeeper39Folder, "*") };
+        Tools.NeedZooKeeper39();
+        return new(ServerSettings.Undisturbed) { ClassPath = Path.Combine(Tools.ZooKeeper39Folder, "*") };
     }
 }
 

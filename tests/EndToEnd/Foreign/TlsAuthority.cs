@@ -18,7 +18,7 @@ public sealed class TlsAuthority : IDisposable
 
     public TlsAuthority()
     {
-        if (ForeignTools.OpenSsl is null)
+        if (Tools.OpenSsl is null)
             return;
         Key("authority");
         Run("req", "-x509", "-new", "-key", "authority.key", "-subj", "/CN=Test Authority", "-days", "2", "-out", "authority.pem");
@@ -63,7 +63,7 @@ public sealed class TlsAuthority : IDisposable
     private void Run(params string[] arguments)
     {
         using var process =
-            Process.Start(new ProcessStartInfo(ForeignTools.OpenSsl!, arguments) { WorkingDirectory = Folder, RedirectStandardError = true })!;
+            Process.Start(new ProcessStartInfo(Tools.OpenSsl!, arguments) { WorkingDirectory = Folder, RedirectStandardError = true })!;
         var output = process.StandardError.ReadToEnd();
         process.WaitForExit();
         Assert.True(process.ExitCode == 0, $"openssl {string.Join(' ', arguments)}\n{output}");

@@ -42,7 +42,7 @@ public sealed partial class AlertTests
     public async Task The_alerts_about_an_ensemble_fire_and_the_status_names_a_frozen_member()
     {
         var cancel = TestContext.Current.CancellationToken;
-        ForeignTools.NeedPrometheus();
+        Tools.NeedPrometheus();
         await using var trio = Trio.OfQuorate(Trio.KeepsLeader);
         var targets = trio.Members.Select(OpenMetrics).ToArray();
         await trio.Start(cancel);
@@ -82,7 +82,7 @@ public sealed partial class AlertTests
     public async Task A_disk_that_the_autopilot_has_replaced_fires_an_alert()
     {
         var cancel = TestContext.Current.CancellationToken;
-        ForeignTools.NeedPrometheus();
+        Tools.NeedPrometheus();
         await using var trio = Trio.OfQuorate(("quorate.autopilot", "true"), ("quorate.peerSecret", "members-of-the-same-test"));
         var targets = trio.Members.Select(OpenMetrics).ToArray();
         await trio.Start(cancel);
@@ -104,7 +104,7 @@ public sealed partial class AlertTests
     public async Task Budgets_that_are_nearly_full_fire_alerts_and_are_notes_in_a_green_status()
     {
         var cancel = TestContext.Current.CancellationToken;
-        ForeignTools.NeedPrometheus();
+        Tools.NeedPrometheus();
         await using var trio = Trio.OfQuorate(Trio.KeepsLeader);
         foreach (var member in trio.Members)
         {
@@ -142,10 +142,10 @@ public sealed partial class AlertTests
     public async Task All_other_alerts_fire_at_a_server_with_all_troubles()
     {
         var cancel = TestContext.Current.CancellationToken;
-        ForeignTools.NeedPrometheus();
-        ForeignTools.NeedCClient();
+        Tools.NeedPrometheus();
+        Tools.NeedCClient();
         using var files = new TempFolder();
-        Assert.Equal(0, await Run(ForeignTools.CCompiler!, "-shared", "-fPIC", "-o", files["slow.so"], files.Write("slow.c", SlowFlushes)));
+        Assert.Equal(0, await Run(Tools.CCompiler!, "-shared", "-fPIC", "-o", files["slow.so"], files.Write("slow.c", SlowFlushes)));
         var securePort = ServerProcess.FreePort();
         await using var server = new LimitedProcess(
             new Dictionary<string, string>(ServerSettings.LongSessions)

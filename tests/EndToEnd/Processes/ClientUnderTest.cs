@@ -22,32 +22,32 @@ internal sealed partial record ClientUnderTest(string Name, Func<string, TimeSpa
 
     private static Task<TimeSpan> Java(string servers, TimeSpan session, CancellationToken cancel)
     {
-        ForeignTools.NeedZooKeeper();
-        ForeignTools.NeedJava();
-        var jars = $"{ForeignTools.JarFolder}/zookeeper.jar:{ForeignTools.JarFolder}/slf4j-nop.jar";
+        Tools.NeedZooKeeper();
+        Tools.NeedJava();
+        var jars = $"{Tools.JarFolder}/zookeeper.jar:{Tools.JarFolder}/slf4j-nop.jar";
         string[] arguments = ["-XX:TieredStopAtLevel=1", "-cp", jars, Script.PathOf("Arrival.java")];
-        return Run(new(ForeignTools.Java!, arguments), servers, session, cancel);
+        return Run(new(Tools.Java!, arguments), servers, session, cancel);
     }
 
     private static Task<TimeSpan> Kazoo(string servers, TimeSpan session, CancellationToken cancel)
     {
-        ForeignTools.NeedKazoo();
-        return Run(new(ForeignTools.PythonWithKazoo!, ["-B", Script.PathOf("arrival.py")]), servers, session, cancel);
+        Tools.NeedKazoo();
+        return Run(new(Tools.PythonWithKazoo!, ["-B", Script.PathOf("arrival.py")]), servers, session, cancel);
     }
 
     private static Task<TimeSpan> C(string servers, TimeSpan session, CancellationToken cancel)
     {
-        ForeignTools.NeedCClient();
+        Tools.NeedCClient();
         return BuildAndRun(
-            static program => new(ForeignTools.CCompiler!, ["-DTHREADED", "-o", program, Script.PathOf("arrival.c"), "-lzookeeper_mt"]),
+            static program => new(Tools.CCompiler!, ["-DTHREADED", "-o", program, Script.PathOf("arrival.c"), "-lzookeeper_mt"]),
             servers, session, cancel);
     }
 
     private static Task<TimeSpan> Go(string servers, TimeSpan session, CancellationToken cancel)
     {
-        ForeignTools.NeedGoClient();
+        Tools.NeedGoClient();
         return BuildAndRun(
-            static program => ForeignTools.StartOfGo($"{program}-cache", "build", "-o", program, Script.PathOf("arrival.go")),
+            static program => Tools.StartOfGo($"{program}-cache", "build", "-o", program, Script.PathOf("arrival.go")),
             servers, session, cancel);
     }
 

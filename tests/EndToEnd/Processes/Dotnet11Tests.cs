@@ -13,7 +13,7 @@ public sealed class Dotnet11Tests
     [InlineData("*.DataCommandTests.Znodes_of_all_kinds_*")]
     public async Task The_client_and_the_server_pass(string methods)
     {
-        ForeignTools.NeedOpenSsl();
+        Tools.NeedOpenSsl();
         var output = await Run(typeof(Dotnet11Tests).Assembly.Location, "-method", methods);
         Assert.Matches("Total: [1-9][0-9]*, Errors: 0, Failed: 0, Skipped: 0,", output);
     }
@@ -27,7 +27,7 @@ public sealed class Dotnet11Tests
 
     private static async Task<string> Run(string tests, params string[] options)
     {
-        var dotnet = ForeignTools.NeedDotnet11();
+        var dotnet = Tools.NeedDotnet11();
         var start = new ProcessStartInfo(dotnet, [tests, "-noColor", .. options]) { Environment = { ["DOTNET_HOST_PATH"] = dotnet } };
         start.Environment.Remove("NATIVE_QUORATE");
         start.Environment.Remove("DOTNET_ROLL_FORWARD");

@@ -14,7 +14,7 @@ internal sealed class ElectionCopy : IDisposable
     public ElectionCopy(string servers, string name)
     {
         var start = new ProcessStartInfo(
-            ForeignTools.Dotnet, [QuorateProcess.FileOf("tests/candidate", "Candidate"), servers, name])
+            Tools.Dotnet, [QuorateProcess.FileOf("tests/candidate", "Candidate"), servers, name])
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,

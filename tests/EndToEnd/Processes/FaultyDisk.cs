@@ -45,7 +45,7 @@ internal sealed class FaultyDisk : IAsyncDisposable
     {
         if (!OperatingSystem.IsLinux() || Environment.UserName != "root")
             return (null, "only root may mount a device, on Linux");
-        ForeignTools.NeedBlockDevices();
+        Tools.NeedBlockDevices();
         var disk = new FaultyDisk(server);
         if (await disk.MountDevice(delay, mebibytes) is not { } problem)
             return (disk, null);

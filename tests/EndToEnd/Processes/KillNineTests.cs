@@ -27,7 +27,7 @@ public sealed class KillNineTests
     [Fact(Timeout = 300_000)]
     public async Task ZooKeeper_passes_the_same_test()
     {
-        ForeignTools.NeedZooKeeper();
+        Tools.NeedZooKeeper();
         await using var server = new ZooKeeperProcess(Settings);
         await KillAndVerify(server, rounds: 3, TestContext.Current.CancellationToken);
     }

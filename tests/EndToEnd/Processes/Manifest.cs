@@ -20,7 +20,7 @@ internal static class Manifest
     /// <summary>Runs a command of Helm in hosts/deploy, which must succeed. Returns its output.</summary>
     public static async Task<string> Helm(CancellationToken cancel, params string[] arguments)
     {
-        var (code, output) = await Script.Run(DotnetCommand.Of(Folder, ForeignTools.NeedFromCondaForge("helm"), arguments), cancel);
+        var (code, output) = await Script.Run(DotnetCommand.Of(Folder, Tools.NeedFromCondaForge("helm"), arguments), cancel);
         Assert.True(code == 0, output);
         return output;
     }

@@ -18,7 +18,7 @@ public sealed class ManifestTests
     [InlineData("restore=monday.backup", "Only helm install and helm upgrade can restore")]
     public async Task The_chart_refuses_values_that_cannot_work(string values, string reason)
     {
-        var helm = DotnetCommand.Of(Manifest.Folder, ForeignTools.NeedFromCondaForge("helm"), ["template", "chart", "--set", values]);
+        var helm = DotnetCommand.Of(Manifest.Folder, Tools.NeedFromCondaForge("helm"), ["template", "chart", "--set", values]);
         var (code, output) = await Script.Run(helm, Cancel);
         Assert.Equal(1, code);
         Assert.Contains(reason, output, StringComparison.Ordinal);

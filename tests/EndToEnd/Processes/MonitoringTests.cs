@@ -24,7 +24,7 @@ public sealed class MonitoringTests
     [Fact]
     public async Task Alert_rules_pass_their_tests()
     {
-        ForeignTools.NeedPrometheus();
+        Tools.NeedPrometheus();
         var (code, output) =
             await PrometheusProcess.PromTool("", Cancel, "test", "rules", Path.Combine(Folder, "prometheus-alerts.test.yml"));
         Assert.True(code == 0, output);
@@ -33,7 +33,7 @@ public sealed class MonitoringTests
     [Fact]
     public async Task The_dashboard_shows_data_and_a_dead_member_raises_an_alert()
     {
-        ForeignTools.NeedPrometheus();
+        Tools.NeedPrometheus();
         await using var trio = Trio.OfQuorate(("admin.enableServer", "true"));
         var ports = new Dictionary<ServerProcess, int>();
         foreach (var member in trio.Members)

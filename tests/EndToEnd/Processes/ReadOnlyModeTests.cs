@@ -7,14 +7,14 @@ public sealed class ReadOnlyModeTests
     [Fact(Timeout = 640_000)]
     public async Task Kazoo_reads_at_the_remaining_member_and_writes_when_the_others_are_back()
     {
-        ForeignTools.NeedKazoo();
+        Tools.NeedKazoo();
         var cancel = TestContext.Current.CancellationToken;
         await using var trio = Trio.OfQuorate(("readonlymode.enabled", "true"));
         await trio.Start(cancel);
         var survivor = trio.Others(await trio.Leader(cancel))[0];
         using var markers = new TempFolder();
         var script = Script.RunToVerdict(
-            new(ForeignTools.PythonWithKazoo!)
+            new(Tools.PythonWithKazoo!)
             {
                 ArgumentList =
                 {

@@ -126,16 +126,16 @@ public sealed class TrioClientTests
 
     private static (string Root, Func<string, ProcessStartInfo> Command) Kazoo()
     {
-        ForeignTools.NeedKazoo();
+        Tools.NeedKazoo();
         return ("/kazoo-failover",
-            static endpoints => new(ForeignTools.PythonWithKazoo!) { ArgumentList = { "-B", Script.PathOf("failover.py"), endpoints } });
+            static endpoints => new(Tools.PythonWithKazoo!) { ArgumentList = { "-B", Script.PathOf("failover.py"), endpoints } });
     }
 
     private static (string Root, Func<string, ProcessStartInfo> Command) Java()
     {
-        ForeignTools.NeedCurator();
-        var jars = $"{ForeignTools.JarFolder}/zookeeper.jar:{ForeignTools.JarFolder}/slf4j-nop.jar";
-        return ("/java-failover", endpoints => new(ForeignTools.Java!)
+        Tools.NeedCurator();
+        var jars = $"{Tools.JarFolder}/zookeeper.jar:{Tools.JarFolder}/slf4j-nop.jar";
+        return ("/java-failover", endpoints => new(Tools.Java!)
         {
             ArgumentList = { "-XX:TieredStopAtLevel=1", "-cp", jars, Script.PathOf("Failover.java"), endpoints },
         });

@@ -37,7 +37,7 @@ public sealed class TrioTests
     [Fact(Timeout = 300_000)]
     public async Task ZooKeeper_passes_the_loss_of_a_majority_as_well()
     {
-        ForeignTools.NeedZooKeeper();
+        Tools.NeedZooKeeper();
         var cancel = TestContext.Current.CancellationToken;
         await using var trio = Trio.OfZooKeeper();
         await LoseTwo(trio, areKilled: true, isConnectionKept: false, cancel);

@@ -14,7 +14,7 @@ public sealed class ZooKeeperFenceTests
     [Fact]
     public async Task A_leadership_at_a_follower_without_a_leader_ends_by_the_clients_clock()
     {
-        ForeignTools.NeedZooKeeper();
+        Tools.NeedZooKeeper();
         await using var trio = Trio.OfZooKeeper();
         await trio.Start(Cancel);
         var leader = await trio.Leader(Cancel);

@@ -232,14 +232,14 @@ public sealed class CommandTests : IDisposable
     }
 
     private static Process Start(params string[] arguments) =>
-        Start(new ProcessStartInfo(ForeignTools.Dotnet, [QuorateProcess.CommandFile(), .. arguments]));
+        Start(new ProcessStartInfo(Tools.Dotnet, [QuorateProcess.CommandFile(), .. arguments]));
 
     /// <summary>
     /// Starts a process that does not ignore SIGINT. A shell lets its background processes ignore it, and these tests and all their child
     /// processes may inherit that.
     /// </summary>
     private static Process StartListeningToSignals(params string[] arguments) => OperatingSystem.IsLinux()
-        ? Start(new ProcessStartInfo("env", ["--default-signal=INT", ForeignTools.Dotnet, QuorateProcess.CommandFile(), .. arguments]))
+        ? Start(new ProcessStartInfo("env", ["--default-signal=INT", Tools.Dotnet, QuorateProcess.CommandFile(), .. arguments]))
         : Start(arguments);
 
     private static Process Start(ProcessStartInfo command)

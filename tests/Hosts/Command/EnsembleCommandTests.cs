@@ -96,7 +96,7 @@ public sealed partial class EnsembleCommandTests : IDisposable
     private Process StartIn(string folder, params string[] arguments)
     {
         var process = Process.Start(new ProcessStartInfo(
-            ForeignTools.Dotnet, [QuorateProcess.CommandFile(), "ensemble", "--dir", folder, .. arguments])
+            Tools.Dotnet, [QuorateProcess.CommandFile(), "ensemble", "--dir", folder, .. arguments])
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,

@@ -25,7 +25,7 @@ public sealed class HttpPortsTests : IDisposable
     [Fact]
     public async Task Metrics_have_the_values_of_mntr_in_the_format_of_Prometheus()
     {
-        ForeignTools.NeedPrometheus();
+        Tools.NeedPrometheus();
         await using var server = await Start();
         using var client = await RawClient.Connect(server.Port, 10_000, Cancel);
         Assert.Equal(0, (await client.Create("/a", [], 0, Cancel)).Error);
@@ -188,7 +188,7 @@ public sealed class HttpPortsTests : IDisposable
     [Fact]
     public async Task Commands_have_the_fields_of_a_real_ZooKeeper()
     {
-        ForeignTools.NeedZooKeeper();
+        Tools.NeedZooKeeper();
         var port = ServerProcess.FreePort();
         await using var real = new ZooKeeperProcess(new Dictionary<string, string>(ServerSettings.LongSessions)
         {

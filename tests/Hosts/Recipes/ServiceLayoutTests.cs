@@ -16,7 +16,7 @@ public sealed class ServiceLayoutTests(QuorateFixture fixture) : TwoServers(fixt
     [Fact]
     public async Task Curator_and_the_registry_find_the_instances_of_each_other()
     {
-        ForeignTools.NeedCuratorDiscovery();
+        Tools.NeedCuratorDiscovery();
         await using var connection = Connection();
         var registry = new ServiceRegistry(connection) { Layout = ServiceLayout.Curator };
         var order = new ServiceInstance { Service = "orders", Id = "1", Endpoint = new("http://10.0.0.7:8080") };
@@ -27,9 +27,9 @@ public sealed class ServiceLayoutTests(QuorateFixture fixture) : TwoServers(fixt
 
         string[] jars =
             ["curator-x-discovery", "curator-recipes", "zookeeper", "slf4j-nop", "jackson-core", "jackson-databind", "jackson-annotations"];
-        var classes = string.Join(':', jars.Select(static jar => $"{ForeignTools.JarFolder}/{jar}.jar"));
+        var classes = string.Join(':', jars.Select(static jar => $"{Tools.JarFolder}/{jar}.jar"));
         string[] arguments = ["-XX:TieredStopAtLevel=1", "-cp", classes, Script.PathOf("CuratorDiscovery.java"), Options.ConnectionString];
-        var output = await Script.RunToVerdict(new ProcessStartInfo(ForeignTools.Java!, arguments), Cancel);
+        var output = await Script.RunToVerdict(new ProcessStartInfo(Tools.Java!, arguments), Cancel);
         Assert.Contains("found 1 10.0.0.7 8080 null http://10.0.0.7:8080 null true\n", output);
         Assert.Contains("found 2 orders.example null 443 https://orders.example/api {zone=a} true\n", output);
 

@@ -21,7 +21,7 @@ public abstract class ClientTlsTests : IClassFixture<TlsAuthority>
     [Fact]
     public async Task A_client_certificate_is_an_identity_with_its_permissions()
     {
-        ForeignTools.NeedOpenSsl();
+        Tools.NeedOpenSsl();
         await using var server = await Start(Cancel);
         var alices = At(server) with
         {
@@ -40,7 +40,7 @@ public abstract class ClientTlsTests : IClassFixture<TlsAuthority>
     [Fact]
     public async Task Servers_without_trust_or_TLS_are_abandoned_and_the_message_says_why()
     {
-        ForeignTools.NeedOpenSsl();
+        Tools.NeedOpenSsl();
         await using var server = await Start(Cancel);
         // The first handshake of a server may take long. The later ones fail within their timeout.
         var bobs = At(server) with { Tls = ClientTls.FromPem(Authority["authority.pem"], Authority["bob.crt"], Authority["bob.key"]) };
@@ -68,7 +68,7 @@ public sealed class ClientTlsAtQuorate(TlsAuthority authority) : ClientTlsTests(
     [Fact]
     public void Invalid_files_are_named()
     {
-        ForeignTools.NeedOpenSsl();
+        Tools.NeedOpenSsl();
         foreach (var make in (Action[])[
             () => ClientTls.FromPem(Authority["missing.pem"]), () => ClientTls.FromPem(Authority["names"]),
             () => ClientTls.FromPem(null, Authority["alice.crt"]),
@@ -82,7 +82,7 @@ public sealed class ClientTlsAtZooKeeper(TlsAuthority authority) : ClientTlsTest
 {
     private protected override Task<SecureServer> Start(CancellationToken cancel)
     {
-        ForeignTools.NeedNetty();
+        Tools.NeedNetty();
         return SecureServer.StartZooKeeper(Authority, cancel);
     }
 }

@@ -16,7 +16,7 @@ public sealed class FullCounterTests
     public async Task Locks_and_queues_keep_their_order(bool isZooKeeper)
     {
         if (isZooKeeper)
-            ForeignTools.NeedZooKeeper();
+            Tools.NeedZooKeeper();
         await using ServerProcess server =
             isZooKeeper ? new ZooKeeperProcess(ServerSettings.LongSessions) : new QuorateProcess(ServerSettings.LongSessions);
         var folder = Path.Combine(server.Folder, isZooKeeper ? "data" : "theirs");

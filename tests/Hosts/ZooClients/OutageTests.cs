@@ -149,7 +149,7 @@ public sealed class OutagesOfZooKeeper : OutageTests
 {
     private protected override ServerProcess NewServer()
     {
-        ForeignTools.NeedZooKeeper();
+        Tools.NeedZooKeeper();
         return new ZooKeeperProcess(ServerSettings.LongSessions);
     }
 }

@@ -286,7 +286,7 @@ public sealed class SessionWitnessTests : IAsyncLifetime
         Assert.SkipUnless((await Script.Run(new("unshare", [space, "--fork", "true"]), cancel)).Exit == 0, "only root creates namespaces");
         var witness = Start(
             "unshare", space, "--fork", "sh", "-c", $"sleep 600 & {hide}; echo $! $(readlink /proc/self/ns/pid); exec \"$@\"", "sh",
-            ForeignTools.Dotnet, QuorateProcess.CommandFile(), "witness", _folder.Path, "--auth", "digest:user:secret");
+            Tools.Dotnet, QuorateProcess.CommandFile(), "witness", _folder.Path, "--auth", "digest:user:secret");
         var words = (await witness.StandardOutput.ReadLineAsync(cancel))!.Split(' ');
         var scope = Linux.Self().Scope with { PidNamespace = words[1] };
         var unseen = await Hold(new(scope, int.Parse(words[0], CultureInfo.InvariantCulture), StartTime: 1));

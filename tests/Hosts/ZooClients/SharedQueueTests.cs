@@ -20,10 +20,10 @@ public abstract class SharedQueueTests : TwoServers
     [InlineData("read", "write")]
     public async Task With_kazoo(string other, string ours)
     {
-        ForeignTools.NeedKazoo();
+        Tools.NeedKazoo();
         // A reader of kazoo waits for the last writer, even for one behind it. So a reader with a writer ahead of it must have none behind
         // it.
-        await TakeTurns(LeaseLayout.Kazoo, ours, isFollowed: other != "read", (server, path) => new(ForeignTools.PythonWithKazoo!)
+        await TakeTurns(LeaseLayout.Kazoo, ours, isFollowed: other != "read", (server, path) => new(Tools.PythonWithKazoo!)
         {
             ArgumentList = { "-B", Script.PathOf("queue_holder.py"), server, other, path },
         });
@@ -37,9 +37,9 @@ public abstract class SharedQueueTests : TwoServers
     [InlineData("read", "write")]
     public async Task With_Curator(string other, string ours)
     {
-        ForeignTools.NeedCurator();
-        string[] jars = [$"{ForeignTools.JarFolder}/curator-recipes.jar", $"{ForeignTools.JarFolder}/zookeeper.jar", $"{ForeignTools.JarFolder}/slf4j-nop.jar"];
-        await TakeTurns(LeaseLayout.Curator, ours, isFollowed: true, (server, path) => new(ForeignTools.Java!)
+        Tools.NeedCurator();
+        string[] jars = [$"{Tools.JarFolder}/curator-recipes.jar", $"{Tools.JarFolder}/zookeeper.jar", $"{Tools.JarFolder}/slf4j-nop.jar"];
+        await TakeTurns(LeaseLayout.Curator, ours, isFollowed: true, (server, path) => new(Tools.Java!)
         {
             ArgumentList = { "-XX:TieredStopAtLevel=1", "-cp", string.Join(':', jars), Script.PathOf("QueueHolder.java"), server, other,
                 path },

@@ -14,7 +14,7 @@ public sealed class StarvedPoolTests(TlsAuthority authority) : IClassFixture<Tls
     [Fact]
     public Task A_starved_holder_keeps_its_session_and_stops_when_it_is_cut_off()
     {
-        ForeignTools.NeedOpenSsl();
+        Tools.NeedOpenSsl();
         return OwnProcess.Run(StarveHolders);
     }
 

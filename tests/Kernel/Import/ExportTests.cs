@@ -3,7 +3,7 @@ using Quorate.Hosts.Memory;
 using Quorate.Kernel;
 using Quorate.Kernel.Importing;
 using Quorate.Kernel.Trees;
-using Quorate.Tests.Tools;
+using Quorate.Tests.FolderTools;
 
 namespace Quorate.Tests.Import;
 

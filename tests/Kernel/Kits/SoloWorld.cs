@@ -18,7 +18,8 @@ internal sealed class SoloWorld : TestHost, ITrace
     private ulong _starts;
     private bool _batching;
 
-    public SoloWorld(Settings? settings = null, Limits? limits = null, ulong seed = 1, CrashingDisk? disk = null, bool hashesEffects = false)
+    public SoloWorld(
+        Settings? settings = null, Limits? limits = null, ulong seed = 1, CrashingDisk? disk = null, bool hashesEffects = false)
     {
         Settings = settings ?? new();
         Limits = limits ?? new() { LogRingBytes = 8 << 20, LogRingEntries = 1 << 12 };

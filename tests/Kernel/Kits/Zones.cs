@@ -20,8 +20,8 @@ internal sealed class Zones
     public Zones(int[] priorities, int observers = 0, Settings? settings = null, Limits? limits = null)
     {
         World = new(
-            priorities.Length - observers, observers, settings ?? new(), limits ?? new(), CountLeadersAndTransfers, line => Replied?.Invoke(line),
-            priorities: priorities);
+            priorities.Length - observers, observers, settings ?? new(), limits ?? new(), CountLeadersAndTransfers,
+            line => Replied?.Invoke(line), priorities: priorities);
         World.Elect(3);
         Assert.Equal(3, Leader);
         Leaders.Clear();

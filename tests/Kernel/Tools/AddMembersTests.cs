@@ -4,7 +4,7 @@ using Quorate.Kernel;
 using Quorate.Kernel.Wire;
 using Quorate.Tests.Import;
 
-namespace Quorate.Tests.Tools;
+namespace Quorate.Tests.FolderTools;
 
 /// <summary>A single server becomes a member that others can reach.</summary>
 public sealed class AddMembersTests

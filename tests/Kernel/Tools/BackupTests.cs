@@ -5,7 +5,7 @@ using Quorate.Kernel;
 using Quorate.Kernel.Storage;
 using Quorate.Tests.Import;
 
-namespace Quorate.Tests.Tools;
+namespace Quorate.Tests.FolderTools;
 
 /// <summary>A backup of a running ensemble, and the new ensemble that starts with it.</summary>
 public class BackupTests

@@ -4,7 +4,7 @@ using Quorate.Kernel;
 using Quorate.Kernel.Storage;
 using Quorate.Tests.Import;
 
-namespace Quorate.Tests.Tools;
+namespace Quorate.Tests.FolderTools;
 
 /// <summary>Backups of in-memory servers, restored to in-memory disks, as the commands do with files.</summary>
 internal static class Backups

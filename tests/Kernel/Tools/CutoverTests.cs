@@ -3,7 +3,7 @@ using Quorate.Hosts.Memory;
 using Quorate.Kernel;
 using Quorate.Tests.Import;
 
-namespace Quorate.Tests.Tools;
+namespace Quorate.Tests.FolderTools;
 
 /// <summary>Zxids grow over any series of restores, exports and imports, from whichever earlier copy each of them starts.</summary>
 public sealed class CutoverTests

@@ -6,7 +6,7 @@ using Quorate.Kernel.Wire;
 using Quorate.Tests.Kits;
 using Quorate.Tests.Storage;
 
-namespace Quorate.Tests.Tools;
+namespace Quorate.Tests.FolderTools;
 
 /// <summary>An inspection finds the same state as a start, and changes nothing.</summary>
 public class InspectionTests

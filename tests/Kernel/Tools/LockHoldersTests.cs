@@ -1,6 +1,6 @@
 using Quorate.Kernel;
 
-namespace Quorate.Tests.Tools;
+namespace Quorate.Tests.FolderTools;
 
 /// <summary>The holders that <c>quorate history</c> derives from the changes of a queue.</summary>
 public sealed class LockHoldersTests

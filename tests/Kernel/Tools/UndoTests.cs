@@ -5,7 +5,7 @@ using Quorate.Kernel.Storage;
 using Quorate.Tests.Kits;
 using Quorate.Tests.Storage;
 
-namespace Quorate.Tests.Tools;
+namespace Quorate.Tests.FolderTools;
 
 /// <summary>Earlier states of a data folder: how long they are kept, and the backups that are made of them.</summary>
 public sealed class UndoTests

@@ -17,25 +17,25 @@ public sealed class GuideExampleTests(QuorateFixture quorate) : IClassFixture<Qu
 
     [Fact]
     public Task The_program_in_Java_takes_the_lock() =>
-        CheckProgram("java", code => ForeignTools.StartOfCurator(_folder.Write("Printer.java", code)));
+        CheckProgram("java", code => Tools.StartOfCurator(_folder.Write("Printer.java", code)));
 
     [Fact]
     public Task The_program_in_Python_takes_the_lock()
     {
-        ForeignTools.NeedKazoo();
-        return CheckProgram("python", static code => new(ForeignTools.PythonWithKazoo!, ["-c", code]));
+        Tools.NeedKazoo();
+        return CheckProgram("python", static code => new(Tools.PythonWithKazoo!, ["-c", code]));
     }
 
     [Fact]
     public Task The_program_in_Go_takes_the_lock() => CheckProgram("go", code =>
     {
         var forDebian = code.Replace("github.com/go-zookeeper/zk", "github.com/samuel/go-zookeeper/zk", StringComparison.Ordinal);
-        return ForeignTools.StartOfGo(_folder["cache"], "run", _folder.Write("printer.go", forDebian));
+        return Tools.StartOfGo(_folder["cache"], "run", _folder.Write("printer.go", forDebian));
     });
 
     [Fact]
     public Task The_program_in_JavaScript_takes_the_lock() =>
-        CheckProgram("javascript", code => ForeignTools.StartOfNode(_folder.Write("printer.js", code)));
+        CheckProgram("javascript", code => Tools.StartOfNode(_folder.Write("printer.js", code)));
 
     [Fact]
     public async Task The_commands_of_the_quick_start_print_what_it_shows()
@@ -47,7 +47,7 @@ public sealed class GuideExampleTests(QuorateFixture quorate) : IClassFixture<Qu
     [Fact]
     public async Task The_example_for_mutual_TLS_lets_its_client_in()
     {
-        ForeignTools.NeedOpenSsl();
+        Tools.NeedOpenSsl();
         var guide = MarkdownFile.Of("hosts/docs/operating/security.md");
         var port = $"{ServerProcess.FreePort()}";
         await Run(Shell(Block("sh")));

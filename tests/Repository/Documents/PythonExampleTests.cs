@@ -12,11 +12,11 @@ public sealed class PythonExampleTests
     [Fact]
     public async Task The_examples_in_Python_and_CSharp_find_each_other()
     {
-        ForeignTools.NeedKazoo();
+        Tools.NeedKazoo();
         using var folder = new TempFolder();
         await using var server = await RunningServer.Start(folder["data"], Cancel);
         var script = Local(MarkdownFile.Of("hosts/docs/dotnet/compatibility.md").Blocks("python").First());
-        using var python = Process.Start(new ProcessStartInfo(ForeignTools.PythonWithKazoo!, ["-u", "-c", script])
+        using var python = Process.Start(new ProcessStartInfo(Tools.PythonWithKazoo!, ["-u", "-c", script])
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,

@@ -24,8 +24,8 @@ public sealed partial class ReferenceTests
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "the packages are built on Linux");
         var script = Path.Combine(DotnetCommand.Root, "hosts", "deploy", "documents");
-        ForeignTools.NeedBashFor(script);
-        ForeignTools.NeedPerl();
+        Tools.NeedBashFor(script);
+        Tools.NeedPerl();
         using var package = new TempFolder();
         using var copying = Process.Start("bash", [script, package.Path]);
         await copying.WaitForExitAsync(TestContext.Current.CancellationToken);

@@ -15,7 +15,7 @@ internal static class SnippetProcess
         using var folder = new TempFolder();
         var server = $"127.0.0.1:{port}";
         Install(Snippet.Program(code.Replace("127.0.0.1:2181", server, StringComparison.Ordinal)), folder);
-        var command = DotnetCommand.Of(folder["app"], ForeignTools.Dotnet, "snippet.dll");
+        var command = DotnetCommand.Of(folder["app"], Tools.Dotnet, "snippet.dll");
         command.Environment["ConnectionStrings__quorate"] = server;
         command.Environment["Quorate__clientPort"] = $"{ServerProcess.FreePort()}";
         (command.RedirectStandardOutput, command.RedirectStandardError) = (true, true);

@@ -81,15 +81,15 @@ public sealed class WitnessExampleTests(QuorateFixture quorate, ZooKeeperFixture
     /// <summary>Linux cuts the name of a process after 15 bytes, also within a character. So both programs take such a name.</summary>
     private static ProcessStartInfo Python(string program)
     {
-        ForeignTools.NeedKazoo();
-        return new(ForeignTools.PythonWithKazoo!, ["-u", "-c", @"open('/proc/self/comm', 'wb', 0).write(b'a) b\n\xe5'); " + program]);
+        Tools.NeedKazoo();
+        return new(Tools.PythonWithKazoo!, ["-u", "-c", @"open('/proc/self/comm', 'wb', 0).write(b'a) b\n\xe5'); " + program]);
     }
 
     private static ProcessStartInfo Java(string program, TempFolder folder)
     {
         const string rename = """Files.write(Path.of("/proc/self/comm"), new byte[] { 'a', ')', ' ', 'b', 10, -27 }); """;
         var source = folder.Write("Holder.java", program.Replace("client.start();", rename + "client.start();", StringComparison.Ordinal));
-        return ForeignTools.StartOfCurator(source);
+        return Tools.StartOfCurator(source);
     }
 
     private static string[] UnitArguments() =>

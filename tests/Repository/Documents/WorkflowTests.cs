@@ -10,7 +10,7 @@ public sealed partial class WorkflowTests
     [Fact]
     public async Task Actionlint_accepts_the_workflows()
     {
-        var start = DotnetCommand.Of(DotnetCommand.Root, ForeignTools.NeedFromCondaForge("actionlint"), Workflows);
+        var start = DotnetCommand.Of(DotnetCommand.Root, Tools.NeedFromCondaForge("actionlint"), Workflows);
         var (code, findings) = await Script.Run(start, TestContext.Current.CancellationToken);
         Assert.True(code == 0, findings);
     }

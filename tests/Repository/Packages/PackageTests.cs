@@ -99,7 +99,7 @@ public sealed partial class PackageTests
 
     private static async Task Restore(string app)
     {
-        var (code, output) = await Script.Run(DotnetCommand.Of(app, ForeignTools.Dotnet, "restore", "-v", "q"), Cancel);
+        var (code, output) = await Script.Run(DotnetCommand.Of(app, Tools.Dotnet, "restore", "-v", "q"), Cancel);
         if (code != 0 && output.Contains("NU110", StringComparison.Ordinal))
         {
             Assert.False(Environment.GetEnvironmentVariable("CI") == "true", output);

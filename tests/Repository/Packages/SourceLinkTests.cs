@@ -24,7 +24,7 @@ public sealed class SourceLinkTests
     [Fact]
     public async Task Symbols_link_to_the_sources_of_their_commit()
     {
-        ForeignTools.NeedGit();
+        Tools.NeedGit();
         using var folder = new TempFolder();
         foreach (var file in (string[])["Directory.Build.props", "Directory.Packages.props", "global.json", ".editorconfig", ".gitignore"])
             File.Copy(Path.Combine(DotnetCommand.Root, file), folder[file]);

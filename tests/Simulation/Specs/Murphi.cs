@@ -21,7 +21,7 @@ internal static class Murphi
 
     private static async Task<(int Exit, string Output)> Run(string model, string constants, IEnumerable<string>? trace)
     {
-        ForeignTools.NeedRumur();
+        Tools.NeedRumur();
         var cancel = TestContext.Current.CancellationToken;
         using var folder = new TempFolder();
         if (trace is not null)

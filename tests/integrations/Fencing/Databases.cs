@@ -24,7 +24,7 @@ public sealed class Databases : IAsyncDisposable
         Database database = new(SqlFence.Sqlite, SqliteFactory.Instance, $"Data Source={_files[name]};Pooling=false;Default Timeout=180");
         if (kind == PostgreSql)
         {
-            ForeignTools.NeedPostgreSql();
+            Tools.NeedPostgreSql();
             database = new(SqlFence.PostgreSql, NpgsqlFactory.Instance, $"Host=127.0.0.1;Port={await _port.Value};Username=postgres;"
                 + $"Search Path={name};Application Name={name};Timeout=180;Command Timeout=180;GSS Encryption Mode=Disable");
             await database.Query($"CREATE SCHEMA {name}");
@@ -56,7 +56,7 @@ public sealed class Databases : IAsyncDisposable
     {
         // PostgreSQL refuses to run as root.
         string[] user = Environment.IsPrivilegedProcess ? ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"] : [];
-        string[] command = [.. user, Path.Combine(ForeignTools.PostgreSqlFolder!, program), $"--pgdata={_cluster}", .. arguments];
+        string[] command = [.. user, Path.Combine(Tools.PostgreSqlFolder!, program), $"--pgdata={_cluster}", .. arguments];
         var (exit, output) = await Script.Run(new ProcessStartInfo(command[0], command[1..]) { WorkingDirectory = "/" }, default);
         Assert.True(exit == 0, output);
     }

@@ -70,14 +70,14 @@ public sealed class ChainScreenTests : IDisposable
     [Fact]
     public async Task A_cross_signed_root_counts_behind_its_self_signed_twin()
     {
-        ForeignTools.NeedOpenSsl();
+        Tools.NeedOpenSsl();
         using var cross = new Certificates("CN=new root", _root);
         var twins = $"{cross.Renew(fromDay: -1).ExportCertificatePem()}\n{cross.Authority.ExportCertificatePem()}\n";
         var (own, chain) = (_folder.Write("own", Certificates.Pem(cross.Issue("CN=own")) + twins), _folder.Write("chain", twins));
         await using var port = new TlsPort();
         port.Trust(_root.Authority);
         await port.Start();
-        var (_, output) = await Script.Run(new("sh", ["-c", $"echo srvr | '{ForeignTools.OpenSsl}' s_client -quiet "
+        var (_, output) = await Script.Run(new("sh", ["-c", $"echo srvr | '{Tools.OpenSsl}' s_client -quiet "
             + $"-connect 127.0.0.1:{port.Server.SecurePort} -cert '{own}' -cert_chain '{chain}'"]), Cancel);
         Assert.Contains("Mode: standalone", output, StringComparison.Ordinal);
         Assert.Equal([cross.Authority], TlsCertificates.Read(new() { KeyStore = own }, "ssl.").Current.Own.IntermediateCertificates);
@@ -87,11 +87,11 @@ public sealed class ChainScreenTests : IDisposable
     [InlineData("-tls1_2"), InlineData("-tls1_3")]
     public async Task A_client_gets_no_session_with_which_it_could_pass_the_screen_by(string protocol)
     {
-        ForeignTools.NeedOpenSsl();
+        Tools.NeedOpenSsl();
         await using var port = new TlsPort();
         await port.Start();
         var own = _folder.Write("own", Certificates.Pem(port.Authority.Issue("CN=own")));
-        var (_, output) = await Script.Run(new("sh", ["-c", $"echo srvr | '{ForeignTools.OpenSsl}' s_client -quiet {protocol} "
+        var (_, output) = await Script.Run(new("sh", ["-c", $"echo srvr | '{Tools.OpenSsl}' s_client -quiet {protocol} "
             + $"-connect 127.0.0.1:{port.Server.SecurePort} -cert '{own}' -sess_out '{_folder["session"]}'"]), Cancel);
         Assert.Contains("Mode: standalone", output, StringComparison.Ordinal);
         Assert.False(File.Exists(_folder["session"]));

@@ -23,10 +23,10 @@ public sealed class KeyFileTests : IDisposable
     [Fact]
     public async Task A_JKS_file_of_keytool_is_a_key_store_and_a_trust_store()
     {
-        ForeignTools.NeedKeytool();
+        Tools.NeedKeytool();
         var (cancel, own, store) = (TestContext.Current.CancellationToken, _authority.Issue("CN=server"), _folder["store"]);
         await File.WriteAllBytesAsync(_folder["p12"], own.Export(X509ContentType.Pkcs12, Password), cancel);
-        var (code, output) = await Script.Run(new ProcessStartInfo(ForeignTools.Keytool!,
+        var (code, output) = await Script.Run(new ProcessStartInfo(Tools.Keytool!,
         [
             "-J-XX:TieredStopAtLevel=1", "-importkeystore", "-srckeystore", _folder["p12"], "-srcstorepass", Password,
             "-destkeystore", store, "-deststoretype", "JKS", "-deststorepass", Password,
@@ -39,7 +39,7 @@ public sealed class KeyFileTests : IDisposable
             Assert.Contains("password is wrong for this JKS file", Refusal(store, wrong), StringComparison.Ordinal);
         await File.AppendAllTextAsync(store, "\r\n", cancel);
         Assert.True(TlsFiles.Identity(store, Password, Key).Own.HasPrivateKey);
-        await Script.Run(new(ForeignTools.Keytool!, ["-storepasswd", "-keystore", store, "-storepass", Password, "-new", "of-the-file"]), cancel);
+        await Script.Run(new(Tools.Keytool!, ["-storepasswd", "-keystore", store, "-storepass", Password, "-new", "of-the-file"]), cancel);
         Assert.Contains("the key has another password", Refusal(store, "of-the-file"), StringComparison.Ordinal);
     }
 
@@ -47,7 +47,7 @@ public sealed class KeyFileTests : IDisposable
     [Fact]
     public async Task The_authority_of_a_key_in_a_PKCS12_file_is_trusted_only_as_an_entry_of_keytool()
     {
-        ForeignTools.NeedKeytool();
+        Tools.NeedKeytool();
         using var clients = new Certificates("CN=clients");
         var (cancel, store) = (TestContext.Current.CancellationToken, _folder["store"]);
         X509Certificate2Collection chain =
@@ -75,7 +75,7 @@ public sealed class KeyFileTests : IDisposable
 
         async Task Keytool(params string[] arguments)
         {
-            var (code, output) = await Script.Run(new(ForeignTools.Keytool!, ["-J-XX:TieredStopAtLevel=1", .. arguments]), cancel);
+            var (code, output) = await Script.Run(new(Tools.Keytool!, ["-J-XX:TieredStopAtLevel=1", .. arguments]), cancel);
             Assert.True(code == 0, output);
         }
     }
@@ -101,7 +101,7 @@ public sealed class KeyFileTests : IDisposable
     [Fact]
     public async Task Of_several_keys_the_one_is_taken_that_is_valid_and_fit_for_a_server()
     {
-        ForeignTools.NeedKeytool();
+        Tools.NeedKeytool();
         var (cancel, until, fit) = (TestContext.Current.CancellationToken, _authority.IssuesUntil, _authority.Issue("CN=server"));
         _authority.IssuesUntil = DateTimeOffset.UtcNow.AddHours(-1);
         var expired = _authority.Issue("CN=expired");
@@ -109,13 +109,13 @@ public sealed class KeyFileTests : IDisposable
         _authority.Extensions.Add(new X509EnhancedKeyUsageExtension(new OidCollection { new Oid("1.3.6.1.5.5.7.3.2") }, false));
         X509Certificate2Collection keys = [expired, fit, _authority.Issue("CN=client")];
         await File.WriteAllBytesAsync(_folder["p12"], keys.ExportPkcs12(Pkcs12ExportPbeParameters.Pbes2Aes256Sha256, Password), cancel);
-        var (code, output) = await Script.Run(new ProcessStartInfo(ForeignTools.Keytool!,
+        var (code, output) = await Script.Run(new ProcessStartInfo(Tools.Keytool!,
         [
             "-J-XX:TieredStopAtLevel=1", "-importkeystore", "-srckeystore", _folder["p12"], "-srcstorepass", Password,
             "-destkeystore", _folder["jks"], "-deststoretype", "JKS", "-deststorepass", Password,
         ]), cancel);
         Assert.True(code == 0, output);
-        (code, output) = await Script.Run(new ProcessStartInfo(ForeignTools.Keytool!,
+        (code, output) = await Script.Run(new ProcessStartInfo(Tools.Keytool!,
         [
             "-J-XX:TieredStopAtLevel=1", "-genkeypair", "-keyalg", "DSA", "-alias", "0", "-dname", "CN=first of another type",
             "-keystore", _folder["jks"], "-storepass", Password, "-keypass", Password,

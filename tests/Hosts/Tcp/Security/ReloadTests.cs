@@ -390,7 +390,7 @@ public sealed class ReloadTests : IDisposable
     public async Task An_odd_certificate_is_reported_and_the_other_files_are_still_read(string key, string words)
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "needs a shell");
-        ForeignTools.NeedOpenSsl();
+        Tools.NeedOpenSsl();
         var certificates = TlsCertificates.Read(new() { KeyStore = _folder.Write("key", Certificates.SelfSignedPem(days: 365)) }, "ssl.");
         var users = DigestFile.Read(_folder.Write("users", $"bob:{Convert.ToBase64String(new byte[20])}"), "SHA1");
         using var files = new FileReloader([certificates, users], _log);

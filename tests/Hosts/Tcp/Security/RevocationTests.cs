@@ -174,7 +174,7 @@ public sealed class RevocationTests : IAsyncDisposable
     public async Task An_answer_counts_with_any_signature_that_is_safe(
         string expected, string rootKey, string key, string answer, string responderKey = Ec)
     {
-        ForeignTools.NeedOpenSsl();
+        Tools.NeedOpenSsl();
         var isList = answer.StartsWith("list", StringComparison.Ordinal);
         _port.Folder.Write("index", "R\t491231000000Z\t250101000000Z\t07\tx\t/CN=client\n");
         _port.Folder.Write("ca.cnf", "[ca]\ndatabase=index\ndefault_md=sha256\n");
@@ -188,7 +188,7 @@ public sealed class RevocationTests : IAsyncDisposable
             list() { "$0" ca -config ca.cnf -name ca -cert ca.pem -keyfile ca.pem -gencrl -crldays 1 -out answer "$@"; }
             ocsp() { "$0" ocsp -index index -CA ca.pem -issuer ca.pem "$@" -cert client.pem -noverify -respout answer; }
             {{answer}}
-            """, ForeignTools.OpenSsl!])
+            """, Tools.OpenSsl!])
         { WorkingDirectory = _port.Folder.Path }, Cancel);
         Assert.True(exit == 0, output);
         _ = Answer(_ => File.ReadAllBytesAsync(_port.Folder["answer"], Cancel));
@@ -315,7 +315,7 @@ public sealed class RevocationTests : IAsyncDisposable
     [Fact]
     public async Task Another_list_of_the_same_authority_does_not_count()
     {
-        ForeignTools.NeedOpenSsl();
+        Tools.NeedOpenSsl();
         const string Scope = "issuingDistributionPoint=critical,@scope\n[scope]\n";
         var folder = _port.Folder;
         var root = folder.Write("root.pem", Certificates.Pem(_port.Authority.Authority));
@@ -333,7 +333,7 @@ public sealed class RevocationTests : IAsyncDisposable
         })
         {
             folder.Write("ca.cnf", $"[ca]\ndatabase=index\ndefault_md=sha256\ncrl_extensions=list\n[list]\n{extension}\n");
-            var (exit, output) = await Script.Run(new ProcessStartInfo(ForeignTools.OpenSsl!,
+            var (exit, output) = await Script.Run(new ProcessStartInfo(Tools.OpenSsl!,
                 ["ca", "-config", "ca.cnf", "-name", "ca", "-cert", root, "-keyfile", root, "-gencrl", "-crldays", "1", "-out", "list"])
             { WorkingDirectory = folder.Path }, Cancel);
             Assert.True(exit == 0, output);
@@ -346,7 +346,7 @@ public sealed class RevocationTests : IAsyncDisposable
     [Fact]
     public async Task The_responder_of_OpenSSL_decides_if_the_authority_has_signed_its_answer()
     {
-        ForeignTools.NeedOpenSsl();
+        Tools.NeedOpenSsl();
         var (folder, authority) = (_port.Folder, _port.Authority);
         var signer = folder.Write("signer.pem", Certificates.Pem(authority.Issue("CN=any client")));
         authority.Extensions.Add(new X509AuthorityInformationAccessExtension([_url], null));
@@ -360,7 +360,7 @@ public sealed class RevocationTests : IAsyncDisposable
         {
             await using (var file = File.Create(folder["request"]))
                 await request.InputStream.CopyToAsync(file, Cancel);
-            await Script.Run(new ProcessStartInfo(ForeignTools.OpenSsl!,
+            await Script.Run(new ProcessStartInfo(Tools.OpenSsl!,
                 ["ocsp", "-index", "index", "-CA", root, "-rsigner", signer, "-reqin", "request", "-respout", "reply"])
             { WorkingDirectory = folder.Path }, Cancel);
             return await File.ReadAllBytesAsync(folder["reply"], Cancel);

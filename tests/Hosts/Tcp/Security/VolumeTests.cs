@@ -66,7 +66,7 @@ public sealed class VolumeTests : IDisposable
     public async Task The_advice_for_a_folder_of_ZooKeeper_does_not_take_it_from_ZooKeeper()
     {
         var output = await Shell("install -d -o 1234 -m 755 data data/version-2; touch data/version-2/snapshot.0; "
-            + $"! setpriv --bounding-set -all --inh-caps -all '{ForeignTools.Dotnet}' '{QuorateProcess.CommandFile()}' serve --dataDir data 2>&1");
+            + $"! setpriv --bounding-set -all --inh-caps -all '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' serve --dataDir data 2>&1");
         Assert.Contains("run this command as the user of ZooKeeper. Otherwise, run as root: chown", output, StringComparison.Ordinal);
     }
 
@@ -74,7 +74,7 @@ public sealed class VolumeTests : IDisposable
     public async Task The_advice_for_a_myid_that_its_owner_may_not_read_works()
     {
         var output = await Shell("mkdir data; install -m 200 /dev/null data/myid; "
-            + $"! setpriv --bounding-set -all --inh-caps -all '{ForeignTools.Dotnet}' '{QuorateProcess.CommandFile()}' serve --dataDir data "
+            + $"! setpriv --bounding-set -all --inh-caps -all '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' serve --dataDir data "
             + "--set server.1=localhost:1:2 --set server.2=localhost:3:4 2>&1");
         await Shell(output.Split("as root: ")[^1]);
         Assert.Equal("600", await Shell("stat -c %a data/myid"));
@@ -115,7 +115,7 @@ public sealed class VolumeTests : IDisposable
         Assert.SkipUnless((await Script.Run(new("sh", ["-c", "unshare --mount true"]), Cancel)).Exit == 0, "needs a mount namespace");
         await (await RunningServer.Start(_folder["data"], Cancel)).DisposeAsync();
         Assert.Contains("backup is a mount point", await Shell("touch backup; ! unshare --mount sh -c \"mount --bind backup backup; "
-            + $"'{ForeignTools.Dotnet}' '{QuorateProcess.CommandFile()}' snapshot data --to backup --force\" 2>&1"), StringComparison.Ordinal);
+            + $"'{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' snapshot data --to backup --force\" 2>&1"), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -134,7 +134,7 @@ public sealed class VolumeTests : IDisposable
     public async Task A_umask_takes_no_permissions_from_the_owner()
     {
         await (await RunningServer.Start(_folder["data"], Cancel)).DisposeAsync();
-        await Shell($"umask 277; '{ForeignTools.Dotnet}' '{QuorateProcess.CommandFile()}' snapshot data --to backup");
+        await Shell($"umask 277; '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' snapshot data --to backup");
         Assert.Equal("600", await Shell("stat -c %a backup"));
     }
 
@@ -208,7 +208,7 @@ public sealed class VolumeTests : IDisposable
     {
         File.WriteAllLines(_folder["zoo.cfg"], ["dataDir=data", "server.1=127.0.0.1:1:2;3", "server.2=127.0.0.1:4:5;6"]);
         var output = await Shell("mkdir data; install -o 1234 -m 600 /dev/null data/myid; ! setpriv --bounding-set -all --inh-caps -all "
-            + $"'{ForeignTools.Dotnet}' '{QuorateProcess.CommandFile()}' serve zoo.cfg 2>&1");
+            + $"'{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' serve zoo.cfg 2>&1");
         await Shell(Assert.Single(output.Split("Run as root: ").Skip(1)));
         Assert.Equal("0", await Shell("stat -c %u data/myid"));
     }
@@ -218,7 +218,7 @@ public sealed class VolumeTests : IDisposable
     {
         File.WriteAllLines(_folder["zoo.cfg"], ["dataDir=data", "server.1=127.0.0.1:1:2;3", "server.2=127.0.0.1:4:5;6"]);
         var output = await Shell("install -d -o 1234 -m 700 data; ! setpriv --bounding-set -all --inh-caps -all "
-            + $"'{ForeignTools.Dotnet}' '{QuorateProcess.CommandFile()}' serve zoo.cfg 2>&1");
+            + $"'{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' serve zoo.cfg 2>&1");
         Assert.Contains("run as root: chown -R", output, StringComparison.Ordinal);
     }
 
@@ -228,7 +228,7 @@ public sealed class VolumeTests : IDisposable
     {
         File.WriteAllLines(_folder["zoo.cfg"], ["dataDir=above/data", lines]);
         var output = await Shell("install -d -o 1234 -m 700 above; mkdir above/data; ! setpriv --bounding-set -all --inh-caps -all "
-            + $"'{ForeignTools.Dotnet}' '{QuorateProcess.CommandFile()}' serve zoo.cfg 2>&1");
+            + $"'{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' serve zoo.cfg 2>&1");
         Assert.Contains("may not enter a folder above it", output, StringComparison.Ordinal);
         Assert.Matches("drwx------ .* above", await Shell(output.Split("run as root: ")[1].Split('\n')[0]));
     }
@@ -237,7 +237,7 @@ public sealed class VolumeTests : IDisposable
     public async Task The_status_names_a_folder_above_that_was_closed_while_the_server_runs()
     {
         var output = await WhileServing("--dataDir above/data", "[ -e above/data/quorate.sock ] && grep -q 'for clients on' log",
-            $"chown 1234 above; chmod 700 above; ! '{ForeignTools.Dotnet}' '{QuorateProcess.CommandFile()}' status above/data");
+            $"chown 1234 above; chmod 700 above; ! '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' status above/data");
         Assert.Contains("may not enter a folder above it", output, StringComparison.Ordinal);
         Assert.DoesNotMatch("Make room|unmounted", output);
     }
@@ -246,7 +246,7 @@ public sealed class VolumeTests : IDisposable
     public async Task The_status_names_a_folder_that_the_server_may_no_longer_search()
     {
         var output = await WhileServing("--dataDir data", "[ -e data/quorate.sock ] && grep -q 'for clients on' log",
-            $"chmod 600 data; ! '{ForeignTools.Dotnet}' '{QuorateProcess.CommandFile()}' status data 2>&1");
+            $"chmod 600 data; ! '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' status data 2>&1");
         Assert.Contains("chmod -R u+rwX", output, StringComparison.Ordinal);
     }
 
@@ -260,7 +260,7 @@ public sealed class VolumeTests : IDisposable
     public async Task The_refusal_of_a_folder_has_advice_that_removes_its_cause(string prepare, string words)
     {
         var output = await Shell($"{prepare}; ! setpriv --bounding-set -all --inh-caps -all "
-            + $"'{ForeignTools.Dotnet}' '{QuorateProcess.CommandFile()}' serve --dataDir data 2>&1");
+            + $"'{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' serve --dataDir data 2>&1");
         Assert.Contains(words, output, StringComparison.Ordinal);
     }
 
@@ -276,7 +276,7 @@ public sealed class VolumeTests : IDisposable
     public async Task The_command_that_hands_a_restored_folder_over_also_opens_the_new_folders_above_it()
     {
         await (await RunningServer.Start(_folder["old"], Cancel)).DisposeAsync();
-        var quorate = $"'{ForeignTools.Dotnet}' '{QuorateProcess.CommandFile()}'";
+        var quorate = $"'{Tools.Dotnet}' '{QuorateProcess.CommandFile()}'";
         var output = await Shell($"chmod 711 .; {quorate} snapshot old --to backup; {quorate} restore backup --to new/below/data");
         await Shell(output.Split("another user: ")[1].Split('\n')[0].Replace("USER", "1234", StringComparison.Ordinal));
         await Shell("setpriv --reuid 1234 --regid 1234 --clear-groups test -w new/below/data/superblock");
@@ -305,7 +305,7 @@ public sealed class VolumeTests : IDisposable
     {
         var output = await Shell("install -d -o 1234 -m 700 private; mkdir private/data locked; "
             + "install -o 1234 -m 600 /dev/null locked/quorate.lock; ! setpriv --bounding-set -all --inh-caps -all "
-            + $"'{ForeignTools.Dotnet}' '{QuorateProcess.CommandFile()}' {line} 2>&1");
+            + $"'{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' {line} 2>&1");
         Assert.Matches("cannot be read: .* or else as root", output);
     }
 
@@ -339,7 +339,7 @@ public sealed class VolumeTests : IDisposable
     public async Task The_advice_for_a_public_secret_keeps_the_group_of_a_volume()
     {
         var output = await Shell("echo a-secret-of-sufficient-length > secret; chown 1234:2000 secret; chmod 644 secret; touch file; "
-            + $"! setpriv --groups 2000 '{ForeignTools.Dotnet}' '{QuorateProcess.CommandFile()}' serve --dataDir file "
+            + $"! setpriv --groups 2000 '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' serve --dataDir file "
             + "--quorate.peerSecretFile secret 2>&1");
         Assert.Contains("chgrp 2000 ", output, StringComparison.Ordinal);
     }
@@ -377,7 +377,7 @@ public sealed class VolumeTests : IDisposable
     [Fact]
     public async Task Root_does_not_serve_on_a_folder_whose_ACL_new_files_would_lack()
     {
-        ForeignTools.NeedKazoo();   // for its Python, because setfacl is seldom installed
+        Tools.NeedKazoo();   // for its Python, because setfacl is seldom installed
         await Shell("mkdir -m 700 data");
         await Grant("access");
         Assert.Contains("setfacl -dm", Assert.Throws<StartRefusedException>(() => FolderAccess.Check(_folder["data"], "dataDir")).Message);
@@ -385,7 +385,7 @@ public sealed class VolumeTests : IDisposable
         FolderAccess.Check(_folder["data"], "dataDir");
 
         // The entries are those of the owner, the user 1234, the group, the mask and all others.
-        Task Grant(string kind) => Shell($"{ForeignTools.PythonWithKazoo} -c \"import os; os.setxattr('data', 'system.posix_acl_{kind}', "
+        Task Grant(string kind) => Shell($"{Tools.PythonWithKazoo} -c \"import os; os.setxattr('data', 'system.posix_acl_{kind}', "
             + "bytes.fromhex('02000000 01000700ffffffff 02000700d2040000 04000000ffffffff 10000700ffffffff 20000000ffffffff'))\"");
     }
 
@@ -439,7 +439,7 @@ public sealed class VolumeTests : IDisposable
     public async Task A_file_for_TLS_from_the_environment_is_no_planted_link()
     {
         var output = await Shell("touch private; ln -s private planted; chown -h 1234 planted; "
-            + $"! QUORATE_TLS_CA=planted '{ForeignTools.Dotnet}' '{QuorateProcess.CommandFile()}' ls 2>&1");
+            + $"! QUORATE_TLS_CA=planted '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' ls 2>&1");
         Assert.Contains("planted is a link", output, StringComparison.Ordinal);
     }
 
@@ -506,14 +506,14 @@ public sealed class VolumeTests : IDisposable
 
     /// <summary>Serves without the powers of root, and runs a command as soon as a condition holds.</summary>
     private Task<string> WhileServing(string options, string condition, string command) => Shell($"""
-        setpriv --bounding-set -all --inh-caps -all '{ForeignTools.Dotnet}' '{QuorateProcess.CommandFile()}' serve {options} \
+        setpriv --bounding-set -all --inh-caps -all '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' serve {options} \
             --clientPort {ServerProcess.FreePort()} > log 2>&1 &
         trap "kill -9 $!" EXIT
         for i in $(seq 600); do {condition} && break; sleep 0.1; done
         {command}
         """);
 
-    private Task<string> Refusal(string line) => Shell($"! '{ForeignTools.Dotnet}' '{QuorateProcess.CommandFile()}' {line} 2>&1");
+    private Task<string> Refusal(string line) => Shell($"! '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' {line} 2>&1");
 
     private async Task<string> Shell(string line)
     {

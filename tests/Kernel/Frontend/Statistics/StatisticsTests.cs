@@ -54,8 +54,8 @@ public class StatisticsTests
     [Fact]
     public void A_snapshot_is_counted_and_timed_and_the_bytes_on_disk_are_those_of_the_files()
     {
-        var world =
-            SoloWorld.Serving(new() { SnapshotsKept = 1, SegmentBytes = 20_000 }, new() { SnapshotBytesInFlight = 1, LogRingBytes = 8 << 20 });
+        var world = SoloWorld.Serving(
+            new() { SnapshotsKept = 1, SegmentBytes = 20_000 }, new() { SnapshotBytesInFlight = 1, LogRingBytes = 8 << 20 });
         var client = world.Client(timeout: 40_000);
         for (var round = 0; round < 3; round++)
         {

@@ -6,7 +6,8 @@ namespace Quorate.Tests.Members;
 /// <summary>All possible replies to a reconfig (kernel/docs/semantics.md#reconfig), and /zookeeper/config.</summary>
 public class ReconfigTests
 {
-    private static ErrorCode Answer(MemoryTrio trio, string? joining = null, string? leaving = null, string? members = null, long version = -1)
+    private static ErrorCode Answer(
+        MemoryTrio trio, string? joining = null, string? leaving = null, string? members = null, long version = -1)
     {
         var client = trio.Operator(trio.Follower);
         return (ErrorCode)client.Await(client.BeginReconfig(joining, leaving, members, version)).Error;

@@ -76,7 +76,8 @@ public class HousekeepingTests
     [InlineData("/{0}", 1 << 20, 80_000)]
     public void Locks_on_fresh_keys_never_fill_the_server(string key, int znodes, int dataBytes)
     {
-        var world = SoloWorld.Serving(limits: new() { Znodes = znodes, DataBytes = dataBytes, FrameBytes = 1 << 17, LogRingBytes = 1 << 19 });
+        var world = SoloWorld.Serving(
+            limits: new() { Znodes = znodes, DataBytes = dataBytes, FrameBytes = 1 << 17, LogRingBytes = 1 << 19 });
         var client = world.Client();
         for (var first = 0; first < 30_000; first += 300)
             LockAndRelease(client, key, first, 300);

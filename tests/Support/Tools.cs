@@ -3,7 +3,7 @@ using System.Diagnostics;
 namespace Quorate.Tests;
 
 /// <summary>Foreign programs that tests need. A test without its programs is skipped, or fails if CI=true.</summary>
-internal static class ForeignTools
+internal static class Tools
 {
     public const string JarFolder = "/usr/share/java";
 
