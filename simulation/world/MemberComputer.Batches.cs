@@ -55,17 +55,12 @@ internal sealed partial class MemberComputer
         Processor.BeginBatch(server);
         Switches.Apply(server.Raft);
         BeforeBatch = (server.NextDeadline, server.Machine.Zxid, server.Machine.AppliedIndex);
-        // Deadlines come first: one that passed while the process was busy is handled before the inbox.
+        // A deadline that passed while the process was busy is handled before the inbox.
         var isDue = server.NextDeadline <= now.Instant;
         if (InboxCount == 0 || isDue)
             Deliver(new() { Now = now, Kind = InputKind.Tick });
-        var knowsThatClientsWait = ClientsWaitSince != TrueTime.Never;
-        if (Gate!.Rules.IsOverloaded != knowsThatClientsWait)
-            Deliver(new() { Now = now, Kind = InputKind.ClientsWait, Subject = knowsThatClientsWait ? 0 : 1u });
-        var buffers = ClientMemory.Measure(_scheduler!.QueuedBytes);
-        if (server.ClientBudget is { } budget && budget.Host != buffers)
-            Deliver(new() { Now = now, Kind = InputKind.HostBuffers, Bytes = MemoryMarshal.AsBytes([buffers]) });
-        _scheduler.BeginBatch(now);
+        DeliverHostChanges(server, now);
+        _scheduler!.BeginBatch(now);
         // After a pause, a timer can wake the server before the host has polled its sockets.
         var hasPolled = !isDue || !IsInboxUnseen;
         var takenBefore = TakenInOrder;
@@ -78,8 +73,8 @@ internal sealed partial class MemberComputer
         Switches.Collect(server.Raft);
         ClientMemory.Enforce(server, _connections.Values, now.Instant);
         var time = Processor.EndBatch();
-        time += Gate.ShareProcessor(time);
-        Check(work, input: null);
+        time += Gate!.ShareProcessor(time);
+        AfterStep(work, input: null);
         CheckIdling(server, now, inputs + frames);
         World.MemberCheckers.BatchEnded(this);
         World.Cutovers.Collect(this, server);
@@ -89,6 +84,17 @@ internal sealed partial class MemberComputer
         else if (server.State is not ServerState.Recovering && !server.Raft.IsImporting && !_hasRecovered)
             TakePart();
         return time;
+    }
+
+    /// <summary>Tells the server whether the host keeps clients waiting, and the size of its buffers, if these have changed.</summary>
+    private void DeliverHostChanges(Server server, in ClockReading now)
+    {
+        var knowsThatClientsWait = ClientsWaitSince != TrueTime.Never;
+        if (Gate!.Rules.IsOverloaded != knowsThatClientsWait)
+            Deliver(new() { Now = now, Kind = InputKind.ClientsWait, Subject = knowsThatClientsWait ? 0 : 1u });
+        var buffers = ClientMemory.Measure(_scheduler!.QueuedBytes);
+        if (server.ClientBudget is { } budget && budget.Host != buffers)
+            Deliver(new() { Now = now, Kind = InputKind.HostBuffers, Bytes = MemoryMarshal.AsBytes([buffers]) });
     }
 
     /// <summary>Passes the messages of one batch to the server or the scheduler, and returns their number.</summary>
@@ -130,13 +136,14 @@ internal sealed partial class MemberComputer
         World.Inputs[(int)input.Kind]++;
         World.MemberCheckers.Reads(this, input);
         _driver.Deliver(in input);
-        Check(work, input.Kind);
+        AfterStep(work, input.Kind);
         if (input.Kind == InputKind.ClientsWait)
             ClientsWaitSince = input.Subject == 0 ? TrueTime.Never : World.Now;
         World.MemberCheckers.InputRead(this, input);
     }
 
-    private void Check(in StepWork work, InputKind? input)
+    /// <summary>Counts the work of an input or of the end of a batch, and lets the checkers see the new state.</summary>
+    private void AfterStep(in StepWork work, InputKind? input)
     {
         World.Load.Work += work.Done;
         World.MemberCheckers.Stepped(this);

@@ -20,8 +20,11 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
 
     public MemberComputer(World world, ServerId id, int node, DriftingClock clock) : base(world, $"member {id}", node, clock)
     {
-        (Id, Processor) = (id, new(world.Scenario));
-        (Settings, Limits, Switches) = (world.Scenario.SettingsOf(id), world.Scenario.Limits, new(this));
+        Id = id;
+        Processor = new(world.Scenario);
+        Settings = world.Scenario.SettingsOf(id);
+        Limits = world.Scenario.Limits;
+        Switches = new(this);
         ClientMemory = new(this);
         _seeds = new(world.Seed, $"server {id}");
         _crashChance = new(world.Seed, $"fate {id}");
@@ -41,7 +44,7 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
     /// <summary>The admission gate of the current process, or null.</summary>
     public SimGate? Gate { get; private set; }
 
-    /// <summary>The count of what the host holds for clients.</summary>
+    /// <summary>The memory that the host retains for clients.</summary>
     public SimClientMemory ClientMemory { get; }
 
     /// <summary>The command that follows ZooKeeper; null once the member has taken over, or if it never had to.</summary>
@@ -109,8 +112,14 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
             || ResumesAt < Clock.When(NextDeadline) || ResumesAt > Clock.When(NextDeadline + Settings.HeartbeatInterval / 10));
 
     /// <summary>When the last pause ends. The end of the storm cuts it short.</summary>
-    private TrueTime ResumesAt => TrueTime.Start + World.Scenario.WarmUp + World.Scenario.Storm is var calm && World.Now <= calm
-        ? TrueTime.Earlier(PausedUntil, calm) : PausedUntil;
+    private TrueTime ResumesAt
+    {
+        get
+        {
+            var stormEnd = TrueTime.Start + World.Scenario.WarmUp + World.Scenario.Storm;
+            return World.Now <= stormEnd ? TrueTime.Earlier(PausedUntil, stormEnd) : PausedUntil;
+        }
+    }
 
     /// <summary>Whether the server still reads its disk, or the logs of ZooKeeper.</summary>
     public bool IsReading => IsUp && !_hasRecovered;
@@ -138,7 +147,9 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
     /// <summary>Starts a server on the current disk, unless a fault keeps the computer down, or its release refuses the disk.</summary>
     public override void Start()
     {
-        if (IsUp || DownFaults > 0 || IsGivenUp || (_downgrades > 0 && FormatRule.KeepsPreviousOut(this, isDurable: false)))
+        if (IsUp || DownFaults > 0 || IsGivenUp)
+            return;
+        if (_downgrades > 0 && FormatRule.KeepsPreviousOut(this, isDurable: false))
             return;
         if (World.Orchestrator?.TryFindOwnLine(this) == false)
             return;
@@ -217,7 +228,9 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
         Disk.Wipe();
         World.Counts.Fired(FaultClass.Wipe);
         World.Checkers.Wiped(Id);
-        (IsWiped, _hasServed, Follower) = (true, false, null);
+        IsWiped = true;
+        _hasServed = false;
+        Follower = null;
         IsGivenUp = false;
     }
 
@@ -265,7 +278,8 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
 
     private void TakePart()
     {
-        (_failedStarts, _hasRecovered) = (0, true);
+        _failedStarts = 0;
+        _hasRecovered = true;
         if (Follower is not null)
         {
             (Follower, TakeoverDiskId) = (null, Server!.Identity.DiskId);
@@ -283,7 +297,8 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
         Failure = server.Failure;
         var failed = server.State == ServerState.Failed;
         Failures += failed ? 1 : 0;
-        var (refusesDisk, former) = (failed && IsReading && Disk.IsHealthy, World.Scenario.Limits);
+        var refusesDisk = failed && IsReading && Disk.IsHealthy;
+        var former = World.Scenario.Limits;
         if (refusesDisk && (Limits.LogRingEntries < former.LogRingEntries || Limits.LogRingBytes < former.LogRingBytes))
             Limits = former;   // the log may not fit the smaller limits, so the operator takes them back
         else if (failed)
