@@ -184,10 +184,10 @@ internal abstract class ServerProcess : IAsyncDisposable
     /// <summary>Returns the reply to a four-letter word, or null if the server refuses the connection or hangs.</summary>
     public Task<string?> Word(string word, CancellationToken cancel) => Word(word, TimeSpan.FromMinutes(1), cancel);
 
-    private async Task<string?> Word(string word, TimeSpan patience, CancellationToken cancel)
+    private async Task<string?> Word(string word, TimeSpan timeLimit, CancellationToken cancel)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        timeout.CancelAfter(patience);
+        timeout.CancelAfter(timeLimit);
         try
         {
             using var client = new TcpClient();

@@ -176,7 +176,7 @@ internal sealed class MemoryHistory
                 Repeat(fitting, _ => _client.Create(NewPath(text), flags: phase.Kind == PhaseKind.Names ? 0 : 1));
                 break;
             case PhaseKind.Parents:
-                Repeat(fitting, i => _client.Create(i % 8 == 0 ? NewPath("") : Note(_paths[^1] + "/c"), text));
+                Repeat(fitting, i => _client.Create(i % 8 == 0 ? NewPath("") : RecordPath(_paths[^1] + "/c"), text));
                 break;
             case PhaseKind.Acls:
                 var entries = Math.Min(phase.Bytes / 16 + 1, Limits.AclEntries - 1);
@@ -322,9 +322,9 @@ internal sealed class MemoryHistory
     private Action<JuteWriter> Acl(int entries) => writer => RequestFrames.Acl(
         writer, [(31, "world", "anyone"), .. Enumerable.Range(0, entries).Select(i => (_names * 32, "ip", $"::{i:x}"))]);
 
-    private string NewPath(string name) => Note($"/{_names++:x}{name}");
+    private string NewPath(string name) => RecordPath($"/{_names++:x}{name}");
 
-    private string Note(string path)
+    private string RecordPath(string path)
     {
         _paths.Add(path);
         return path;

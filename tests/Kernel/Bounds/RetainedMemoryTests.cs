@@ -9,7 +9,7 @@ namespace Quorate.Tests.Bounds;
 
 /// <summary>The memory that a server holds, with free blocks and copies, within its limits (kernel/docs/design.md#memory).</summary>
 [Slow]
-public class HeldMemoryTests(ITestOutputHelper output)
+public class RetainedMemoryTests(ITestOutputHelper output)
 {
     private static readonly int[] ShrinkingSizes = [8200, 4100, 2049, 1025, 513, 257, 129];
 

@@ -301,7 +301,7 @@ public class DamagedLogTests
         world[1].Propose("b");
         world.Run(world.Settings.HeartbeatInterval * 2);
         Assert.DoesNotContain("b", world[1].Applied);
-        Assert.Single(world[1].Notes, note => note.Contains("another data folder", StringComparison.Ordinal));
+        Assert.Single(world[1].LogLines, note => note.Contains("another data folder", StringComparison.Ordinal));
         world.Run(world.ElectionTimeout * 4);
         Assert.False(world.HasLeader);
     }
@@ -320,7 +320,7 @@ public class DamagedLogTests
             world[1].Receive(new(2), effects.Arena[frame].ToArray());
         }
         Assert.Equal(Role.Leader, world[1].Raft.Role);
-        Assert.Single(world[1].Notes, note => note.Contains("another ensemble", StringComparison.Ordinal));
+        Assert.Single(world[1].LogLines, note => note.Contains("another ensemble", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -95,7 +95,7 @@ public class OutdatedTests
         Tell(world[2], Proved(world[3], end.Index, end.Term));
         Tell(world[2], Proved(world[2], end.Index.Previous, end.Term) with { Index = end.Index });
         Assert.Null(world[2].Raft.Failure);
-        Assert.Single(world[2].Notes, static note => note.Contains("has no proof", StringComparison.Ordinal));
+        Assert.Single(world[2].LogLines, static note => note.Contains("has no proof", StringComparison.Ordinal));
         world.Run(world.ElectionTimeout);
         Assert.Contains("a", world[2].Applied);
     }
@@ -195,7 +195,7 @@ public class OutdatedTests
         world.Start(2, old);
         world[2].Greet(new(1));
         world.DeliverOnce();
-        Assert.Contains(world[1].Notes, note => note.Contains("older copy", StringComparison.Ordinal));
+        Assert.Contains(world[1].LogLines, note => note.Contains("older copy", StringComparison.Ordinal));
         world.CutOneWay(1, 2);                            // the notice is lost, but votes arrive
         world.Heal();
         world.Run(world.ElectionTimeout * 5);

@@ -66,7 +66,7 @@ internal sealed class RaftMember : IReplica, ITrace
     public SavedDisk Saved { get; }
     public Raft Raft { get; }
     public ClockReading Now { get; set; } = new(Instant.Origin + TimeSpan.FromHours(1), new(1_000));
-    public List<string> Notes { get; } = [];
+    public List<string> LogLines { get; } = [];
 
     /// <summary>The number of pending disk requests.</summary>
     public int DiskWaiting => _disk.Count;
@@ -240,8 +240,8 @@ internal sealed class RaftMember : IReplica, ITrace
 
     void ITrace.Log(LogSeverity level, ulong subject, string text)
     {
-        Notes.Add(text);
-        _world.Noted(Id, text);
+        LogLines.Add(text);
+        _world.Logged(Id, text);
     }
 
     void ITrace.RoleChanged(Role role, Term term, ServerId leader) => _world.Became(this, role, term, leader);

@@ -158,12 +158,12 @@ internal sealed partial class ScriptedContender
     {
         Contender.Step(input, _effects);
         for (var i = 0; i < _effects.Count; i++)
-            Note(_effects[i]);
+            Record(_effects[i]);
         _effects.Clear();
         return this;
     }
 
-    private void Note(in RecipeEffect effect)
+    private void Record(in RecipeEffect effect)
     {
         switch (effect.Kind)
         {

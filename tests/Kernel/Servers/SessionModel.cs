@@ -38,7 +38,7 @@ internal sealed class SessionModel
         if (_history.Count == 0)
         {
             Client.Create(Root);
-            Note($"create {Root}");
+            Record($"create {Root}");
         }
         foreach (var (operation, node, value) in operations)
             if (!_closed)
@@ -95,7 +95,7 @@ internal sealed class SessionModel
         _answered = 0;
         if (_nodes.ContainsKey(Root))
         {
-            Note("");
+            Record("");
             _answered = 1;
         }
     }
@@ -106,19 +106,19 @@ internal sealed class SessionModel
         {
             case Operation.Create or Operation.Ephemeral:
                 Client.Create(path, value, operation == Operation.Ephemeral ? 1 : 0);
-                Note(_nodes.TryAdd(path, (value, 0, operation == Operation.Ephemeral)) ? $"create {path}" : "create NodeExists");
+                Record(_nodes.TryAdd(path, (value, 0, operation == Operation.Ephemeral)) ? $"create {path}" : "create NodeExists");
                 break;
             case Operation.Set:
                 Client.Set(path, value);
-                Note(Change(path, value) is { } version ? $"set v{version}" : "set NoNode");
+                Record(Change(path, value) is { } version ? $"set v{version}" : "set NoNode");
                 break;
             case Operation.Delete:
                 Client.Delete(path);
-                Note(_nodes.Remove(path) ? "delete" : "delete NoNode");
+                Record(_nodes.Remove(path) ? "delete" : "delete NoNode");
                 break;
             case Operation.Get:
                 Client.Get(path);
-                Note(_nodes.TryGetValue(path, out var node) ? $"get {node.Data}" : "get NoNode");
+                Record(_nodes.TryGetValue(path, out var node) ? $"get {node.Data}" : "get NoNode");
                 break;
             case Operation.Multi or Operation.FailingMulti:
                 SendMulti(path, value, fails: operation == Operation.FailingMulti);
@@ -128,7 +128,7 @@ internal sealed class SessionModel
                 _closed = true;
                 foreach (var gone in _nodes.Where(n => n.Value.Ephemeral).Select(n => n.Key).ToArray())
                     _nodes.Remove(gone);
-                Note("close");
+                Record("close");
                 break;
         }
     }
@@ -145,7 +145,7 @@ internal sealed class SessionModel
             if (!_nodes.Remove(path))
                 _nodes[path] = (value, 0, false);
         }
-        Note("multi");
+        Record("multi");
     }
 
     private int? Change(string path, string value)
@@ -156,7 +156,7 @@ internal sealed class SessionModel
         return node.Version + 1;
     }
 
-    private void Note(string answer)
+    private void Record(string answer)
     {
         _nodes.TryAdd(Root, ("", 0, false));
         _history.Add((answer, Describe(_nodes, _closed)));

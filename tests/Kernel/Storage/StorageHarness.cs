@@ -34,7 +34,7 @@ internal sealed class RecordingSink : IRecoverySink
     {
         Entries.Add((entry.Index, entry.Term, Encoding.UTF8.GetString(body)));
         Commit = entry.Commit > Commit ? entry.Commit : Commit;
-        // The writer's log buffer held the uncommitted entries when this record was written.
+        // The writer's log buffer had the uncommitted entries when this record was written.
         TailMax = Math.Max(TailMax, entry.Index.Value - Commit.Value);
     }
 }

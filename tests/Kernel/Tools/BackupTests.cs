@@ -12,7 +12,7 @@ public class BackupTests
 {
     private const int Timeout = 30_000;
 
-    private readonly RecordedNotes _notes = new();
+    private readonly RecordedLog _notes = new();
 
     [Theory]
     [InlineData(0)]

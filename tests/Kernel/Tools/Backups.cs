@@ -70,9 +70,9 @@ internal static class Backups
 }
 
 /// <summary>Records the log of servers.</summary>
-internal sealed class RecordedNotes : ITrace
+internal sealed class RecordedLog : ITrace
 {
-    private readonly ConcurrentQueue<string> _notes = new();
+    private readonly ConcurrentQueue<string> _lines = new();
 
     public event Action<Role, ServerId>? RoleChange;
 
@@ -80,11 +80,11 @@ internal sealed class RecordedNotes : ITrace
 
     public bool SeesCommits => false;
 
-    public bool Contains(string words) => _notes.Any(note => note.Contains(words, StringComparison.Ordinal));
+    public bool Contains(string words) => _lines.Any(line => line.Contains(words, StringComparison.Ordinal));
 
-    public override string ToString() => string.Join('\n', _notes);
+    public override string ToString() => string.Join('\n', _lines);
 
-    public void Log(LogSeverity level, ulong subject, string text) => _notes.Enqueue(text);
+    public void Log(LogSeverity level, ulong subject, string text) => _lines.Enqueue(text);
 
     public void RoleChanged(Role role, Term term, ServerId leader) => RoleChange?.Invoke(role, leader);
 

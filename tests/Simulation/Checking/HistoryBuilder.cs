@@ -23,7 +23,7 @@ internal sealed class HistoryBuilder
         HistoryCheckers = new(new(() => Now, readsAreLinearizable, DriftPartsPerMillion: 0)
         {
             LedTime = () => Now - TrueTime.Start - Unled,
-            // Less than the three seconds of the fastest world, and more than the two that a held connection and its commit take here.
+            // Less than the three seconds of the fastest world, and more than the two that a throttled connection and its commit take.
             ExpiryLimit = static span => span + TimeSpan.FromSeconds(2.5),
             ThrottledSince = _ => ThrottledSince,
             TouchTime = TimeSpan.FromSeconds(1),

@@ -36,7 +36,7 @@ internal enum Corruption
 /// </summary>
 internal sealed class HistoryCorruptor(Corruption corruption, int after, IReadOnlyList<HistoryChecker> checkers) : HistoryChecker
 {
-    private ObservedEvent? _held;
+    private ObservedEvent? _delayed;
     private int _events;
     private Zxid _seen;
 
@@ -50,8 +50,8 @@ internal sealed class HistoryCorruptor(Corruption corruption, int after, IReadOn
 
     public override void Observed(ObservedSession seen)
     {
-        if (_held?.Client == seen.Client)
-            _held = null;   // that connection broke, so no event was due
+        if (_delayed?.Client == seen.Client)
+            _delayed = null;   // that connection broke, so no event was due
         Notify(checker => checker.Observed(seen));
     }
 
@@ -65,7 +65,7 @@ internal sealed class HistoryCorruptor(Corruption corruption, int after, IReadOn
                 return;
             case Corruption.EventLate:
                 HasCorrupted = true;
-                _held = seen;
+                _delayed = seen;
                 return;
             case Corruption.EventTwice:
                 HasCorrupted = true;
@@ -91,10 +91,10 @@ internal sealed class HistoryCorruptor(Corruption corruption, int after, IReadOn
         if (operation.Answer is { } returned)
             _seen = returned.Zxid;
         Notify(checker => checker.Returned(operation));
-        if (_held is { } held && held.Client == operation.Client && operation.Answer is not null)
+        if (_delayed is { } delayed && delayed.Client == operation.Client && operation.Answer is not null)
         {
-            _held = null;
-            Notify(checker => checker.Observed(held));
+            _delayed = null;
+            Notify(checker => checker.Observed(delayed));
         }
     }
 

@@ -6,7 +6,7 @@ using Quorate.Simulation.Times;
 
 namespace Quorate.Tests.Specs;
 
-/// <summary>A run of the simulator as statements of a Murphi model. It only translates changes of state: the model judges them.</summary>
+/// <summary>A run of the simulator as statements of a Murphi model. It only translates changes of state: the model checks them.</summary>
 internal abstract class ModelTrace(string scenario)
 {
     public List<string> Steps { get; } = [];

@@ -5,7 +5,7 @@ using Quorate.Kernel.Wire;
 namespace Quorate.Tests.Frontend;
 
 /// <summary>The events of one-shot child watches on large, much watched directories (kernel/docs/design.md#held-events).</summary>
-public class HeldEventTests
+public class DelayedEventTests
 {
     private const string Changed = "NodeChildrenChanged /d";
 

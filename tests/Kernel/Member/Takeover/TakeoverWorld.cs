@@ -33,7 +33,9 @@ internal sealed class TakeoverWorld(int size, ulong seed, Limits limits, int obs
             SnapshotEveryEntries = 25,
             SegmentBytes = 8 << 10,
         };
-        var (import, disk, effects) = (source.Import(leftToTail), new MemoryDisk(), new Effects());
+        var import = source.Import(leftToTail);
+        var disk = new MemoryDisk();
+        var effects = new Effects();
         var tail = import.BeginFollowing(_seeds++, settings, effects);
         disk.Run(effects, (ticket, outcome, _, next) => import.Completed(ticket, outcome, next));
         return new(this, source, tail, settings, disk) { Site = site };
@@ -94,7 +96,11 @@ internal sealed class TakeoverWorld(int size, ulong seed, Limits limits, int obs
 
         public Follower(TakeoverWorld world, ZooKeeperMember source, ZooKeeperTail tail, Settings settings, MemoryDisk disk)
         {
-            (_world, _source, _tail, _settings, Disk) = (world, source, tail, settings, disk);
+            _world = world;
+            _source = source;
+            _tail = tail;
+            _settings = settings;
+            Disk = disk;
             Boot(settings with { FollowsZooKeeper = true });
         }
 
