@@ -123,7 +123,7 @@ public class InspectionTests
         var file = world.Disk[DiskFileKind.Journal, 1];
         var commands = Segment(world.Disk, 1).Records.Select(record => CommandReport.Of(DataFolderReport.Body(file, record))!).ToArray();
         Assert.Equal(
-            ["Open ", "Limits ", "CreateSession ", "Create /a", "SetData /a", "Delete /a", "Multi Create /m, Check /m", "CloseSession "],
+            ["NoOp ", "Limits ", "CreateSession ", "Create /a", "SetData /a", "Delete /a", "Multi Create /m, Check /m", "CloseSession "],
             commands.Select(command => $"{command.Op?.ToString() ?? command.Kind.ToString()} {command.Path}"));
         Assert.All(commands[3..], command => Assert.Equal(client.Session, command.Session.Value));
         Assert.Equal([1UL, 2UL, 3UL, 4UL, 5UL], commands[3..].Select(command => command.Sequence));
