@@ -250,7 +250,7 @@ internal sealed class RaftWorld
 
     public void Truncated(ServerId id, LogPosition keep) => Observer?.Invoke(id, $"cuts its log after {keep.Term}/{keep.Index}");
 
-    public void Logged(ServerId id, string text) => Observer?.Invoke(id, "notes: " + text);
+    public void Logged(ServerId id, string text) => Observer?.Invoke(id, "logs: " + text);
 
     /// <summary>Asserts that logs with an entry of the same index and term are equal up to that entry (log matching).</summary>
     public void ExpectLogsMatch()

@@ -126,7 +126,7 @@ internal sealed class ServerMember(ServerWorld world, Settings settings) : TestH
         return id;
     }
 
-    void ITrace.Log(LogSeverity level, ulong subject, string text) => world.Report(Id, "notes: " + text);
+    void ITrace.Log(LogSeverity level, ulong subject, string text) => world.Report(Id, "logs: " + text);
 
     void ITrace.RoleChanged(Role role, Term term, ServerId leader)
     {

@@ -96,7 +96,7 @@ internal sealed class Zones
     {
         if (text.StartsWith("leader of term", StringComparison.Ordinal))
             Leaders.Add(member.Value);
-        else if (text.StartsWith("notes: Transferring", StringComparison.Ordinal))
+        else if (text.StartsWith("logs: Transferring", StringComparison.Ordinal))
             Transfers++;
     }
 }

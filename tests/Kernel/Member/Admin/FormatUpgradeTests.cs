@@ -163,7 +163,7 @@ public class FormatUpgradeTests
         _world.Connect("operator", 1, isOperator: true);
         _world.Client("operator").Reconfig(joining: "server.3=", leaving: null);
         _world.Run(2 * While);
-        Assert.Contains(_output, static line => line.StartsWith("3 notes: Installed a snapshot", StringComparison.Ordinal));
+        Assert.Contains(_output, static line => line.StartsWith("3 logs: Installed a snapshot", StringComparison.Ordinal));
         Assert.Equal([format, format, format, format], Formats());
     }
 
