@@ -13,7 +13,7 @@ public sealed class Driver<TPorts>(Server server, TPorts ports) where TPorts : s
     /// <summary>The number of reply bytes after which the remaining reads wait for the next batch.</summary>
     private const int BatchBytes = 4 << 20;
 
-    /// <summary>The work after which they wait, too. A read can take much work and have a short reply.</summary>
+    /// <summary>The work after which the remaining reads wait, too. A read can take much work and have a short reply.</summary>
     private const int BatchWork = BatchBytes * Frontend.ReadWindow.WorkPerByte;
 
     private readonly Effects _effects = new();
@@ -35,7 +35,8 @@ public sealed class Driver<TPorts>(Server server, TPorts ports) where TPorts : s
     }
 
     /// <summary>
-    /// Ends the batch: answers ready reads until neither reads nor backlog are left, submits the journal writes and performs the effects.
+    /// Ends the batch: expires sessions, answers ready reads and applies the entries that they blocked, submits the journal writes, and
+    /// performs the effects.
     /// </summary>
     /// <remarks>
     /// A request of a few bytes can have a reply of a megabyte, and thousands of reads become ready together when an earlier write is
@@ -44,11 +45,14 @@ public sealed class Driver<TPorts>(Server server, TPorts ports) where TPorts : s
     /// </remarks>
     public void EndBatch()
     {
+        server.EndInputs(_effects);
         var (made, work) = (0, 0L);
         do
         {
             var slice = server.AnswerReads(SliceBytes, BatchWork - work, _effects);
-            (made, work) = (made + slice.Bytes, work + slice.Work);
+            server.Advance(_effects);
+            made += slice.Bytes;
+            work += slice.Work;
             if (made >= SliceBytes)
                 Perform();
         }

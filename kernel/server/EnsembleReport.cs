@@ -21,14 +21,14 @@ internal sealed class EnsembleReport
 
     /// <summary>
     /// How many more voters can fail, whichever they are, until no majority is left. Only voters count that have answered, serve and keep
-    /// up with the leader, and of two without a link only one. Null if no leader has answered, or no majority works with it.
+    /// up with the leader, and only one of two voters without a link. Null if no leader has answered, or no majority works with it.
     /// </summary>
     public int? FailuresSurvived { get; internal init; }
 
     /// <summary>The size of the state.</summary>
     public StateSize Used { get; internal init; }
 
-    /// <summary>The limits on it, which the leader has set.</summary>
+    /// <summary>The limits on the size of the state, which the leader has set.</summary>
     public StateSize Limits { get; internal init; }
 
     /// <summary>The members by ascending id; none while the server belongs to no ensemble.</summary>
@@ -84,7 +84,7 @@ internal sealed class MemberReport
     public MemberState? State { get; internal init; }
 }
 
-/// <summary>The state of a member in its own words.</summary>
+/// <summary>The state that a member reports about itself.</summary>
 /// <param name="Mode">The mode, as in srvr: standalone, leader, follower, observer or read-only; empty if it serves no clients.</param>
 /// <param name="Applied">The index of the last entry that it has applied.</param>
 /// <param name="Connections">The number of client connections.</param>

@@ -1,19 +1,19 @@
 namespace Quorate.Kernel;
 
-/// <summary>The memory that a host holds for clients, and the division of the room that the server leaves for it, in bytes.</summary>
+/// <summary>The memory that a host retains for clients, and the division of the room that the server leaves for it, in bytes.</summary>
 /// <remarks>Replies and requests can each take all the room that is free. Each has a floor, so that neither stops the other.</remarks>
 /// <param name="Replies">Replies and events that clients have not read.</param>
 /// <param name="PartialRequests">Requests that are received in part.</param>
 /// <param name="Other">What has a limit of its own: queued and unread requests, logins, and connections that wait to be admitted.</param>
 internal readonly record struct HostBuffers(long Replies, long PartialRequests, long Other)
 {
-    /// <summary>How often the buffer of a request counts. It has grown by doubling, which leaves holes of the same size.</summary>
+    /// <summary>The weight of the buffer of a request. The buffer has grown by doubling, which leaves holes of the same size.</summary>
     public const int RequestWeight = 2;
 
-    /// <summary>The unit of reports, so that not each batch has one.</summary>
+    /// <summary>The unit to which reports are rounded, so that most batches need no report.</summary>
     private const long UnitBytes = 64 << 10;
 
-    /// <summary>Sockets take bytes without an input for the server. So a host looks this often while memory is scarce.</summary>
+    /// <summary>Sockets take bytes without an input for the server. So a host measures them this often while memory is scarce.</summary>
     public static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(10);
 
     public long Total => Replies + RequestWeight * PartialRequests + Other;
@@ -40,7 +40,7 @@ internal readonly record struct HostBuffers(long Replies, long PartialRequests, 
     public long PartialRequestsMax(Limits limits, long room) =>
         Math.Max((room - Replies - Other) / RequestWeight, Floor(limits, divisor: 32));
 
-    /// <summary>Returns the limit of what the system holds in sockets, beside these buffers of the process.</summary>
+    /// <summary>Returns the limit of what the system retains in sockets, beside these buffers of the process.</summary>
     /// <remarks>The floor is high: that memory lies outside of the heap.</remarks>
     public long SocketsMax(Limits limits, long room) => Math.Max(room - Total, Floor(limits, divisor: 2));
 

@@ -48,7 +48,7 @@ public enum InputKind : byte
     ClientsWait,
     /// <summary>The state of the host's admission gate, for the metrics; the bytes are an internal record.</summary>
     Admission,
-    /// <summary>The memory that the host holds for clients has changed; the bytes are an internal record.</summary>
+    /// <summary>The memory that the host retains for clients has changed; the bytes are an internal record.</summary>
     HostBuffers,
 }
 

@@ -174,14 +174,14 @@ public sealed record Limits
 
     /// <summary>
     /// Bytes of the notifications for one transaction. Beyond it, the connections of further watchers are closed, as for
-    /// <see cref="NotificationsPerTransaction"/>. It also limits all held events together: further ones are sent at once.
+    /// <see cref="NotificationsPerTransaction"/>. It also limits all delayed events together: further ones are sent at once.
     /// </summary>
     internal long NotificationBytesPerTransaction { get; init; } = 32 << 20;
 
-    /// <summary>Bytes of a list of children from which its events may be held for up to a second (docs/design.md#held-events).</summary>
+    /// <summary>Bytes of a list of children from which its events may be delayed by up to a second (docs/design.md#held-events).</summary>
     internal int PacedListBytes { get; init; } = 4096;
 
-    /// <summary>The one-shot child watches on a directory from which its events may be held. Only the simulator sets it.</summary>
+    /// <summary>The one-shot child watches on a directory from which its events may be delayed. Only the simulator sets it.</summary>
     internal int PacedWatchers { get; init; } = 4;
 
     /// <summary>The rate at which these watchers together should have to read the list. Only the simulator sets it.</summary>

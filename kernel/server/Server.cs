@@ -24,44 +24,27 @@ public sealed class Server : IReplica
 {
     private readonly ServerContext _context;
     private readonly Raft _raft;
-    private readonly HostDeadline _deadline;
-    private readonly OperatorWarnings _notes;
-    private readonly ProposalForwarder _forwarder;
-    private readonly ReadIndex _readIndex;
-    private readonly PendingReconfig _pendingReconfig;
-    private readonly Proposer _proposer;
-    private readonly NonMembers _nonMembers;
-    private readonly Contacts _contacts;
-    private readonly Reconfigurer _reconfigurer;
-    private readonly Newcomers _newcomers;
-    private readonly Autopilot _autopilot;
-    private readonly Bootstrap _bootstrap;
-    private readonly Checkpointer _checkpointer;
-    private readonly FollowerCatchUp _catchUp;
-    private readonly LogWriter _logWriter;
-    private readonly SnapshotInstaller _installer;
-    private readonly LeaderHousekeeping _housekeeping;
-    private readonly DivergenceCheck _divergence;
-    private readonly Applier _applier;
-    private readonly ApplyStall _applyStall;
-    private readonly DiskProbe _diskProbe;
-    private readonly StalledLeader _stalledLeader;
+    private readonly Lifecycle _lifecycle;
+
+    // The groups of parts, one for each folder in member/. Each group uses only the groups above it.
+    private readonly ServingParts _serving;
+    private readonly SessionParts _sessions;
+    private readonly ProposalParts _proposals;
+    private readonly SnapshotParts _snapshots;
+    private readonly MembershipParts _membership;
+    private readonly AutopilotParts _autopilot;
+    private readonly ApplyParts _apply;
     private readonly ServerRecovery _recovery;
-    private readonly LeaderlessMode _leaderless;
-    private readonly Shutdown _shutdown;
+    private readonly TakeoverParts _takeover;
+    private readonly AdminParts _admin;
+
+    // These pass events to the groups.
     private readonly LeaderTracker _leader;
     private readonly MemberMessages _memberMessages;
     private readonly DiskCompletions _diskCompletions;
-    private readonly OperatorRequests _operatorRequests;
-    private readonly AdminView _admin;
-    private readonly EnsembleReporter _reporter;
-    private readonly FormatUpgrade _upgrade;
-    private readonly Takeover _takeover;
-    private readonly TakeoverAgreement _agreement;
-    private readonly ImportReset _importReset;
-    private readonly ExpiryPostponement _postponement;
-    private QueuedInputs _backlog;
-    private bool _isStarted, _hasSubmitted;
+
+    private QueuedInputs _queuedInputs;
+    private bool _isStarted;
 
     /// <summary>Creates a server. It starts to read its disk at the first tick.</summary>
     /// <param name="settings">The identity and the settings.</param>
@@ -73,56 +56,30 @@ public sealed class Server : IReplica
     {
         _context = new(settings.Validated(), limits.Validated(), new(seed), trace, this);
         _raft = _context.Raft;
-        _deadline = new(_context);
-        _notes = new(_context);
-        _forwarder = new(_context, _notes);
-        _readIndex = new(_context);
-        _pendingReconfig = new(settings);
-        _proposer = new(_context, _forwarder, _readIndex, _pendingReconfig, _notes);
-        _nonMembers = new(_context);
-        _contacts = new(_context, _pendingReconfig);
-        var addresses = new AddressExchange(_context);
-        _reconfigurer = new(_context, _pendingReconfig, _proposer, _nonMembers, _contacts, addresses);
-        var survey = new MemberSurvey(_context);
-        _newcomers = new(_context);
-        _autopilot = new(_context, survey, _newcomers, _reconfigurer, _contacts);
-        _bootstrap = new(_context, _contacts, addresses, _nonMembers);
-        Backup = new(_context, _readIndex);
-        _checkpointer = new(_context, Backup);
-        _catchUp = new(_context, _checkpointer);
-        _logWriter = new(_context, _forwarder);
-        _installer = new(_context, _checkpointer, _logWriter, _forwarder, _proposer);
-        _housekeeping = new(_context, _proposer);
-        _divergence = new(_context);
-        _applier = new(_context, _forwarder, _checkpointer, _nonMembers, _divergence, _housekeeping, new(_context, _forwarder, _proposer));
-        _applyStall = new(_context);
-        _diskProbe = new(_context, _applyStall);
-        _stalledLeader = new(_context, _applyStall);
-        _recovery = new(_context, _applier, _logWriter, _proposer, _bootstrap);
-        _leaderless = new(_context);
-        _shutdown = new(_context, _checkpointer);
-        _leader = new(_context, _readIndex, _proposer, _forwarder, _nonMembers);
-        _admin = new(_context, _notes, _readIndex, _divergence, survey);
-        _reporter = new(_context, _admin, _nonMembers, _bootstrap);
-        _upgrade = new(_context, _reporter);
-        _agreement = new(_context, _reconfigurer, _bootstrap, _housekeeping);
-        _importReset = new(_context, _checkpointer, _installer);
-        _postponement = new(_context);
-        Readiness = new(_context);
+        _lifecycle = new(_context);
+        _serving = new(_context, _lifecycle);
+        _sessions = new(_context, _lifecycle);
+        _proposals = new(_context, _lifecycle, _serving, _sessions.ReadIndex);
+        _snapshots = new(_context, _lifecycle, _sessions.ReadIndex, _proposals);
+        _membership = new(_context, _lifecycle, _proposals);
+        _autopilot = new(_context, _lifecycle, _membership);
+        _apply = new(_context, _lifecycle, _proposals, _snapshots.Checkpointer, _membership.NonMembers);
+        _recovery = new(_context, _lifecycle, _apply.Applier, _proposals, _membership.Bootstrap);
+        _takeover = new(_context, _lifecycle, _proposals, _snapshots, _membership, _apply.Applier);
+        _admin = new(
+            _context, _lifecycle, _serving.Warnings, _sessions.ReadIndex, _proposals, _snapshots, _membership, _autopilot,
+            _apply.Divergence, _takeover);
+        _leader = new(_context, _serving.Rules, _sessions.ReadIndex, _proposals, _membership.NonMembers);
         _memberMessages = new(
-            _context, _proposer, _forwarder, _readIndex, _installer, _catchUp, _reporter, _agreement, _postponement, Readiness, survey,
-            _diskProbe, _stalledLeader);
-        _diskCompletions = new(_context, _bootstrap, _logWriter, _checkpointer, _catchUp, _installer, _importReset, _applyStall);
-        _takeover = new(_context, _applier, _logWriter, _checkpointer);
-        _operatorRequests = new(
-            _context, _checkpointer, Backup, _housekeeping, _shutdown, _reporter, _upgrade, _proposer, _takeover, survey, _newcomers);
+            _context, _lifecycle, _serving, _sessions, _proposals, _snapshots, _membership, _autopilot, _apply, _takeover, _admin, _leader);
+        _diskCompletions = new(_context, _lifecycle, _proposals, _snapshots, _takeover, _membership.Bootstrap, _apply.Stall);
     }
 
     /// <summary>The state of the server.</summary>
-    public ServerState State => _context.State;
+    public ServerState State => _lifecycle.State;
 
     /// <summary>Why the state is <see cref="ServerState.Failed"/>: error, place and remedy; otherwise null.</summary>
-    public string? Failure => _context.Failure;
+    public string? Failure => _lifecycle.Failure;
 
     /// <summary>Whether this member leads, as far as it knows. Another leader may have been elected since.</summary>
     public bool Leads => _raft.IsEstablishedLeader;
@@ -131,7 +88,7 @@ public sealed class Server : IReplica
     public Term Term => _raft.Term;
 
     /// <summary>When the server needs a tick if no other input comes before. Valid after <see cref="EndBatch"/>.</summary>
-    public Instant NextDeadline => _deadline.Next;
+    public Instant NextDeadline => _sessions.HostDeadline.Next;
 
     /// <summary>What <see cref="ITrace.RoleChanged"/> last told. A new leader has its role before it <see cref="Leads"/>.</summary>
     internal (Role Role, ServerId Leader) Leadership => (_raft.Role, _raft.Leader);
@@ -139,27 +96,27 @@ public sealed class Server : IReplica
     internal int ReadyReads => _context.Front?.Pipeline.ReadyReads ?? 0;
 
     /// <summary>Whether committed entries wait for earlier reads of their sessions (docs/design.md#reads-before-later-writes).</summary>
-    internal bool HasBlockedEntries => _applier.HasBlockedEntries && IsActive;
+    internal bool HasBlockedEntries => _apply.Applier.HasBlockedEntries && _lifecycle.IsActive;
 
     /// <summary>The members in the log; null while this server belongs to no ensemble. Each change creates a new object.</summary>
-    internal MemberList? MemberList => _contacts.MemberList;
+    internal MemberList? MemberList => _membership.Contacts.MemberList;
 
     /// <summary>
     /// The servers that this server connects to. A member with several possible addresses is listed several times. Each change creates a
     /// new list; hosts compare it after each batch.
     /// </summary>
-    public IReadOnlyList<EnsembleMember> Contacts => _contacts.Servers;
+    public IReadOnlyList<EnsembleMember> Contacts => _membership.Contacts.Servers;
 
     /// <summary>
     /// Reads all <see cref="Metrics"/>, in the order of that table; null for those that do not apply. Empty until recovery has ended.
     /// </summary>
-    internal IReadOnlyList<MetricValue?> ReadMetrics() => _context.IsRecovered ? Metrics.Read(_admin) : [];
+    internal IReadOnlyList<MetricValue?> ReadMetrics() => _lifecycle.IsRecovered ? Metrics.Read(_admin.View) : [];
 
     /// <summary>Returns what this server knows about its ensemble. There are no members until recovery has ended.</summary>
-    internal EnsembleReport ReportEnsemble() => _context.IsRecovered ? _reporter.Report() : new() { Id = _context.Settings.Id };
+    internal EnsembleReport ReportEnsemble() => _lifecycle.IsRecovered ? _admin.Reporter.Report() : new() { Id = _context.Settings.Id };
 
     /// <summary>Returns what a server has said about its machine since it was asked; null without an answer.</summary>
-    internal byte[]? HostReportOf(ServerId id) => _context.IsRecovered ? _reporter.StateOf(id)?.HostReport : null;
+    internal byte[]? HostReportOf(ServerId id) => _lifecycle.IsRecovered ? _admin.Reporter.StateOf(id)?.HostReport : null;
 
     /// <summary>The number of open client connections.</summary>
     internal int ConnectionCount => _context.Front?.Connections.Count ?? 0;
@@ -184,28 +141,32 @@ public sealed class Server : IReplica
     /// <summary>Whether this member has applied <see cref="OperatorRequest.StopWrites"/>. It serves no clients any more.</summary>
     internal bool WritesAreStopped => _context.Machine.WritesAreStopped;
 
-    /// <summary>Whether a client may read now. Otherwise the tree may be incomplete, or have ACLs that were replaced.</summary>
-    internal bool ServesReads => (State is ServerState.Serving || (State is ServerState.Looking && _admin.IsReadOnly))
-        && !_context.IsNonMember && !WritesAreStopped;
+    /// <inheritdoc cref="Lifecycle.ServesReads"/>
+    internal bool ServesReads => _lifecycle.ServesReads;
 
     /// <summary>Reads the next portion of a scan, and returns whether it is complete. The server must serve reads.</summary>
     internal bool Advance(IScan scan) => scan.Advance(_context.Machine, _context.Front);
 
     /// <summary>Whether a rolling restart may go on. It needs <see cref="Settings.TracksReadiness"/>.</summary>
-    internal Readiness Readiness { get; }
+    internal Readiness Readiness => _serving.Readiness;
 
-    /// <summary>Whether the member has no state while it loads a received snapshot (docs/design.md#one-state-at-a-time).</summary>
-    internal bool HasReleasedState => _installer.HasReleasedState;
-
-    /// <summary>Whether the member has a state, and may act on it.</summary>
-    private bool IsActive => _context.IsRecovered && State is not ServerState.Failed && !HasReleasedState;
+    /// <inheritdoc cref="Lifecycle.HasReleasedState"/>
+    internal bool HasReleasedState => _lifecycle.HasReleasedState;
 
     /// <summary>The backup that an operator has requested.</summary>
-    internal OnlineBackup Backup { get; }
+    internal OnlineBackup Backup => _snapshots.Backup;
+
+    /// <summary>Whether the limits of a batch have left work for the next batch.</summary>
+    private bool HasWorkLeft =>
+        _apply.Applier.HasMore || ReadyReads > 0 || HasBlockedEntries
+        || _context.Front.Pipeline.AnyReadWaits || _context.Front.HasUnusedWatches;
+
+    private ProposalForwarder Forwarder => _proposals.Forwarder;
 
     // For the checks of the simulator.
+    internal Lifecycle Lifecycle => _lifecycle;
     internal Machine Machine => _context.Machine;
-    internal IAdminView Admin => _admin;
+    internal IAdminView Admin => _admin.View;
     internal Raft Raft => _raft;
     internal PeerIdentity Identity => _raft.Identity;
     internal Membership Membership => _raft.Membership;
@@ -214,23 +175,23 @@ public sealed class Server : IReplica
     internal LogPosition Flushed => _context.Journal.Flushed;
     internal long BytesSent => _context.Front?.Statistics.BytesSent ?? 0;
     internal long FramesSent => _context.Front?.Statistics.PacketsSent ?? 0;
-    internal bool RefusesClients => _leaderless.RefusesClients;
-    internal bool HasPendingReconfig => _pendingReconfig.Command is not null || _autopilot.HasPlan;
+    internal bool RefusesClients => _serving.Leaderless.RefusesClients;
+    internal bool HasPendingReconfig => _proposals.PendingReconfig.Command is not null || _autopilot.Autopilot.HasPlan;
 
     /// <summary>The members whose wanted addresses this leader has reported as not followed.</summary>
-    internal IReadOnlyList<Member> MovedMembers => _autopilot.Moved;
+    internal IReadOnlyList<Member> MovedMembers => _autopilot.Autopilot.Moved;
 
     /// <summary>The work so far, in bytes touched (docs/design.md#work). The containers count it themselves.</summary>
-    internal long Work => (_raft.Log.Visits + _forwarder.Visits) * WorkMeter.ItemBytes + Machine.Work + (_context.Front?.Work ?? 0);
+    internal long Work => (_raft.Log.Visits + Forwarder.Visits) * WorkMeter.ItemBytes + Machine.Work + (_context.Front?.Work ?? 0);
 
     /// <summary>What the server holds, in the unit of <see cref="Work"/>. <see cref="Limits"/> bounds all of it.</summary>
     internal long Holdings =>
-        (_raft.Log.Count + _forwarder.Count + Machine.Sessions.Rows + Machine.Tree.Count + (_context.Front?.ItemCount ?? 0L))
+        (_raft.Log.Count + Forwarder.Count + Machine.Sessions.Rows + Machine.Tree.Count + (_context.Front?.ItemCount ?? 0L))
         * WorkMeter.ItemBytes + _raft.Log.BytesAfter(_raft.Log.Base) + Machine.Tree.Bytes + Machine.Tree.Acls.Bytes;
 
     /// <summary>The visits so far to log entries, forwarded proposals and sessions, and the number of these items.</summary>
     internal (long Visits, long Count) Items =>
-        (_raft.Log.Visits + _forwarder.Visits + Machine.Sessions.Visits, _raft.Log.Count + _forwarder.Count + Machine.Sessions.Rows);
+        (_raft.Log.Visits + Forwarder.Visits + Machine.Sessions.Visits, _raft.Log.Count + Forwarder.Count + Machine.Sessions.Rows);
 
     /// <summary>The memory of znodes, watches, requests and cached replies, in bytes, with free parts (docs/design.md#memory).</summary>
     internal long RetainedBytes => Machine.Tree.RetainedBytes + (_context.Front?.RetainedBytes ?? 0);
@@ -239,10 +200,9 @@ public sealed class Server : IReplica
     public void Step(in Input input, Effects effects)
     {
         var last = _context.Now;
-        Invariant.Holds(input.Now.Instant >= last.Instant);
+        _context.Clock.MoveTo(input.Now);
         if (_isStarted)
-            _notes.ClockStep(last, input.Now);
-        _context.Now = input.Now;
+            _serving.Warnings.LogClockStep(last, input.Now);
         if (State is ServerState.Failed)
         {
             if (input.Kind == InputKind.ClientOpened)
@@ -259,18 +219,18 @@ public sealed class Server : IReplica
 
     private void Start(Effects effects)
     {
-        Invariant.Holds(!_context.IsRecovered);
+        Invariant.Holds(!_lifecycle.IsRecovered);
         _isStarted = true;
-        _admin.StartedAt = _context.Now.Instant;
-        _forwarder.Start();
+        _admin.View.Start();
+        _proposals.Forwarder.Start();
         _recovery.Begin(effects);
     }
 
     private void AdvanceTime(Effects effects)
     {
-        if (!_context.IsRecovered)
+        if (!_lifecycle.IsRecovered)
             return;
-        _deadline.CheckLateness();
+        _sessions.HostDeadline.CheckLateness();
         _raft.IsSaturated = _context.Front.WaitingToPropose.HasBulk;
         if (!HasReleasedState)
             _raft.Tick(_context.Now, effects);
@@ -279,44 +239,44 @@ public sealed class Server : IReplica
 
     private void Handle(in Input input, Effects effects)
     {
-        var (connection, front) = (new ConnectionId(input.Subject), _context.Front);
+        var connection = new ConnectionId(input.Subject);
+        var front = _lifecycle.IsRecovered ? _context.Front : null;
         switch (input.Kind)
         {
             case InputKind.Tick:
                 break;
             case InputKind.QueuedInputs:
-                _backlog = (QueuedInputs)input.Subject;
+                _queuedInputs = (QueuedInputs)input.Subject;
                 break;
-            case InputKind.ClientOpened when front is null || State is ServerState.Stopping or ServerState.Stopped:
+            case InputKind.ClientOpened when !_lifecycle.AcceptsConnections:
                 effects.Close(connection);
                 break;
             case InputKind.ClientOpened:
-                front.Opened(connection, input.Bytes, _context.Now, effects);
+                front!.Opened(connection, input.Bytes, _context.Now, effects);
                 break;
-            case InputKind.ClientFrame or InputKind.ClientAuth or InputKind.ClientSasl
-                when _context.IsNonMember || WritesAreStopped || HasReleasedState:
+            case InputKind.ClientFrame or InputKind.ClientAuth or InputKind.ClientSasl when !_lifecycle.AcceptsRequests:
                 effects.Close(connection);
                 break;
-            case InputKind.ClientFrame or InputKind.ClientAuth when State is ServerState.Looking or ServerState.Serving:
+            case InputKind.ClientFrame or InputKind.ClientAuth when _lifecycle.ProcessesRequests:
                 front!.Frame(connection, input.Bytes, _context.Now, effects, isHashed: input.Kind == InputKind.ClientAuth);
                 break;
-            case InputKind.ClientSasl when State is ServerState.Looking or ServerState.Serving:
+            case InputKind.ClientSasl when _lifecycle.ProcessesRequests:
                 front!.Sasl(connection, input.Bytes, _context.Now, effects);
                 break;
             case InputKind.ClientFourLetterWord when front is not null:
-                front.FourLetterWord(connection, input.Bytes, _admin, _context.Now, effects);
+                front.FourLetterWord(connection, input.Bytes, _admin.View, _context.Now, effects);
                 break;
-            case InputKind.PeerFrame when IsActive:
-                PeerFrameReceived(new((byte)input.Subject), input.Bytes, effects);
+            case InputKind.PeerFrame when _lifecycle.IsActive:
+                _memberMessages.FrameReceived(new((byte)input.Subject), input.Bytes, effects);
                 break;
             case InputKind.PeerConnected or InputKind.PeerDisconnected:
-                PeerLinkChanged(new((byte)input.Subject), input.Kind == InputKind.PeerConnected, effects);
+                _memberMessages.LinkChanged(new((byte)input.Subject), input.Kind == InputKind.PeerConnected, effects);
                 break;
             case InputKind.ClientsRefused when front is not null:
                 front.Statistics.ConnectionsRejected += (long)input.Subject;
                 break;
             case InputKind.ClientsWait:
-                _postponement.Changed(areHere: input.Subject != 0);
+                _sessions.Postponement.Changed(clientsWaitHere: input.Subject != 0);
                 break;
             case InputKind.Admission when MemoryMarshal.TryRead(input.Bytes, out AdmissionReport report):
                 front?.Statistics.Count(report);
@@ -333,171 +293,192 @@ public sealed class Server : IReplica
             case InputKind.ClientClosed:
                 front?.Closed(connection);
                 break;
-            case InputKind.DiskDone when front is null:
+            case InputKind.DiskDone when !_lifecycle.IsRecovered:
                 _recovery.Completed(new(input.Subject), input.Outcome, input.Bytes, effects);
                 break;
             case InputKind.DiskDone:
                 _diskCompletions.Process(new(input.Subject), input.Outcome, input.Bytes, effects);
                 break;
             case InputKind.Operator:
-                _operatorRequests.Handle((OperatorRequest)input.Subject, input.Bytes, effects);
+                _admin.Requests.Handle((OperatorRequest)input.Subject, input.Bytes, effects);
                 break;
         }
     }
 
-    private void PeerLinkChanged(ServerId peer, bool isUp, Effects effects)
+    /// <summary>Processes all consequences of an input, or of answered reads. The order of the phases matters.</summary>
+    internal void Advance(Effects effects)
     {
-        (_context.IsLinked[peer.Value], _context.Senders[peer.Value]) = (isUp, default);
-        if (!_context.IsRecovered)
-            return;   // processed when recovery has ended
-        _bootstrap.LinkChanged(peer, isUp, effects);
-        _leader.LinkChanged(peer);
-        _reporter.LinkChanged(peer);
-        _newcomers.LinkChanged(peer);
+        if (!_lifecycle.IsActive)
+            return;
+        _takeover.AdvanceImport(effects);
+        if (_takeover.IsImporting)
+            return;
+        ApplyCommitted(effects);                          // all later phases see the state as applied
+        _takeover.AdvanceAgreement(effects);
+        UpdateServing(effects);
+        FollowLeader();
+        _membership.Reconfigurer.Advance();
+        ConfirmReads(effects);
+        Propose(effects);
+        _proposals.TermWriter.WriteIfChanged(effects);    // after everything that can change the term or the vote
+        _serving.Warnings.LogMissingMajority();
+        StopIfNecessary(effects);
     }
 
-    private void PeerFrameReceived(ServerId from, ReadOnlySpan<byte> frame, Effects effects)
+    private void ApplyCommitted(Effects effects)
     {
-        if (!PeerCodec.TryRead(frame, out var message) || message.Sender.Format > _context.Settings.NewestFormat
-            || !EntryChecks.CanApplyAll(message))
-        {
-            _notes.UnreadableFrame(from);
-            return;
-        }
-        _context.Senders[from.Value] = message.Sender;
-        _agreement.Follow(message.Sender, effects);
-        _upgrade.Follow(from, message.Sender, effects);
-        _nonMembers.Remember(from, message);
-        _newcomers.Heard(from, message.Sender);
-        // Other messages are ignored until both servers know their ensemble.
-        if (!_bootstrap.TryProcess(from, message, effects) && _context.IsInEnsemble && message.Sender.Ensemble != 0)
-            _memberMessages.Process(from, message, effects);
+        _proposals.Proposer.ProposeNoOp();   // the no-op entry of a new leader comes before all others of its term
+        _proposals.LogWriter.CountUnflushed();
+        _apply.Advance(effects);
     }
 
-    /// <summary>Processes all consequences of an input. The order of the phases matters.</summary>
-    private void Advance(Effects effects)
+    private void UpdateServing(Effects effects)
     {
-        if (!IsActive)
-            return;
-        if (_raft.IsImporting)
-            _takeover.Advance(effects);
-        if (_raft.IsImporting)
-            return;
-        _proposer.OpenTerm();                      // the first entry of a new leader comes before all others of its term
-        _logWriter.CountUnflushed();
-        _applier.Apply(effects);                   // everything below judges the state as applied
-        _applyStall.Update();
-        _diskProbe.Advance(effects);
-        _stalledLeader.Advance(effects);
-        _agreement.Advance(effects);
-        _importReset.Advance(effects);
-        _bootstrap.ScheduleHello();
-        _reconfigurer.Review(effects);             // membership decides whether this server serves clients
-        _leader.ServeAsFollower();
-        _leaderless.ReviewReadOnly(effects);       // before connections are closed that read-only mode can keep
-        _leaderless.CloseConnections(effects);
-        _leader.Review();                          // a new leader gets all forwarded proposals again,
-        _proposer.ProposeForwarded();              // and a member that became the leader proposes them before new ones
-        _reconfigurer.Advance();
-        _readIndex.Advance(effects);               // releases pongs, syncs and linearizable reads
-        if (Backup.Advance())
-            _checkpointer.Request();
-        _housekeeping.ProposeDeletes();                  // before clients take the room that applied entries have left
-        _context.Front.UpdateFlowControl(effects);              // may open the write window
-        _proposer.ProposeWaiting(effects);
-        _proposer.EndTermIfNecessary();
-        _context.HardState.Keep(_context, effects);   // after everything that can change the term or the vote
-        _notes.MissingMajority();
-        _shutdown.Advance(effects);
-        _divergence.Judge(effects);
-        if (_raft.Failure is { } failure && (!_raft.IsOutdated || _context.HardState.IsMarkedOutdated(effects)))
-            _context.Fail(failure, effects);
+        _membership.Bootstrap.ScheduleHello();
+        _serving.Update(effects);
     }
 
-    /// <summary>Answers ready reads up to a limit of bytes or work, then applies the entries that waited for these reads.</summary>
+    /// <summary>Gives a new leader all forwarded proposals again. If this member leads, it proposes them before new ones.</summary>
+    private void FollowLeader()
+    {
+        _leader.Update();
+        _proposals.Proposer.ProposeForwarded();
+    }
+
+    /// <summary>Releases the pongs, syncs, linearizable reads and backups whose read index is confirmed.</summary>
+    private void ConfirmReads(Effects effects)
+    {
+        _sessions.ReadIndex.Advance(effects);
+        _snapshots.AdvanceBackup();
+    }
+
+    private void Propose(Effects effects)
+    {
+        _proposals.Housekeeping.ProposeDeletes();   // before clients take the room that applied entries have left
+        _context.Front.UpdateFlowControl(effects);  // may open the write window
+        _proposals.Proposer.ProposeWaiting(effects);
+        _proposals.Proposer.EndTermIfNecessary();
+    }
+
+    private void StopIfNecessary(Effects effects)
+    {
+        _admin.Shutdown.Advance(effects);
+        _apply.Divergence.StopDivergedSide(effects);
+        _proposals.TermWriter.FailIfConsensusHasFailed(effects);
+    }
+
+    /// <summary>Runs the autopilot, expires sessions, and admits reads. Call it once in each batch, after the last input.</summary>
+    internal void EndInputs(Effects effects)
+    {
+        if (!_lifecycle.IsActive)
+            return;
+        _autopilot.Autopilot.Advance(effects);
+        _sessions.Postponement.Advance(effects);
+        _proposals.Housekeeping.ExpireSessions(_queuedInputs);
+        _context.Front.BeginReadBatch(_context.Now, effects);
+    }
+
+    /// <summary>Answers ready reads up to a limit. <see cref="Advance(Effects)"/> then applies the entries that they blocked.</summary>
     /// <returns>The bytes of the replies, and the work.</returns>
-    internal (int Bytes, long Work) AnswerReads(int bytesMax, long workMax, Effects effects)
-    {
-        if (!IsActive)
-            return default;
-        if (_hasSubmitted)
-        {
-            _hasSubmitted = false;
-            _autopilot.Advance(effects);
-            _postponement.Advance(effects);
-            _housekeeping.Advance(_backlog);
-            _context.Front.BeginReadBatch(_context.Now, effects);
-        }
-        var answered = _context.Front.AnswerReads(bytesMax, workMax, _context.Now, effects);
-        Advance(effects);
-        return answered;
-    }
+    internal (int Bytes, long Work) AnswerReads(int bytesMax, long workMax, Effects effects) =>
+        _lifecycle.IsActive ? _context.Front.AnswerReads(bytesMax, workMax, _context.Now, effects) : default;
 
     /// <summary>Tells the server that no effect refers to its cache of large replies any more.</summary>
     internal void EffectsPerformed() => _context.Front?.TrimReplies();
 
-    /// <summary>Writes the records appended in this batch to the disk in one request. Call it once at the end of a batch.</summary>
+    /// <summary>Sends the frames of this batch, writes its records in one request, and sets the next deadline. Call it last.</summary>
     public void EndBatch(Effects effects)
     {
-        if (IsActive)
+        if (_lifecycle.IsActive)
         {
-            _forwarder.Send(effects);
-            _readIndex.SendReport(effects);
-            Readiness.Advance(effects);
-            if (_context.Now.Instant >= _bootstrap.HelloAt)
-                _bootstrap.SendHello(effects);
-            _raft.EndBatch(_context.Now, effects);
-            _catchUp.Advance(effects);
-            _installer.DropIfOvertaken(effects);
-            _logWriter.Submit(effects);
-            _checkpointer.Advance(effects);
+            SendToMembers(effects);
+            WriteToDisk(effects);
         }
-        (_hasSubmitted, _backlog) = (true, QueuedInputs.Empty);
-        _deadline.Publish(FindNextDeadline());
+        _queuedInputs = QueuedInputs.Empty;
+        _sessions.HostDeadline.Publish(FindNextDeadline());
+        if (_lifecycle.IsActive)
+            _apply.Applier.BeginBatch();
+    }
+
+    private void SendToMembers(Effects effects)
+    {
+        _proposals.Forwarder.Send(effects);
+        _sessions.ReadIndex.SendReport(effects);
+        _serving.Readiness.Advance(effects);
+        if (_context.Now.Instant >= _membership.Bootstrap.HelloAt)
+            _membership.Bootstrap.SendHello(effects);
+        _raft.EndBatch(_context.Now, effects);
+        _snapshots.CatchUp.Advance(effects);
+    }
+
+    private void WriteToDisk(Effects effects)
+    {
+        _snapshots.Installer.DropIfOvertaken(effects);
+        _proposals.LogWriter.Submit(effects);
+        _snapshots.Checkpointer.Advance(effects);
     }
 
     private Instant FindNextDeadline()
     {
-        var now = _context.Now.Instant;
-        if (!_context.IsRecovered || State is ServerState.Failed)
+        if (!_lifecycle.IsRecovered || State is ServerState.Failed)
             return Instant.Never;
         var next = State is ServerState.Stopped ? Instant.Never : _context.Front.NextDeadline;
         if (HasReleasedState)
             return next;
-        if (_applier.HasMore || ReadyReads > 0 || HasBlockedEntries
-            || _context.Front.Pipeline.AnyReadWaits || _context.Front.HasUnusedWatches)
+        var now = _context.Now.Instant;
+        if (HasWorkLeft)
             next = now;
-        _applier.BeginBatch();
-        foreach (var deadline in (ReadOnlySpan<Instant>)[
-            _housekeeping.Deadline, _raft.NextDeadline, _bootstrap.HelloAt, _catchUp.Deadline, _leaderless.Deadline, _readIndex.Deadline,
-            _forwarder.Deadline, _pendingReconfig.Deadline(now), _checkpointer.Deadline, _logWriter.Deadline, _proposer.Deadline,
-            _readIndex.RetryDeadline, _autopilot.Deadline])
-            next = Instant.Earlier(next, deadline);
-        if (Leads && State is ServerState.Serving && !WritesAreStopped)
-            next = Instant.Earlier(next, _deadline.PauseCheckBefore(_context.Front.Expiry.NextDeadline));
+        next = Instant.Earlier(next, EarliestDeadlineOfParts(now));
+        var expiresSessions = Leads && _lifecycle.IsServing && !WritesAreStopped;
+        if (expiresSessions)
+            next = Instant.Earlier(next, _sessions.HostDeadline.PauseCheckBefore(_context.Front.Expiry.NextDeadline));
         if (!_raft.IsAlone)
             next = Instant.Earlier(next, now + _context.Settings.HeartbeatInterval);   // so that a follower detects its own pauses
         return next;
     }
 
-    (LogIndex Applied, Digest Digest) IReplica.State => _divergence.Newest;
+    private Instant EarliestDeadlineOfParts(Instant now)
+    {
+        ReadOnlySpan<Instant> deadlines =
+        [
+            _proposals.Housekeeping.Deadline,
+            _raft.NextDeadline,
+            _membership.Bootstrap.HelloAt,
+            _snapshots.CatchUp.Deadline,
+            _serving.Leaderless.Deadline,
+            _sessions.ReadIndex.Deadline,
+            _proposals.Forwarder.Deadline,
+            _proposals.PendingReconfig.Deadline(now),
+            _snapshots.Checkpointer.Deadline,
+            _proposals.LogWriter.Deadline,
+            _proposals.Proposer.Deadline,
+            _sessions.ReadIndex.RetryDeadline,
+            _autopilot.Autopilot.Deadline,
+        ];
+        var earliest = Instant.Never;
+        foreach (var deadline in deadlines)
+            earliest = Instant.Earlier(earliest, deadline);
+        return earliest;
+    }
 
-    Digest? IReplica.StateAt(LogIndex index) => _divergence.After(index);
+    (LogIndex Applied, Digest Digest) IReplica.State => _apply.Divergence.Newest;
 
-    void IReplica.PeerState(ServerId peer, LogIndex applied, Digest digest) => _divergence.Compare(peer, applied, digest);
+    Digest? IReplica.StateAt(LogIndex index) => _apply.Divergence.After(index);
+
+    void IReplica.PeerState(ServerId peer, LogIndex applied, Digest digest) => _apply.Divergence.Compare(peer, applied, digest);
 
     Membership? IReplica.MembershipIn(ReadOnlySpan<byte> body) => Reconfigurer.MembershipIn(body);
 
     void IReplica.Truncating(in LogPosition keep)
     {
-        _forwarder.Truncating(keep.Index);
+        _proposals.Forwarder.Truncating(keep.Index);
         _context.Trace.Truncated(keep.Index);
-        _logWriter.Truncate(keep);
+        _proposals.LogWriter.Truncate(keep);
     }
 
-    bool IReplica.JournalHas(LogIndex index) => _catchUp.JournalHas(index);
+    bool IReplica.JournalHas(LogIndex index) => _snapshots.CatchUp.JournalHas(index);
 
-    void IReplica.ReadJournal(ServerId to, LogIndex from) => _catchUp.ReadJournal(to, from);
+    void IReplica.ReadJournal(ServerId to, LogIndex from) => _snapshots.CatchUp.ReadJournal(to, from);
 
-    void IReplica.SendSnapshot(ServerId to) => _catchUp.SendSnapshot(to);
+    void IReplica.SendSnapshot(ServerId to) => _snapshots.CatchUp.SendSnapshot(to);
 }

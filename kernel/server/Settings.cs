@@ -39,7 +39,7 @@ public sealed record Settings
     /// </summary>
     public TimeSpan HeartbeatInterval { get; init; } = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>The time after which the next confirmation round or touch report does not wait for the answer to the last.</summary>
+    /// <summary>The time after which the next confirmation round or touch report does not wait for the last response.</summary>
     internal TimeSpan PipelineInterval => HeartbeatInterval / 20;
 
     /// <summary>The minimum time without a leader after which a member starts an election.</summary>
@@ -178,15 +178,20 @@ public sealed record Settings
     internal IReadOnlyList<string> ConfLines { get; init; } = [];
 
     /// <summary>Returns these lines for a mode as in srvr. A reconfig may have changed the role of the server line.</summary>
-    internal IReadOnlyList<string> ConfLinesIn(string mode) => new List<string>(ConfLines).ConvertAll(line =>
-        line is "peerType=0" or "peerType=1" && mode is not "read-only" ? mode is "observer" ? "peerType=1" : "peerType=0" : line);
+    internal IReadOnlyList<string> ConfLinesIn(string mode)
+    {
+        if (mode is "read-only")
+            return ConfLines;
+        var peerType = mode is "observer" ? "peerType=1" : "peerType=0";
+        return new List<string>(ConfLines).ConvertAll(line => line is "peerType=0" or "peerType=1" ? peerType : line);
+    }
 
     /// <summary>The output lines of the four-letter word envi after zookeeper.version, as key=value.</summary>
     internal IReadOnlyList<string> EnviLines { get; init; } = [];
 
     /// <summary>
-    /// The time until which new sessions get the passwords that ZooKeeper accepts, so that they survive an export. Everybody can compute
-    /// them. The clock and the setting of the leader count.
+    /// The end of the rollback window. Until then new sessions get the passwords that ZooKeeper accepts, so that they survive an export.
+    /// Everybody can compute these passwords. The clock and the setting of the leader count.
     /// </summary>
     internal WallTime RollbackWindowEnd { get; init; }
 

@@ -4,8 +4,8 @@ namespace Quorate.Kernel.Members;
 
 /// <summary>Passes each completion of the disk to the part that made the request.</summary>
 internal sealed class DiskCompletions(
-    ServerContext context, Bootstrap bootstrap, LogWriter logWriter, Checkpointer checkpointer, FollowerCatchUp catchUp,
-    SnapshotInstaller installer, ImportReset importReset, ApplyStall applyStall)
+    ServerContext context, Lifecycle lifecycle, ProposalParts proposals, SnapshotParts snapshots, TakeoverParts takeover,
+    Bootstrap bootstrap, ApplyStall applyStall)
 {
     /// <summary>Processes a completion. A failed write or flush of the journal or the superblock ends the server.</summary>
     public void Process(DiskTicket ticket, DiskOutcome outcome, ReadOnlySpan<byte> bytes, Effects effects)
@@ -13,7 +13,7 @@ internal sealed class DiskCompletions(
         switch (DiskTickets.OwnerOf(ticket))
         {
             case DiskFileKind.Journal or DiskFileKind.TailMark:
-                logWriter.Completed(ticket, outcome);
+                proposals.LogWriter.Completed(ticket, outcome);
                 break;
             case DiskFileKind.Superblock:
                 context.HardState.Completed(ticket, outcome, effects);
@@ -21,33 +21,33 @@ internal sealed class DiskCompletions(
                 break;
             case DiskFileKind.Snapshot:
                 applyStall.SnapshotAdvanced();
-                if (!checkpointer.Completed(ticket, outcome, effects))
-                    catchUp.SnapshotFailed();
+                if (!snapshots.Checkpointer.Completed(ticket, outcome, effects))
+                    snapshots.CatchUp.SnapshotFailed();
                 break;
             case DiskTickets.CatchUp:
-                catchUp.JournalRead(ticket, outcome, bytes, effects);
+                snapshots.CatchUp.JournalRead(ticket, outcome, bytes, effects);
                 break;
             case DiskTickets.SnapshotSource:
-                catchUp.SnapshotRead(ticket, outcome, bytes, effects);
+                snapshots.CatchUp.SnapshotRead(ticket, outcome, bytes, effects);
                 break;
             case DiskTickets.ImportReset:
-                importReset.Completed(ticket, outcome, effects);
+                takeover.DiskCompleted(ticket, outcome, effects);
                 break;
             case DiskFileKind.SetAsideManifest:
                 context.SetAside.Completed(ticket, outcome, effects);
                 break;
             case DiskTickets.SnapshotReceiver when outcome == DiskOutcome.Full && !context.SetAside.IsEmpty:
-                context.Fail(RecoveryText.NoRoomForRepair, effects);
+                lifecycle.Fail(RecoveryText.NoRoomForRepair, effects);
                 break;
             case DiskTickets.SnapshotReceiver:
-                installer.Completed(ticket, outcome, effects);
+                snapshots.Installer.Completed(ticket, outcome, effects);
                 break;
             case DiskTickets.Recovery:
-                installer.ReadCompleted(ticket, outcome, bytes, effects);
+                snapshots.Installer.ReadCompleted(ticket, outcome, bytes, effects);
                 break;
         }
         if ((context.Journal.Failure ?? context.HardState.Failure) is { } failure)
-            context.Fail(failure, effects);
+            lifecycle.Fail(failure, effects);
     }
 
     /// <summary>
@@ -57,10 +57,8 @@ internal sealed class DiskCompletions(
     private void SuperblockDurable(Effects effects)
     {
         bootstrap.SuperblockDurable(effects);
-        var (raft, hardState) = (context.Raft, context.HardState);
-        if (raft.Identity.Ensemble != 0 && hardState.IsDurable(HardStateChange.Term))
-            raft.HardStateDurable(hardState.State.Term, hardState.State.VotedFor, context.Now, effects);
-        installer.SuperblockDurable(effects);
-        checkpointer.Trim(catchUp.NeededFrom, effects);
+        proposals.TermWriter.SuperblockDurable(effects);
+        snapshots.Installer.SuperblockDurable(effects);
+        snapshots.Checkpointer.Trim(snapshots.CatchUp.NeededFrom, effects);
     }
 }

@@ -2,21 +2,61 @@ using Quorate.Kernel.Consensus;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>Passes messages between members of the same ensemble to the parts that they are for.</summary>
+/// <summary>Passes the frames of other servers, and the changes of their links, to the parts that they are for.</summary>
 internal sealed class MemberMessages(
-    ServerContext context, Proposer proposer, ProposalForwarder forwarder, ReadIndex readIndex, SnapshotInstaller installer,
-    FollowerCatchUp catchUp, EnsembleReporter reporter, TakeoverAgreement agreement, ExpiryPostponement postponement, Readiness readiness,
-    MemberSurvey survey, DiskProbe diskProbe, StalledLeader stalledLeader)
+    ServerContext context, Lifecycle lifecycle, ServingParts serving, SessionParts sessions, ProposalParts proposals,
+    SnapshotParts snapshots, MembershipParts membership, AutopilotParts autopilot, ApplyParts apply, TakeoverParts takeover,
+    AdminParts admin, LeaderTracker leader)
 {
-    /// <summary>Processes a message. Messages of a former leader are ignored.</summary>
-    public void Process(ServerId from, in PeerMessage message, Effects effects)
+    /// <summary>Processes a link to another server that was established or lost.</summary>
+    public void LinkChanged(ServerId peer, bool isUp, Effects effects)
+    {
+        context.Links.Changed(peer, isUp);
+        if (!lifecycle.IsRecovered)
+            return;   // processed when recovery has ended
+        membership.Bootstrap.LinkChanged(peer, isUp, effects);
+        leader.LinkChanged(peer);
+        admin.Reporter.LinkChanged(peer);
+        autopilot.Newcomers.LinkChanged(peer);
+    }
+
+    /// <summary>Processes a frame. Its sender counts even if its message is ignored.</summary>
+    public void FrameReceived(ServerId from, ReadOnlySpan<byte> frame, Effects effects)
+    {
+        if (!PeerCodec.TryRead(frame, out var message) || !IsSupported(message))
+        {
+            serving.Warnings.UnreadableFrame(from);
+            return;
+        }
+        RecordSender(from, message, effects);
+        if (membership.Bootstrap.TryProcess(from, message, effects))
+            return;
+        // Other messages are ignored until both servers know their ensemble.
+        if (lifecycle.IsInEnsemble && message.Sender.Ensemble != 0)
+            Process(from, message, effects);
+    }
+
+    private bool IsSupported(in PeerMessage message) =>
+        message.Sender.Format <= context.Settings.NewestFormat && EntryChecks.CanApplyAll(message);
+
+    private void RecordSender(ServerId from, in PeerMessage message, Effects effects)
+    {
+        context.Links.FrameReceived(from, message.Sender);
+        takeover.Follow(message.Sender, effects);
+        admin.Upgrade.Follow(from, message.Sender, effects);
+        membership.NonMembers.Remember(from, message);
+        autopilot.Newcomers.Heard(from, message.Sender);
+    }
+
+    /// <summary>Processes a message between members of an ensemble. Messages of a former leader are ignored.</summary>
+    private void Process(ServerId from, in PeerMessage message, Effects effects)
     {
         var raft = context.Raft;
         switch (message.Kind)
         {
-            case PeerKind.Append or PeerKind.RepairEntries when installer.IsInstalling:
+            case PeerKind.Append or PeerKind.RepairEntries when snapshots.Installer.IsInstalling:
                 break;   // the leader sends them again after the snapshot
-            case PeerKind.Append or PeerKind.RepairEntries or PeerKind.SnapshotChunk when raft.IsImportRejected:
+            case PeerKind.Append or PeerKind.RepairEntries or PeerKind.SnapshotChunk when takeover.RefusesEntries:
                 break;
             case < PeerKind.SnapshotChunk:   // the kinds that consensus reads
                 raft.Receive(from, message, context.Now, effects);
@@ -24,53 +64,53 @@ internal sealed class MemberMessages(
             case var _ when !raft.CheckEnsemble(from, message):
                 break;
             case PeerKind.Forward:
-                proposer.ForwardReceived(from, message, effects);
+                proposals.Proposer.ForwardReceived(from, message, effects);
                 break;
             case PeerKind.Refused when from == raft.Leader:
-                forwarder.Refused();
+                proposals.Forwarder.Refused();
                 break;
             case PeerKind.TouchReport:
-                readIndex.ReportReceived(from, message.Body);
+                sessions.ReadIndex.ReportReceived(from, message.Body);
                 break;
             case PeerKind.Confirmed when from == raft.Leader && message.Term == raft.Term:
-                readIndex.AnswerReceived(message.Body, effects);
+                sessions.ReadIndex.ResponseReceived(message.Body, effects);
                 break;
             case PeerKind.MoveLeadership when message.Body.Length == 1:
                 raft.Move(new(message.Body[0]), context.Now, effects);
                 break;
             case PeerKind.StopWrites:
-                proposer.StopWrites();
+                proposals.Proposer.StopWrites();
                 break;
             case PeerKind.ImportedState:
-                agreement.StateReceived(from, message);
+                takeover.StateReceived(from, message);
                 break;
             case PeerKind.ClientsWait:
-                postponement.Postpone();
+                sessions.Postponement.Postpone();
                 break;
             case PeerKind.SurveyQuery:
-                survey.Answer(from, message, effects);
+                autopilot.Survey.Respond(from, message, effects);
                 break;
             case PeerKind.SurveyResponse:
-                survey.AnswerReceived(from, message);
+                autopilot.Survey.ResponseReceived(from, message);
                 break;
             case PeerKind.DiskQuery when from == raft.Leader && message.Term == raft.Term:
-                diskProbe.QueryReceived(from, message.Body, effects);
+                apply.DiskProbe.QueryReceived(from, message.Body, effects);
                 break;
             case PeerKind.DiskResponse when message.Term == raft.Term:
-                stalledLeader.AnswerReceived(from, message);
+                apply.StalledLeader.ResponseReceived(from, message);
                 break;
             case PeerKind.StateQuery:
-                reporter.Answer(from, effects);
+                admin.Reporter.Respond(from, effects);
                 break;
             case PeerKind.State:
-                reporter.AnswerReceived(from, message.Body);
-                readiness.StateReceived(from, reporter.StateOf(from));
+                admin.Reporter.ResponseReceived(from, message.Body);
+                serving.Readiness.StateReceived(from, admin.Reporter.StateOf(from));
                 break;
             case PeerKind.SnapshotChunk:
-                installer.PortionReceived(from, message, effects);
+                snapshots.Installer.PortionReceived(from, message, effects);
                 break;
             case PeerKind.SnapshotResponse:
-                catchUp.AnswerReceived(from, message.Body);
+                snapshots.CatchUp.ResponseReceived(from, message.Body);
                 break;
         }
     }

@@ -49,7 +49,10 @@ internal static class FolderDependencies
 
         [Frontend] = ["statistics", "watches/table", "connections", "auth", "sessions", "flow", "watches", "requests", "admin"],
 
-        [Member] = ["context", "sessions", "proposals", "snapshots", "membership", "autopilot", "apply", "lifecycle", "takeover", "admin"],
+        [Member] =
+        [
+            "context", "lifecycle", "sessions", "proposals", "snapshots", "membership", "autopilot", "apply", "recovery", "takeover", "admin",
+        ],
     };
 
     /// <summary>The references that go sideways or up.</summary>

@@ -26,11 +26,12 @@ internal sealed class ConsensusTrace(string scenario) : ModelTrace(scenario)
     protected override void Observe()
     {
         foreach (var member in World.Members)
-            if (member.Server is { } server && ContextOf(server) is { IsRecovered: true, IsInEnsemble: true, Raft: var raft } context)
+            if (member.Server is { Lifecycle: { IsRecovered: true, IsInEnsemble: true }, Raft: var raft } server)
             {
                 var before = _seen.GetValueOrDefault(member.Id);
                 var now = new Seen(raft, raft.Identity.DiskId, raft.Term, raft.VotedFor, raft.Role, raft.Leader, raft.Log.LastPosition,
-                    raft.Committed, raft.Membership, !raft.IsIntact, !raft.IsIntact && context.HardState.State.RepairTarget.IsUnknown);
+                    raft.Committed, raft.Membership, !raft.IsIntact,
+                    !raft.IsIntact && ContextOf(server).HardState.State.RepairTarget.IsUnknown);
                 if (now == before)
                     continue;
                 if (_seen.Count == 0)

@@ -6,31 +6,30 @@ namespace Quorate.Kernel.Members;
 
 /// <summary>The state of the server as four-letter words and metrics show it.</summary>
 internal sealed class AdminView(
-    ServerContext context, OperatorWarnings notes, ReadIndex readIndex, DivergenceCheck divergence, MemberSurvey survey) : IAdminView
+    ServerContext context, Lifecycle lifecycle, OperatorWarnings warnings, ReadIndex readIndex, DivergenceCheck divergence,
+    MemberSurvey survey) : IAdminView
 {
     private readonly Raft _raft = context.Raft;
-
-    /// <summary>When the server was started.</summary>
-    public Instant StartedAt { get; set; }
+    private Instant _startedAt;
 
     /// <inheritdoc/>
     public ClockReading Now => context.Now;
 
     /// <inheritdoc/>
-    public TimeSpan Uptime => context.Now.Instant - StartedAt;
+    public TimeSpan Uptime => context.Now.Instant - _startedAt;
 
     /// <inheritdoc/>
-    public bool IsServing => context.State is ServerState.Serving;
+    public bool IsServing => lifecycle.IsServing;
 
     /// <inheritdoc/>
-    public bool IsReadOnly => context.IsReadOnly;
+    public bool IsReadOnly => lifecycle.IsReadOnly;
 
     /// <inheritdoc/>
-    public string? Missing => notes.Missing;
+    public string? Missing => warnings.Missing;
 
     /// <inheritdoc/>
     public string Mode =>
-        context.IsReadOnly ? "read-only"
+        lifecycle.IsReadOnly ? "read-only"
         : _raft.IsAlone ? "standalone"
         : _raft.Role == Role.Leader ? "leader"
         : _raft.IsVoter ? "follower" : "observer";
@@ -47,7 +46,7 @@ internal sealed class AdminView(
             Voters = _raft.Membership.Voters.Count,
             Leader = _raft.Leader,
             PendingSyncs = readIndex.Pending,
-            LeaderUptime = _raft.IsEstablishedLeader ? context.Now.Instant - context.FollowedSince : TimeSpan.Zero,
+            LeaderUptime = _raft.IsEstablishedLeader ? context.Now.Instant - context.Leader.Since : TimeSpan.Zero,
         }
         : null;
 
@@ -116,6 +115,9 @@ internal sealed class AdminView(
 
     /// <inheritdoc/>
     public long TraceMask { get; set; } = 306;
+
+    /// <summary>Begins to count the uptime.</summary>
+    public void Start() => _startedAt = context.Now.Instant;
 
     /// <inheritdoc/>
     public void ResetConnectionStatistics() => context.Front.Connections.ResetStatistics();

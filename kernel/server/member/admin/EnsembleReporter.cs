@@ -5,7 +5,7 @@ namespace Quorate.Kernel.Members;
 
 /// <summary>Reports on the ensemble for operators. The members describe themselves when they are asked.</summary>
 /// <remarks>
-/// A query has no body. An answer has a header of fixed fields, then the mode and two lists of ids, each after its length (1 byte), and
+/// A query has no body. A response has a header of fixed fields, then the mode and two lists of ids, each after its length (1 byte), and
 /// then the report of the host.
 /// </remarks>
 internal sealed class EnsembleReporter(ServerContext context, AdminView admin, NonMembers nonMembers, Bootstrap bootstrap)
@@ -14,7 +14,7 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
     public const int HostReportBytesMax = 16 << 10;
 
     private readonly Raft _raft = context.Raft;
-    private readonly MemberState?[] _answers = new MemberState?[byte.MaxValue + 1];
+    private readonly MemberState?[] _responses = new MemberState?[byte.MaxValue + 1];
     private byte[] _hostReport = [];
 
     private MemberState OwnState => new(
@@ -24,7 +24,7 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
         Format = context.HardState.DurableFormat,
         NewestFormat = context.Settings.NewestFormat,
         MembersHash = BootstrapAgreement.IdOf(_raft.Membership),
-        Unlinked = OtherMembers(id => !context.IsLinked[id.Value]),
+        Unlinked = OtherMembers(id => !context.Links.IsUp(id)),
         Behind = OtherMembers(id => _raft.Role == Role.Leader && !_raft.KeepsUp(id, context.Now.Instant)),
         HostReport = _hostReport,
     };
@@ -33,12 +33,12 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
     public void DescribeHost(ReadOnlySpan<byte> report) => _hostReport = report.Length <= HostReportBytesMax ? report.ToArray() : [];
 
     /// <summary>Forgets what a server has said. After a restart it may run another release.</summary>
-    public void LinkChanged(ServerId peer) => _answers[peer.Value] = null;
+    public void LinkChanged(ServerId peer) => _responses[peer.Value] = null;
 
     /// <summary>Asks the connected members for their state.</summary>
     public void Ask(Effects effects)
     {
-        Array.Clear(_answers);
+        Array.Clear(_responses);
         foreach (var member in _raft.Membership.Members)
             Ask(member.Id, effects);
     }
@@ -46,13 +46,13 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
     /// <summary>Asks a server for its state, if it is connected. It need not be a member.</summary>
     public void Ask(ServerId id, Effects effects)
     {
-        _answers[id.Value] = null;
-        if (context.IsLinked[id.Value])
-            context.SendPeer(id, PeerKind.StateQuery, [], effects);
+        _responses[id.Value] = null;
+        if (context.Links.IsUp(id))
+            context.Links.Send(id, PeerKind.StateQuery, [], effects);
     }
 
     /// <summary>Sends the state of this member to another.</summary>
-    public void Answer(ServerId to, Effects effects)
+    public void Respond(ServerId to, Effects effects)
     {
         var state = OwnState;
         Span<byte> header = stackalloc byte[HeaderBytes];
@@ -65,11 +65,11 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
         fields.ULong(state.MembersHash);
         var mode = Encoding.ASCII.GetBytes(state.Mode);
         byte[] body = [.. header, .. WithLength(mode), .. WithLength(state.Unlinked), .. WithLength(state.Behind), .. state.HostReport];
-        context.SendPeer(to, PeerKind.State, body, effects);
+        context.Links.Send(to, PeerKind.State, body, effects);
     }
 
     /// <summary>Processes the state of another member.</summary>
-    public void AnswerReceived(ServerId from, ReadOnlySpan<byte> body)
+    public void ResponseReceived(ServerId from, ReadOnlySpan<byte> body)
     {
         if (body.Length < HeaderBytes)
             return;
@@ -77,7 +77,7 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
         var (applied, disk, connections) = (fields.ULong(), fields.ULong(), fields.UInt());
         var rest = body[HeaderBytes..];
         var mode = Encoding.ASCII.GetString(TakeWithLength(ref rest));
-        _answers[from.Value] = new(mode, new(applied), (int)connections, (long)disk)
+        _responses[from.Value] = new(mode, new(applied), (int)connections, (long)disk)
         {
             Format = fields.UInt(),
             NewestFormat = fields.UInt(),
@@ -113,14 +113,9 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
                 or { HasOtherEnsemble: true };
             newest = Math.Max(newest, members[^1].State?.NewestFormat ?? 0);
         }
-        var foreign = new List<ServerId>();
-        for (var id = 1; id <= byte.MaxValue; id++)
-            if (members.Count > 0 && context.IsLinked[id] && _raft.Membership.Find(new((byte)id)) is null
-                && context.Senders[id].Ensemble is not 0 and var ensemble && ensemble != _raft.Identity.Ensemble)
-                foreign.Add(new((byte)id));
         return new()
         {
-            OfOtherEnsemble = foreign,
+            OfOtherEnsemble = members.Count > 0 ? ServersOfOtherEnsembles() : [],
             Id = context.Settings.Id,
             Leader = _raft.Leader,
             Term = _raft.Term,
@@ -135,6 +130,18 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
             NewestFormat = newest,
             UpgradeObstacles = UpgradeObstacles(members, newest),
         };
+    }
+
+    private List<ServerId> ServersOfOtherEnsembles()
+    {
+        var servers = new List<ServerId>();
+        for (var peer = context.Links.NextAfter(default); peer != default; peer = context.Links.NextAfter(peer))
+        {
+            var ensemble = context.Links.SenderOf(peer).Ensemble;
+            if (_raft.Membership.Find(peer) is null && ensemble != 0 && ensemble != _raft.Identity.Ensemble)
+                servers.Add(peer);
+        }
+        return servers;
     }
 
     private int? FailuresSurvived(List<MemberReport> members)
@@ -175,21 +182,21 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
         : state.MembersHash != BootstrapAgreement.IdOf(_raft.Membership) ? "has another member list. Wait until the change is complete."
         : null;
 
-    public MemberState? StateOf(ServerId id) => id == context.Settings.Id ? OwnState : _answers[id.Value];
+    public MemberState? StateOf(ServerId id) => id == context.Settings.Id ? OwnState : _responses[id.Value];
 
     private static bool HaveOneDiskId(Member one, Member other) =>
         one.Id != other.Id && one.DiskId == other.DiskId && one.DiskId is not (0 or Member.AnyDiskId);
 
     private MemberReport ReportOn(Member member, MemberState? leader)
     {
-        var (state, sender) = (StateOf(member.Id), context.Senders[member.Id.Value]);
+        var (state, sender) = (StateOf(member.Id), context.Links.SenderOf(member.Id));
         var unlinked = new List<ServerId>();
         foreach (var id in state?.Unlinked ?? [])
             if (StateOf(new(id)) is not null)
                 unlinked.Add(new(id));
         var isSelf = member.Id == context.Settings.Id;
         var present = isSelf ? _raft.Identity : sender with { DiskId = nonMembers.PresentDiskId(member.Id) };
-        var isConnected = isSelf || context.IsLinked[member.Id.Value];
+        var isConnected = isSelf || context.Links.IsUp(member.Id);
         return new()
         {
             Member = new(member.Id, member.PeerAddress, member.ClientAddress, _raft.Membership.IsObserver(member.Id)),
@@ -197,7 +204,7 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
             SharesDiskIdWith = _raft.Membership.Members.Find(it => HaveOneDiskId(it, member))?.Id,
             HasOtherDisk = isConnected && member.HasOtherDisk(present),
             HasOtherEnsemble = sender.Ensemble != 0 ? !_raft.Recognizes(member.Id, sender)
-                : leader is not null && sender.DiskId != member.DiskId && context.HasInitialState[member.Id.Value],
+                : leader is not null && sender.DiskId != member.DiskId && bootstrap.HasInitialState(member.Id),
             IsBehind = leader is not null && leader.Behind.AsSpan().Contains(member.Id.Value),
             NotConnectedTo = unlinked,
             HostReport = state?.HostReport,

@@ -6,12 +6,15 @@ namespace Quorate.Kernel.Members;
 /// The change to a newer format version. An operator commits it on any member, and the others learn it from the frames of that member
 /// (docs/design.md#format-versions).
 /// </summary>
-internal sealed class FormatUpgrade(ServerContext context, EnsembleReporter reporter)
+internal sealed class FormatUpgrade(Raft raft, HardState hardState, ITrace trace, Lifecycle lifecycle, EnsembleReporter reporter)
 {
-    /// <summary>Changes to the newest version, if the last answers of all members allow it.</summary>
+    /// <summary>Changes to the newest version, if the last responses of all members allow it.</summary>
     public void Commit(Effects effects)
     {
-        if (!context.IsRecovered || reporter.Report() is not { UpgradeObstacles.Count: 0 } report || report.NewestFormat <= context.Format)
+        if (!lifecycle.IsRecovered)
+            return;
+        var report = reporter.Report();
+        if (report.UpgradeObstacles.Count > 0 || report.NewestFormat <= raft.Identity.Format)
             return;
         Adopt(report.NewestFormat, effects);
         reporter.Ask(effects);   // any frame tells the others, but an idle member may send none
@@ -20,18 +23,18 @@ internal sealed class FormatUpgrade(ServerContext context, EnsembleReporter repo
     /// <summary>Changes to the version of a frame of this ensemble, if that is newer. Call it before the frame is processed.</summary>
     public void Follow(ServerId from, in PeerIdentity sender, Effects effects)
     {
-        if (sender.Format <= context.Format || !context.IsInEnsemble)
+        if (sender.Format <= raft.Identity.Format || !lifecycle.IsInEnsemble)
             return;
-        var raft = context.Raft;
-        if (raft.IsProvisional ? raft.Recognizes(from, sender) : sender.Ensemble == raft.Identity.Ensemble)
+        var isOfEnsemble = raft.IsProvisional ? raft.Recognizes(from, sender) : sender.Ensemble == raft.Identity.Ensemble;
+        if (isOfEnsemble)
             Adopt(sender.Format, effects);
     }
 
     private void Adopt(uint format, Effects effects)
     {
-        context.HardState.WriteFormat(format, effects);
-        context.Raft.UseFormat(format);
-        context.Trace.Log(LogSeverity.Information, 0,
+        hardState.WriteFormat(format, effects);
+        raft.UseFormat(format);
+        trace.Log(LogSeverity.Information, 0,
             $"An operator has committed the upgrade to format version {format}. Releases without it cannot use this data folder any more.");
     }
 }

@@ -4,8 +4,8 @@ namespace Quorate.Kernel.Members;
 
 /// <summary>Carries out the requests of an operator.</summary>
 internal sealed class OperatorRequests(
-    ServerContext context, Checkpointer checkpointer, OnlineBackup backup, LeaderHousekeeping housekeeping, Shutdown shutdown,
-    EnsembleReporter reporter, FormatUpgrade upgrade, Proposer proposer, Takeover takeover, MemberSurvey survey, Newcomers newcomers)
+    ServerContext context, ProposalParts proposals, SnapshotParts snapshots, AutopilotParts autopilot, TakeoverParts takeover,
+    Shutdown shutdown, EnsembleReporter reporter, FormatUpgrade upgrade)
 {
     private readonly Raft _raft = context.Raft;
 
@@ -15,13 +15,13 @@ internal sealed class OperatorRequests(
         switch (request)
         {
             case OperatorRequest.Snapshot:
-                checkpointer.Request();
+                snapshots.Checkpointer.Request();
                 break;
             case OperatorRequest.Backup:
-                backup.Begin();
+                snapshots.Backup.Begin();
                 break;
             case OperatorRequest.EndBackup:
-                backup.End(effects);
+                snapshots.Backup.End(effects);
                 break;
             case OperatorRequest.TransferLeadership when _raft.IsEstablishedLeader:
                 _raft.Transfer(context.Now);
@@ -29,11 +29,11 @@ internal sealed class OperatorRequests(
             case OperatorRequest.MoveLeadership when bytes.Length == 1 && _raft.IsEstablishedLeader:
                 _raft.Move(new(bytes[0]), context.Now, effects);
                 break;
-            case OperatorRequest.MoveLeadership when bytes.Length == 1 && context.FollowsAnother:
-                context.SendPeer(context.Followed.Leader, PeerKind.MoveLeadership, bytes, effects);
+            case OperatorRequest.MoveLeadership when bytes.Length == 1 && context.Leader.IsAnother:
+                context.Links.Send(context.Leader.Id, PeerKind.MoveLeadership, bytes, effects);
                 break;
             case OperatorRequest.PauseWrites when bytes is [var tenths]:
-                proposer.HeldUntil = context.Now.Instant + TimeSpan.FromMilliseconds(100 * tenths);
+                proposals.Proposer.PauseUntil(context.Now.Instant + TimeSpan.FromMilliseconds(100 * tenths));
                 break;
             case OperatorRequest.AskMembers when bytes is [> 0 and var id]:
                 reporter.Ask(new(id), effects);
@@ -45,28 +45,28 @@ internal sealed class OperatorRequests(
                 reporter.DescribeHost(bytes);
                 break;
             case OperatorRequest.WantMembers:
-                survey.FileRead(bytes);
+                autopilot.Survey.FileRead(bytes);
                 break;
             case OperatorRequest.ConfirmAddresses:
-                newcomers.Reached(bytes);
+                autopilot.Newcomers.Reached(bytes);
                 break;
             case OperatorRequest.CommitUpgrade:
                 upgrade.Commit(effects);
                 break;
             case OperatorRequest.ExpireSession when _raft.IsEstablishedLeader && bytes.Length == sizeof(long):
-                housekeeping.Expire(new(BinaryPrimitives.ReadInt64LittleEndian(bytes)));
+                proposals.Housekeeping.Expire(new(BinaryPrimitives.ReadInt64LittleEndian(bytes)));
                 break;
-            case OperatorRequest.StopWrites when context.FollowsAnother:
-                context.SendPeer(context.Followed.Leader, PeerKind.StopWrites, [], effects);
+            case OperatorRequest.StopWrites when context.Leader.IsAnother:
+                context.Links.Send(context.Leader.Id, PeerKind.StopWrites, [], effects);
                 break;
             case OperatorRequest.StopWrites:
-                proposer.StopWrites();
+                proposals.Proposer.StopWrites();
                 break;
-            case OperatorRequest.Import when _raft.IsImporting:
-                takeover.Add(bytes);
+            case OperatorRequest.Import:
+                takeover.Import(bytes);
                 break;
-            case OperatorRequest.TakeOver when _raft.IsImporting:
-                takeover.End(bytes);
+            case OperatorRequest.TakeOver:
+                takeover.EndImport(bytes);
                 break;
             case OperatorRequest.Stop:
                 shutdown.Begin();

@@ -15,8 +15,7 @@ internal sealed class Applier(
     private readonly Limits _limits = context.Limits;
     private readonly Changes _changes = new();
     private readonly Arena _reply = new();
-    private readonly (long Count, Zxid First, Zxid Last)[] _linesDue = new (long, Zxid, Zxid)[byte.MaxValue + 1];   // by member
-    private readonly List<ServerId> _auditors = [];   // the members from which lines are due
+    private readonly ForeignAuditLines _foreignAudits = new(context.Settings.Id, context.Raft, context.Links, context.Trace);
     private int _entriesInBatch;
     private long _workInBatch;
     private bool _waitsForSnapshot;
@@ -32,12 +31,11 @@ internal sealed class Applier(
 
     public void BeginBatch() => (_entriesInBatch, _workInBatch) = (0, 0);
 
-    /// <summary>Applies committed entries, up to the bound of a batch.</summary>
+    /// <summary>Applies committed entries, up to the limits of a batch.</summary>
     public void Apply(Effects effects)
     {
         HasBlockedEntries = false;
-        if (_auditors.Count > 0 && _raft.IsEstablishedLeader)
-            ReportAbsentAuditors();
+        _foreignAudits.ReportAbsentMembers();
         while (_raft.Applied < _raft.Committed && !IsBatchFull)
         {
             _waitsForSnapshot = context.Machine.Tree.IsSnapshotBehind;
@@ -50,7 +48,7 @@ internal sealed class Applier(
                 _raft.RejectImport("The state that this member has imported from ZooKeeper differs from the ensemble's.", context.Now);
                 return;
             }
-            incarnation.Review(command, effects);
+            incarnation.RestartIfForgotten(command, effects);
             if (!context.Front.Pipeline.MayApply(command))
             {
                 HasBlockedEntries = true;
@@ -60,20 +58,6 @@ internal sealed class Applier(
             Apply(entry, command, effects);
             _entriesInBatch++;
         }
-    }
-
-    /// <summary>Only the member that proposed a write has its audit line. If that member is lost, the leader says what is due.</summary>
-    private void ReportAbsentAuditors()
-    {
-        for (var i = _auditors.Count - 1; i >= 0; i--)
-            if (_auditors[i] is var id && !_raft.Membership.Includes(id, context.Senders[id.Value].DiskId))
-            {
-                var (count, first, last) = _linesDue[id.Value];
-                _trace.Log(LogSeverity.Warning, 0, $"Member {id} is absent. Its audit log must have {count} successful writes from zxid "
-                    + $"{first} to {last}. If it lacks the last ones, they follow when the member returns with its disk.");
-                _linesDue[id.Value] = default;
-                _auditors.RemoveAt(i);
-            }
     }
 
     private void Apply(in Entry entry, in Command command, Effects effects)
@@ -122,15 +106,8 @@ internal sealed class Applier(
         var outcome = context.Machine.Apply(new(entry.Index, entry.Term, entry.Time), command, _changes, new(_reply));
         checkpointer.Applied(entry.Body.Length, context.Machine.Work - work);
         context.SetAside.Applied(new(entry.Index, entry.Term, entry.Chain));
-        if (_trace.SeesRequests && command.Origin != context.Settings.Id && outcome is { Status: ApplyStatus.Applied, Error: ErrorCode.Ok }
-            && command.Kind is not (CommandKind.Imported or CommandKind.Membership)
-            && (_changes.Count > 0 || command.Op is OpCode.SetAcl or OpCode.Reconfig))
-        {
-            var (count, first, _) = _linesDue[command.Origin.Value];
-            _linesDue[command.Origin.Value] = (count + 1, count == 0 ? outcome.Zxid : first, outcome.Zxid);
-            if (count == 0)
-                _auditors.Add(command.Origin);
-        }
+        if (_trace.SeesRequests)
+            _foreignAudits.Applied(command, outcome, _changes);
         if (_trace.SeesEntries)
             _trace.Applied(new()
             {

@@ -6,9 +6,8 @@ namespace Quorate.Kernel.Members;
 /// Shows a stalled leader that this follower could take part in an election and serve under another leader. The follower writes its
 /// superblock again, as it must for a vote (docs/design.md#leaders-that-cannot-apply).
 /// </summary>
-internal sealed class DiskProbe(ServerContext context, ApplyStall stall)
+internal sealed class DiskProbe(Raft raft, HardState hardState, LinkTable links, InputClock clock, ApplyStall stall)
 {
-    private readonly HardState _hardState = context.HardState;
     private readonly byte[] _round = new byte[sizeof(ulong)];
     private ServerId _leader;
 
@@ -19,18 +18,18 @@ internal sealed class DiskProbe(ServerContext context, ApplyStall stall)
             return;
         _leader = leader;
         round.CopyTo(_round);
-        if (!_hardState.IsWritten(HardStateChange.Probe))
-            _hardState.Write(HardStateChange.Probe, _hardState.State, effects);
+        if (!hardState.IsWritten(HardStateChange.Probe))
+            hardState.Write(HardStateChange.Probe, hardState.State, effects);
     }
 
-    /// <summary>Answers the newest query when the superblock is durable, and neither the snapshot nor the journal is stalled.</summary>
+    /// <summary>Responds to the newest query when the superblock is durable, and neither the snapshot nor the journal is stalled.</summary>
     public void Advance(Effects effects)
     {
-        if (!_hardState.IsWritten(HardStateChange.Probe) || !_hardState.IsDurable(HardStateChange.Probe))
+        if (!hardState.IsWritten(HardStateChange.Probe) || !hardState.IsDurable(HardStateChange.Probe))
             return;
-        if (stall.Since != Instant.Never || context.Raft.IsDiskStuck(context.Now))
+        if (stall.Since != Instant.Never || raft.IsDiskStuck(clock.Now))
             return;
-        _hardState.Finish(HardStateChange.Probe);
-        context.SendPeer(_leader, PeerKind.DiskResponse, _round, effects);
+        hardState.Finish(HardStateChange.Probe);
+        links.Send(_leader, PeerKind.DiskResponse, _round, effects);
     }
 }

@@ -9,7 +9,7 @@ namespace Quorate.Kernel.Members;
 /// Comparison of this member's state with that of the others: after the same entry, all members have the same digest. The side that a
 /// majority contradicts stops (docs/design.md#contradicting-members).
 /// </summary>
-internal sealed class DivergenceCheck(ServerContext context)
+internal sealed class DivergenceCheck(ServerContext context, Lifecycle lifecycle)
 {
     private readonly DigestRing _digests = new();
     private readonly Divergence _divergence = new();
@@ -46,8 +46,8 @@ internal sealed class DivergenceCheck(ServerContext context)
             _diverged.Add((peer, index));
     }
 
-    /// <summary>Decides whether this leader or another member has diverged.</summary>
-    public void Judge(Effects effects)
+    /// <summary>Logs the differences, and stops the side that contradicts a majority: this leader or another member.</summary>
+    public void StopDivergedSide(Effects effects)
     {
         if (_diverged.Count == 0)
             return;
@@ -62,7 +62,7 @@ internal sealed class DivergenceCheck(ServerContext context)
                     context.Raft.ReportContradiction(peer, index, effects);
                     break;
                 case DivergedSide.Leader:
-                    context.Fail($"The state of this member differs from a majority's after entry {index}: "
+                    lifecycle.Fail($"The state of this member differs from a majority's after entry {index}: "
                         + "its disk or its memory is damaged. " + RecoveryText.Replace, effects);
                     break;
             }

@@ -9,16 +9,15 @@ namespace Quorate.Kernel.Members;
 /// A transfer that fails costs the leader, and with it all pongs. So the leader first asks the voters for a <see cref="DiskProbe"/>. It
 /// asks in two rounds, two election timeouts apart, because disks that have stalled together do not all resume at once.
 /// </remarks>
-internal sealed class StalledLeader(ServerContext context, ApplyStall stall)
+internal sealed class StalledLeader(Settings settings, Raft raft, LinkTable links, InputClock clock, ApplyStall stall)
 {
-    private readonly Raft _raft = context.Raft;
-    private readonly List<ServerId> _working = [];   // the voters that have answered the present round
+    private readonly List<ServerId> _working = [];   // the voters that have responded to the present round
     private ulong _round;
     private Instant _askAt = Instant.Never;          // never while no round has begun
     private bool _isSecondRound;
 
     private bool IsStalled =>
-        _raft.Role == Role.Leader && !_raft.IsTransferring && context.Now.Instant >= stall.Since + context.Settings.HeartbeatInterval;
+        raft.Role == Role.Leader && !raft.IsTransferring && clock.Now.Instant >= stall.Since + settings.HeartbeatInterval;
 
     /// <summary>
     /// Whether a transfer is worth its risk. The leader does not count itself, since its superblock shares the disk of its snapshots. A
@@ -30,8 +29,8 @@ internal sealed class StalledLeader(ServerContext context, ApplyStall stall)
         {
             if (_working.Count == 0)
                 return false;
-            var hasStoppedPongs = context.Now.Instant >= stall.Since + Raft.SlowDiskTimeout;
-            return hasStoppedPongs || _raft.Membership.SpareVoters(voter => _working.Contains(voter.Id)) >= 0;
+            var hasStoppedPongs = clock.Now.Instant >= stall.Since + Raft.SlowDiskTimeout;
+            return hasStoppedPongs || raft.Membership.SpareVoters(voter => _working.Contains(voter.Id)) >= 0;
         }
     }
 
@@ -44,20 +43,20 @@ internal sealed class StalledLeader(ServerContext context, ApplyStall stall)
             return;
         }
         if (_askAt == Instant.Never)
-            BeginRound(context.Now.Instant, isSecond: false);
+            BeginRound(clock.Now.Instant, isSecond: false);
         else if (OthersCouldDoBetter && !_isSecondRound)
-            BeginRound(context.Now.Instant + _raft.StallTimeout, isSecond: true);
+            BeginRound(clock.Now.Instant + raft.StallTimeout, isSecond: true);
         else if (OthersCouldDoBetter)
             Transfer();
-        if (context.Now.Instant >= _askAt)
+        if (clock.Now.Instant >= _askAt)
             Ask(effects);
     }
 
-    /// <summary>Processes the answer of a member to a query of this term.</summary>
-    public void AnswerReceived(ServerId from, in PeerMessage message)
+    /// <summary>Processes the response of a member to a query of this term.</summary>
+    public void ResponseReceived(ServerId from, in PeerMessage message)
     {
         var isOfPresentRound = BinaryPrimitives.TryReadUInt64LittleEndian(message.Body, out var round) && round == _round;
-        var isVoter = _raft.Membership.IsVoter(from) && _raft.Membership.Includes(from, message.Sender.DiskId);
+        var isVoter = raft.Membership.IsVoter(from) && raft.Membership.Includes(from, message.Sender.DiskId);
         if (isOfPresentRound && isVoter && !_working.Contains(from))
             _working.Add(from);
     }
@@ -72,17 +71,17 @@ internal sealed class StalledLeader(ServerContext context, ApplyStall stall)
     /// <summary>Sends the query of the present round, again after each election timeout, since frames can be lost.</summary>
     private void Ask(Effects effects)
     {
-        _askAt = context.Now.Instant + context.Settings.ElectionTimeout;
+        _askAt = clock.Now.Instant + settings.ElectionTimeout;
         Span<byte> round = stackalloc byte[sizeof(ulong)];
         BinaryPrimitives.WriteUInt64LittleEndian(round, _round);
-        foreach (var member in _raft.Membership.Members)
-            if (member.Id != context.Settings.Id && _raft.Membership.IsVoter(member.Id))
-                context.SendPeer(member.Id, PeerKind.DiskQuery, round, effects);
+        foreach (var member in raft.Membership.Members)
+            if (member.Id != settings.Id && raft.Membership.IsVoter(member.Id))
+                links.Send(member.Id, PeerKind.DiskQuery, round, effects);
     }
 
     private void Transfer()
     {
-        _raft.Transfer(context.Now, _working.Contains);
-        _askAt = Instant.Never;   // if no voter takes over, both rounds begin again
+        raft.Transfer(clock.Now, _working.Contains);
+        _askAt = Instant.Never;   // if no voter becomes the leader, both rounds begin again
     }
 }

@@ -4,15 +4,15 @@ namespace Quorate.Kernel.Members;
 
 /// <summary>The leader's own changes of the membership: for lost disks, and by a file of members (docs/design.md#autopilot).</summary>
 /// <remarks>
-/// The leader surveys all servers regularly, and plans a change from their answers. A joint membership cannot be undone. So it first
+/// The leader surveys all servers regularly, and plans a change from their responses. A joint membership cannot be undone. So it first
 /// appends a barrier, an entry without effect, and begins another survey. The change begins when the same plan follows from those servers
-/// alone that have answered again and have flushed the barrier.
+/// alone that have responded again and have flushed the barrier.
 /// </remarks>
 internal sealed class Autopilot(
-    ServerContext context, MemberSurvey survey, Newcomers newcomers, Reconfigurer reconfigurer, Contacts contacts)
+    ServerContext context, Lifecycle lifecycle, MemberSurvey survey, Newcomers newcomers, Reconfigurer reconfigurer, Contacts contacts)
 {
     private readonly Raft _raft = context.Raft;
-    private readonly AutopilotRules _rules = new(context, survey, newcomers);
+    private readonly AutopilotRules _rules = new(context.Settings, context.Raft, context.Clock, survey, newcomers);
     private readonly bool[] _isRefusalLogged = new bool[byte.MaxValue + 1];
     private Term _surveyTerm;
     private Instant _surveyEnd;
@@ -29,9 +29,9 @@ internal sealed class Autopilot(
     /// <summary>The members that the majority wants at other addresses. The autopilot only reports that.</summary>
     public IReadOnlyList<Member> Moved { get; private set; } = [];
 
-    private bool IsActive => context.Settings.Autopilot && _raft.IsEstablishedLeader && context.State is ServerState.Serving;
+    private bool IsActive => context.Settings.Autopilot && _raft.IsEstablishedLeader && lifecycle.IsServing;
 
-    /// <summary>The next step then follows at once. A server that is to be a voter serves clients before it has its vote.</summary>
+    /// <summary>Whether the next change may follow at once. It should: a future voter serves clients before it has its vote.</summary>
     private bool HasCompletedChange => _hasBegunChange && reconfigurer.IsIdle;
 
     /// <summary>Continues the survey and the change. Call it once in each batch.</summary>
@@ -53,7 +53,7 @@ internal sealed class Autopilot(
             Begin(_planned);
 
         // The leader must reach the servers that the majority wants, whatever its own file says.
-        contacts.Wanted = _agreed ?? survey.Wanted;
+        contacts.Want(_agreed ?? survey.Wanted);
     }
 
     private void Forget()
@@ -79,16 +79,16 @@ internal sealed class Autopilot(
         _hasBegunChange &= !reconfigurer.IsIdle;
         _agreed = survey.FindAgreed();
         if (_agreed is not null)
-            ReviewAddresses(_agreed);
+            ReportMovedMembers(_agreed);
         foreach (var member in _raft.Membership.Members)
-            ReviewDisk(member);
+            UpdateDisk(member);
         if (!reconfigurer.IsIdle || _rules.Plan(KeepsUp) is not { } change || !reconfigurer.TryAppendBarrier())
             return;
         _planned = change;
         _barrier = _raft.Log.Last;
     }
 
-    private void ReviewAddresses(Membership wanted)
+    private void ReportMovedMembers(Membership wanted)
     {
         var moved = new MembershipDifference(_raft.Membership, wanted).Moved;
         foreach (var member in moved.FindAll(member => !Moved.Exists(reported => reported.Id == member.Id)))
@@ -98,7 +98,7 @@ internal sealed class Autopilot(
         Moved = moved;
     }
 
-    private void ReviewDisk(Member member)
+    private void UpdateDisk(Member member)
     {
         if (_rules.IsHeardByAny(member))
             newcomers.Restart(member.Id);
@@ -126,7 +126,7 @@ internal sealed class Autopilot(
     }
 
     private bool KeepsUp(Member server) =>
-        survey.AnswerOf(server) is not null && (server.Id == context.Settings.Id || _raft.KeepsUp(server.Id, context.Now.Instant));
+        survey.ResponseOf(server) is not null && (server.Id == context.Settings.Id || _raft.KeepsUp(server.Id, context.Now.Instant));
 
     private bool HasConfirmed(Member server) => KeepsUp(server) && _raft.HasFlushed(server, _barrier);
 }

@@ -8,13 +8,11 @@ namespace Quorate.Kernel.Members;
 internal sealed record PlannedChange(Membership Next, ServerId Replaced = default);
 
 /// <summary>The conditions under which the autopilot accepts a new disk, and changes members and roles. They change nothing.</summary>
-internal sealed class AutopilotRules(ServerContext context, MemberSurvey survey, Newcomers newcomers)
+internal sealed class AutopilotRules(Settings settings, Raft raft, InputClock clock, MemberSurvey survey, Newcomers newcomers)
 {
-    private readonly Raft _raft = context.Raft;
+    private Membership Present => raft.Membership;
 
-    private Membership Present => _raft.Membership;
-
-    /// <summary>Returns the change that the answers to the survey allow; null if there is none. No change may be under way.</summary>
+    /// <summary>Returns the change that the responses to the survey allow; null if there is none. No change may be under way.</summary>
     /// <param name="works">Tells whether a member or non-member may be counted on.</param>
     public PlannedChange? Plan(Predicate<Member> works)
     {
@@ -28,12 +26,12 @@ internal sealed class AutopilotRules(ServerContext context, MemberSurvey survey,
     public bool IsRateLimited(Member member)
     {
         // A time far ahead stems from a wrong clock, and must not block replacements until then.
-        var passed = Math.Abs((double)context.Now.Wall.Milliseconds - member.Replacements.Last.Milliseconds);
-        return member.Replacements.Count > 0 && passed < context.Settings.ReplacementInterval.TotalMilliseconds;
+        var passed = Math.Abs((double)clock.Now.Wall.Milliseconds - member.Replacements.Last.Milliseconds);
+        return member.Replacements.Count > 0 && passed < settings.ReplacementInterval.TotalMilliseconds;
     }
 
     /// <summary>Returns whether a member says that it has a link with the accepted disk of another.</summary>
-    public bool IsHeardByAny(Member member) => Present.Members.Exists(other => survey.AnswerOf(other)?.IsLinkedWith(member.Id) == true);
+    public bool IsHeardByAny(Member member) => Present.Members.Exists(other => survey.ResponseOf(other)?.IsLinkedWith(member.Id) == true);
 
     private PlannedChange? PlanReplacement(Membership wanted, Predicate<Member> works)
     {
@@ -54,7 +52,7 @@ internal sealed class AutopilotRules(ServerContext context, MemberSurvey survey,
         var joining = new List<ServerSpec>();
         foreach (var line in wanted.Members)
         {
-            if (_raft.FindNonMember(line.Id) is not { } server || !newcomers.IsAtAddress(line.Id))
+            if (raft.FindNonMember(line.Id) is not { } server || !newcomers.IsAtAddress(line.Id))
                 continue;
             if (works(server) && survey.Wants(server, wanted))
                 joining.Add(new(line with { DiskId = server.DiskId }, IsObserver: true));
@@ -88,15 +86,15 @@ internal sealed class AutopilotRules(ServerContext context, MemberSurvey survey,
 
         // Remaining voters that still have the former list would add the others again.
         var isLasting = next.SpareVoters(voter => survey.Wants(voter, wanted)) >= 0;
-        var keepsLeader = next.IsVoter(context.Settings.Id) || next.Voters.Exists(voter => CanBeElected(voter, next, works));
+        var keepsLeader = next.IsVoter(settings.Id) || next.Voters.Exists(voter => CanBeElected(voter, next, works));
         return isLasting && keepsLeader && HasBothMajorities(next, works) ? new(next) : null;
     }
 
     private bool CanBeElected(Member candidate, Membership next, Predicate<Member> works)
     {
-        if (!works(candidate) || survey.AnswerOf(candidate) is not { } answer)
+        if (!works(candidate) || survey.ResponseOf(candidate) is not { } response)
             return false;
-        return next.SpareVoters(voter => works(voter) && (voter.Id == candidate.Id || answer.IsLinkedWith(voter.Id))) >= 0;
+        return next.SpareVoters(voter => works(voter) && (voter.Id == candidate.Id || response.IsLinkedWith(voter.Id))) >= 0;
     }
 
     private bool HasBothMajorities(Membership next, Predicate<Member> works) => Present.EnterJoint(next).SpareVoters(works) >= 0;

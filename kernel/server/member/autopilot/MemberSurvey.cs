@@ -2,7 +2,7 @@ using Quorate.Kernel.Consensus;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>What a server has answered to a survey.</summary>
+/// <summary>A server's response to a survey.</summary>
 /// <param name="DiskId">Its disk id.</param>
 /// <param name="Links">The ids of the members with which it is linked, without those that it knows to run with another disk.</param>
 /// <param name="Wanted">The members in its file, without disk ids; empty if it has no usable file.</param>
@@ -13,15 +13,14 @@ internal sealed record SurveyResponse(ulong DiskId, byte[] Links, Membership Wan
 
 /// <summary>The survey by which the autopilot of a leader learns the links of all servers, and the members that they want.</summary>
 /// <remarks>
-/// A query is the number of the survey (8 bytes). An answer repeats it, so that no late answer counts. Then come the number of links
+/// A query is the number of the survey (8 bytes). A response repeats it, so that no late response counts. Then come the number of links
 /// (1 byte), their ids, and the wanted membership.
 /// </remarks>
-internal sealed class MemberSurvey(ServerContext context)
+internal sealed class MemberSurvey(Settings settings, Raft raft, LinkTable links)
 {
     private const int NumberBytes = sizeof(ulong), HeaderBytes = NumberBytes + 1;
 
-    private readonly Raft _raft = context.Raft;
-    private readonly SurveyResponse?[] _answers = new SurveyResponse?[byte.MaxValue + 1];
+    private readonly SurveyResponse?[] _responses = new SurveyResponse?[byte.MaxValue + 1];
     private ulong _number;
 
     /// <summary>The members in the file of this server; empty if it has no usable file.</summary>
@@ -31,61 +30,64 @@ internal sealed class MemberSurvey(ServerContext context)
     public void FileRead(ReadOnlySpan<byte> members)
     {
         Wanted = Membership.TryDecode(members, out var wanted) ? wanted : Membership.Empty;
-        _answers[context.Settings.Id.Value] = OwnAnswer();
+        _responses[settings.Id.Value] = OwnResponse();
     }
 
-    /// <summary>Forgets all answers, and asks the members and non-members again.</summary>
+    /// <summary>Forgets all responses, and asks the members and non-members again.</summary>
     public void Begin(Effects effects)
     {
-        Array.Clear(_answers);
-        _answers[context.Settings.Id.Value] = OwnAnswer();
+        Array.Clear(_responses);
+        _responses[settings.Id.Value] = OwnResponse();
         Span<byte> query = stackalloc byte[NumberBytes];
         BinaryPrimitives.WriteUInt64LittleEndian(query, ++_number);
-        foreach (var peer in _raft.Peers)
-            if (context.IsLinked[peer.Id.Value])
-                context.SendPeer(peer.Id, PeerKind.SurveyQuery, query, effects);
+        foreach (var peer in raft.Peers)
+            if (links.IsUp(peer.Id))
+                links.Send(peer.Id, PeerKind.SurveyQuery, query, effects);
     }
 
-    public void Answer(ServerId to, in PeerMessage query, Effects effects)
+    public void Respond(ServerId to, in PeerMessage query, Effects effects)
     {
-        // Each leader has its own numbers, so the answer must be of the term of the query.
-        if (query.Body.Length != NumberBytes || query.Term != _raft.Term)
+        // Each leader has its own numbers, so the response must be of the term of the query.
+        if (query.Body.Length != NumberBytes || query.Term != raft.Term)
             return;
-        var links = OwnAnswer().Links;
-        byte[] answer = [.. query.Body, (byte)links.Length, .. links, .. Wanted.Encode()];
-        context.SendPeer(to, PeerKind.SurveyResponse, answer, effects);
+        var linked = OwnResponse().Links;
+        byte[] response = [.. query.Body, (byte)linked.Length, .. linked, .. Wanted.Encode()];
+        links.Send(to, PeerKind.SurveyResponse, response, effects);
     }
 
-    public void AnswerReceived(ServerId from, in PeerMessage message)
+    public void ResponseReceived(ServerId from, in PeerMessage message)
     {
         var body = message.Body;
-        if (body.Length < HeaderBytes || message.Term != _raft.Term || BinaryPrimitives.ReadUInt64LittleEndian(body) != _number)
+        if (body.Length < HeaderBytes || message.Term != raft.Term || BinaryPrimitives.ReadUInt64LittleEndian(body) != _number)
             return;
         var linksEnd = HeaderBytes + body[NumberBytes];
         if (linksEnd <= body.Length && Membership.TryDecode(body[linksEnd..], out var wanted))
-            _answers[from.Value] = new(message.Sender.DiskId, body[HeaderBytes..linksEnd].ToArray(), wanted);
+            _responses[from.Value] = new(message.Sender.DiskId, body[HeaderBytes..linksEnd].ToArray(), wanted);
     }
 
-    /// <summary>Returns the answer of a server to the present survey; null if there is none from its disk.</summary>
-    public SurveyResponse? AnswerOf(Member server) => _answers[server.Id.Value] is { } answer && server.Matches(answer.DiskId) ? answer : null;
+    /// <summary>Returns the response of a server to the present survey; null if there is none from its disk.</summary>
+    public SurveyResponse? ResponseOf(Member server) =>
+        _responses[server.Id.Value] is { } response && server.Matches(response.DiskId) ? response : null;
 
-    public bool Wants(Member server, Membership wanted) => wanted.Equals(AnswerOf(server)?.Wanted);
+    public bool Wants(Member server, Membership wanted) => wanted.Equals(ResponseOf(server)?.Wanted);
 
     /// <summary>Returns the members on which a majority of the voters agree; null if there is no such list.</summary>
     public Membership? FindAgreed()
     {
-        foreach (var voter in _raft.Membership.Voters)
-            if (AnswerOf(voter)?.Wanted is { Voters.Count: > 0 } wanted && _raft.Membership.SpareVoters(other => Wants(other, wanted)) >= 0)
+        foreach (var voter in raft.Membership.Voters)
+            if (ResponseOf(voter)?.Wanted is { Voters.Count: > 0 } wanted && IsWantedByMajority(wanted))
                 return wanted;
         return null;
     }
 
-    private SurveyResponse OwnAnswer()
+    private bool IsWantedByMajority(Membership wanted) => raft.Membership.SpareVoters(voter => Wants(voter, wanted)) >= 0;
+
+    private SurveyResponse OwnResponse()
     {
-        var links = new List<byte>();
-        foreach (var member in _raft.Membership.Members)
-            if (context.IsLinked[member.Id.Value] && !member.HasOtherDisk(context.Senders[member.Id.Value]))
-                links.Add(member.Id.Value);
-        return new(_raft.Identity.DiskId, links.ToArray(), Wanted);
+        var linked = new List<byte>();
+        foreach (var member in raft.Membership.Members)
+            if (links.IsUp(member.Id) && !member.HasOtherDisk(links.SenderOf(member.Id)))
+                linked.Add(member.Id.Value);
+        return new(raft.Identity.DiskId, linked.ToArray(), Wanted);
     }
 }

@@ -3,12 +3,12 @@ using Quorate.Kernel.Consensus;
 namespace Quorate.Kernel.Members;
 
 /// <summary>What the autopilot knows of the servers that it may accept: whether they are at their addresses, empty, and stable.</summary>
-internal sealed class Newcomers(ServerContext context)
+internal sealed class Newcomers(Settings settings, InputClock clock, Bootstrap bootstrap)
 {
-    /// <summary>An empty server sends a hello in each election timeout. It is not stable if so many pass without one.</summary>
+    /// <summary>An empty server sends a hello in each election timeout. It is not stable if this many timeouts pass in silence.</summary>
     private const int SilentElectionTimeouts = 4;
 
-    /// <summary>A time in which all frames on a link came from one empty disk; the default if the last one did not.</summary>
+    /// <summary>A time in which all frames on a link came from one empty disk; the default if the last frame did not.</summary>
     private readonly record struct EmptyPeriod(ulong DiskId, Instant First, Instant Last);
 
     private readonly EmptyPeriod[] _periods = new EmptyPeriod[byte.MaxValue + 1];
@@ -36,7 +36,7 @@ internal sealed class Newcomers(ServerContext context)
     public void Heard(ServerId from, in PeerIdentity sender)
     {
         ref var period = ref _periods[from.Value];
-        var now = context.Now.Instant;
+        var now = clock.Now.Instant;
         if (sender.Ensemble != 0 || !IsAtAddress(from))
             period = default;
         else if (sender.DiskId == period.DiskId && IsRecent(period))
@@ -51,10 +51,10 @@ internal sealed class Newcomers(ServerContext context)
     public bool HasStableNewDisk(Member member)
     {
         var period = _periods[member.Id.Value];
-        var isNewDisk = period.DiskId != 0 && period.DiskId != member.DiskId && !context.HasInitialState[member.Id.Value];
-        return isNewDisk && IsRecent(period) && period.Last - period.First >= context.Settings.NewDiskStableTime;
+        var isNewDisk = period.DiskId != 0 && period.DiskId != member.DiskId && !bootstrap.HasInitialState(member.Id);
+        return isNewDisk && IsRecent(period) && period.Last - period.First >= settings.NewDiskStableTime;
     }
 
     private bool IsRecent(EmptyPeriod period) =>
-        context.Now.Instant - period.Last <= SilentElectionTimeouts * context.Settings.ElectionTimeout;
+        clock.Now.Instant - period.Last <= SilentElectionTimeouts * settings.ElectionTimeout;
 }

@@ -16,16 +16,19 @@ internal sealed class ContainerCleaner(Settings settings, Limits limits, Tree tr
     /// <summary>The number of deletions that may wait in the log while clients create nothing.</summary>
     public const int Window = 256;
 
-    /// <summary>The number of emptied znodes that do not wait for the next round, however much room there is.</summary>
+    /// <summary>The number of emptied znodes from which they are visited before the next round, however much room there is.</summary>
     public const int EmptiedMax = 10_000;
 
-    /// <summary>Emptied znodes may take one part in this many of the free room. With less of the whole room free, room is short.</summary>
+    /// <summary>
+    /// Emptied znodes are visited early once they take this fraction (1/n) of the free room. Rounds come more often while less than this
+    /// fraction of the whole room is free.
+    /// </summary>
     private const int RoomParts = 8;
 
     private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan ShortInterval = TimeSpan.FromSeconds(1);
 
-    // A slot in these sets may have become free, or another znode.
+    // A slot in these sets may have become free, or may belong to another znode by now.
     private readonly SlotSet _emptied = new(), _toVisit = new();
     private long _emptiedBytes;
     private int _cursor = Tree.None;

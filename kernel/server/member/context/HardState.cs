@@ -56,7 +56,7 @@ internal sealed class HardState
     public void Open(DiskTickets tickets, SuperblockImage? found) => _superblock = new(tickets, found);
 
     /// <summary>Keeps a state until the next write for a term. A single member starts a term at once, and one write holds both.</summary>
-    public void WriteWithTerm(SuperblockState state) => _unwritten = state;
+    public void DeferUntilTerm(SuperblockState state) => _unwritten = state;
 
     /// <summary>Writes a state that holds a change.</summary>
     public void Write(HardStateChange change, SuperblockState state, Effects effects) =>
@@ -80,7 +80,7 @@ internal sealed class HardState
     }
 
     /// <summary>Records that the durable state already holds a change.</summary>
-    public void NoteDurable(HardStateChange change) => _written[(int)change] = _superblock.DurableGeneration;
+    public void RecordDurable(HardStateChange change) => _written[(int)change] = _superblock.DurableGeneration;
 
     /// <summary>Returns whether a change was written and is not finished.</summary>
     public bool IsWritten(HardStateChange change) => _written[(int)change] != 0;
@@ -94,34 +94,26 @@ internal sealed class HardState
     /// <summary>Processes a completion of the disk.</summary>
     public void Completed(DiskTicket ticket, DiskOutcome outcome, Effects effects) => _superblock.Completed(ticket, outcome, effects);
 
-    /// <summary>
-    /// Writes the term and the vote before the member sends or does anything in that term. Also records the end of a repair, once the disk
-    /// again holds what the member may have lost.
-    /// </summary>
-    public void Keep(ServerContext context, Effects effects)
+    /// <summary>Writes a term and a vote, together with a state that waits for them.</summary>
+    /// <param name="term">The term.</param>
+    /// <param name="votedFor">The vote in that term.</param>
+    /// <param name="endsRepair">Whether the write also removes the repair target.</param>
+    /// <param name="effects">Receives the effects.</param>
+    public void WriteTerm(Term term, ServerId votedFor, bool endsRepair, Effects effects)
     {
-        var raft = context.Raft;
-        var recovers = !State.RepairTarget.IsNone && raft.IsIntact && context.IsInEnsemble;
-        if (!raft.HardStateChanged && !recovers)
-            return;
-        Invariant.Holds(raft.Term >= State.Term);
-        raft.HardStateSubmitted();
+        Invariant.Holds(term >= State.Term);
         var state = _unwritten ?? State;
-        if (recovers)
+        if (endsRepair)
             state = state with { RepairTarget = RepairTarget.None };
         _unwritten = null;
-        Write(HardStateChange.Term, state with { Term = raft.Term, VotedFor = raft.VotedFor }, effects);
+        Write(HardStateChange.Term, state with { Term = term, VotedFor = votedFor }, effects);
     }
 
-    /// <summary>
-    /// Marks the disk as an older copy, before the server ends because of it, and returns whether the mark is durable. At the next start,
-    /// possibly no other member is there to detect it.
-    /// </summary>
-    public bool IsMarkedOutdated(Effects effects)
+    /// <summary>Marks the disk as an older copy, unless it has that mark.</summary>
+    public void MarkOutdated(Effects effects)
     {
         if (!State.IsOutdated)
             Write(HardStateChange.Outdated, State with { IsOutdated = true }, effects);
-        return IsDurable(HardStateChange.Outdated);
     }
 
     /// <summary>

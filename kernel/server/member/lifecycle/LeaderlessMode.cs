@@ -7,7 +7,7 @@ namespace Quorate.Kernel.Members;
 /// without a leader closes them, because many clients try another address only then. If read-only mode is enabled, it serves reads to
 /// clients that accept a read-only server.
 /// </summary>
-internal sealed class LeaderlessMode(ServerContext context)
+internal sealed class LeaderlessMode(ServerContext context, Lifecycle lifecycle)
 {
     /// <summary>The number of election timeouts without a leader before read-only mode begins; longer than an election takes.</summary>
     private const int ReadOnlyElectionTimeouts = 4;
@@ -38,9 +38,22 @@ internal sealed class LeaderlessMode(ServerContext context)
     {
         get
         {
-            var (least, most) = (_settings.LeaderlessTimeout, _settings.LeaderlessTimeout * 5 / 3);
+            var shortest = _settings.LeaderlessTimeout;
+            var longest = _settings.LeaderlessTimeout * 5 / 3;
             var wanted = 2 * _raft.ElectionTimeout;
-            return wanted < least ? least : wanted < most ? wanted : most;
+            return new(Math.Clamp(wanted.Ticks, shortest.Ticks, longest.Ticks));
+        }
+    }
+
+    /// <summary>Whether the wait for a leader is over. Read-only mode begins before the clients that accept it are disconnected.</summary>
+    private bool IsReadOnlyDue
+    {
+        get
+        {
+            if (_leaderlessSince == Instant.Never)
+                return false;
+            var waited = context.Now.Instant - _leaderlessSince;
+            return waited >= ReadOnlyElectionTimeouts * _raft.ElectionTimeout || waited >= ConnectionTimeout;
         }
     }
 
@@ -48,33 +61,36 @@ internal sealed class LeaderlessMode(ServerContext context)
     /// Starts or ends read-only mode. The election timeouts of a member without a leader call this regularly, so it needs no deadline of
     /// its own.
     /// </summary>
-    public void ReviewReadOnly(Effects effects)
+    public void UpdateReadOnly(Effects effects)
     {
         if (!_settings.ReadOnlyMode)
             return;
-        // Before the end of a takeover, the state may lack the newest transactions, or differ from the other members' states.
-        var hasAgreedState = context.IsInEnsemble && !context.IsTakingOver;
-        var looks = hasAgreedState && !context.IsNonMember && context.State is ServerState.Looking;
-        if (!looks || (_raft.Leader != default && !context.IsReadOnly))
-            _leaderlessSince = Instant.Never;
-        else if (_leaderlessSince == Instant.Never)
-            _leaderlessSince = context.Now.Instant;
-        var isReadOnly = looks && _leaderlessSince != Instant.Never
-            && (context.Now.Instant - _leaderlessSince >= ReadOnlyElectionTimeouts * _raft.ElectionTimeout
-                || context.Now.Instant - _leaderlessSince >= ConnectionTimeout);   // before clients that accept it are disconnected
-        if (isReadOnly == context.IsReadOnly)
+        UpdateLeaderlessSince();
+        var isReadOnly = IsReadOnlyDue;
+        if (isReadOnly == lifecycle.IsReadOnly)
             return;
-        context.IsReadOnly = isReadOnly;
         context.Trace.Log(LogSeverity.Information, 0, isReadOnly
             ? $"There is no leader. Serving reads as of zxid {context.Machine.Zxid} to clients that accept a read-only server."
             : "Read-only mode has ended. Closing the connections of read-only clients, so that they reconnect.");
-        context.Front.SetReadOnlyMode(isReadOnly, context.Now, effects);
+        lifecycle.SetReadOnly(isReadOnly, effects);
+    }
+
+    private void UpdateLeaderlessSince()
+    {
+        // Before the end of a takeover, the state may lack the newest transactions, or differ from the other members' states.
+        var hasAgreedState = lifecycle.IsInEnsemble && !lifecycle.IsTakingOver;
+        var mayBeReadOnly = hasAgreedState && !lifecycle.IsNonMember && lifecycle.State is ServerState.Looking;
+        var hasFoundLeaderInTime = _raft.Leader != default && !lifecycle.IsReadOnly;
+        if (!mayBeReadOnly || hasFoundLeaderInTime)
+            _leaderlessSince = Instant.Never;
+        else if (_leaderlessSince == Instant.Never)
+            _leaderlessSince = context.Now.Instant;
     }
 
     /// <summary>Closes client connections when this member has had no leader for too long.</summary>
     public void CloseConnections(Effects effects)
     {
-        if (context.State is not ServerState.Looking || context.IsNonMember)   // a non-member refuses clients for that reason
+        if (lifecycle.State is not ServerState.Looking || lifecycle.IsNonMember)   // a non-member refuses clients for that reason
         {
             (_isLeaderless, RefusesClients, Deadline) = (false, false, Instant.Never);
             return;

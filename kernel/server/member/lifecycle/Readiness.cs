@@ -4,11 +4,11 @@ namespace Quorate.Kernel.Members;
 
 /// <summary>
 /// The first readiness of a member after its start (docs/design.md#first-readiness). A rolling restart then stops the next member, and
-/// this one needs its links with the others for a majority.
+/// this member needs its links with the others for a majority.
 /// </summary>
-internal sealed class Readiness(ServerContext context)
+internal sealed class Readiness(ServerContext context, Lifecycle lifecycle)
 {
-    /// <summary>Longer than names are usually cached. A link that is missing for good must not keep clients away.</summary>
+    /// <summary>The longest wait for links. It outlasts the usual caching of names, but a lost link must not keep clients away.</summary>
     private static readonly TimeSpan WaitMax = TimeSpan.FromMinutes(2);
 
     private readonly Raft _raft = context.Raft;
@@ -21,7 +21,7 @@ internal sealed class Readiness(ServerContext context)
     /// <summary>The other voters with which this member has no link.</summary>
     public List<ServerId> UnlinkedVoters => _raft.Membership.Members.FindAll(IsUnlinkedVoter).ConvertAll(static voter => voter.Id);
 
-    private bool IsWaiting => !WasReady && context.Settings.TracksReadiness && context.State is ServerState.Serving;
+    private bool IsWaiting => !WasReady && context.Settings.TracksReadiness && lifecycle.IsServing;
 
     /// <summary>Ends the wait, or asks the leader for its links. A follower has a tick for each heartbeat, and needs no deadline.</summary>
     public void Advance(Effects effects)
@@ -31,13 +31,13 @@ internal sealed class Readiness(ServerContext context)
         var now = context.Now.Instant;
         _waitsUntil = Instant.Earlier(_waitsUntil, now + WaitMax);
         WasReady = _raft.IsEstablishedLeader || now >= _waitsUntil || UnlinkedVoters.Count == 0;
-        if (WasReady || now < _asksAt || !context.FollowsAnother)
+        if (WasReady || now < _asksAt || !context.Leader.IsAnother)
             return;
         _asksAt = now + context.Settings.ElectionTimeout;
-        context.SendPeer(_raft.Leader, PeerKind.StateQuery, [], effects);
+        context.Links.Send(_raft.Leader, PeerKind.StateQuery, [], effects);
     }
 
-    /// <summary>Ends the wait if the leader says that it lacks the same links.</summary>
+    /// <summary>Ends the wait if the leader reports that it lacks the same links.</summary>
     public void StateReceived(ServerId from, MemberState? state)
     {
         if (IsWaiting && from == _raft.Leader && state is not null)
@@ -45,5 +45,5 @@ internal sealed class Readiness(ServerContext context)
     }
 
     private bool IsUnlinkedVoter(Member member) =>
-        member.Id != context.Settings.Id && _raft.Membership.IsVoter(member.Id) && !context.IsLinked[member.Id.Value];
+        member.Id != context.Settings.Id && _raft.Membership.IsVoter(member.Id) && !context.Links.IsUp(member.Id);
 }

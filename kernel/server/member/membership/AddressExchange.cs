@@ -7,44 +7,43 @@ namespace Quorate.Kernel.Members;
 /// In a container, the container's own server line often has 0.0.0.0, the address to listen on. The member list needs an address that other
 /// members can use, and their configurations have it.
 /// </remarks>
-internal sealed class AddressExchange(ServerContext context)
+internal sealed class AddressExchange(Settings settings, Raft raft, LinkTable links, Lifecycle lifecycle)
 {
-    private readonly Settings _settings = context.Settings;
     /// <summary>The addresses of this member that others have sent, by the id of the sender.</summary>
     private readonly Member?[] _reportedAddresses = new Member?[byte.MaxValue + 1];
 
     /// <summary>Returns the server line of a member; null if the configuration has none.</summary>
-    private EnsembleMember? LineOf(ServerId id) => _settings.Ensemble.Find(line => line.Id == id);
+    private EnsembleMember? LineOf(ServerId id) => settings.Ensemble.Find(line => line.Id == id);
 
-    /// <summary>The number of answers so far.</summary>
-    public int Answers { get; private set; }
+    /// <summary>The number of responses so far.</summary>
+    public int Responses { get; private set; }
 
     /// <summary>Asks another member for the address of this one if the configuration does not have it.</summary>
     public void Ask(ServerId from, Effects effects)
     {
-        if (LineOf(_settings.Id) is { PeerAddress.Length: 0 } && _reportedAddresses[from.Value] is null)
-            context.SendPeer(from, PeerKind.AddressQuery, [], effects);
+        if (LineOf(settings.Id) is { PeerAddress.Length: 0 } && _reportedAddresses[from.Value] is null)
+            links.Send(from, PeerKind.AddressQuery, [], effects);
     }
 
     /// <summary>Sends a member the address at which this one reaches it.</summary>
-    public void Answer(ServerId to, Effects effects)
+    public void Respond(ServerId to, Effects effects)
     {
         var line = LineOf(to);
         var known = line is { PeerAddress.Length: > 0 }
-            ? new Member(to, line.PeerAddress, line.ClientAddress) : context.Raft.Membership.Find(to);
+            ? new Member(to, line.PeerAddress, line.ClientAddress) : raft.Membership.Find(to);
         if (known is { PeerAddress.Length: > 0 })
-            context.SendPeer(to, PeerKind.Address, new Membership([known], []).Encode(), effects);
+            links.Send(to, PeerKind.Address, new Membership([known], []).Encode(), effects);
     }
 
-    /// <summary>Processes an answer. Returns whether it has an address of this member.</summary>
-    public bool AnswerReceived(ServerId from, in PeerMessage message)
+    /// <summary>Processes a response. Returns whether it has an address of this member.</summary>
+    public bool ResponseReceived(ServerId from, in PeerMessage message)
     {
-        if (!Membership.TryDecode(message.Body, out var reported) || reported.Find(_settings.Id) is not { PeerAddress.Length: > 0 } own)
+        if (!Membership.TryDecode(message.Body, out var reported) || reported.Find(settings.Id) is not { PeerAddress.Length: > 0 } own)
             return false;
-        if (context.IsInEnsemble && message.Sender.Ensemble != 0 && !context.Raft.Recognizes(from, message.Sender))
+        if (lifecycle.IsInEnsemble && message.Sender.Ensemble != 0 && !raft.Recognizes(from, message.Sender))
             return false;
         _reportedAddresses[from.Value] = own;
-        Answers++;
+        Responses++;
         return true;
     }
 

@@ -9,7 +9,8 @@ namespace Quorate.Kernel.Members;
 /// agree, or joins an existing one through a member (docs/design.md#starting-an-ensemble). A member that has lost its leader uses the same
 /// hello messages to find the ensemble again.
 /// </summary>
-internal sealed class Bootstrap(ServerContext context, Contacts contacts, AddressExchange addresses, NonMembers nonMembers)
+internal sealed class Bootstrap(
+    ServerContext context, Lifecycle lifecycle, Contacts contacts, AddressExchange addresses, NonMembers nonMembers)
 {
     private const string OnlyJoins = "This server waits until an ensemble accepts it. It starts no new one, because quorate.founders does "
         + "not name exactly the ids of its server lines. Only if there is no ensemble yet, set that key on all servers, and restart them.";
@@ -19,14 +20,15 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
     private readonly ITrace _trace = context.Trace;
     private BootstrapAgreement? _agreement;   // null once this member belongs to an ensemble
     private readonly string?[] _obstacles = new string?[byte.MaxValue + 1];   // by the last hello message of each server
-    private bool _isUnwanted, _hasRefusedImages, _isContradicted, _isAbandoned;
+    private readonly bool[] _hasInitialState = new bool[byte.MaxValue + 1];
+    private bool _hasLoggedDecline, _hasLoggedTwoStates, _hasLoggedOtherMembers, _hasLoggedAbandoned;
 
     /// <summary>What keeps this server from an ensemble with those it is connected with, and what to do; null if nothing does.</summary>
     public string? Obstacle
     {
         get
         {
-            if (context.IsInEnsemble)
+            if (lifecycle.IsInEnsemble)
                 return null;
             var obstacle = Array.Find(_obstacles, static obstacle => obstacle is not null);
             return obstacle is null && !_settings.MayFoundEnsemble ? OnlyJoins : obstacle;
@@ -36,11 +38,15 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
     /// <summary>When the next hello messages are due.</summary>
     public Instant HelloAt { get; private set; } = Instant.Never;
 
+    /// <summary>Returns whether a server without an ensemble has or awaits a state for a new ensemble, such as a restored backup.</summary>
+    public bool HasInitialState(ServerId peer) => _hasInitialState[peer.Value];
+
     /// <summary>Begins to look for the other members of an ensemble that does not exist yet, or that this member does not know.</summary>
     public void Begin(Effects effects)
     {
-        var (image, promised) = (context.HardState.State.Snapshot.Position, context.HardState.State.RepairTarget.Position);
-        context.IsInEnsemble = false;
+        var image = context.HardState.State.Snapshot.Position;
+        var promised = context.HardState.State.RepairTarget.Position;
+        lifecycle.AwaitEnsemble();
         // A hello without founders differs from that of every founder, so no other server can count this one for a new ensemble.
         var founders = _settings.MayFoundEnsemble ? _settings.Ensemble : [];
         _agreement = new(founders, _settings.Id, context.HardState.State.DiskId)
@@ -69,9 +75,8 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
     /// <summary>Sends hello messages to all connected servers, once.</summary>
     public void SendHelloToAll(Effects effects)
     {
-        for (var id = 1; id < context.IsLinked.Length; id++)
-            if (context.IsLinked[id])
-                SendHello(new((byte)id), effects);
+        for (var peer = context.Links.NextAfter(default); peer != default; peer = context.Links.NextAfter(peer))
+            SendHello(peer, effects);
     }
 
     /// <summary>Sends a hello with this member's identity. Before it belongs to an ensemble, its disk id must be durable first.</summary>
@@ -79,12 +84,13 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
     {
         addresses.Ask(to, effects);
         Span<byte> body = stackalloc byte[BootstrapAgreement.HelloBytesMax];
-        if (context.IsInEnsemble)
+        if (lifecycle.IsInEnsemble)
         {
-            context.PeerBody.Clear();
-            BinaryPrimitives.WriteUInt64LittleEndian(context.PeerBody[context.PeerBody.Reserve(sizeof(ulong))], _raft.AnnouncedEnd.Value);
-            context.PeerBody.Append(_raft.Membership.Encode());
-            context.SendPeer(to, PeerKind.Hello, context.PeerBody.Written, effects);
+            var hello = context.Links.Body;
+            hello.Clear();
+            BinaryPrimitives.WriteUInt64LittleEndian(hello[hello.Reserve(sizeof(ulong))], _raft.AnnouncedEnd.Value);
+            hello.Append(_raft.Membership.Encode());
+            context.Links.Send(to, PeerKind.Hello, hello.Written, effects);
         }
         else if (context.HardState.IsDurable(HardStateChange.Start))
             effects.Send(to, PeerCodec.Write(
@@ -99,10 +105,10 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
     /// </summary>
     public void ScheduleHello()
     {
-        var hasNoLeader = context.IsInEnsemble && _raft.Leader == default;
+        var hasNoLeader = lifecycle.IsInEnsemble && _raft.Leader == default;
         if (hasNoLeader == contacts.HasNoLeader)
             return;
-        contacts.HasNoLeader = hasNoLeader;
+        contacts.LeaderChanged(hasNoLeader);
         HelloAt = hasNoLeader ? context.Now.Instant + _settings.ElectionTimeout : Instant.Never;
     }
 
@@ -110,9 +116,10 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
     public void LinkChanged(ServerId peer, bool isUp, Effects effects)
     {
         nonMembers.Forget(peer);
-        (_obstacles[peer.Value], context.HasInitialState[peer.Value]) = (null, false);
+        _obstacles[peer.Value] = null;
+        _hasInitialState[peer.Value] = false;
         _agreement?.Forget(peer);   // that server may be wiped now, or may have had a wrong id
-        if (context.IsInEnsemble)
+        if (lifecycle.IsInEnsemble)
             _raft.Linked(peer, isUp, context.Now);
         if (isUp)
             SendHello(peer, effects);
@@ -130,7 +137,7 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
                 JoinOfferReceived(from, message, effects);
                 return true;
             case PeerKind.AddressQuery:
-                addresses.Answer(from, effects);
+                addresses.Respond(from, effects);
                 return true;
             case PeerKind.Address:
                 AddressReceived(from, message, effects);
@@ -144,36 +151,44 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
     private void HelloReceived(ServerId from, in PeerMessage message, Effects effects)
     {
         addresses.Ask(from, effects);   // this server may not have been ready for the question when the link was established
-        if (context.IsInEnsemble)
+        if (lifecycle.IsInEnsemble)
+            HelloReceivedInEnsemble(from, message, effects);
+        else if (!context.HardState.IsWritten(HardStateChange.Ensemble))
+            HelloReceivedWithoutEnsemble(from, message, effects);
+    }
+
+    private void HelloReceivedInEnsemble(ServerId from, in PeerMessage message, Effects effects)
+    {
+        if (message.Sender.Ensemble == 0)
         {
-            if (message.Sender.Ensemble == 0)
-            {
-                context.HasInitialState[from.Value] =
-                    BootstrapAgreement.TryRead(message.Body, out var hello) && hello.Status != BootstrapStatus.Empty;
-                SendHello(from, effects);
-                nonMembers.OfferToJoin(from, message.Sender.DiskId, effects);
-            }
-            else if (message.Body.Length >= sizeof(ulong))
-                MemberHelloReceived(from, message, effects);
-            return;
+            _hasInitialState[from.Value] = BootstrapAgreement.TryRead(message.Body, out var hello) && hello.Status != BootstrapStatus.Empty;
+            SendHello(from, effects);
+            nonMembers.OfferToJoin(from, message.Sender.DiskId, effects);
         }
-        if (context.HardState.IsWritten(HardStateChange.Ensemble))
-            return;
+        else if (message.Body.Length >= sizeof(ulong))
+            MemberHelloReceived(from, message, effects);
+    }
+
+    private void HelloReceivedWithoutEnsemble(ServerId from, in PeerMessage message, Effects effects)
+    {
         _obstacles[from.Value] = null;
         if (message.Sender.Ensemble == 0)
         {
             if (_settings.MayFoundEnsemble && BootstrapAgreement.TryRead(message.Body, out var hello))
                 BootstrapHelloReceived(from, message.Sender.DiskId, hello, effects);
+            return;
         }
-        else if (message.Body.Length >= sizeof(ulong) && Membership.TryDecode(message.Body[sizeof(ulong)..], out var membership))
+        if (message.Body.Length < sizeof(ulong) || !Membership.TryDecode(message.Body[sizeof(ulong)..], out var membership))
+            return;
+        var isListed = membership.Find(_settings.Id)?.DiskId == context.HardState.State.DiskId;
+        if (!isListed || !MayJoin(message.Sender.Ensemble, membership))
         {
-            if (membership.Find(_settings.Id)?.DiskId == context.HardState.State.DiskId && MayJoin(message.Sender.Ensemble, membership))
-                JoinEnsemble(   // in the sender's term: the clock has given the first term only to those that started the ensemble
-                    message.Sender.Ensemble, membership, new(Math.Max(context.HardState.State.Term.Value, message.Term.Value)),
-                    message.Sender.Format, $"Joined the ensemble of member {from}:", effects);
-            else
-                Decline(from, membership);
+            Decline(from, membership);
+            return;
         }
+        // The member takes the sender's term: only the members that started the ensemble have their first term from the clock.
+        var term = new Term(Math.Max(context.HardState.State.Term.Value, message.Term.Value));
+        JoinEnsemble(message.Sender.Ensemble, membership, term, message.Sender.Format, $"Joined the ensemble of member {from}:", effects);
     }
 
     /// <summary>Processes the hello message of a server that belongs to an ensemble, as this one does.</summary>
@@ -183,9 +198,9 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
         _raft.RecordMembershipOf(from, heard ?? Membership.Empty);
         _raft.OnHello(from, message, new(BinaryPrimitives.ReadUInt64LittleEndian(message.Body)), effects);
         if (contacts.HasNoLeader && heard is not null && _raft.Recognizes(from, message.Sender))
-            contacts.Heard = heard;
+            contacts.Heard(heard);
         if (EnsembleId.IsProvisional(message.Sender.Ensemble) && !_raft.IsProvisional)
-            SendHello(from, effects);   // it follows only after a hello, and may have missed the first one
+            SendHello(from, effects);   // the sender accepts the final id only after a hello, and may have missed the first hello
     }
 
     /// <summary>
@@ -199,7 +214,7 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
     {
         if (!_agreement!.HasSameMembers(hello.Members))
         {
-            Contradict(from);
+            ReportOtherMembers(from);
             return;
         }
         _agreement.Record(from, diskId, hello);
@@ -209,14 +224,14 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
         else if (_agreement.IsAbandoned)
             ReportAbandoned(from);
         else if (status.Image != LogPosition.Start && status.Image != _agreement.OwnStatus.Image)
-            RefuseTwoImages(from);
+            ReportTwoStates(from);
         TryStart(effects);
     }
 
     /// <summary>Processes an address of this member that another one has sent. The ensemble may have waited for it.</summary>
     private void AddressReceived(ServerId from, in PeerMessage message, Effects effects)
     {
-        if (addresses.AnswerReceived(from, message) && !context.IsInEnsemble && _settings.MayFoundEnsemble)
+        if (addresses.ResponseReceived(from, message) && !lifecycle.IsInEnsemble && _settings.MayFoundEnsemble)
             TryStart(effects);
     }
 
@@ -250,7 +265,7 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
 
     private void FinishPromise(Effects effects)
     {
-        if (context.IsInEnsemble || context.HardState.IsWritten(HardStateChange.Ensemble)
+        if (lifecycle.IsInEnsemble || context.HardState.IsWritten(HardStateChange.Ensemble)
             || _agreement!.OwnStatus != BootstrapStatus.Empty)
             return;
         if (!context.HardState.IsWritten(HardStateChange.AwaitedState) || !context.HardState.IsDurable(HardStateChange.AwaitedState))
@@ -264,16 +279,16 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
     /// Warns that another member is configured with different members. All configured members must have the same list to bootstrap an
     /// ensemble. A server that joins later lists itself as well, and is a common cause.
     /// </summary>
-    private void Contradict(ServerId from) => Obstruct(from, ref _isContradicted, LogSeverity.Warning,
+    private void ReportOtherMembers(ServerId from) => ReportObstacle(from, ref _hasLoggedOtherMembers, LogSeverity.Warning,
         $"Cannot start a new ensemble with member {from}, because its server lines differ. Use the same server lines on all members.");
 
-    private void RefuseTwoImages(ServerId from) => Obstruct(from, ref _hasRefusedImages, LogSeverity.Error,
+    private void ReportTwoStates(ServerId from) => ReportObstacle(from, ref _hasLoggedTwoStates, LogSeverity.Error,
         $"Cannot start a new ensemble: member {from} and this member hold or expect different initial states. "
         + $"Connected members that hold one: {(_agreement!.Holders is { Length: > 0 } ids ? ids : "none; start the others")}. "
         + "Decide which state to keep. Stop all members but one that holds it, move everything but myid "
         + "out of their data folders, and only then start them again.");
 
-    private void ReportAbandoned(ServerId from) => Obstruct(from, ref _isAbandoned, LogSeverity.Error,
+    private void ReportAbandoned(ServerId from) => ReportObstacle(from, ref _hasLoggedAbandoned, LogSeverity.Error,
         "Cannot start a new ensemble: the members wait for a restored or imported state that none of them holds any more. "
         + "If its folder is not mounted, mount it and restart that member. Otherwise stop all members, and move everything but myid out "
         + "of their data folders. Restore or import again on one, unless you want an empty ensemble. Only then start them.");
@@ -286,7 +301,7 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
         var howToAdd = _settings.MembersFile is { } file
             ? $"The autopilot adds it when {file} has its line on a majority of the voters."
             : $"Add this member on the machine of member {from}: quorate members add";
-        Obstruct(from, ref _isUnwanted, LogSeverity.Warning, _agreement!.OwnStatus != BootstrapStatus.Empty
+        ReportObstacle(from, ref _hasLoggedDecline, LogSeverity.Warning, _agreement!.OwnStatus != BootstrapStatus.Empty
             ? $"Member {from} already belongs to an ensemble of {membership}, but this member "
                 + $"{(_agreement.OwnStatus.HoldsImage ? "holds" : "waits for")} a state for a new ensemble. "
                 + "To keep that ensemble and its data, stop this member, move everything but myid out of its data folder, and start it. "
@@ -299,7 +314,7 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
     }
 
     /// <summary>Keeps an obstacle for reports, and logs the first one of its kind.</summary>
-    private void Obstruct(ServerId from, ref bool isLogged, LogSeverity level, string obstacle)
+    private void ReportObstacle(ServerId from, ref bool isLogged, LogSeverity level, string obstacle)
     {
         _obstacles[from.Value] = obstacle;
         if (!isLogged)
@@ -323,7 +338,7 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
     /// <summary>Processes a join offer of the leader to this empty server.</summary>
     private void JoinOfferReceived(ServerId from, in PeerMessage message, Effects effects)
     {
-        if (context.IsInEnsemble || context.HardState.IsWritten(HardStateChange.Ensemble) || message.Sender.Ensemble == 0
+        if (lifecycle.IsInEnsemble || context.HardState.IsWritten(HardStateChange.Ensemble) || message.Sender.Ensemble == 0
             || message.Body.Length < sizeof(ulong))
             return;
         if (BinaryPrimitives.ReadUInt64LittleEndian(message.Body) == context.HardState.State.DiskId
@@ -338,16 +353,17 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
     public void SuperblockDurable(Effects effects)
     {
         FinishPromise(effects);
-        if (context.IsInEnsemble || !context.HardState.IsWritten(HardStateChange.Ensemble)
+        if (lifecycle.IsInEnsemble || !context.HardState.IsWritten(HardStateChange.Ensemble)
             || !context.HardState.IsDurable(HardStateChange.Ensemble))
             return;
-        (_agreement, context.IsInEnsemble) = (null, true);
+        _agreement = null;
+        lifecycle.EnterEnsemble();
         HelloAt = Instant.Never;
-        TakePart(context.HardState.State, effects);
+        StartConsensus(context.HardState.State, effects);
     }
 
     /// <summary>Starts consensus after the member has joined an ensemble.</summary>
-    public void TakePart(SuperblockState state, Effects effects)
+    public void StartConsensus(SuperblockState state, Effects effects)
     {
         _raft.Restore(
             new()
@@ -361,9 +377,8 @@ internal sealed class Bootstrap(ServerContext context, Contacts contacts, Addres
                 RepairTarget = state.RepairTarget,
             },
             context.Now);
-        for (var peer = 1; peer < context.IsLinked.Length; peer++)
-            if (context.IsLinked[peer])
-                LinkChanged(new((byte)peer), isUp: true, effects);
+        for (var peer = context.Links.NextAfter(default); peer != default; peer = context.Links.NextAfter(peer))
+            LinkChanged(peer, isUp: true, effects);
         _raft.Tick(context.Now, effects);
     }
 }

@@ -79,14 +79,14 @@ internal sealed class BootstrapAgreement(IReadOnlyList<EnsembleMember> configure
     {
         get
         {
-            var isHeld = OwnStatus.HoldsImage || OwnStatus.Image == LogPosition.Start;
+            var hasHolder = OwnStatus.HoldsImage || OwnStatus.Image == LogPosition.Start;
             foreach (var member in configured)
             {
                 if (DiskIdOf(member.Id) == 0 || StatusOf(member.Id).Image != OwnStatus.Image)
                     return false;
-                isHeld |= StatusOf(member.Id).HoldsImage;
+                hasHolder |= StatusOf(member.Id).HoldsImage;
             }
-            return isHeld;
+            return hasHolder;
         }
     }
 

@@ -10,31 +10,16 @@ namespace Quorate.Kernel.Members;
 /// and to the addresses it has received from members. So does a member without a leader, because addresses may have changed while it was
 /// down.
 /// </remarks>
-internal sealed class Contacts(ServerContext context, PendingReconfig reconfig)
+internal sealed class Contacts(ServerContext context, Lifecycle lifecycle, PendingReconfig reconfig)
 {
     private readonly Raft _raft = context.Raft;
     private readonly Settings _settings = context.Settings;
-    private (Membership Of, byte[]? With, Membership? Heard) _reviewed = (Membership.Empty, null, null);
+    private (Membership Of, byte[]? With, Membership? Heard) _listed = (Membership.Empty, null, null);
+    private Membership _wanted = Membership.Empty;
+    private Membership? _heard;   // from another member, while this member has no leader
 
     /// <summary>Whether this member has no leader, and also connects to the addresses that it hears of.</summary>
-    public bool HasNoLeader { get; set; }
-
-    /// <summary>The membership received from another member while this member has no leader.</summary>
-    public Membership? Heard { get; set; }
-
-    /// <summary>The members that the autopilot is to bring about. With TLS, a host accepts only servers whose address it knows.</summary>
-    public Membership Wanted
-    {
-        get;
-        set
-        {
-            if (ReferenceEquals(field, value))
-                return;
-            if (!field.Equals(value))
-                _reviewed.Of = Membership.Empty;
-            field = value;
-        }
-    } = Membership.Empty;
+    public bool HasNoLeader { get; private set; }
 
     /// <summary>Whether a reconfig has set the members' addresses, or is in the log to do so. Until then the server lines do.</summary>
     public bool IsReconfigured =>
@@ -50,15 +35,32 @@ internal sealed class Contacts(ServerContext context, PendingReconfig reconfig)
     /// </summary>
     public IReadOnlyList<EnsembleMember> Servers { get; private set; } = context.Settings.Ensemble;
 
-    /// <summary>Updates both lists after a change of the membership, of the pending reconfig or of the addresses heard.</summary>
-    public void Review()
+    public void LeaderChanged(bool hasNoLeader) => HasNoLeader = hasNoLeader;
+
+    /// <summary>Records the membership of another member. It counts only while this member has no leader.</summary>
+    public void Heard(Membership membership) => _heard = membership;
+
+    /// <summary>Records the members that the autopilot wants. With TLS, a host accepts only servers whose address it knows.</summary>
+    public void Want(Membership wanted)
     {
-        var heard = HasNoLeader ? Heard ?? Membership.Empty : Heard = null;
-        var isReviewed = ReferenceEquals(_reviewed.Of, _raft.Membership) && ReferenceEquals(_reviewed.With, reconfig.Command)
-            && ReferenceEquals(_reviewed.Heard, heard);
-        if (!context.IsInEnsemble || isReviewed)
+        if (ReferenceEquals(_wanted, wanted))
             return;
-        _reviewed = (_raft.Membership, reconfig.Command, heard);
+        if (!_wanted.Equals(wanted))
+            _listed.Of = Membership.Empty;
+        _wanted = wanted;
+    }
+
+    /// <summary>Updates both lists after a change of the membership, of the pending reconfig or of the addresses heard.</summary>
+    public void Update()
+    {
+        if (!HasNoLeader)
+            _heard = null;
+        var heard = HasNoLeader ? _heard ?? Membership.Empty : null;
+        var isCurrent = ReferenceEquals(_listed.Of, _raft.Membership) && ReferenceEquals(_listed.With, reconfig.Command)
+            && ReferenceEquals(_listed.Heard, heard);
+        if (!lifecycle.IsInEnsemble || isCurrent)
+            return;
+        _listed = (_raft.Membership, reconfig.Command, heard);
         var contacts = new List<EnsembleMember>();
         if (!IsReconfigured || !_raft.Membership.Includes(_settings.Id, _raft.Identity.DiskId))
             contacts.AddRange(_settings.Ensemble);
@@ -75,10 +77,10 @@ internal sealed class Contacts(ServerContext context, PendingReconfig reconfig)
     /// <summary>Adds the wanted servers that are no members yet. Their lines may have been corrected since the start.</summary>
     private void AddWanted(List<EnsembleMember> contacts)
     {
-        foreach (var server in Wanted.Members.FindAll(server => _raft.Membership.Find(server.Id) is null))
+        foreach (var server in _wanted.Members.FindAll(server => _raft.Membership.Find(server.Id) is null))
         {
             contacts.RemoveAll(known => known.Id == server.Id);
-            AddMember(contacts, server, Wanted.IsObserver(server.Id));
+            AddMember(contacts, server, _wanted.IsObserver(server.Id));
         }
     }
 

@@ -6,9 +6,8 @@ namespace Quorate.Kernel.Members;
 /// Connected servers that are not members: joining or removed. The leader replicates to them, so that they can be added without delay and
 /// learn when they were removed.
 /// </summary>
-internal sealed class NonMembers(ServerContext context)
+internal sealed class NonMembers(Raft raft, LinkTable links, InputClock clock, Lifecycle lifecycle)
 {
-    private readonly Raft _raft = context.Raft;
     private readonly ulong[] _diskIds = new ulong[byte.MaxValue + 1];   // disk ids that connected servers sent; 0 is unknown
     private readonly Instant[] _heardAt = new Instant[byte.MaxValue + 1];
     private readonly bool[] _hasRunSinceChange = new bool[byte.MaxValue + 1];
@@ -19,18 +18,18 @@ internal sealed class NonMembers(ServerContext context)
     public void Remember(ServerId from, in PeerMessage message)
     {
         var sender = message.Sender;
-        _heardAt[from.Value] = context.Now.Instant;
+        _heardAt[from.Value] = clock.Now.Instant;
         if (!_hasRunSinceChange[from.Value])
-            _hasRunSinceChange[from.Value] = sender.Ensemble == 0 || AnswersRound(message);
-        if (!context.IsInEnsemble || _diskIds[from.Value] == sender.DiskId
-            || (sender.Ensemble != 0 && sender.Ensemble != _raft.Identity.Ensemble))
+            _hasRunSinceChange[from.Value] = sender.Ensemble == 0 || RespondsToRound(message);
+        var isOfOtherEnsemble = sender.Ensemble != 0 && sender.Ensemble != raft.Identity.Ensemble;
+        if (!lifecycle.IsInEnsemble || _diskIds[from.Value] == sender.DiskId || isOfOtherEnsemble)
             return;
         _diskIds[from.Value] = sender.DiskId;
         _mayHaveChanged = true;
     }
 
-    private bool AnswersRound(in PeerMessage message) =>
-        _round != 0 && message.Kind is PeerKind.AppendResponse or PeerKind.HeartbeatResponse && message.Term == _raft.Term
+    private bool RespondsToRound(in PeerMessage message) =>
+        _round != 0 && message.Kind is PeerKind.AppendResponse or PeerKind.HeartbeatResponse && message.Term == raft.Term
         && AppendResponse.Read(message.Body).Round >= _round;
 
     /// <summary>Forgets the disk id of a server, since its link has changed.</summary>
@@ -39,7 +38,8 @@ internal sealed class NonMembers(ServerContext context)
     /// <summary>Looks for non-members again, since the leader or the membership has changed, or a reconfig has arrived.</summary>
     public void Recheck()
     {
-        (_mayHaveChanged, _round) = (true, 0);
+        _mayHaveChanged = true;
+        _round = 0;
         Array.Clear(_hasRunSinceChange);
     }
 
@@ -47,18 +47,21 @@ internal sealed class NonMembers(ServerContext context)
     /// Returns the disk id of a server that was heard from recently; otherwise 0. The link to a crashed computer stays up for a while, and
     /// its server may come back with an empty disk and another disk id.
     /// </summary>
-    public ulong PresentDiskId(ServerId id) => context.Now.Instant - _heardAt[id.Value] <= 2 * _raft.ElectionTimeout ? _diskIds[id.Value] : 0;
+    public ulong PresentDiskId(ServerId id) =>
+        clock.Now.Instant - _heardAt[id.Value] <= 2 * raft.ElectionTimeout ? _diskIds[id.Value] : 0;
 
-    /// <summary>
-    /// Returns the disk id of a server that is empty, or has answered a round since <see cref="Recheck"/>; otherwise 0. Requests that
-    /// round. Any other frame may come from a disk that the operator has just wiped, even if it arrives later.
-    /// </summary>
-    public ulong DiskIdSinceChange(ServerId id)
+    /// <summary>Requests the confirmation round that <see cref="DiskIdSinceChange"/> needs, unless it is under way.</summary>
+    public void RequestRound()
     {
         if (_round == 0)
-            _round = _raft.RequestReadIndex();
-        return _hasRunSinceChange[id.Value] ? PresentDiskId(id) : 0;
+            _round = raft.RequestReadIndex();
     }
+
+    /// <summary>
+    /// Returns the disk id of a server that is empty, or has responded to a round since <see cref="Recheck"/>; otherwise 0. Any other frame
+    /// may come from a disk that the operator has just wiped, even if it arrives later.
+    /// </summary>
+    public ulong DiskIdSinceChange(ServerId id) => _hasRunSinceChange[id.Value] ? PresentDiskId(id) : 0;
 
     /// <summary>
     /// Adds connected non-members to the replication. Waits for a pending membership change: if the removal of a member were undone, its id
@@ -66,23 +69,23 @@ internal sealed class NonMembers(ServerContext context)
     /// </summary>
     public void Replicate()
     {
-        if (!_mayHaveChanged || !_raft.IsEstablishedLeader || _raft.IsChanging || _raft.IsProvisional)
+        if (!_mayHaveChanged || !raft.IsEstablishedLeader || raft.IsChanging || raft.IsProvisional)
             return;
         _mayHaveChanged = false;
-        for (var id = 1; id < _diskIds.Length; id++)
-            if (context.IsLinked[id] && _diskIds[id] != 0 && _raft.Membership.Find(new((byte)id)) is null)
-                _raft.AddNonMember(new(new((byte)id), DiskId: _diskIds[id]), context.Now);
+        for (var peer = links.NextAfter(default); peer != default; peer = links.NextAfter(peer))
+            if (_diskIds[peer.Value] != 0 && raft.Membership.Find(peer) is null)
+                raft.AddNonMember(new(peer, DiskId: _diskIds[peer.Value]), clock.Now);
     }
 
     /// <summary>Sends an empty server a join offer. It names the server's disk id, so that no later server there accepts it.</summary>
     public void OfferToJoin(ServerId to, ulong diskId, Effects effects)
     {
         Replicate();
-        if (!_raft.IsEstablishedLeader || _raft.FindNonMember(to)?.DiskId != diskId)
+        if (!raft.IsEstablishedLeader || raft.FindNonMember(to)?.DiskId != diskId)
             return;
-        context.PeerBody.Clear();
-        BinaryPrimitives.WriteUInt64LittleEndian(context.PeerBody[context.PeerBody.Reserve(sizeof(ulong))], diskId);
-        context.PeerBody.Append(_raft.AppliedMembership.Encode());
-        context.SendPeer(to, PeerKind.JoinOffer, context.PeerBody.Written, effects);
+        links.Body.Clear();
+        BinaryPrimitives.WriteUInt64LittleEndian(links.Body[links.Body.Reserve(sizeof(ulong))], diskId);
+        links.Body.Append(raft.AppliedMembership.Encode());
+        links.Send(to, PeerKind.JoinOffer, links.Body.Written, effects);
     }
 }

@@ -30,7 +30,8 @@ internal sealed class Reconfiguration
                 change._servers[member.Id.Value] = new(member, now.IsObserver(member.Id));
         foreach (var server in joining)
             change._servers[server.Member.Id.Value] = server;
-        return change.IsValid(now, votersMin: 1) ? change.With(static server => server.Member.DiskId) : null;
+        var isValid = change.FindAddressConflict() is null && change.HasValidSize(now, votersMin: 1);
+        return isValid ? change.With(static server => server.Member.DiskId) : null;
     }
 
     /// <summary>Returns whether the request adds or removes a member, or changes a role.</summary>
@@ -53,7 +54,8 @@ internal sealed class Reconfiguration
         var joining = Encoding.UTF8.GetString(request.Members.IsEmpty ? request.Joining : request.Members);
         if (Join(joining, now) is var wrong and not ErrorCode.Ok)
             return wrong;
-        return IsValid(now, votersMin) ? ErrorCode.Ok : ErrorCode.BadArguments;
+        Refusal = FindAddressConflict();
+        return Refusal is null && HasValidSize(now, votersMin) ? ErrorCode.Ok : ErrorCode.BadArguments;
     }
 
     /// <summary>Returns the membership, once the disk ids of all members are known.</summary>
@@ -66,7 +68,7 @@ internal sealed class Reconfiguration
         return new(voters.ToArray(), observers.ToArray());
     }
 
-    private bool IsValid(Membership now, int votersMin) => HaveDistinctAddresses() && Voters >= votersMin && IsWithinBounds(now);
+    private bool HasValidSize(Membership now, int votersMin) => Voters >= votersMin && IsWithinBounds(now);
 
     private int Voters => Servers.FindAll(static server => !server.IsObserver).Count;
 
@@ -126,27 +128,29 @@ internal sealed class Reconfiguration
     }
 
     /// <summary>
-    /// Returns whether no two members have the same peer address, and no client address is a peer address. Several members may have the
-    /// same client address, as behind a load balancer.
+    /// Describes a peer address that two members have, or that is also a client address; null if there is none. Several members may have
+    /// the same client address, as behind a load balancer.
     /// </summary>
-    private bool HaveDistinctAddresses()
+    private string? FindAddressConflict()
     {
+        string? conflict = null;
         var (places, clients) = (new HashSet<string>(StringComparer.OrdinalIgnoreCase), new List<string>());
         foreach (var (_, server) in _servers)
         {
             var (host, peerPort, electionPort) = Parts(server.Member.PeerAddress);
             if (!places.Add($"{host}:{peerPort}") || (electionPort != peerPort && !places.Add($"{host}:{electionPort}")))
-                Refusal = $"server.{server.Member.Id}={server.Member.PeerAddress} has the same port as another member on this host. "
+                conflict = $"server.{server.Member.Id}={server.Member.PeerAddress} has the same port as another member on this host. "
                     + "Use a separate port for each member";
             var client = server.Member.ClientAddress;
             // An unspecified client address stands for the host of the member.
-            if (HostName.Of(client) is var own && HostName.IsUnspecified(own))
-                client = host + client[own.Length..];
+            var clientHost = HostName.Of(client);
+            if (HostName.IsUnspecified(clientHost))
+                client = host + client[clientHost.Length..];
             clients.Add(client);
         }
         if (clients.Find(places.Contains) is { } both)
-            Refusal = $"{both} is used both for clients and for members. Choose another port for the clients";
-        return Refusal is null;
+            conflict = $"{both} is used both for clients and for members. Choose another port for the clients";
+        return conflict;
     }
 
     private static (string Host, string PeerPort, string ElectionPort) Parts(string address)

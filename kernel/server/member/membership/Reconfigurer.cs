@@ -8,22 +8,25 @@ namespace Quorate.Kernel.Members;
 /// The leader decides a reconfig when it appends it, after all earlier entries are applied. The command then has the next sequence number,
 /// and the machine would decide the same. The decision is stored in the entry (<see cref="ReconfigDecision"/>), and the membership takes
 /// effect when the entry is appended (docs/design.md#reconfigurations). A reconfig that adds servers waits a while until they are connected
-/// and up to date; then a majority of the new voters suffices. The change begins when both majorities have answered a confirmation round.
-/// The member that received the request keeps it until then, so that the next leader gets it if this leader fails.
+/// and up to date; then a majority of the new voters suffices. The change begins when both majorities have responded to a confirmation
+/// round. The member that received the request keeps it until then, so that the next leader gets it if this leader fails.
 /// <para>A server that was not running when it was added has no disk id in the membership, and neither has a member whose disk was
 /// replaced. It does not count until the leader has seen it and the log holds its disk id.</para>
 /// </remarks>
 internal sealed class Reconfigurer(
-    ServerContext context, PendingReconfig pending, Proposer proposer, NonMembers nonMembers, Contacts contacts, AddressExchange addresses)
+    ServerContext context, Lifecycle lifecycle, PendingReconfig pending, Proposer proposer, NonMembers nonMembers, Contacts contacts,
+    AddressExchange addresses)
 {
     private readonly Raft _raft = context.Raft;
     private readonly Settings _settings = context.Settings;
     private readonly ITrace _trace = context.Trace;
     private string? _refusal;     // why the reconfig is refused, if there is more to say than the error code
-    private (Membership? Of, int Answers) _addressed;   // the membership whose addresses were checked last, and with which answers
+    private (Membership? Of, int Responses) _addressed;   // the membership whose addresses were checked last, and with which responses
 
     /// <summary>Whether no change is under way or requested.</summary>
-    public bool IsIdle => !_raft.IsChanging && pending.Command is null && !context.IsTakingOver;
+    public bool IsIdle => !_raft.IsChanging && pending.Command is null && !lifecycle.IsTakingOver;
+
+    private bool MayChange => _raft.IsEstablishedLeader && !_raft.IsChanging;
 
     /// <summary>Returns the membership that an entry sets; null if it sets none.</summary>
     public static Membership? MembershipIn(ReadOnlySpan<byte> entry)
@@ -33,28 +36,10 @@ internal sealed class Reconfigurer(
             ? Membership.Decode(membership) : null;
     }
 
-    /// <summary>Applies a change of this server's membership. A removed server disconnects its clients; an added one may serve.</summary>
-    public void Review(Effects effects)
-    {
-        var isNonMember = context.IsInEnsemble && !_raft.IsMember;
-        if (isNonMember == context.IsNonMember)
-            return;
-        context.IsNonMember = isNonMember;
-        if (isNonMember)
-        {
-            _trace.Log(LogSeverity.Warning, 0,
-                $"This server is not a member of the ensemble of {_raft.AppliedMembership}. It serves no clients until a reconfig adds it. "
-                + "If it was removed for good, stop this server.");
-            context.Front.CloseAll(effects);
-        }
-        else
-            _trace.Log(LogSeverity.Information, 0, $"This server is now a member of the ensemble of {_raft.AppliedMembership}.");
-    }
-
     /// <summary>Appends what a membership change needs next, and decides the pending reconfig.</summary>
     public void Advance()
     {
-        if (!context.IsTakingOver)
+        if (!lifecycle.IsTakingOver)
         {
             nonMembers.Replicate();
             PublishMembership();
@@ -64,7 +49,7 @@ internal sealed class Reconfigurer(
             PublishAddresses();
             Decide();
         }
-        contacts.Review();
+        contacts.Update();
     }
 
     /// <summary>Appends the present membership again, to see who flushes it. Returns false if the log has no room now.</summary>
@@ -99,10 +84,11 @@ internal sealed class Reconfigurer(
     /// </summary>
     private void PublishMembership()
     {
-        if (!_raft.IsEstablishedLeader || _raft.IsChanging || (_settings.Ensemble.Count == 0 && !context.Machine.HasMembership)
-            || !context.Machine.MembershipIn(_raft.Identity.Ensemble).IsEmpty)
+        if (!MayChange)
             return;
-        ProposeMembership(_raft.Membership, publishes: true);
+        var hasNothingToPublish = _settings.Ensemble.Count == 0 && !context.Machine.HasMembership;
+        if (!hasNothingToPublish && context.Machine.MembershipIn(_raft.Identity.Ensemble).IsEmpty)
+            ProposeMembership(_raft.Membership, publishes: true);
     }
 
     private void LeaveJoint()
@@ -114,8 +100,9 @@ internal sealed class Reconfigurer(
     /// <summary>Appends the disk ids of members that have none. The first server that runs with such an id becomes the member.</summary>
     private void AppendDiskIds()
     {
-        if (_raft.Membership.IsComplete || !_raft.IsEstablishedLeader || _raft.IsChanging)
+        if (_raft.Membership.IsComplete || !MayChange)
             return;
+        nonMembers.RequestRound();
         var next = _raft.Membership.WithDiskIds(nonMembers.DiskIdSinceChange);
         if (!next.Equals(_raft.Membership))
             ProposeMembership(next, publishes: false);
@@ -124,12 +111,12 @@ internal sealed class Reconfigurer(
     /// <summary>Appends the disk id of a member that took over and has the final id. No other disk counts for it from then on.</summary>
     private void ReplaceAnyDiskId()
     {
-        if (!_raft.Membership.HasAnyDiskId || !_raft.IsEstablishedLeader || _raft.IsChanging)
+        if (!_raft.Membership.HasAnyDiskId || !MayChange)
             return;
         for (var i = 0; i < _raft.Membership.Members.Count; i++)
         {
             var member = _raft.Membership.Members[i];
-            var identity = member.Id == _settings.Id ? _raft.Identity : context.Senders[member.Id.Value];
+            var identity = member.Id == _settings.Id ? _raft.Identity : context.Links.SenderOf(member.Id);
             if (member.DiskId != Member.AnyDiskId || identity.Ensemble != _raft.Identity.Ensemble)
                 continue;
             ProposeMembership(_raft.Membership.WithDiskId(member.Id, identity.DiskId), publishes: false);
@@ -143,10 +130,10 @@ internal sealed class Reconfigurer(
     /// </summary>
     private void PublishAddresses()
     {
-        var isChecked = ReferenceEquals(_addressed.Of, _raft.Membership) && _addressed.Answers == addresses.Answers;
-        if (isChecked || !_raft.IsEstablishedLeader || _raft.IsChanging)
+        var isChecked = ReferenceEquals(_addressed.Of, _raft.Membership) && _addressed.Responses == addresses.Responses;
+        if (isChecked || !MayChange)
             return;
-        _addressed = (_raft.Membership, addresses.Answers);
+        _addressed = (_raft.Membership, addresses.Responses);
         var next = _raft.Membership.WithAddresses(
             member => contacts.IsReconfigured && member.PeerAddress.Length > 0 ? member : addresses.Locate(member));
         if (!next.Equals(_raft.Membership))
@@ -174,7 +161,7 @@ internal sealed class Reconfigurer(
 
     private void Decide()
     {
-        pending.StopsProposals = false;
+        pending.ResumeProposals();
         if (pending.Command is not { } bytes)
             return;
         if (!_raft.IsEstablishedLeader)
@@ -182,17 +169,22 @@ internal sealed class Reconfigurer(
             pending.End();
             return;
         }
+        if (!proposer.MayAppend)
+            return;
         var command = CommandCodec.Read(bytes);
-        // A late or repeated reconfig is out of sequence. The machine refuses it whatever the decision is.
-        var isNextWrite = context.Machine.IsNextWrite(command);
         _refusal = null;
         ErrorCode? error = null;
         Membership? next = null;
-        if (!proposer.MayAppend || (isNextWrite && (error = Judge(command, out next)) is null))
-            return;
+        // A late or repeated reconfig is out of sequence. The machine refuses it whatever the decision is.
+        if (context.Machine.IsNextWrite(command))
+        {
+            error = AdvanceDecision(command, out next);
+            if (error is null)
+                return;
+        }
         if (_raft.Applied < _raft.Log.Last)
         {
-            pending.StopsProposals = true;
+            pending.StopProposals();
             return;
         }
         pending.End();
@@ -228,10 +220,10 @@ internal sealed class Reconfigurer(
     }
 
     /// <summary>
-    /// Finds the result that a reconfig would have now (docs/semantics.md#reconfig); null if it must wait. A client without permission is
-    /// refused first, so that it learns nothing about its arguments and does not delay others.
+    /// Checks a reconfig and continues its waits. Returns the result that it would have now (docs/semantics.md#reconfig); null if it must
+    /// wait. A client without permission is refused first, so that it learns nothing about its arguments and does not delay others.
     /// </summary>
-    private ErrorCode? Judge(in Command command, out Membership? next)
+    private ErrorCode? AdvanceDecision(in Command command, out Membership? next)
     {
         next = null;
         if (!_settings.ReconfigEnabled && !new Identities(command.Identities).IsLocalOperator)
@@ -249,32 +241,47 @@ internal sealed class Reconfigurer(
         if (request.Version != -1 && request.Version != context.Machine.ConfigVersion.Value)
             return ErrorCode.BadVersion;
         var wanted = new Reconfiguration();
-        if (wanted.Read(_raft.Membership, request, _settings.StandaloneEnabled ? 2 : 1) is var wrong and not ErrorCode.Ok)
+        var votersMin = _settings.StandaloneEnabled ? 2 : 1;
+        var error = wanted.Read(_raft.Membership, request, votersMin);
+        if (error != ErrorCode.Ok)
         {
             _refusal = wanted.Refusal;
-            return wrong;
+            return error;
         }
         if (_settings.MembersFile is { } file && wanted.ChangesMembersOrRoles(_raft.Membership))
         {
             _refusal = $"the autopilot takes the members from {file}. Change that file on all members";
             return ErrorCode.ReconfigDisabled;
         }
+        return AwaitServers(wanted, new Identities(command.Identities).IsLocalOperator, out next);
+    }
+
+    /// <summary>Waits for the servers of a valid request. Returns the result of the request; null while the wait continues.</summary>
+    private ErrorCode? AwaitServers(Reconfiguration wanted, bool isOfOperator, out Membership next)
+    {
         if (pending.IsNew)
             nonMembers.Recheck();
-        pending.IsNew = false;
+        pending.MarkSeen();
+        if (wanted.Servers.Exists(static server => server.Member.DiskId == 0))
+            nonMembers.RequestRound();
         next = wanted.With(server => DiskIdOf(server.Member, wanted.HasNewDisk(server.Member.Id)));
         // ZooKeeper's clients may add a voter that is down. An operator who does so has usually made a mistake.
-        var canTakeOver = CanTakeOver(next) && !(new Identities(command.Identities).IsLocalOperator && AddsMissingVoter(next));
+        var hasQuorum = HasSyncedMajority(next) && !(isOfOperator && AddsMissingVoter(next));
         var withoutAddress = next.Members.Count > 1 ? next.Members.Find(static member => member.PeerAddress.Length == 0) : null;
-        if (!(canTakeOver && withoutAddress is null && HaveJoinersCome(wanted)) && IsPatient(wanted))
-            return WaitBeforeRound();
-        if (canTakeOver && withoutAddress is not null)
+        var isReady = hasQuorum && withoutAddress is null && HaveJoinersCome(wanted);
+        if (!isReady)
+        {
+            RecordProgressOfJoiners(wanted);
+            if (!pending.IsJoinOverdue(context.Now.Instant))
+                return WaitBeforeRound();
+        }
+        if (hasQuorum && withoutAddress is not null)
         {
             _refusal = $"the address of server.{withoutAddress.Id} is neither in the list nor known to another member. "
                 + $"Add server.{withoutAddress.Id}=host:peerPort:electionPort;clientPort to the reconfig, with a host that they can reach";
             return ErrorCode.BadArguments;
         }
-        return canTakeOver ? Confirm(wanted, next) : ErrorCode.NewConfigNoQuorum;
+        return hasQuorum ? AwaitRound(wanted, next) : ErrorCode.NewConfigNoQuorum;
     }
 
     private ErrorCode? WaitBeforeRound()
@@ -284,20 +291,20 @@ internal sealed class Reconfigurer(
     }
 
     /// <summary>
-    /// Finds out by a confirmation round whether the voters of a change still run; null if their answers may still come. The link to a
+    /// Finds out by a confirmation round whether the voters of a change still run; null if their responses may still come. The link to a
     /// crashed computer stays up for a while. A joint membership cannot be undone, so it would stop the ensemble until that computer is
     /// back, and for good if its disk is lost.
     /// </summary>
-    private ErrorCode? Confirm(Reconfiguration wanted, Membership next)
+    private ErrorCode? AwaitRound(Reconfiguration wanted, Membership next)
     {
         // Voters that need longer could not commit the change before this leader steps down for lack of progress.
         if (pending.Round == 0)
             pending.AwaitRound(_raft.RequestReadIndex(), context.Now.Instant + _raft.StallTimeout);
         foreach (var member in next.Members)
-            if (wanted.HasNewDisk(member.Id) && member.DiskId != 0 && !HasAnswered(member) && !IsRoundOverdue)
-                return null;   // the former disk may still answer
+            if (wanted.HasNewDisk(member.Id) && member.DiskId != 0 && !HasResponded(member) && !IsRoundOverdue)
+                return null;   // the former disk may still respond
         var joint = _raft.Membership.EnterJoint(next);
-        if (joint.SpareVoters(HasAnswered) >= 0)
+        if (joint.SpareVoters(HasResponded) >= 0)
             return ErrorCode.Ok;
         if (!IsRoundOverdue)
             return null;
@@ -307,18 +314,20 @@ internal sealed class Reconfigurer(
 
     private bool IsRoundOverdue => pending.IsRoundOverdue(context.Now.Instant);
 
-    private bool HasAnswered(Member member) => _raft.HasResponded(member, pending.Round);
+    private bool HasResponded(Member member) => _raft.HasResponded(member, pending.Round);
 
     /// <summary>
     /// Returns the disk id of a member after a reconfig. A member whose disk was replaced has none until the change is complete
     /// (docs/design.md#replaced-disks).
     /// </summary>
     private ulong DiskIdOf(Member member, bool hasNewDisk) =>
-        member.DiskId == 0 ? nonMembers.DiskIdSinceChange(member.Id) : hasNewDisk && IsGone(member) ? 0 : member.DiskId;
+        member.DiskId == 0 ? nonMembers.DiskIdSinceChange(member.Id)
+        : hasNewDisk && IsGone(member) ? 0
+        : member.DiskId;
 
     /// <summary>Returns whether a member no longer runs with its disk. Otherwise there is nothing to replace.</summary>
     private bool IsGone(Member member) =>
-        member.Id != _settings.Id && (nonMembers.PresentDiskId(member.Id) != member.DiskId || (IsRoundOverdue && !HasAnswered(member)));
+        member.Id != _settings.Id && (nonMembers.PresentDiskId(member.Id) != member.DiskId || (IsRoundOverdue && !HasResponded(member)));
 
     /// <summary>Returns a member with a loopback address if other members have network addresses.</summary>
     private static Member? UnreachableFromElsewhere(Membership membership)
@@ -332,21 +341,21 @@ internal sealed class Reconfigurer(
     private bool IsAwaited(Member server) => server.DiskId == 0 && !_raft.IsSynced(server.Id, nonMembers.DiskIdSinceChange(server.Id));
 
     /// <summary>Whether a majority of the new voters is connected and up to date.</summary>
-    private bool CanTakeOver(Membership next) => next.SpareVoters(voter => _raft.IsSynced(voter.Id, voter.DiskId)) >= 0;
+    private bool HasSyncedMajority(Membership next) => next.SpareVoters(voter => _raft.IsSynced(voter.Id, voter.DiskId)) >= 0;
 
     private bool AddsMissingVoter(Membership next) => next.Voters.Exists(voter =>
         !_raft.Membership.IsVoter(voter.Id) && (voter.DiskId == 0 || !_raft.KeepsUp(voter.Id, context.Now.Instant)));
 
     /// <summary>
-    /// Returns whether the wait for joining servers continues. A server that is up to date does not prolong it, although its log grows with
-    /// each write.
+    /// Prolongs the wait for joining servers that catch up. A server that is up to date does not count, although its log grows with each
+    /// write.
     /// </summary>
-    private bool IsPatient(Reconfiguration wanted)
+    private void RecordProgressOfJoiners(Reconfiguration wanted)
     {
-        var hold = 0ul;
+        var progress = 0ul;
         foreach (var server in wanted.Servers)
             if (IsAwaited(server.Member))
-                hold += _raft.MatchOf(server.Member.Id).Value;
-        return pending.MayWait(hold, context.Now.Instant);
+                progress += _raft.MatchOf(server.Member.Id).Value;
+        pending.RecordProgress(progress, context.Now.Instant);
     }
 }

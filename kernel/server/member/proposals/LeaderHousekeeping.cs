@@ -5,7 +5,7 @@ using Quorate.Kernel.Trees;
 namespace Quorate.Kernel.Members;
 
 /// <summary>Entries that the leader appends because of time alone: for expired sessions, empty containers and expired TTL znodes.</summary>
-internal sealed class LeaderHousekeeping(ServerContext context, Proposer proposer)
+internal sealed class LeaderHousekeeping(ServerContext context, Lifecycle lifecycle, ServingRules servingRules, Proposer proposer)
 {
     private readonly Raft _raft = context.Raft;
     private readonly Arena _deletion = new();
@@ -25,25 +25,21 @@ internal sealed class LeaderHousekeeping(ServerContext context, Proposer propose
         }
     }
 
-    /// <summary>Begins to serve as the leader, after the first entry of its term was applied.</summary>
+    /// <summary>Begins to serve as the leader, after its no-op entry was applied.</summary>
     public void Begin()
     {
         Invariant.Holds(context.Machine.AppliedTerm == _raft.Term);
         context.Front.Expiry.Begin(context.Machine.Sessions, context.Now);
         context.ContainerCleaner.Begin(context.Now);
-        if (context.State is ServerState.Stopping or ServerState.Stopped || context.IsTakingOver)
-            return;
-        context.State = ServerState.Serving;
-        context.Trace.Log(LogSeverity.Information, 0,
-            $"Serving: leads term {_raft.Term} with {context.Machine.Tree.Count} znodes and {context.Machine.Sessions.Count} sessions.");
+        servingRules.BeginAsLeader();
     }
 
     /// <summary>Appends the entries about sessions that are due, after the inputs of a batch.</summary>
-    public void Advance(QueuedInputs backlog)
+    public void ExpireSessions(QueuedInputs queuedInputs)
     {
         context.Front.Expiry.AppliedThrough(_raft.Applied);
-        context.Front.Expiry.InputsDelivered(backlog, context.Now);
-        if (!_raft.IsEstablishedLeader || context.State is not ServerState.Serving)
+        context.Front.Expiry.InputsDelivered(queuedInputs, context.Now);
+        if (!_raft.IsEstablishedLeader || !lifecycle.IsServing)
             return;
         ProposeExpired();
         context.ContainerCleaner.BeginBatch();

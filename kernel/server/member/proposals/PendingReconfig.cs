@@ -2,57 +2,75 @@ namespace Quorate.Kernel.Members;
 
 /// <summary>
 /// The reconfig that the leader has yet to decide. It waits while servers that are to join connect and catch up, as long as they progress.
-/// Then it waits for the answers to a confirmation round.
+/// Then it waits for the responses to a confirmation round.
 /// </summary>
 internal sealed class PendingReconfig(Settings settings)
 {
     /// <summary>The number of election timeouts without progress after which the leader no longer waits for a joining server.</summary>
     private const int JoinElectionTimeouts = 4;
 
-    private ulong _joinersHold;   // the sum of the joining servers' log ends when last checked
+    private ulong _joinersProgress;   // the sum of the joining servers' log ends when last checked
     private Instant _waitsUntil = Instant.Never, _roundUntil;
 
     /// <summary>The command; null if there is none.</summary>
     public byte[]? Command { get; private set; }
 
     /// <summary>Whether nothing else is appended until the log is applied, because the decision must follow all earlier entries.</summary>
-    public bool StopsProposals { get; set; }
+    public bool StopsProposals { get; private set; }
 
     /// <summary>Whether the leader has not looked at the servers of the request yet.</summary>
-    public bool IsNew { get; set; }
+    public bool IsNew { get; private set; }
 
-    /// <summary>The confirmation round that the voters must answer before the change begins; 0 until the leader has requested it.</summary>
+    /// <summary>The confirmation round that the voters must respond to before the change begins; 0 until it is requested.</summary>
     public ulong Round { get; private set; }
 
     /// <summary>Returns when the present wait ends; never if that has passed.</summary>
-    public Instant Deadline(Instant now) =>
-        Command is not null && (Round == 0 ? _waitsUntil : _roundUntil) is var until && until > now ? until : Instant.Never;
+    public Instant Deadline(Instant now)
+    {
+        var end = Round == 0 ? _waitsUntil : _roundUntil;
+        return Command is not null && end > now ? end : Instant.Never;
+    }
 
     /// <summary>Begins to wait for a decision.</summary>
-    public void Begin(ReadOnlySpan<byte> command, Instant now) =>
-        (Command, IsNew, Round, _joinersHold, _waitsUntil) = (command.ToArray(), true, 0, 0, now + JoinTimeout);
+    public void Begin(ReadOnlySpan<byte> command, Instant now)
+    {
+        Command = command.ToArray();
+        IsNew = true;
+        Round = 0;
+        _joinersProgress = 0;
+        _waitsUntil = now + JoinTimeout;
+    }
 
-    /// <summary>Begins to wait for the answers to a confirmation round.</summary>
+    /// <summary>Records that the leader has looked at the servers of the request.</summary>
+    public void MarkSeen() => IsNew = false;
+
+    public void StopProposals() => StopsProposals = true;
+
+    public void ResumeProposals() => StopsProposals = false;
+
+    /// <summary>Begins to wait for the responses to a confirmation round.</summary>
     public void AwaitRound(ulong round, Instant until) => (Round, _roundUntil) = (round, until);
 
-    /// <summary>Discards the round, because its answers would be old at the end of another wait.</summary>
+    /// <summary>Discards the round, because its responses would be old at the end of another wait.</summary>
     public void ForgetRound() => Round = 0;
 
-    /// <summary>Returns whether the time for the answers to the round is over.</summary>
+    /// <summary>Returns whether the time for the responses to the round is over.</summary>
     public bool IsRoundOverdue(Instant now) => Round != 0 && now >= _roundUntil;
 
     public void End() => Command = null;
 
-    /// <summary>Returns whether the leader continues to wait for joining servers.</summary>
-    /// <param name="joinersHold">The sum of the log ends of the servers that are behind. If it has grown, the wait is prolonged.</param>
+    /// <summary>Prolongs the wait for joining servers if their logs have grown.</summary>
+    /// <param name="progress">The sum of the log ends of the servers that are behind.</param>
     /// <param name="now">The time.</param>
-    public bool MayWait(ulong joinersHold, Instant now)
+    public void RecordProgress(ulong progress, Instant now)
     {
-        if (joinersHold > _joinersHold)
+        if (progress > _joinersProgress)
             _waitsUntil = now + JoinTimeout;
-        _joinersHold = joinersHold;
-        return now < _waitsUntil;
+        _joinersProgress = progress;
     }
+
+    /// <summary>Returns whether the time for the joining servers is over.</summary>
+    public bool IsJoinOverdue(Instant now) => now >= _waitsUntil;
 
     private TimeSpan JoinTimeout => JoinElectionTimeouts * settings.ElectionTimeout;
 }

@@ -8,7 +8,7 @@ namespace Quorate.Kernel.Members;
 /// The proposals of this member that are not applied yet. They are forwarded to the leader, and again after a loss, until this member
 /// applies them (docs/design.md#forwarded-proposals).
 /// </summary>
-internal sealed class ProposalForwarder(ServerContext context, OperatorWarnings notes)
+internal sealed class ProposalForwarder(ServerContext context, Lifecycle lifecycle, OperatorWarnings warnings)
 {
     /// <summary>No process uses this many tickets in a millisecond.</summary>
     private const ulong TicketsPerMillisecond = 1 << 20;
@@ -22,12 +22,12 @@ internal sealed class ProposalForwarder(ServerContext context, OperatorWarnings 
 
     /// <summary>Whether another proposal can be forwarded to the leader.</summary>
     public bool HasRoom =>
-        context.State is ServerState.Serving && context.FollowsAnother && _proposals.HasRoom &&
+        lifecycle.IsServing && context.Leader.IsAnother && _proposals.HasRoom &&
         context.HardState.IsDurable(HardStateChange.Start);
 
     /// <summary>When outstanding proposals are sent again. Proposals in this leader's own log are not lost.</summary>
     public Instant Deadline =>
-        _proposals.IsEmpty || !context.FollowsAnother ? Instant.Never
+        _proposals.IsEmpty || !context.Leader.IsAnother ? Instant.Never
         : _proposals.HasUnsent ? Instant.Later(_sendAt, context.Now.Instant)
         : _proposals.IsUnderWay ? _proposals.Since + _raft.ElectionTimeout : Instant.Never;
 
@@ -35,6 +35,8 @@ internal sealed class ProposalForwarder(ServerContext context, OperatorWarnings 
     public long Visits => _proposals.Visits;
 
     public int Count => _proposals.Count;
+
+    private bool IsOverdue => context.Now.Instant >= _proposals.Since + _raft.ElectionTimeout;
 
     /// <summary>
     /// Begins the tickets at a number that follows from the clock. They then differ from those of a process that had the same incarnation,
@@ -64,21 +66,20 @@ internal sealed class ProposalForwarder(ServerContext context, OperatorWarnings 
     /// <summary>Sends the proposals that have not been sent yet.</summary>
     public void Send(Effects effects)
     {
-        if (_proposals.IsEmpty || !context.FollowsAnother)
+        if (_proposals.IsEmpty || !context.Leader.IsAnother)
             return;
         var now = context.Now.Instant;
-        // The leader holds entries back from a member whose disk is stuck. So nothing shows a loss, and copies would fill the log.
-        if (now >= _proposals.Since + _raft.ElectionTimeout && _raft.IsDiskStuck(context.Now))
+        // The leader sends no entries to a member whose disk is stuck. So missing entries show no loss, and copies would fill the log.
+        if (IsOverdue && _raft.IsDiskStuck(context.Now))
             _proposals.WaitAgain(now);
-        if (!_proposals.HasUnsent && _proposals.IsUnderWay
-            && (now >= _proposals.Since + _raft.ElectionTimeout || _raft.Takes(Failpoint.ResendNow)))
+        if (!_proposals.HasUnsent && _proposals.IsUnderWay && (IsOverdue || _raft.Takes(Failpoint.ResendNow)))
             _proposals.ResendUnlogged(now);
         while (_proposals.HasUnsent && now >= _sendAt)
         {
-            context.PeerBody.Clear();
-            _proposals.Write(context.PeerBody, context.Limits.PeerFrameBytes - PeerCodec.HeaderBytes);
-            if (context.PeerBody.Length > 0)
-                context.SendPeer(context.Followed.Leader, PeerKind.Forward, context.PeerBody.Written, effects);
+            context.Links.Body.Clear();
+            _proposals.Write(context.Links.Body, context.Limits.PeerFrameBytes - PeerCodec.HeaderBytes);
+            if (context.Links.Body.Length > 0)
+                context.Links.Send(context.Leader.Id, PeerKind.Forward, context.Links.Body.Written, effects);
         }
     }
 
@@ -107,7 +108,10 @@ internal sealed class ProposalForwarder(ServerContext context, OperatorWarnings 
     {
         // An entry can be applied before it is written here. If it was not executed then, its proposal is sent again and does not count
         // as logged.
-        if (_proposals.IsUnderWay && entry.Index > _raft.Applied && CommandCodec.Read(entry.Body) is var command && IsOwn(command))
+        if (!_proposals.IsUnderWay || entry.Index <= _raft.Applied)
+            return;
+        var command = CommandCodec.Read(entry.Body);
+        if (IsOwn(command))
             _proposals.Logged(command.Ticket, context.Now.Instant);
     }
 
@@ -128,15 +132,25 @@ internal sealed class ProposalForwarder(ServerContext context, OperatorWarnings 
     public void Applied(in Command command, in Outcome outcome)
     {
         if (IsOwn(command))
-            if (outcome.Status == ApplyStatus.Gap)
-                _proposals.GapFound(command.Ticket, context.Now.Instant);
-            else if (_proposals.Applied(command.Ticket) > CommandCodec.Length(command))
-                notes.RequestTooLarge(command.Session);
+            OwnApplied(command, outcome);
         if (outcome.Status != ApplyStatus.Applied || outcome.Error != ErrorCode.Ok)
             return;
         if (command.Kind == CommandKind.Attach)
             _proposals.Drop(outcome.Session, outcome.Attachment - 1);
         else if (command.Kind is CommandKind.CloseSession or CommandKind.ExpireSession)
             _proposals.Drop(outcome.Session, uint.MaxValue);
+    }
+
+    private void OwnApplied(in Command command, in Outcome outcome)
+    {
+        if (outcome.Status == ApplyStatus.Gap)
+        {
+            _proposals.GapFound(command.Ticket, context.Now.Instant);
+            return;
+        }
+        // The leader refuses a request that is too large by appending it without its record.
+        var proposedLength = _proposals.Applied(command.Ticket);
+        if (proposedLength > CommandCodec.Length(command))
+            warnings.RequestTooLarge(command.Session);
     }
 }

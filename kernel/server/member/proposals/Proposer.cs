@@ -9,24 +9,23 @@ namespace Quorate.Kernel.Members;
 /// On another member it forwards the requests of its clients.
 /// </summary>
 internal sealed class Proposer(
-    ServerContext context, ProposalForwarder forwarder, ReadIndex readIndex, PendingReconfig reconfig, OperatorWarnings notes) : IProposer
+    ServerContext context, Lifecycle lifecycle, ProposalForwarder forwarder, ReadIndex readIndex, PendingReconfig reconfig,
+    OperatorWarnings warnings) : IProposer
 {
     private readonly Raft _raft = context.Raft;
     private readonly Settings _settings = context.Settings;
     private readonly FairProposalQueue _queue = new(context.Settings.Id, context.Limits.InflightBytes);
-    private Term _openedTerm, _limitsTerm, _formerTerm;
+    private Term _noOpTerm, _limitsTerm, _formerTerm;
+    private Instant _pausedUntil = Instant.Origin;
 
-    /// <summary>Until when the clients of this member wait, so that its audit log can catch up.</summary>
-    public Instant HeldUntil { get; set; } = Instant.Origin;
-
-    public Instant Deadline => IsHeld ? HeldUntil : Instant.Never;
+    public Instant Deadline => IsPaused ? _pausedUntil : Instant.Never;
 
     /// <summary>The largest possible entry in bytes.</summary>
     public int LargestEntry => context.Limits.FrameBytes + context.Limits.IdentityBytes + CommandCodec.HeaderLength;
 
     /// <summary>Whether this leader can append the largest possible entry.</summary>
     public bool MayAppend =>
-        context.State is ServerState.Serving or ServerState.Stopping && _raft.IsEstablishedLeader && _raft.HasRoom(LargestEntry)
+        lifecycle.State is ServerState.Serving or ServerState.Stopping && _raft.IsEstablishedLeader && _raft.HasRoom(LargestEntry)
         && CounterHasRoom;
 
     private bool MayPropose => MayAppend && !reconfig.StopsProposals;
@@ -35,7 +34,7 @@ internal sealed class Proposer(
     /// Whether this leader can propose requests of its own clients. It first proposes what it had forwarded to the former leader, because
     /// the machine applies the commands of a session, and those of a member, only in sequence.
     /// </summary>
-    private bool HasTakenOver => context.Followed == (_settings.Id, _raft.Term) && !forwarder.HasUnsent;
+    private bool HasProposedForwarded => context.Leader.Is(_settings.Id, _raft.Term) && !forwarder.HasUnsent;
 
     /// <summary>
     /// Whether the zxid counter of this term has room for another entry. Each unapplied entry may use a zxid, and the counter must never
@@ -55,13 +54,13 @@ internal sealed class Proposer(
 
     private bool IsInRollbackWindow => (ulong)context.Now.Wall.Milliseconds < (ulong)_settings.RollbackWindowEnd.Milliseconds;
 
-    private bool IsHeld => context.Now.Instant < HeldUntil;
+    private bool IsPaused => context.Now.Instant < _pausedUntil;
 
     bool IProposer.Leads => _raft.IsEstablishedLeader;
 
     /// <summary>Whether the largest entry fits into the log, this term has a zxid for it, and no other member waits to propose.</summary>
     bool IProposer.MayPropose =>
-        !IsHeld && (_raft.IsEstablishedLeader ? HasTakenOver && _queue.Forwarded == 0 && MayPropose : forwarder.HasRoom);
+        !IsPaused && (_raft.IsEstablishedLeader ? HasProposedForwarded && _queue.Forwarded == 0 && MayPropose : forwarder.HasRoom);
 
     /// <summary>
     /// Remembers the term that a client has seen in a former ensemble at this address, whose data are lost. The client refuses smaller
@@ -69,7 +68,7 @@ internal sealed class Proposer(
     /// </summary>
     void IProposer.ClientIsAhead(Zxid seen)
     {
-        if (context.IsFounder && _raft.IsAlone && BootstrapTerm.IsPlausible(seen.Epoch, context.Now.Wall) && seen.Epoch > _formerTerm)
+        if (lifecycle.IsFounder && _raft.IsAlone && BootstrapTerm.IsPlausible(seen.Epoch, context.Now.Wall) && seen.Epoch > _formerTerm)
             _formerTerm = seen.Epoch;
     }
 
@@ -96,8 +95,11 @@ internal sealed class Proposer(
     /// free.
     /// </summary>
     public bool MayDoHousekeeping(int length) =>
-        context.State is ServerState.Serving && _raft.IsEstablishedLeader && _raft.HasRoomForHousekeeping(length) && CounterHasRoom
+        lifecycle.IsServing && _raft.IsEstablishedLeader && _raft.HasRoomForHousekeeping(length) && CounterHasRoom
         && !reconfig.StopsProposals && !context.Machine.WritesAreStopped;
+
+    /// <summary>Lets the clients of this member wait until a time, so that its audit log can catch up.</summary>
+    public void PauseUntil(Instant end) => _pausedUntil = end;
 
     /// <summary>Appends the entry after which nothing changes, if this member leads and has room. The operator asks again.</summary>
     public void StopWrites()
@@ -109,16 +111,16 @@ internal sealed class Proposer(
     /// <summary>Appends a command to the leader's log.</summary>
     public void Propose(in Command command)
     {
-        Invariant.Holds(_openedTerm == _raft.Term);
+        Invariant.Holds(_noOpTerm == _raft.Term);
         var body = _raft.BeginEntry(CommandCodec.Length(command), context.Now);
         CommandCodec.Write(body, command, Rules, command.Incarnation == context.Incarnation ? forwarder.NextTicket() : 0);
         Appended(body.Length);
         if (command.Kind == CommandKind.Touched)
-            NoteSilenceEnd(command.Session);
+            RecordSilenceEnd(command.Session);
         else if (command.Kind == CommandKind.Membership)
             _raft.Adopt(
                 _raft.Log.Last, Membership.Decode(ReconfigDecision.Read(command.ReconfigDecision).Membership), context.Now);
-        NoteTouch(command);
+        RecordTouch(command);
     }
 
     /// <summary>Appends an encoded command to the leader's log.</summary>
@@ -131,7 +133,7 @@ internal sealed class Proposer(
         CommandCodec.AddDecision(body, command, decision);
         CommandCodec.Stamp(body, Rules);
         Appended(body.Length);
-        NoteTouch(CommandCodec.Read(command));
+        RecordTouch(CommandCodec.Read(command));
     }
 
     private void Appended(int length)
@@ -145,34 +147,34 @@ internal sealed class Proposer(
     /// Records a touch of the session whose request was appended (docs/design.md#touches-at-append). If the request ends a silence recorded
     /// in the log, further touches of this session count only after the entry is applied.
     /// </summary>
-    private void NoteTouch(in Command command)
+    private void RecordTouch(in Command command)
     {
         if (command.Kind == CommandKind.Attach)
             context.Front.Touches.AwaitAttach(command, _raft.Log.Last);
         if (context.Front.Touches.Appended(command, context.Now))
-            NoteSilenceEnd(command.Session);
+            RecordSilenceEnd(command.Session);
     }
 
-    private void NoteSilenceEnd(SessionId session)
+    private void RecordSilenceEnd(SessionId session)
     {
         context.Front.Expiry.SetSilenceEnd(context.Machine.Sessions.Find(session), _raft.Log.Last);
         _raft.Failpoints?.Pass(Failpoint.SilenceEnded);
     }
 
     /// <summary>
-    /// Appends the first entry of the leader's term. Its commit also commits all earlier entries (Raft thesis, section 6.4). The leader's
+    /// Appends the no-op entry of a new leader. Its commit also commits all earlier entries (Raft thesis, section 6.4). The leader's
     /// limits follow if they differ from those in force.
     /// </summary>
-    public void OpenTerm()
+    public void ProposeNoOp()
     {
         if (_raft.Role != Role.Leader)
             return;
-        if (_openedTerm != _raft.Term && _raft.HasRoomForNoOp(CommandCodec.HeaderLength))
+        if (_noOpTerm != _raft.Term && _raft.HasRoomForNoOp(CommandCodec.HeaderLength))
         {
-            _openedTerm = _raft.Term;
+            _noOpTerm = _raft.Term;
             Propose(new() { Kind = CommandKind.NoOp, Origin = _settings.Id });
         }
-        if (_openedTerm == _raft.Term && _limitsTerm != _raft.Term
+        if (_noOpTerm == _raft.Term && _limitsTerm != _raft.Term
             && _raft.HasRoomForNoOp(CommandCodec.HeaderLength + ReplicatedLimits.Length))
             ProposeLimits();
     }
@@ -194,7 +196,10 @@ internal sealed class Proposer(
     /// </summary>
     public void EndTermIfNecessary()
     {
-        if (_raft.IsEstablishedLeader && (!CounterHasRoom || _raft.Term <= _formerTerm) && _raft.Applied == _raft.Log.Last)
+        if (!_raft.IsEstablishedLeader)
+            return;
+        var mustEnd = !CounterHasRoom || _raft.Term <= _formerTerm;
+        if (mustEnd && _raft.Applied == _raft.Log.Last)
             _raft.EndTerm(context.Now, after: _formerTerm);
     }
 
@@ -214,11 +219,11 @@ internal sealed class Proposer(
             if (length < 0 || length > rest.Length)
                 return;
             if (!IsForwardable(rest[..length], from, message.Sender.DiskId))
-                notes.UnreadableFrame(from);
+                warnings.UnreadableFrame(from);
             else if (_raft.Takes(Failpoint.ForwardRefused)
                 || !_queue.TryEnqueue(from, CommandCodec.Read(rest[..length]).Ticket, rest[..length]))
             {
-                context.SendPeer(from, PeerKind.Refused, [], effects);
+                context.Links.Send(from, PeerKind.Refused, [], effects);
                 return;
             }
             else
@@ -235,15 +240,20 @@ internal sealed class Proposer(
             context.Front.Touches.Postponed(forwarded, context.Now);
     }
 
-    private static bool IsForwardable(ReadOnlySpan<byte> bytes, ServerId from, ulong diskId) =>
-        CommandChecks.CanApply(bytes) && CommandCodec.Read(bytes) is var command &&
-        command.Kind is CommandKind.Write or CommandKind.CloseSession or CommandKind.CreateSession or CommandKind.Attach &&
-        command.Origin == from && command.Incarnation.DiskId == diskId && command.Ticket != 0 && command.ReconfigDecision.IsEmpty;
+    private static bool IsForwardable(ReadOnlySpan<byte> bytes, ServerId from, ulong diskId)
+    {
+        if (!CommandChecks.CanApply(bytes))
+            return false;
+        var command = CommandCodec.Read(bytes);
+        var isOfClient = command.Kind is CommandKind.Write or CommandKind.CloseSession or CommandKind.CreateSession or CommandKind.Attach;
+        var isOfSender = command.Origin == from && command.Incarnation.DiskId == diskId && command.Ticket != 0;
+        return isOfClient && isOfSender && command.ReconfigDecision.IsEmpty;
+    }
 
     /// <summary>Proposes what this member had forwarded before it became the leader.</summary>
     public void ProposeForwarded()
     {
-        if (context.Followed.Leader == _settings.Id)
+        if (context.Leader.Id == _settings.Id)
             while (MayPropose && forwarder.TryTake(out var command))
                 ProposeEncoded(command);
     }
@@ -253,13 +263,13 @@ internal sealed class Proposer(
     {
         if (!_raft.IsEstablishedLeader)
         {
-            while (context.Front.WaitingToPropose.HasNext && forwarder.HasRoom && !IsHeld)
+            while (context.Front.WaitingToPropose.HasNext && forwarder.HasRoom && !IsPaused)
                 context.Front.ProposeNext(effects);
             return;
         }
         while (MayPropose)
         {
-            if (context.Front.WaitingToPropose.HasNext && HasTakenOver && !IsHeld)
+            if (context.Front.WaitingToPropose.HasNext && HasProposedForwarded && !IsPaused)
                 _queue.EnqueueSelf();
             if (!_queue.TryTake(out var command))
                 return;
@@ -279,7 +289,7 @@ internal sealed class Proposer(
             Append(bytes, decision: []);
         else if (reconfig.Command is null)
             reconfig.Begin(bytes, context.Now.Instant);
-        else if (!IsSame(CommandCodec.Read(reconfig.Command), CommandCodec.Read(bytes)))   // else it was sent again
+        else if (!IsSame(CommandCodec.Read(reconfig.Command), CommandCodec.Read(bytes)))   // a copy of the pending reconfig is dropped
             Append(bytes, new ReconfigDecision { Error = ErrorCode.ReconfigInProgress }.Encode());
     }
 
@@ -295,7 +305,7 @@ internal sealed class Proposer(
     /// </remarks>
     private void ProposeRefusal(ReadOnlySpan<byte> bytes, ServerId from)
     {
-        notes.ForwardedRequestTooLarge(from, bytes.Length);
+        warnings.ForwardedRequestTooLarge(from, bytes.Length);
         Span<byte> refusal = stackalloc byte[CommandCodec.HeaderLength];
         CommandCodec.WriteWithoutRecord(refusal, bytes);
         var isReconfig = CommandCodec.Read(refusal).Op == OpCode.Reconfig;

@@ -3,7 +3,7 @@ using Quorate.Kernel.Consensus;
 namespace Quorate.Kernel.Members;
 
 /// <summary>Postpones the expiry of sessions while any member keeps clients waiting (docs/design.md#postponed-expiry).</summary>
-internal sealed class ExpiryPostponement(ServerContext context)
+internal sealed class ExpiryPostponement(ServerContext context, Lifecycle lifecycle)
 {
     /// <summary>
     /// How long the postponement outlasts the wait. A client that has given up its attempt sleeps for up to 2 s before the next attempt,
@@ -12,16 +12,16 @@ internal sealed class ExpiryPostponement(ServerContext context)
     public static readonly TimeSpan Linger = TimeSpan.FromSeconds(2);
 
     private Instant _reportAt = Instant.Origin;
-    private bool _areHere;
+    private bool _clientsWaitHere;
 
-    private bool MayPostpone => context.IsRecovered && context.IsInEnsemble;
+    private bool MayPostpone => lifecycle.IsRecovered && lifecycle.IsInEnsemble;
 
     /// <summary>Records that the host begins or ceases to keep clients waiting.</summary>
-    public void Changed(bool areHere)
+    public void Changed(bool clientsWaitHere)
     {
-        if (_areHere)
+        if (_clientsWaitHere)
             Postpone();
-        _areHere = areHere;
+        _clientsWaitHere = clientsWaitHere;
     }
 
     /// <summary>Postpones expiry because clients wait now, here or at another member.</summary>
@@ -34,7 +34,7 @@ internal sealed class ExpiryPostponement(ServerContext context)
     /// <summary>Renews the postponement, before the leader checks its sessions.</summary>
     public void Advance(Effects effects)
     {
-        if (!_areHere || !MayPostpone || context.IsNonMember)
+        if (!_clientsWaitHere || !MayPostpone || lifecycle.IsNonMember)
             return;
         Postpone();
         if (context.Now.Instant < _reportAt)
@@ -42,8 +42,7 @@ internal sealed class ExpiryPostponement(ServerContext context)
 
         // Each member is told, because the next leader must know it when it is elected.
         _reportAt = context.Now.Instant + context.Settings.HeartbeatInterval;
-        for (var id = 1; id < context.IsLinked.Length; id++)
-            if (context.IsLinked[id])
-                context.SendPeer(new((byte)id), PeerKind.ClientsWait, [], effects);
+        for (var peer = context.Links.NextAfter(default); peer != default; peer = context.Links.NextAfter(peer))
+            context.Links.Send(peer, PeerKind.ClientsWait, [], effects);
     }
 }

@@ -11,7 +11,7 @@ internal sealed class HostDeadline(ServerContext context)
     /// <summary>When the server needs a tick if no other input comes before.</summary>
     public Instant Next { get; private set; } = Instant.Never;
 
-    /// <summary>Sets the next deadline. An overdue one is due now, and the host is not late for it.</summary>
+    /// <summary>Sets the next deadline. An overdue deadline is due now, and the host is not late for it.</summary>
     public void Publish(Instant next)
     {
         _publishedAt = context.Now.Instant;

@@ -25,15 +25,15 @@ internal sealed class ReadIndex(ServerContext context)
     private readonly Raft _raft = context.Raft;
     private readonly Settings _settings = context.Settings;
     private readonly Ring<LeaderRequest> _requests = new(int.MaxValue);
-    private readonly Ring<PendingReport> _reportsToAnswer = new(int.MaxValue);
+    private readonly Ring<PendingReport> _pendingReports = new(int.MaxValue);
     private readonly Ring<ConfirmedRequest> _toApply = new(int.MaxValue);
     private readonly List<TouchReport> _reported = [];
     private readonly List<SessionId> _refused = [], _deferred = [];
     private ulong _requested, _sentToQuorum;
-    private LogIndex _retryAfter;       // touches that did not count are tried again when a later entry is applied,
-    private Instant _retryAt;           // or at this time, which keeps their sessions alive
+    private LogIndex _retryAfter;       // touches that did not count are tried again when an entry after this index is applied
+    private Instant _retryAt;           // at the latest they are tried again at this time, which keeps their sessions alive
     private Instant _reportAt = Instant.Origin;
-    private Instant _pipelineAt;        // when a further report may follow outstanding ones; never after an answer was overdue
+    private Instant _pipelineAt;        // when a further report may follow outstanding ones; never after a response was overdue
 
     /// <summary>The number of the last confirmed request.</summary>
     public ulong Confirmed { get; private set; }
@@ -45,17 +45,17 @@ internal sealed class ReadIndex(ServerContext context)
     public LogIndex? LastToApply => _toApply.Count > 0 ? _toApply[_toApply.Count - 1].Index : null;
 
     /// <summary>Leader only: the number of requests that are not confirmed, those of other members included.</summary>
-    public int Pending => _requests.Count + _reportsToAnswer.Count;
+    public int Pending => _requests.Count + _pendingReports.Count;
 
     /// <summary>When the touches that did not count are tried again.</summary>
     public Instant RetryDeadline => context.Front.Touches.HasUnrecorded ? _retryAt : Instant.Never;
 
-    /// <summary>When the next touch report is due, or an answer is overdue.</summary>
+    /// <summary>When the next touch report is due, or a response is overdue.</summary>
     public Instant Deadline
     {
         get
         {
-            if (!context.FollowsAnother)
+            if (!context.Leader.IsAnother)
                 return Instant.Never;
             var reports = context.Front.TouchReports;
             var next = _requested > Reported ? Instant.Origin : reports.HasHeard ? _reportAt : Instant.Never;
@@ -80,7 +80,7 @@ internal sealed class ReadIndex(ServerContext context)
     public void Restart()
     {
         _requests.Clear();
-        _reportsToAnswer.Clear();
+        _pendingReports.Clear();
         _toApply.Clear();
         _sentToQuorum = Confirmed;
     }
@@ -123,8 +123,8 @@ internal sealed class ReadIndex(ServerContext context)
             var request = _requests.Dequeue();
             _toApply.Enqueue(new(request.Local, request.Index, context.Now.Instant));
         }
-        while (_reportsToAnswer.Count > 0 && _reportsToAnswer[0].Round <= confirmed)
-            Answer(_reportsToAnswer.Dequeue(), effects);
+        while (_pendingReports.Count > 0 && _pendingReports[0].Round <= confirmed)
+            Respond(_pendingReports.Dequeue(), effects);
     }
 
     private void Confirm(ulong request, Effects effects)
@@ -134,7 +134,7 @@ internal sealed class ReadIndex(ServerContext context)
         context.Front.Confirmed(request, effects);
     }
 
-    /// <summary>Processes a touch report of another member. The answer follows when this leader knows that it still led.</summary>
+    /// <summary>Processes a touch report of another member. The response follows when this leader knows that it still led.</summary>
     public void ReportReceived(ServerId from, ReadOnlySpan<byte> body)
     {
         if (!_raft.IsEstablishedLeader || !TouchReports.TryRead(body, out var number, _reported))
@@ -151,25 +151,25 @@ internal sealed class ReadIndex(ServerContext context)
                     _deferred.Add(report.Session);
                     break;
             }
-        _reportsToAnswer.Enqueue(new(from, number, _raft.RequestReadIndex(), IndexToApply, _refused.ToArray(), _deferred.ToArray()));
+        _pendingReports.Enqueue(new(from, number, _raft.RequestReadIndex(), IndexToApply, _refused.ToArray(), _deferred.ToArray()));
     }
 
-    private void Answer(in PendingReport report, Effects effects)
+    private void Respond(in PendingReport report, Effects effects)
     {
         Invariant.Holds(_raft.IsEstablishedLeader && report.Index <= _raft.Committed);
-        context.PeerBody.Clear();
-        TouchReports.WriteResponse(context.PeerBody, report.Number, report.Index, report.Refused, report.Deferred);
-        context.SendPeer(report.From, PeerKind.Confirmed, context.PeerBody.Written, effects);
+        context.Links.Body.Clear();
+        TouchReports.WriteResponse(context.Links.Body, report.Number, report.Index, report.Refused, report.Deferred);
+        context.Links.Send(report.From, PeerKind.Confirmed, context.Links.Body.Written, effects);
     }
 
-    /// <summary>Processes the leader's answer to the oldest outstanding touch report.</summary>
-    public void AnswerReceived(ReadOnlySpan<byte> body, Effects effects)
+    /// <summary>Processes the leader's response to the oldest outstanding touch report.</summary>
+    public void ResponseReceived(ReadOnlySpan<byte> body, Effects effects)
     {
         var reports = context.Front.TouchReports;
         if (!TouchReports.TryReadResponse(body, out var number, out var index, _refused, _deferred))
             return;
         if (number == 0 || number != reports.Number)
-            return;   // the answer is late, or an earlier report has none
+            return;   // the response is late, or an earlier report has none
         foreach (var session in _refused)
             context.Front.TouchRefused(session, effects);
         if (_deferred.Count > 0)
@@ -182,11 +182,11 @@ internal sealed class ReadIndex(ServerContext context)
         reports.Answered(isComplete: _deferred.Count == 0);
     }
 
-    /// <summary>Sends the next touch report if there is something to report, or repeats the touches whose answer is overdue.</summary>
+    /// <summary>Sends the next touch report if there is something to report, or repeats the touches whose response is overdue.</summary>
     public void SendReport(Effects effects)
     {
         var reports = context.Front.TouchReports;
-        if (!context.FollowsAnother)
+        if (!context.Leader.IsAnother)
             return;
         var now = context.Now.Instant;
         if (reports.Number != 0 && _raft.Takes(Failpoint.ReportLost))
@@ -196,7 +196,7 @@ internal sealed class ReadIndex(ServerContext context)
         }
         if (now < Deadline)
             return;
-        // After a loss, or while answers are slow, one report at a time carries all touches. Then a single answer confirms everything.
+        // After a loss, or while responses are slow, one report at a time carries all touches. Then a single response confirms everything.
         var isOverdue = reports.Number != 0 && now >= reports.SentAt + ReportTimeout;
         if (isOverdue && reports.Outstanding > 1)
         {
@@ -204,13 +204,13 @@ internal sealed class ReadIndex(ServerContext context)
             Reported = Confirmed;
         }
         (_reportAt, _pipelineAt) = (now + _settings.HeartbeatInterval, isOverdue ? Instant.Never : now + _settings.PipelineInterval);
-        context.PeerBody.Clear();
+        context.Links.Body.Clear();
         var atMost = (context.Limits.PeerFrameBytes - TouchReports.HeaderLength - PeerCodec.HeaderBytes) / TouchReports.ReportLength;
         if (isOverdue && reports.Number != 0)
-            reports.Repeat(context.PeerBody, atMost, now);
-        else if (reports.Write(context.PeerBody, _requested, atMost, now))
+            reports.Repeat(context.Links.Body, atMost, now);
+        else if (reports.Write(context.Links.Body, _requested, atMost, now))
             Reported = _requested;
-        context.SendPeer(context.Followed.Leader, PeerKind.TouchReport, context.PeerBody.Written, effects);
+        context.Links.Send(context.Leader.Id, PeerKind.TouchReport, context.Links.Body.Written, effects);
         Invariant.Holds(Reported <= _requested);
     }
 }

@@ -8,7 +8,7 @@ namespace Quorate.Kernel.Members;
 /// Snapshots taken while the server runs. Each batch writes a part. The superblock then names the finished snapshot, and the journal is
 /// trimmed.
 /// </summary>
-internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
+internal sealed class Checkpointer(ServerContext context, Lifecycle lifecycle, OnlineBackup backup)
 {
     private const long SmallSnapshot = 16 << 20;
 
@@ -43,7 +43,7 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
     private bool _isExtra;          // the snapshot under way is written only for a backup (docs/design.md#backups)
     private ulong? _extraSnapshot;  // the last such snapshot that was finished
 
-    /// <summary>When the next part of a snapshot is due. So it ends also without writes (docs/design.md#moving-cursor).</summary>
+    /// <summary>When the next part of a snapshot is due, so that it ends without writes, too (docs/design.md#moving-cursor).</summary>
     public Instant Deadline => context.Machine.Tree.IsInSnapshot && !_writer.IsFull ? context.Now.Instant + Pace : Instant.Never;
 
     /// <summary>Whether a snapshot was requested and has not started.</summary>
@@ -74,6 +74,23 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
     private LogIndex RegularIndex =>
         IsNewestExtra ? context.HardState.State.PreviousSnapshot.Position.Index : context.HardState.State.Snapshot.Position.Index;
 
+    /// <summary>
+    /// Whether a snapshot is being written or installed. A snapshot that began during an installation would be older than the received
+    /// snapshot, and must not be named after it.
+    /// </summary>
+    private bool IsBusy =>
+        context.HardState.IsWritten(HardStateChange.ReceivedSnapshot) || context.Machine.Tree.IsInSnapshot || !_writer.Idle;
+
+    /// <summary>Whether the state is worth a snapshot: it belongs to an ensemble, and a single member has had its election.</summary>
+    private bool HasSettledState
+    {
+        get
+        {
+            var awaitsOwnElection = _raft.IsAlone && !_raft.IsEstablishedLeader && !context.Leader.IsAnother && !_raft.IsImporting;
+            return !awaitsOwnElection && lifecycle.IsInEnsemble && !_raft.IsImportRejected;
+        }
+    }
+
     /// <summary>Requests a snapshot. It starts when the one under way has ended.</summary>
     public void Request() => IsRequested = true;
 
@@ -90,10 +107,7 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
     /// <summary>Starts a snapshot that is due, writes its next part, and deletes the files set aside if they are not needed.</summary>
     public void Advance(Effects effects)
     {
-        // A snapshot is not started during an installation: it would be older than the received snapshot and must not be named after it.
-        if (!context.HardState.IsWritten(HardStateChange.ReceivedSnapshot) && !context.Machine.Tree.IsInSnapshot && _writer.Idle && IsDue
-            && (_raft.IsEstablishedLeader || !_raft.IsAlone || context.FollowsAnother || _raft.IsImporting) && context.IsInEnsemble
-            && !_raft.IsImportRejected)
+        if (!IsBusy && IsDue && HasSettledState)
             Begin();
         if (context.Machine.Tree.IsInSnapshot)
             WritePart();
@@ -214,7 +228,7 @@ internal sealed class Checkpointer(ServerContext context, OnlineBackup backup)
         context.SnapshotFiles.Add(snapshot, bytes);
         _lastSnapshotBytes = bytes;
         _entries = _bytes = _entriesAtLastPart = 0;
-        context.HardState.NoteDurable(HardStateChange.Snapshot);
+        context.HardState.RecordDurable(HardStateChange.Snapshot);
     }
 
     /// <summary>Deletes all snapshots, since the durable superblock names none any more.</summary>

@@ -19,10 +19,10 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
         public LogIndex Begun { get; set; }                    // the first entry wanted when the current read started,
         public Instant BegunAt { get; set; }                   // and the time of that start
         public bool WantsSnapshot { get; set; }
-        public bool IsEnded { get; set; }                      // the member has answered that it needs no more of the snapshot
+        public bool IsEnded { get; set; }                      // the member has responded that it needs no more of the snapshot
         public SnapshotSource? Source { get; set; }
         public SnapshotWindow Window { get; set; } = null!;    // while there is a source
-        public (long Wanted, long ChunkOffset) Heard { get; set; }   // the receiver's progress in its last answer
+        public (long Wanted, long ChunkOffset) Heard { get; set; }   // the receiver's progress in its last response
         public Instant ActiveAt { get; set; }                  // the last portion that was read, or has arrived
         public Instant RepairsUntil { get; set; }              // how long a member that does not lead sends the snapshot
     }
@@ -32,7 +32,7 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
     private readonly CatchUp?[] _catchUps = new CatchUp?[byte.MaxValue + 1];
     private int _end = 1;   // no member with this id or a higher one has a catch-up
 
-    /// <summary>When snapshot portions without an answer are sent again.</summary>
+    /// <summary>When snapshot portions without a response are sent again.</summary>
     public Instant Deadline
     {
         get
@@ -67,7 +67,7 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
             checkpointer.Request();
     }
 
-    /// <summary>Continues a snapshot for a repair, since the damaged member was heard. It falls silent when it has a leader.</summary>
+    /// <summary>Continues a snapshot for a repair, since the damaged member was heard. It stops asking once it has a leader.</summary>
     private void ProlongRepair(CatchUp catchUp)
     {
         if (_raft.Role != Role.Leader)
@@ -146,9 +146,9 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
                 case JournalReadResult.Ready:
                     Gather(to, catchUp, ref portion, effects);
                     return;
-                case var how:
-                    if (how == JournalReadResult.Damaged)
-                        NoteUnreadable(catchUp);
+                case var result:
+                    if (result == JournalReadResult.Damaged)
+                        RecordUnreadable(catchUp);
                     EndReading(to, catchUp, effects);
                     return;
             }
@@ -164,7 +164,7 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
     }
 
     /// <summary>Records an unreadable entry. The damage may be before the wanted entry, which then cannot be found either.</summary>
-    private void NoteUnreadable(CatchUp catchUp)
+    private void RecordUnreadable(CatchUp catchUp)
     {
         _trace.Log(LogSeverity.Error, 0, $"{catchUp.Reader.Problem} Sending a snapshot instead.");
         var damaged = catchUp.Reader.Previous.Index.Next;
@@ -184,8 +184,9 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
         var isFull = false;
         while (!isFull && portion.TryNext(out var entry, out var body))
             isFull = !frame.TryAdd(new() { Index = entry.Index, Term = entry.Term, Time = entry.Time, Chain = entry.Chain, Body = body });
-        var goesOn = !isFull && !_raft.Log.Knows(frame.Last) && context.Now.Instant - catchUp.BegunAt < context.Settings.HeartbeatInterval;
-        if (goesOn && catchUp.From == catchUp.Begun && catchUp.Reader.Read(frame.Last.Next, effects))
+        var hasTimeLeft = context.Now.Instant - catchUp.BegunAt < context.Settings.HeartbeatInterval;
+        var continues = !isFull && !_raft.Log.Knows(frame.Last) && hasTimeLeft;
+        if (continues && catchUp.From == catchUp.Begun && catchUp.Reader.Read(frame.Last.Next, effects))
             return;
         EndReading(to, catchUp, effects);
     }
@@ -237,7 +238,7 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
         var offset = Math.Max(source.End, catchUp.Heard.ChunkOffset);
         if (context.Now.Instant - catchUp.ActiveAt >= _raft.ElectionTimeout)
         {
-            // A portion or its answer was lost. The source can verify only from the last portion on, or from the start of a chunk.
+            // A portion or its response was lost. The source can verify only from the last portion on, or from the start of a chunk.
             offset = catchUp.Heard.Wanted == source.Offset ? source.Offset : catchUp.Heard.ChunkOffset;
             catchUp.Window.Lost();
         }
@@ -288,15 +289,15 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
 
     private void Send(ServerId to, SnapshotSource source, ReadOnlySpan<byte> portion, Effects effects)
     {
-        context.PeerBody.Clear();
+        context.Links.Body.Clear();
         new SnapshotPortion(source.Pointer.Number, source.Pointer.Position, source.Bytes, source.Offset)
-            .Write(context.PeerBody[context.PeerBody.Reserve(SnapshotPortion.HeaderBytes + portion.Length)], portion);
-        context.SendPeer(to, PeerKind.SnapshotChunk, context.PeerBody.Written, effects);
+            .Write(context.Links.Body[context.Links.Body.Reserve(SnapshotPortion.HeaderBytes + portion.Length)], portion);
+        context.Links.Send(to, PeerKind.SnapshotChunk, context.Links.Body.Written, effects);
         Of(to).Window.Sent(source.End, portion.Length, context.Now.Instant);
     }
 
-    /// <summary>Processes a member's answer to a portion of a snapshot.</summary>
-    public void AnswerReceived(ServerId from, ReadOnlySpan<byte> body)
+    /// <summary>Processes a member's response to a portion of a snapshot.</summary>
+    public void ResponseReceived(ServerId from, ReadOnlySpan<byte> body)
     {
         if (body.Length != SnapshotProgressReport.Length || _catchUps[from.Value] is not { Source: { } source } catchUp)
             return;
@@ -308,7 +309,7 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
         switch (report.Response)
         {
             case PortionResponse.Continue:
-                // An answer without progress causes no portion. Otherwise each duplicate would start another endless exchange.
+                // A response without progress causes no portion. Otherwise each duplicate would start another endless exchange.
                 if (report.Wanted > catchUp.Heard.Wanted)
                     catchUp.ActiveAt = context.Now.Instant;
                 catchUp.Heard = (report.Wanted, report.ChunkOffset);

@@ -8,14 +8,10 @@ namespace Quorate.Kernel;
 /// A read index, as for a client's sync, determines up to where the member must apply entries. A member without a leader refuses a backup,
 /// because it cannot know what it lacks.
 /// </remarks>
-internal sealed class OnlineBackup
+internal sealed class OnlineBackup(ServerContext context, Lifecycle lifecycle, ReadIndex readIndex)
 {
-    private readonly ServerContext _context;
-    private readonly ReadIndex _readIndex;
     private ulong _request;          // of the read index
     private BackupHeader? _header;   // for the snapshot that is being written or was written last
-
-    internal OnlineBackup(ServerContext context, ReadIndex readIndex) => (_context, _readIndex) = (context, readIndex);
 
     /// <summary>The stage of the backup. There is one backup at a time: hosts request the next after the last has ended.</summary>
     public BackupStage Stage { get; private set; }
@@ -34,43 +30,43 @@ internal sealed class OnlineBackup
 
     /// <summary>The number of entries that the member is behind the leader, as far as it knows; null without a leader.</summary>
     public long? Lag =>
-        _context.State is not ServerState.Serving ? null
-        : (long)((_readIndex.LastToApply ?? _context.Raft.Committed).Value - _context.Raft.Applied.Value);
+        !lifecycle.IsServing ? null
+        : (long)((readIndex.LastToApply ?? context.Raft.Committed).Value - context.Raft.Applied.Value);
 
     /// <summary>Begins a backup, unless one is under way.</summary>
-    internal void Begin()
+    public void Begin()
     {
         if (Stage != BackupStage.None)
             return;
         Begun++;
-        if (!_context.IsInEnsemble || _context.State is ServerState.Recovering)
+        if (!lifecycle.IsInEnsemble || lifecycle.State is ServerState.Recovering)
         {
             Fail("This member does not belong to an ensemble yet, so it has no data to back up.");
             return;
         }
         Stage = BackupStage.Confirming;
-        _request = _readIndex.Request();
+        _request = readIndex.Request();
     }
 
     /// <summary>Ends the backup after its snapshot has been copied.</summary>
-    internal void End(Effects effects)
+    public void End(Effects effects)
     {
         if (Stage == BackupStage.Ready)
-            _context.SnapshotFiles.Unpin(Snapshot, effects);
+            context.SnapshotFiles.Unpin(Snapshot, effects);
         (Stage, Failure, _header) = (BackupStage.None, null, null);
     }
 
-    /// <summary>Returns whether the member has now applied everything, and the snapshot is due.</summary>
-    internal bool Advance()
+    /// <summary>Continues the wait for the read index. Returns whether the wait has ended now, so that the snapshot is due.</summary>
+    public bool TryConfirm()
     {
         if (Stage != BackupStage.Confirming)
             return false;
-        if (_context.State is ServerState.Stopping or ServerState.Stopped)
+        if (lifecycle.IsStoppingOrStopped)
             Fail("The server is stopping.");
-        else if (_readIndex.Confirmed >= _request)
+        else if (readIndex.Confirmed >= _request)
             Stage = BackupStage.Due;
-        else if (_context.Front.TouchReports.Number == 0 && _readIndex.LastToApply is null && _readIndex.Reported >= _request)
-            _request = _readIndex.Request();   // the last one went to a former leader, and no client causes another
+        else if (context.Front.TouchReports.Number == 0 && readIndex.LastToApply is null && readIndex.Reported >= _request)
+            _request = readIndex.Request();   // the last one went to a former leader, and no client causes another
         return Stage == BackupStage.Due;
     }
 
@@ -78,7 +74,7 @@ internal sealed class OnlineBackup
     /// Starts anew after a received snapshot has replaced the state that was being written. The received state is newer and can be backed
     /// up as well. Returns whether a snapshot is due.
     /// </summary>
-    internal bool BeginAgain()
+    public bool BeginAgain()
     {
         if (Stage != BackupStage.Writing)
             return false;
@@ -87,19 +83,19 @@ internal sealed class OnlineBackup
     }
 
     /// <summary>Assigns a started snapshot to the backup, unless the snapshot started too early.</summary>
-    internal void SnapshotBegun(in SnapshotPointer pointer)
+    public void SnapshotBegun(in SnapshotPointer pointer)
     {
         if (Stage != BackupStage.Due)
             return;
         Stage = BackupStage.Writing;
-        var machine = _context.Machine;
+        var machine = context.Machine;
         _header = new()
         {
-            Ensemble = _context.HardState.State.Ensemble,
-            Format = _context.Format,
-            Member = _context.Settings.Id,
-            Term = _context.Raft.Term,
-            Taken = _context.Now.Wall,
+            Ensemble = context.HardState.State.Ensemble,
+            Format = context.Format,
+            Member = context.Settings.Id,
+            Term = context.Raft.Term,
+            Taken = context.Now.Wall,
             IsConfirmed = true,
             Snapshot = pointer,
             SnapshotBytes = 0,   // set when the snapshot is written
@@ -108,22 +104,22 @@ internal sealed class OnlineBackup
             Znodes = machine.Tree.Count,
             Ephemerals = machine.Tree.EphemeralCount,
             Sessions = machine.Sessions.Count,
-            Membership = _context.HardState.MembershipOf(machine),
+            Membership = context.HardState.MembershipOf(machine),
         };
     }
 
     /// <summary>Keeps the finished snapshot until the backup ends.</summary>
-    internal void SnapshotWritten(in SnapshotPointer pointer, long bytes)
+    public void SnapshotWritten(in SnapshotPointer pointer, long bytes)
     {
         if (Stage != BackupStage.Writing || _header!.Snapshot != pointer)
             return;
         Stage = BackupStage.Ready;
         _header = _header with { SnapshotBytes = bytes };
-        _context.SnapshotFiles.Pin(pointer.Number);
+        context.SnapshotFiles.Pin(pointer.Number);
     }
 
     /// <summary>Fails the backup whose snapshot could not be written.</summary>
-    internal void SnapshotFailed(string? why)
+    public void SnapshotFailed(string? why)
     {
         if (Stage == BackupStage.Writing)
             Fail($"The snapshot could not be written: {why}");

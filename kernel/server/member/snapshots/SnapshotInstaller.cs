@@ -10,7 +10,8 @@ namespace Quorate.Kernel.Members;
 /// into memory, it releases the current state when the file is durable, and loads the file (docs/design.md#one-state-at-a-time).
 /// </summary>
 internal sealed class SnapshotInstaller(
-    ServerContext context, Checkpointer checkpointer, LogWriter logWriter, ProposalForwarder forwarder, Proposer proposer)
+    ServerContext context, Lifecycle lifecycle, Checkpointer checkpointer, LogWriter logWriter, ProposalForwarder forwarder,
+    Proposer proposer)
 {
     private readonly Raft _raft = context.Raft;
     private SnapshotReceiver? _receiver;
@@ -25,13 +26,11 @@ internal sealed class SnapshotInstaller(
     /// </summary>
     public bool IsInstalling => context.HardState.IsWritten(HardStateChange.ReceivedSnapshot);
 
-    /// <summary>Whether an empty state stands in for the member's. Until the installation ends, nothing may act on it.</summary>
-    public bool HasReleasedState => _loader is not null;
-
-    /// <summary>Bounds the own entries that the snapshot replaces. After a restart, any of its entries can be one.</summary>
+    /// <summary>The most entries of this member that the snapshot can replace. After a restart, any entry may be this member's.</summary>
     private long Unaudited => context.Incarnation.Starts == 1 ? forwarder.Count
         : Math.Max(forwarder.Count, (long)_receiver!.Pointer.Position.Index.Value - (long)_raft.Applied.Value);
 
+    /// <summary>Writes and loads the next portion of a snapshot, and tells the sender how to continue.</summary>
     public void PortionReceived(ServerId from, in PeerMessage message, Effects effects)
     {
         if (message.Body.Length < SnapshotPortion.HeaderBytes || !_raft.AcceptSnapshotFrom(from, message.Term, context.Now))
@@ -43,14 +42,12 @@ internal sealed class SnapshotInstaller(
             return;   // the member will send the portion again
         if (!_raft.ConsiderSnapshot(portion.Position))
         {
-            Answer(from, portion.Snapshot, 0, PortionResponse.Done, effects);
+            Respond(from, portion.Snapshot, 0, PortionResponse.Done, effects);
             return;
         }
-        if (_receiver is null || _source != (from, portion.Snapshot) || _receiver.Pointer.Position != portion.Position)
-        {
-            if (!Begin(from, portion, effects))
-                return;
-        }
+        var isUnderWay = _receiver is not null && _source == (from, portion.Snapshot) && _receiver.Pointer.Position == portion.Position;
+        if (!isUnderWay && !TryBegin(from, portion, effects))
+            return;
         _sourceHeardAt = context.Now.Instant;
         if (_raft.Takes(Failpoint.TwoSnapshots))
             checkpointer.Request();
@@ -58,12 +55,12 @@ internal sealed class SnapshotInstaller(
         if (result == SnapshotReceiveResult.Abandoned)
         {
             context.Trace.Log(LogSeverity.Warning, 0, $"Rejected a snapshot from member {from}: {_receiver.Failure}");
-            Answer(from, portion.Snapshot, 0, PortionResponse.Abandoned, effects);
+            Respond(from, portion.Snapshot, 0, PortionResponse.Abandoned, effects);
             (_receiver, _loading) = (null, null);
             return;
         }
         if (!_receiver.IsFull && _receiver.Progress == SnapshotProgress.Writing)
-            Answer(from, portion.Snapshot, _receiver.Wanted, PortionResponse.Continue, effects);
+            Respond(from, portion.Snapshot, _receiver.Wanted, PortionResponse.Continue, effects);
         DiscardIfTooLarge(_loading!);
     }
 
@@ -78,14 +75,14 @@ internal sealed class SnapshotInstaller(
     }
 
     /// <summary>
-    /// Returns whether another member is sending a snapshot for the repair. All members answer a repair request, and each new sender would
-    /// begin the transfer again. Only a leader takes over at once.
+    /// Returns whether another member is sending a snapshot for the repair. All members respond to a repair request, and each new sender
+    /// would begin the transfer again. Only a leader replaces the sender at once.
     /// </summary>
     private bool IsReceivingFromAnother(ServerId from) =>
         from != _raft.Leader && _receiver is not null && from != _source.From
         && context.Now.Instant - _sourceHeardAt < SnapshotPortion.RepairElectionTimeouts * _raft.ElectionTimeout;
 
-    private bool Begin(ServerId from, in SnapshotPortion portion, Effects effects)
+    private bool TryBegin(ServerId from, in SnapshotPortion portion, Effects effects)
     {
         if (_receiver is { Idle: false } busy)
         {
@@ -125,7 +122,7 @@ internal sealed class SnapshotInstaller(
         if (_receiver.Progress == SnapshotProgress.Finished && !IsInstalling)
             Install(effects);
         else if (wasFull && !_receiver.IsFull && _receiver.Progress == SnapshotProgress.Writing)
-            Answer(_source.From, _source.Number, _receiver.Wanted, PortionResponse.Continue, effects);
+            Respond(_source.From, _source.Number, _receiver.Wanted, PortionResponse.Continue, effects);
     }
 
     /// <summary>
@@ -139,7 +136,7 @@ internal sealed class SnapshotInstaller(
         if (!_raft.ConsiderSnapshot(pointer.Position))
         {
             context.SnapshotFiles.Add(pointer.Number, _receiver.Bytes);
-            Answer(_source.From, _source.Number, 0, PortionResponse.Done, effects);
+            Respond(_source.From, _source.Number, 0, PortionResponse.Done, effects);
             (_receiver, _loading) = (null, null);
             return;
         }
@@ -154,12 +151,7 @@ internal sealed class SnapshotInstaller(
     {
         context.Trace.Log(LogSeverity.Information, 0,
             "The received snapshot does not fit into memory beside the present state. Pausing to load it from the disk.");
-        if (context.State is ServerState.Serving)
-            context.State = ServerState.Looking;
-        context.Front.CloseAll(effects);
-        context.Machine = new(context.Random.Next());
-        context.OpenFront(proposer);
-        context.Followed = default;
+        lifecycle.ReleaseState(proposer, effects);
         _loading = new(context.Random.Next());
         _loader = new(snapshot, _loading, context.Tickets);
         _loader.Begin(effects);
@@ -171,7 +163,7 @@ internal sealed class SnapshotInstaller(
         Invariant.Holds(_loader is not null);
         _loader.Completed(ticket, outcome, bytes, effects);
         if (_loader.Failure is { } failure)
-            context.Fail($"Loading the snapshot received from member {_source.From} failed: {failure} "
+            lifecycle.Fail($"Loading the snapshot received from member {_source.From} failed: {failure} "
                 + "The data folder still has the former state. Check the disk, and start the server again.", effects);
         else if (_loader.IsComplete)
             NameInSuperblock(_receiver!.Pointer, effects);
@@ -197,14 +189,9 @@ internal sealed class SnapshotInstaller(
         if (!IsInstalling || !context.HardState.IsDurable(HardStateChange.ReceivedSnapshot))
             return;
         context.HardState.Finish(HardStateChange.ReceivedSnapshot);
-        if (context.Trace.SeesRequests && (forwarder.Count > 0 || context.Incarnation.Starts > 1))
-            context.Trace.Log(LogSeverity.Error, 0, $"The audit log lacks up to {Unaudited} requests, which this member has not answered "
-                + "since or before its start: a snapshot of another member has replaced their entries.");
-        // Only the entry with the final id has the digest of the import, and a snapshot passes over that entry.
-        if (_raft.IsProvisional && _raft.Applied != LogIndex.Zero)
-            context.Trace.Log(LogSeverity.Warning, 0, $"A snapshot of member {_source.From} replaces the data that this member has imported "
-                + "from ZooKeeper, and the two cannot be compared. Keep ZooKeeper's files until you have checked the data.");
-        var (pointer, machine) = (_receiver!.Pointer, _loading!.Machine);
+        LogWhatIsReplaced();
+        var pointer = _receiver!.Pointer;
+        var machine = _loading!.Machine;
         _loader = null;
         ReplaceState(machine, pointer.Position, effects);
         checkpointer.Installed(pointer.Number, _receiver.Bytes);
@@ -214,29 +201,37 @@ internal sealed class SnapshotInstaller(
         context.Trace.Log(LogSeverity.Information, 0,
             $"Installed a snapshot from member {_source.From}: {machine.Tree.Count} znodes, " +
             $"{machine.Sessions.Count} sessions, up to entry {pointer.Position.Index}.");
-        Answer(_source.From, _source.Number, 0, PortionResponse.Done, effects);
+        Respond(_source.From, _source.Number, 0, PortionResponse.Done, effects);
         (_receiver, _loading) = (null, null);
         _raft.Failpoints?.Pass(Failpoint.SnapshotInstalled);
+    }
+
+    private void LogWhatIsReplaced()
+    {
+        if (context.Trace.SeesRequests && (forwarder.Count > 0 || context.Incarnation.Starts > 1))
+            context.Trace.Log(LogSeverity.Error, 0, $"The audit log lacks up to {Unaudited} requests, which this member has not answered "
+                + "since or before its start: a snapshot of another member has replaced their entries.");
+        // Only the entry with the final id has the digest of the import, and a snapshot passes over that entry.
+        if (_raft.IsProvisional && _raft.Applied != LogIndex.Zero)
+            context.Trace.Log(LogSeverity.Warning, 0,
+                $"A snapshot of member {_source.From} replaces the data that this member has imported from ZooKeeper, "
+                + "and the two cannot be compared. Keep ZooKeeper's files until you have checked the data.");
     }
 
     /// <summary>Continues as a new incarnation with the state that the durable superblock names, and with an empty journal.</summary>
     public void ReplaceState(Machine machine, in LogPosition position, Effects effects)
     {
-        context.Front.CloseAll(effects);
+        lifecycle.ReplaceState(machine, proposer, effects);
         forwarder.Clear();
-        context.Machine = machine;
-        context.Incarnation = context.Incarnation with { Starts = context.HardState.State.Starts };
         Invariant.Holds(context.Journal.NextSegment == context.HardState.State.FirstSegment);
         context.Journal.Restart(position);
         logWriter.ContinueAfter(position.Index);
-        context.OpenFront(proposer);
-        context.Followed = default;
     }
 
-    private void Answer(ServerId to, ulong snapshot, long wanted, PortionResponse answer, Effects effects)
+    private void Respond(ServerId to, ulong snapshot, long wanted, PortionResponse response, Effects effects)
     {
         Span<byte> body = stackalloc byte[SnapshotProgressReport.Length];
-        new SnapshotProgressReport(snapshot, wanted, _receiver?.Bytes ?? 0, answer).Write(body);
-        context.SendPeer(to, PeerKind.SnapshotResponse, body, effects);
+        new SnapshotProgressReport(snapshot, wanted, _receiver?.Bytes ?? 0, response).Write(body);
+        context.Links.Send(to, PeerKind.SnapshotResponse, body, effects);
     }
 }

@@ -2,10 +2,10 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>The answers of a member to a portion of a snapshot.</summary>
+/// <summary>The responses of a member to a portion of a snapshot.</summary>
 internal enum PortionResponse : byte
 {
-    /// <summary>Continue at the offset in the answer.</summary>
+    /// <summary>Continue at the offset in the response.</summary>
     Continue = 1,
     /// <summary>The snapshot is installed or not needed.</summary>
     Done = 2,

@@ -11,10 +11,10 @@ internal sealed class SnapshotWindow(Settings settings, Limits limits)
     /// <summary>The size of the next portion. It is a part of the window, so that heartbeats pass between portions.</summary>
     public int PortionBytes => (int)Math.Min(_bytes / 4, _least);
 
-    /// <summary>Whether the next portion has to wait for an answer.</summary>
+    /// <summary>Whether the next portion has to wait for a response.</summary>
     public bool IsFull => _inFlight + PortionBytes > _bytes;
 
-    /// <summary>Records a portion that was sent. One that is repeated has no time, since an answer may belong to its first copy.</summary>
+    /// <summary>Records a portion that was sent. A repeated portion is not timed, since a response may be to its first copy.</summary>
     public void Sent(long end, int bytes, Instant now)
     {
         _sent.Enqueue((end, bytes, end - bytes < _furthest ? Instant.Never : now));
@@ -35,7 +35,7 @@ internal sealed class SnapshotWindow(Settings settings, Limits limits)
         }
     }
 
-    /// <summary>Takes all portions in flight for lost.</summary>
+    /// <summary>Treats all portions in flight as lost.</summary>
     public void Lost()
     {
         _sent.Clear();

@@ -8,7 +8,7 @@ namespace Quorate.Kernel.Members;
 /// continues like one whose snapshots are lost: empty, and under repair.
 /// </summary>
 /// <remarks>After a crash before the last step, the member finds the difference again, and adds the missing copies.</remarks>
-internal sealed class ImportReset(ServerContext context, Checkpointer checkpointer, SnapshotInstaller installer)
+internal sealed class ImportReset(ServerContext context, Lifecycle lifecycle, Checkpointer checkpointer, SnapshotInstaller installer)
 {
     private enum Step : byte
     {
@@ -39,7 +39,7 @@ internal sealed class ImportReset(ServerContext context, Checkpointer checkpoint
     {
         Invariant.Holds(_disk.Completed(ticket, outcome));
         if (_disk.Failure is { } failure)
-            context.Fail(failure, effects);
+            lifecycle.Fail(failure, effects);
     }
 
     private Step BeginNextStep(Effects effects)

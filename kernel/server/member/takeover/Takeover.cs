@@ -6,7 +6,8 @@ namespace Quorate.Kernel.Members;
 
 /// <summary>Appends the transactions of a running ZooKeeper server to the log, until it has ended (docs/design.md#takeover).</summary>
 /// <remarks>Until then the data folder need not survive a crash: the host imports again.</remarks>
-internal sealed class Takeover(ServerContext context, Applier applier, LogWriter logWriter, Checkpointer checkpointer)
+internal sealed class Takeover(
+    ServerContext context, Applier applier, LogWriter logWriter, TermWriter termWriter, Checkpointer checkpointer)
 {
     private readonly Raft _raft = context.Raft;
     private byte[] _waiting = [];
@@ -32,14 +33,14 @@ internal sealed class Takeover(ServerContext context, Applier applier, LogWriter
         };
     }
 
-    /// <summary>Takes the next transactions, each after its length. The former ones must be in the log.</summary>
+    /// <summary>Takes the next transactions, each after its length. The earlier transactions must be in the log.</summary>
     public void Add(ReadOnlySpan<byte> transactions)
     {
         Invariant.Holds(_next == _waiting.Length && !_hasEnded);
         (_waiting, _next) = (transactions.ToArray(), 0);
     }
 
-    /// <summary>Notes that ZooKeeper has ended, and which epoch it had accepted. Its clients may have seen zxids of that epoch.</summary>
+    /// <summary>Records that ZooKeeper has ended, and which epoch it had accepted. Its clients may have seen zxids of that epoch.</summary>
     public void End(ReadOnlySpan<byte> acceptedEpoch)
     {
         _hasEnded = true;
@@ -49,16 +50,26 @@ internal sealed class Takeover(ServerContext context, Applier applier, LogWriter
     /// <summary>Appends and applies what there is room for. Ends the import when ZooKeeper has ended and everything is durable.</summary>
     public void Advance(Effects effects)
     {
-        while (_next < _waiting.Length && new JuteReader(_waiting.AsSpan(_next)).NonNull() is var transaction
-            && TryAppend(transaction, effects))
-            _next += sizeof(int) + transaction.Length;
+        AppendWaiting(effects);
         applier.Apply(effects);
-        context.HardState.Keep(context, effects);
-        if (_hasEnded && _next == _waiting.Length && IsFlushed && context.HardState is { IsIdle: true, State.Snapshot.Number: > 0 })
+        termWriter.WriteIfChanged(effects);
+        var isAllAppended = _hasEnded && _next == _waiting.Length;
+        if (isAllAppended && IsFlushed && context.HardState is { IsIdle: true, State.Snapshot.Number: > 0 })
             _raft.EndImport(context.Now, effects);
     }
 
     private bool IsFlushed => context.Journal.FlushedIndex == _raft.Log.Last;
+
+    private void AppendWaiting(Effects effects)
+    {
+        while (_next < _waiting.Length)
+        {
+            var transaction = new JuteReader(_waiting.AsSpan(_next)).NonNull();
+            if (!TryAppend(transaction, effects))
+                return;
+            _next += sizeof(int) + transaction.Length;
+        }
+    }
 
     private bool TryAppend(ReadOnlySpan<byte> transaction, Effects effects)
     {

@@ -8,7 +8,8 @@ namespace Quorate.Kernel.Members;
 /// What members that have taken over from ZooKeeper agree on before they serve: a random ensemble id, and the digest of the imported state.
 /// The entry of the first membership has both (docs/design.md#identity-after-a-takeover).
 /// </summary>
-internal sealed class TakeoverAgreement(ServerContext context, Reconfigurer reconfigurer, Bootstrap bootstrap, LeaderHousekeeping housekeeping)
+internal sealed class TakeoverAgreement(
+    ServerContext context, Lifecycle lifecycle, Reconfigurer reconfigurer, Bootstrap bootstrap, LeaderHousekeeping housekeeping)
 {
     /// <summary>How many election timeouts a leader waits for further voters, if the states of those present differ.</summary>
     private const int ElectionTimeoutsAwaited = 10;
@@ -21,7 +22,7 @@ internal sealed class TakeoverAgreement(ServerContext context, Reconfigurer reco
     /// <summary>Takes the next step. The server is stepped in each heartbeat interval, so this needs no deadline of its own.</summary>
     public void Advance(Effects effects)
     {
-        if (!context.IsTakingOver)
+        if (!lifecycle.IsTakingOver)
             return;
         if (_raft.IsProvisional && FindCommittedId() is { } ensemble)
             Adopt(ensemble, effects);
@@ -31,7 +32,7 @@ internal sealed class TakeoverAgreement(ServerContext context, Reconfigurer reco
             Finish();
     }
 
-    /// <summary>Takes the id of a frame if it is in this member's log: the sender knows that the entry is committed.</summary>
+    /// <summary>Takes the ensemble id of a frame if it is in this member's log: the sender knows that the entry is committed.</summary>
     public void Follow(in PeerIdentity sender, Effects effects)
     {
         if (_raft.IsProvisional && _raft.FirstUnappliedMembership is { } index && IdAt(index) == sender.Ensemble)
@@ -43,7 +44,7 @@ internal sealed class TakeoverAgreement(ServerContext context, Reconfigurer reco
     {
         if (message.Term != _raft.Term || message.Body.Length != Digest.Bytes)
             return;
-        ReviewTerm();
+        RestartInNewTerm();
         _states[from.Value] = Digest.Read(message.Body);
     }
 
@@ -65,24 +66,24 @@ internal sealed class TakeoverAgreement(ServerContext context, Reconfigurer reco
 
     private void Finish()
     {
-        context.IsTakingOver = false;
+        lifecycle.EndTakeover();
         if (_raft.IsEstablishedLeader)
             housekeeping.Begin();
     }
 
-    /// <summary>Reports or decides, once the first entry of the term is applied. No imported transaction follows that entry.</summary>
+    /// <summary>Reports the state, or chooses one as the leader, once the no-op entry is applied. No import follows that entry.</summary>
     private void CompareStates(Effects effects)
     {
         if (_raft.Leader == default || context.Machine.AppliedTerm != _raft.Term || _raft.IsChanging)
             return;
-        ReviewTerm();
+        RestartInNewTerm();
         if (!_raft.IsEstablishedLeader)
             Report(effects);
         else if (ChooseState() is { } state)
             reconfigurer.ProposeFirstMembership(EnsembleId.Draw(_raft.Identity.Ensemble, context.Random), state);
     }
 
-    private void ReviewTerm()
+    private void RestartInNewTerm()
     {
         if (_term == _raft.Term)
             return;
@@ -98,7 +99,7 @@ internal sealed class TakeoverAgreement(ServerContext context, Reconfigurer reco
         _reportAt = context.Now.Instant + context.Settings.HeartbeatInterval;
         Span<byte> body = stackalloc byte[Digest.Bytes];
         context.Machine.ContentDigest.Write(body);
-        context.SendPeer(_raft.Leader, PeerKind.ImportedState, body, effects);
+        context.Links.Send(_raft.Leader, PeerKind.ImportedState, body, effects);
     }
 
     /// <summary>Returns the state of a majority, or else that of this leader; null while further voters may complete a majority.</summary>

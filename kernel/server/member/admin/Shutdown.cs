@@ -3,7 +3,7 @@ using Quorate.Kernel.Consensus;
 namespace Quorate.Kernel.Members;
 
 /// <summary>Graceful stop: accepts no new requests, completes outstanding work, writes a snapshot and closes all connections.</summary>
-internal sealed class Shutdown(ServerContext context, Checkpointer checkpointer)
+internal sealed class Shutdown(ServerContext context, Lifecycle lifecycle, Checkpointer checkpointer)
 {
     private readonly Raft _raft = context.Raft;
     private bool _hasLastSnapshot;
@@ -24,14 +24,15 @@ internal sealed class Shutdown(ServerContext context, Checkpointer checkpointer)
     /// <summary>Begins to stop. A member that serves no clients stops at once.</summary>
     public void Begin()
     {
-        if (context.State is ServerState.Stopping)
+        if (lifecycle.State is ServerState.Stopping)
             return;
-        if (context.State is not ServerState.Serving)
+        if (!lifecycle.IsServing)
         {
-            context.State = ServerState.Stopped;
+            lifecycle.Stop();
             return;
         }
-        (context.State, _raft.IsStopping) = (ServerState.Stopping, true);
+        lifecycle.BeginStopping();
+        _raft.IsStopping = true;
         if (_raft.IsEstablishedLeader && !_raft.IsAlone)
             _raft.Transfer(context.Now);   // elects a successor before the other members miss this leader
         context.Trace.Log(LogSeverity.Detail, 0, "Stopping: finishing running requests.");
@@ -40,7 +41,7 @@ internal sealed class Shutdown(ServerContext context, Checkpointer checkpointer)
     /// <summary>Stops when everything outstanding is complete.</summary>
     public void Advance(Effects effects)
     {
-        if (context.State is not ServerState.Stopping || _raft.IsTransferring)
+        if (lifecycle.State is not ServerState.Stopping || _raft.IsTransferring)
             return;
         if (!_hasLastSnapshot)
         {
@@ -51,6 +52,6 @@ internal sealed class Shutdown(ServerContext context, Checkpointer checkpointer)
             context.Front.CloseAll(effects);
         }
         if (checkpointer.IsIdle && context.HardState.IsIdle && IsJournalDone)
-            context.State = ServerState.Stopped;
+            lifecycle.Stop();
     }
 }

@@ -4,7 +4,7 @@ namespace Quorate.Kernel.Members;
 
 /// <summary>Log messages for operators about conditions that last. Each condition is logged once, or at a limited rate.</summary>
 /// <remarks>The messages have no other effect: the server does not depend on them.</remarks>
-internal sealed class OperatorWarnings(ServerContext context)
+internal sealed class OperatorWarnings(ServerContext context, Lifecycle lifecycle)
 {
     /// <summary>The number of election timeouts without a majority before the first warning. It doubles for each further one.</summary>
     private const int WarningElectionTimeouts = 20;
@@ -24,7 +24,7 @@ internal sealed class OperatorWarnings(ServerContext context)
     public string? Missing => IsMajorityMissing ? $"A majority is missing: {MissingMembers()}" : null;
 
     private bool IsMajorityMissing =>
-        context.IsInEnsemble && context.State is ServerState.Looking && _raft.Leader == default
+        lifecycle.IsInEnsemble && lifecycle.State is ServerState.Looking && _raft.Leader == default
         && _raft.Membership.SpareVoters(voter => IsLinked(voter) && !HasOtherData(voter)) < 0;
 
     /// <summary>
@@ -32,7 +32,7 @@ internal sealed class OperatorWarnings(ServerContext context)
     /// operator must decide how to recover. The election timeouts of a member without a leader call this regularly, so it needs no deadline
     /// of its own.
     /// </summary>
-    public void MissingMajority()
+    public void LogMissingMajority()
     {
         if (!IsMajorityMissing)
         {
@@ -61,15 +61,15 @@ internal sealed class OperatorWarnings(ServerContext context)
         return $"member {context.Settings.Id} of {_raft.Membership}{unlinked}{(unlinked == "" || others == "" ? "" : " and")}{others}.";
     }
 
-    private bool IsLinked(Member member) => member.Id == context.Settings.Id || context.IsLinked[member.Id.Value];
+    private bool IsLinked(Member member) => member.Id == context.Settings.Id || context.Links.IsUp(member.Id);
 
-    private bool HasOtherData(Member member) => member.HasOtherDisk(context.Senders[member.Id.Value]);
+    private bool HasOtherData(Member member) => member.HasOtherDisk(context.Links.SenderOf(member.Id));
 
     /// <summary>
     /// Logs a step of the wall clock between the last input and the next. Correctness does not depend on the wall clock, but an operator
     /// should know of a step. Slow drift never adds up to a step.
     /// </summary>
-    public void ClockStep(ClockReading last, ClockReading next)
+    public void LogClockStep(ClockReading last, ClockReading next)
     {
         var step = TimeSpan.FromMilliseconds(next.Wall.Milliseconds - last.Wall.Milliseconds) - (next.Instant - last.Instant);
         if (step >= SmallestClockStep)

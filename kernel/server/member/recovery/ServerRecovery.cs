@@ -8,6 +8,7 @@ namespace Quorate.Kernel.Members;
 internal sealed class ServerRecovery : IRecoverySink
 {
     private readonly ServerContext _context;
+    private readonly Lifecycle _lifecycle;
     private readonly Settings _settings;
     private readonly Raft _raft;
     private readonly ITrace _trace;
@@ -26,21 +27,30 @@ internal sealed class ServerRecovery : IRecoverySink
     private bool _ringIsTooSmall;
     private bool _isUnderRepair;
 
-    public ServerRecovery(ServerContext context, Applier applier, LogWriter logWriter, Proposer proposer, Bootstrap bootstrap)
+    public ServerRecovery(ServerContext context, Lifecycle lifecycle, Applier applier, ProposalParts proposals, Bootstrap bootstrap)
     {
         _context = context;
-        (_settings, _raft, _trace, _random) = (context.Settings, context.Raft, context.Trace, context.Random);
-        (_applier, _logWriter, _proposer, _bootstrap) = (applier, logWriter, proposer, bootstrap);
-        _recovery = new(context.Tickets, this, _settings.NewestFormat);
-        context.SetAside = _recovery.SetAside;
+        _lifecycle = lifecycle;
+        _settings = context.Settings;
+        _raft = context.Raft;
+        _trace = context.Trace;
+        _random = context.Random;
+        _applier = applier;
+        _logWriter = proposals.LogWriter;
+        _proposer = proposals.Proposer;
+        _bootstrap = bootstrap;
+        _recovery = context.CreateRecovery(this);
     }
 
     void IRecoverySink.Superblock(SuperblockState state)
     {
-        (_diskId, _ensemble, _isAlone) = (state.DiskId, state.Ensemble, BootstrapsAlone(state)
-            || (Membership.TryDecode(state.Membership, out var membership) && membership.IsSoleVoter(_settings.Id, state.DiskId)));
+        _diskId = state.DiskId;
+        _ensemble = state.Ensemble;
+        _bootstrapsAlone = BootstrapsAlone(state);
+        _isAlone = _bootstrapsAlone
+            || (Membership.TryDecode(state.Membership, out var membership) && membership.IsSoleVoter(_settings.Id, state.DiskId));
         _isUnderRepair = !state.RepairTarget.IsNone;
-        (_bootstrapsAlone, _newestMembership) = (BootstrapsAlone(state), new(state));
+        _newestMembership = new(state);
     }
 
     /// <summary>Whether this member elects itself at once, so that no entry of it is replaced (docs/design.md#the-only-voter).</summary>
@@ -70,7 +80,7 @@ internal sealed class ServerRecovery : IRecoverySink
 
     void IRecoverySink.SnapshotLost()
     {
-        _context.Machine = new(_random.Next());
+        _context.DiscardMachine();
         _raft.Log.Reset(LogIndex.Zero, default, Chain.Start, default);
         _recoveredCommit = LogIndex.Zero;
     }
@@ -99,7 +109,15 @@ internal sealed class ServerRecovery : IRecoverySink
         var committed = ElectsItself ? entry.Index : entry.Commit;
         if (committed > _recoveredCommit)
             _recoveredCommit = committed;
-        while (log.Base < log.Last && log.Base < _recoveredCommit && _applier.TryApplyRecovered(log[log.Base.Next], _diskId)) ;
+        ApplyCommitted();
+    }
+
+    private void ApplyCommitted()
+    {
+        var log = _raft.Log;
+        while (log.Base < log.Last && log.Base < _recoveredCommit)
+            if (!_applier.TryApplyRecovered(log[log.Base.Next], _diskId))
+                return;
     }
 
     /// <summary>Begins to read the disk.</summary>
@@ -108,22 +126,22 @@ internal sealed class ServerRecovery : IRecoverySink
     /// <summary>Processes a completion of the disk. The last one starts the server.</summary>
     public void Completed(DiskTicket ticket, DiskOutcome outcome, ReadOnlySpan<byte> bytes, Effects effects)
     {
-        if (_context.State is ServerState.Stopped)
+        if (_lifecycle.State is ServerState.Stopped)
             return;   // an operator stopped the server while it read the disk
         _recovery.Completed(ticket, outcome, bytes, effects);
         switch (_recovery.Result)
         {
             case RecoveryResult.Refused:
-                _context.Fail(_recovery.Refusal!, effects);
+                _lifecycle.Fail(_recovery.Refusal!, effects);
                 break;
             case RecoveryResult.Empty when _settings.Ensemble.Count > 1 || !_settings.MayFoundEnsemble:
                 BeginOnEmptyDisk(effects);
                 break;
             case RecoveryResult.Empty:
-                Found(effects);
+                FoundEnsemble(effects);
                 break;
             case RecoveryResult.Recovered or RecoveryResult.Damaged when _ringIsTooSmall:
-                _context.Fail(RecoveryText.RingTooSmall(_recoveredCommit, _recovery.Folder!.Last.Index), effects);
+                _lifecycle.Fail(RecoveryText.RingTooSmall(_recoveredCommit, _recovery.Folder!.Last.Index), effects);
                 break;
             case RecoveryResult.Recovered or RecoveryResult.Damaged:
                 Continue(_recovery.Folder!, effects);
@@ -132,20 +150,22 @@ internal sealed class ServerRecovery : IRecoverySink
     }
 
     /// <summary>Bootstraps an ensemble of one. No other member can have data.</summary>
-    private void Found(Effects effects)
+    private void FoundEnsemble(Effects effects)
     {
         _trace.Log(LogSeverity.Information, 0, "The data folder is empty. Starting a new ensemble of one member.");
-        var (ensemble, born) = (_random.Next(), SuperblockState.ForNewDisk(_random));
-        var state = born with
+        var ensemble = _random.Next();
+        var newDisk = SuperblockState.ForNewDisk(_random);
+        var state = newDisk with
         {
             Ensemble = ensemble,
             Format = _settings.NewestFormat,
             Starts = 1,
             Term = BootstrapTerm.Choose(_context.Now.Wall, default, hasInitialState: false),
-            Membership = Alone(born.DiskId).Encode(),
+            Membership = Alone(newDisk.DiskId).Encode(),
         };
-        _isAlone = _context.IsFounder = true;
-        Begin(state, found: null, JournalStart.Empty, snapshots: [], nextSnapshot: 1, effects);
+        _isAlone = true;
+        _lifecycle.BecomeFounder();
+        EndRecovery(state, folder: null, effects);
     }
 
     /// <summary>Bootstraps an ensemble of one from an initial state, restored or imported.</summary>
@@ -153,7 +173,7 @@ internal sealed class ServerRecovery : IRecoverySink
     {
         if (!state.RepairTarget.IsNone)
         {
-            _context.Fail("This data folder was started with other members and waits for the initial state of one of them. "
+            _lifecycle.Fail("This data folder was started with other members and waits for the initial state of one of them. "
                 + "Start that member instead, or start this one on an empty folder.", effects);
             return false;
         }
@@ -161,7 +181,7 @@ internal sealed class ServerRecovery : IRecoverySink
             ? "The data folder is empty. Starting a new ensemble of one member."
             : $"The data folder holds an initial state, of term {_context.Machine.AppliedTerm}. "
                 + "Starting a new ensemble of one member with it.");
-        _context.IsFounder = true;
+        _lifecycle.BecomeFounder();
         state = state with
         {
             Ensemble = _random.Next(),
@@ -184,22 +204,22 @@ internal sealed class ServerRecovery : IRecoverySink
     private void BeginOnEmptyDisk(Effects effects)
     {
         var state = SuperblockState.ForNewDisk(_random) with { Starts = 1 };
-        Begin(state, found: null, JournalStart.Empty, snapshots: [], nextSnapshot: 1, effects);
+        EndRecovery(state, folder: null, effects);
     }
 
     private void Continue(RecoveredFolder folder, Effects effects)
     {
-        foreach (var note in folder.Notes)
-            _trace.Log(LogSeverity.Warning, 0, note);
+        foreach (var message in folder.Notes)
+            _trace.Log(LogSeverity.Warning, 0, message);
         var state = folder.Superblock.State;
         if (state.IsOutdated)
         {
-            _context.Fail(RecoveryText.Outdated, effects);
+            _lifecycle.Fail(RecoveryText.Outdated, effects);
             return;
         }
         if (state.Ensemble != 0 && OwnerOf(state) is { } owner && owner != _settings.Id)
         {
-            _context.Fail(RecoveryText.OtherId(owner, _settings.Id), effects);
+            _lifecycle.Fail(RecoveryText.OtherId(owner, _settings.Id), effects);
             return;
         }
         if (state is { Ensemble: 0, Starts: 0 })
@@ -207,7 +227,7 @@ internal sealed class ServerRecovery : IRecoverySink
         if (BootstrapsAlone(state) && !TryBootstrapOn(ref state, effects))
             return;
         state = state.After(_context.Machine.LastStartOf(_settings.Id, state.DiskId));
-        Begin(state with { Starts = state.Starts + 1 }, folder.Superblock, folder.Journal, folder.Snapshots, folder.NextSnapshot, effects);
+        EndRecovery(state with { Starts = state.Starts + 1 }, folder, effects);
     }
 
     /// <summary>
@@ -216,8 +236,8 @@ internal sealed class ServerRecovery : IRecoverySink
     /// </summary>
     private SuperblockState WithOwnDiskId(SuperblockState state)
     {
-        var born = SuperblockState.ForNewDisk(new(_random.Next() ^ state.DiskId));
-        return state with { DiskId = born.DiskId, ProofKey = born.ProofKey };
+        var newDisk = SuperblockState.ForNewDisk(new(_random.Next() ^ state.DiskId));
+        return state with { DiskId = newDisk.DiskId, ProofKey = newDisk.ProofKey };
     }
 
     /// <summary>Returns the member that has the disk id of this data folder; null if none has.</summary>
@@ -225,33 +245,28 @@ internal sealed class ServerRecovery : IRecoverySink
     private ServerId? OwnerOf(SuperblockState state)
     {
         var all = Membership.Decode(HardState.MembershipOf(_context.Machine, state));
-        return all.Find(_settings.Id)?.DiskId == state.DiskId ? _settings.Id : all.Members.Find(member => member.DiskId == state.DiskId)?.Id;
+        if (all.Find(_settings.Id)?.DiskId == state.DiskId)
+            return _settings.Id;
+        return all.Members.Find(member => member.DiskId == state.DiskId)?.Id;
     }
 
     /// <summary>Starts a new incarnation. It is durable before anything is proposed under it (docs/design.md#member-proposals).</summary>
-    private void Begin(
-        SuperblockState state, SuperblockImage? found, JournalStart journal, IReadOnlyList<SnapshotSpan> snapshots, ulong nextSnapshot,
-        Effects effects)
+    private void EndRecovery(SuperblockState state, RecoveredFolder? folder, Effects effects)
     {
-        _context.HardState.Open(_context.Tickets, found);
-        _context.Journal = new(_settings.SegmentBytes, _context.Tickets, state.DiskId, journal);
-        _context.SnapshotFiles = new(_context.Tickets, snapshots, nextSnapshot);
+        _context.OpenFiles(state.DiskId, folder);
         _logWriter.ContinueAfter(_raft.Log.Last);
-        _context.Incarnation = new(state.DiskId, state.Starts);
-        _context.OpenFront(_proposer);
-        _context.State = ServerState.Looking;
-        _context.IsTakingOver = EnsembleId.IsProvisional(state.Ensemble);
+        _lifecycle.EndRecovery(new(state.DiskId, state.Starts), _proposer, isTakingOver: EnsembleId.IsProvisional(state.Ensemble));
         if (!_settings.FlushBeforeReply)
             _trace.Log(LogSeverity.Warning, 0,
                 "Writes are acknowledged before they are on the disk (forceSync=no): "
                 + "a crash of the server or its machine loses the latest writes.");
         if (ElectsItself && state.RepairTarget.IsNone && !_raft.IsImporting)
-            _context.HardState.WriteWithTerm(state);
+            _context.HardState.DeferUntilTerm(state);
         else
             _context.HardState.Write(HardStateChange.Start, state, effects);
         if (state.Ensemble == 0)
             _bootstrap.Begin(effects);
         else
-            _bootstrap.TakePart(state, effects);
+            _bootstrap.StartConsensus(state, effects);
     }
 }

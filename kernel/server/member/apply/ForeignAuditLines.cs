@@ -1,0 +1,51 @@
+using Quorate.Kernel.Consensus;
+using Quorate.Kernel.StateMachine;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>
+/// The lines that the audit logs of other members must have. Only the member that proposed a write has its line. If that member is lost,
+/// the leader logs which lines are due.
+/// </summary>
+internal sealed class ForeignAuditLines(ServerId self, Raft raft, LinkTable links, ITrace trace)
+{
+    private readonly (long Count, Zxid First, Zxid Last)[] _linesDue = new (long, Zxid, Zxid)[byte.MaxValue + 1];   // by member
+    private readonly List<ServerId> _members = [];   // the members from which lines are due
+
+    /// <summary>Counts an applied command if it is a successful write that another member proposed.</summary>
+    public void Applied(in Command command, in Outcome outcome, Changes changes)
+    {
+        if (command.Origin == self || command.Kind is CommandKind.Imported or CommandKind.Membership)
+            return;
+        var hasSucceeded = outcome is { Status: ApplyStatus.Applied, Error: ErrorCode.Ok };
+        var hasChanged = changes.Count > 0 || command.Op is OpCode.SetAcl or OpCode.Reconfig;
+        if (!hasSucceeded || !hasChanged)
+            return;
+        ref var due = ref _linesDue[command.Origin.Value];
+        if (due.Count == 0)
+        {
+            due.First = outcome.Zxid;
+            _members.Add(command.Origin);
+        }
+        due.Count++;
+        due.Last = outcome.Zxid;
+    }
+
+    /// <summary>Logs the lines of the members that are absent, if this member leads.</summary>
+    public void ReportAbsentMembers()
+    {
+        if (_members.Count == 0 || !raft.IsEstablishedLeader)
+            return;
+        for (var i = _members.Count - 1; i >= 0; i--)
+        {
+            var id = _members[i];
+            if (raft.Membership.Includes(id, links.SenderOf(id).DiskId))
+                continue;
+            var (count, first, last) = _linesDue[id.Value];
+            trace.Log(LogSeverity.Warning, 0, $"Member {id} is absent. Its audit log must have {count} successful writes from zxid "
+                + $"{first} to {last}. If it lacks the last ones, they follow when the member returns with its disk.");
+            _linesDue[id.Value] = default;
+            _members.RemoveAt(i);
+        }
+    }
+}

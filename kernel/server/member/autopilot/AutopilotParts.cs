@@ -1,0 +1,18 @@
+namespace Quorate.Kernel.Members;
+
+/// <summary>The autopilot, and the parts that tell it about other servers.</summary>
+internal sealed class AutopilotParts
+{
+    public AutopilotParts(ServerContext context, Lifecycle lifecycle, MembershipParts membership)
+    {
+        Survey = new(context.Settings, context.Raft, context.Links);
+        Newcomers = new(context.Settings, context.Clock, membership.Bootstrap);
+        Autopilot = new(context, lifecycle, Survey, Newcomers, membership.Reconfigurer, membership.Contacts);
+    }
+
+    public MemberSurvey Survey { get; }
+
+    public Newcomers Newcomers { get; }
+
+    public Autopilot Autopilot { get; }
+}

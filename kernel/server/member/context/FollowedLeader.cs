@@ -1,0 +1,35 @@
+namespace Quorate.Kernel.Members;
+
+/// <summary>The established leader whose no-op entry this member has applied. It may be this member itself.</summary>
+internal sealed class FollowedLeader(ServerId self)
+{
+    private Term _term;
+
+    /// <summary>The leader; the default if there is no such leader.</summary>
+    public ServerId Id { get; private set; }
+
+    /// <summary>When this member last began to follow a leader, or to lead.</summary>
+    public Instant Since { get; private set; }
+
+    /// <summary>Whether there is a leader, and it is another member.</summary>
+    public bool IsAnother => Id != default && Id != self;
+
+    /// <summary>Returns whether this leader and this term were the last that <see cref="Follow"/> has recorded.</summary>
+    public bool Is(ServerId leader, Term term) => Id == leader && _term == term;
+
+    /// <summary>Records the leader of a term; the default if the term has none yet.</summary>
+    public void Follow(ServerId leader, Term term, Instant now)
+    {
+        Id = leader;
+        _term = term;
+        if (leader != default)
+            Since = now;
+    }
+
+    /// <summary>Forgets the leader, so that it counts as a new one in the next step.</summary>
+    public void Forget()
+    {
+        Id = default;
+        _term = default;
+    }
+}

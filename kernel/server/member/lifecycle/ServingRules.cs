@@ -1,0 +1,68 @@
+using Quorate.Kernel.Consensus;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>When a member begins and ceases to serve clients.</summary>
+/// <remarks>
+/// A leader serves once it has applied its no-op entry. A follower serves while it is a member, knows a leader, has applied that leader's
+/// no-op entry, and has caught up. So a rolling restart that waits for readiness stops no member while another member is far behind. No
+/// member serves before a takeover has ended.
+/// </remarks>
+internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle)
+{
+    private readonly Raft _raft = context.Raft;
+
+    /// <summary>Whether this member follows an established leader, and has applied all that was acknowledged before the election.</summary>
+    public bool FollowsEstablishedLeader =>
+        _raft.Role == Role.Follower && _raft.Leader != default && context.Machine.AppliedTerm == _raft.Term && !lifecycle.IsTakingOver;
+
+    private bool IsCurrentFollower => FollowsEstablishedLeader && _raft.IsMember && _raft.Applied >= _raft.CatchUpTarget;
+
+    /// <summary>Begins to serve as the leader, whose no-op entry was applied.</summary>
+    public void BeginAsLeader()
+    {
+        if (lifecycle.IsStoppingOrStopped || lifecycle.IsTakingOver)
+            return;
+        lifecycle.BeginServing();
+        context.Trace.Log(LogSeverity.Information, 0,
+            $"Serving: leads term {_raft.Term} with {context.Machine.Tree.Count} znodes and {context.Machine.Sessions.Count} sessions.");
+    }
+
+    /// <summary>Begins or ceases to serve, after the membership, the leader or the applied entries may have changed.</summary>
+    public void Update(Effects effects)
+    {
+        UpdateMembership(effects);
+        if (lifecycle.IsTakingOver)
+            return;
+        var mayServe = _raft.IsEstablishedLeader || IsCurrentFollower;
+        if (lifecycle.IsServing && !mayServe && !_raft.IsAlone)
+            lifecycle.SuspendServing();
+        else if (lifecycle.State is ServerState.Looking && mayServe)
+            BeginAsFollower();
+    }
+
+    private void BeginAsFollower()
+    {
+        lifecycle.BeginServing();
+        context.Trace.Log(LogSeverity.Information, 0,
+            $"Serving: follows member {_raft.Leader} in term {_raft.Term} with {context.Machine.Tree.Count} znodes and "
+            + $"{context.Machine.Sessions.Count} sessions.");
+    }
+
+    private void UpdateMembership(Effects effects)
+    {
+        var isNonMember = lifecycle.IsInEnsemble && !_raft.IsMember;
+        if (isNonMember == lifecycle.IsNonMember)
+            return;
+        if (isNonMember)
+        {
+            context.Trace.Log(LogSeverity.Warning, 0,
+                $"This server is not a member of the ensemble of {_raft.AppliedMembership}. It serves no clients until a reconfig adds it. "
+                + "If it was removed for good, stop this server.");
+            lifecycle.BecomeNonMember(effects);
+            return;
+        }
+        context.Trace.Log(LogSeverity.Information, 0, $"This server is now a member of the ensemble of {_raft.AppliedMembership}.");
+        lifecycle.BecomeMember();
+    }
+}

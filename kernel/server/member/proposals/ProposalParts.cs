@@ -1,0 +1,27 @@
+namespace Quorate.Kernel.Members;
+
+/// <summary>The parts that bring commands into the log, and the log onto the disk.</summary>
+internal sealed class ProposalParts
+{
+    public ProposalParts(ServerContext context, Lifecycle lifecycle, ServingParts serving, ReadIndex readIndex)
+    {
+        Forwarder = new(context, lifecycle, serving.Warnings);
+        PendingReconfig = new(context.Settings);
+        Proposer = new(context, lifecycle, Forwarder, readIndex, PendingReconfig, serving.Warnings);
+        Housekeeping = new(context, lifecycle, serving.Rules, Proposer);
+        LogWriter = new(context, Forwarder);
+        TermWriter = new(context.Raft, context.HardState, context.Clock, lifecycle);
+    }
+
+    public ProposalForwarder Forwarder { get; }
+
+    public PendingReconfig PendingReconfig { get; }
+
+    public Proposer Proposer { get; }
+
+    public LeaderHousekeeping Housekeeping { get; }
+
+    public LogWriter LogWriter { get; }
+
+    public TermWriter TermWriter { get; }
+}

@@ -1,0 +1,18 @@
+namespace Quorate.Kernel.Members;
+
+/// <summary>The parts that confirm the touches of sessions, and keep sessions from expiring through no fault of their clients.</summary>
+internal sealed class SessionParts
+{
+    public SessionParts(ServerContext context, Lifecycle lifecycle)
+    {
+        ReadIndex = new(context);
+        HostDeadline = new(context);
+        Postponement = new(context, lifecycle);
+    }
+
+    public ReadIndex ReadIndex { get; }
+
+    public HostDeadline HostDeadline { get; }
+
+    public ExpiryPostponement Postponement { get; }
+}

@@ -1,0 +1,66 @@
+using Quorate.Kernel.Consensus;
+using Quorate.Kernel.Storage;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>The takeover from ZooKeeper, as the rest of the server sees it (docs/design.md#takeover).</summary>
+internal sealed class TakeoverParts
+{
+    private readonly Raft _raft;
+    private readonly Takeover _import;
+    private readonly TakeoverAgreement _agreement;
+    private readonly ImportReset _reset;
+
+    public TakeoverParts(
+        ServerContext context, Lifecycle lifecycle, ProposalParts proposals, SnapshotParts snapshots, MembershipParts membership,
+        Applier applier)
+    {
+        _raft = context.Raft;
+        _import = new(context, applier, proposals.LogWriter, proposals.TermWriter, snapshots.Checkpointer);
+        _agreement = new(context, lifecycle, membership.Reconfigurer, membership.Bootstrap, proposals.Housekeeping);
+        _reset = new(context, lifecycle, snapshots.Checkpointer, snapshots.Installer);
+    }
+
+    /// <summary>Whether the member still follows ZooKeeper. Until that ends, it does nothing else.</summary>
+    public bool IsImporting => _raft.IsImporting;
+
+    /// <summary>Whether the member accepts neither entries nor snapshots, because it gives up a state that is not the ensemble's.</summary>
+    public bool RefusesEntries => _raft.IsImportRejected;
+
+    /// <inheritdoc cref="Takeover.Add"/>
+    public void Import(ReadOnlySpan<byte> transactions)
+    {
+        if (IsImporting)
+            _import.Add(transactions);
+    }
+
+    /// <inheritdoc cref="Takeover.End"/>
+    public void EndImport(ReadOnlySpan<byte> acceptedEpoch)
+    {
+        if (IsImporting)
+            _import.End(acceptedEpoch);
+    }
+
+    /// <inheritdoc cref="Takeover.Advance"/>
+    public void AdvanceImport(Effects effects)
+    {
+        if (IsImporting)
+            _import.Advance(effects);
+    }
+
+    /// <summary>Continues the agreement on the imported state, and gives up a state that the ensemble has rejected.</summary>
+    public void AdvanceAgreement(Effects effects)
+    {
+        _agreement.Advance(effects);
+        _reset.Advance(effects);
+    }
+
+    /// <inheritdoc cref="TakeoverAgreement.Follow"/>
+    public void Follow(in PeerIdentity sender, Effects effects) => _agreement.Follow(sender, effects);
+
+    /// <inheritdoc cref="TakeoverAgreement.StateReceived"/>
+    public void StateReceived(ServerId from, in PeerMessage message) => _agreement.StateReceived(from, message);
+
+    /// <inheritdoc cref="ImportReset.Completed"/>
+    public void DiskCompleted(DiskTicket ticket, DiskOutcome outcome, Effects effects) => _reset.Completed(ticket, outcome, effects);
+}
