@@ -502,7 +502,7 @@ internal enum Bug
     [Planted("Work", 3, "Each step looks at all entries in memory, which is within the bound of a step.")]
     LogScannedInEachStep,
     [Planted("Confirmation rounds", 3, "A leader ignores the answers of a member that is several confirmed rounds behind.")]
-    LateAnswersIgnored,
+    LateResponsesIgnored,
     [Planted("Held events", 3, "A pong does not send the held events of its connection first.")]
     PongPassesHeldEvents,
     [Planted("Held events", 3, "An event that is not held passes the held events of its connection.")]

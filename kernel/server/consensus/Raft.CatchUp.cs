@@ -9,72 +9,71 @@ namespace Quorate.Kernel.Consensus;
 internal sealed partial class Raft
 {
     /// <summary>
-    /// Returns the number of unacknowledged entries up to which more are sent to a follower that is catching up, which is also the largest
-    /// number in one frame: half of what a ring holds.
-    /// </summary>
-    public static int CatchUpEntries(Limits limits) => (limits.LogRingEntries + NoOpEntries) / 2;
-
-    /// <summary>
     /// Sends a frame of at least one entry, which is full or ends where there is no more to read. It is dropped if the follower does not
     /// wait for it any more.
     /// </summary>
     public void CaughtUp(ServerId to, CatchUpFrame frame, Effects effects)
     {
         Invariant.Holds(frame.Count > 0);
-        if (_repairs[to.Value])
+        if (_repair.AwaitsJournal(to))
         {
-            _repairs[to.Value] = false;
-            effects.Send(to, frame.Seal(effects, PeerKind.RepairEntries, Identity, Term, Committed, _round));
+            _repair.SetAwaitsJournal(to, false);
+            effects.Send(to, frame.Seal(effects, PeerKind.RepairEntries, Identity, Term, Committed, _rounds.Current));
             return;
         }
-        if (Role != Role.Leader || _progress[to.Value] is not { State: ProgressState.Journal, IsPaused: true } peer)
+        if (ProgressOf(to) is not { State: ProgressState.Journal, IsPaused: true } progress)
             return;
-        if (frame.First > peer.Next || frame.Last < peer.Next)
+        if (frame.First > progress.Next || frame.Last < progress.Next)
         {
-            peer.ProbeAgain();   // it has advanced since, or was set back
+            progress.ProbeAgain();   // it has advanced since, or was set back
             return;
         }
-        effects.Send(to, frame.Seal(effects, PeerKind.Append, Identity, Term, Committed, _round));
-        peer.AppendRound = _round;
-        peer.Inflights.Add(frame.Last, frame.EntryBytes);
-        peer.Next = frame.Last.Next;
-        Invariant.Holds(peer.Match < peer.Next);
-        peer.IsPaused = false;   // more is read as far as the window allows
+        effects.Send(to, frame.Seal(effects, PeerKind.Append, Identity, Term, Committed, _rounds.Current));
+        progress.AppendRound = _rounds.Current;
+        progress.Inflights.Add(frame.Last, frame.EntryBytes);
+        progress.Next = frame.Last.Next;
+        Invariant.Holds(progress.Match < progress.Next);
+        progress.IsPaused = false;   // more is read as far as the window allows
     }
 
     /// <summary>Records that a follower has installed the snapshot that covers the log up to an index.</summary>
     public void SnapshotDone(ServerId to, LogIndex index)
     {
-        if (Role == Role.Leader && _progress[to.Value] is { State: ProgressState.Snapshot } peer)
-            peer.BecomeProbe(index.Next);
+        if (ProgressOf(to) is { State: ProgressState.Snapshot } progress)
+            progress.BecomeProbe(index.Next);
     }
 
-    /// <summary>Returns the next entry for a follower that answers and is still catching up; the largest index for all others.</summary>
-    public LogIndex CatchesUpFrom(ServerId id, ClockReading now) =>
-        Role == Role.Leader && _progress[id.Value] is { State: ProgressState.Probe or ProgressState.Journal } peer
-            && now.Instant - peer.HeardAt < ElectionTimeout ? peer.Next : LogIndex.Max;
+    /// <summary>Returns the next entry for a follower that responds and is still catching up; otherwise the largest index.</summary>
+    public LogIndex CatchesUpFrom(ServerId id, ClockReading now)
+    {
+        if (Role != Role.Leader || _peers[id] is not { } follower)
+            return LogIndex.Max;
+        var isCatchingUp = follower.Progress.State is ProgressState.Probe or ProgressState.Journal;
+        var isResponsive = now.Instant - follower.HeardAt < ElectionTimeout;
+        return isCatchingUp && isResponsive ? follower.Progress.Next : LogIndex.Max;
+    }
 
     /// <summary>Returns whether a member waits for a snapshot. The journal may have what it lacks by now.</summary>
-    public bool AwaitsSnapshot(ServerId id) => Role == Role.Leader && _progress[id.Value] is { State: ProgressState.Snapshot };
+    public bool AwaitsSnapshot(ServerId id) => ProgressOf(id) is { State: ProgressState.Snapshot };
 
     /// <summary>
     /// Records that a portion of a snapshot has arrived. The ensemble makes progress, although nothing is committed
     /// (docs/design.md#leaders-without-progress).
     /// </summary>
-    public void SnapshotAdvanced() => _stalledSince = Instant.Never;
+    public void SnapshotAdvanced() => _stalls.RecordProgress();
 
-    /// <summary>Records that neither journal nor snapshot could be sent. The next answer to a heartbeat starts another attempt.</summary>
+    /// <summary>Records that neither journal nor snapshot could be sent. The next response to a heartbeat starts another attempt.</summary>
     public void CatchUpFailed(ServerId to)
     {
-        if (Role != Role.Leader || _progress[to.Value] is not { State: ProgressState.Journal or ProgressState.Snapshot } peer)
+        if (ProgressOf(to) is not { State: ProgressState.Journal or ProgressState.Snapshot } progress)
             return;
-        peer.BecomeProbe(peer.Next);
-        peer.IsPaused = true;
+        progress.BecomeProbe(progress.Next);
+        progress.IsPaused = true;
     }
 
     /// <summary>
-    /// Returns whether a snapshot that ends at a position would advance this member. If the log holds the position already, all entries up
-    /// to it are committed, and no snapshot is needed.
+    /// Handles the offer of a snapshot that ends at a position, and returns whether this member needs it. If the log holds the position
+    /// already, this member commits the entries up to it instead.
     /// </summary>
     public bool ConsiderSnapshot(in LogPosition position)
     {
@@ -96,25 +95,29 @@ internal sealed partial class Raft
         IsImportRejected = false;          // if the superblock named the snapshot before the rejection
         _responseFlags = ResponseFlags.None;   // they concern the replaced log
         ResetMembership(membership, now);
-        CompleteRepair();
+        _repair.OnFlushed(_flushed);
         if (Leader == default)
             return;
         _received = position.Index;
-        _answerPending = true;
+        _isResponseDue = true;
     }
 
-    private void CatchUp(Progress peer)
+    /// <summary>Returns the progress of a follower; null if this member does not lead.</summary>
+    private Progress? ProgressOf(ServerId id) => Role == Role.Leader ? _peers[id]?.Progress : null;
+
+    private void CatchUp(Peer peer)
     {
-        Invariant.Holds(Role == Role.Leader && !peer.IsPaused);
-        if (replica.JournalHas(peer.Next))
+        Invariant.Holds(Role == Role.Leader && !peer.Progress.IsPaused);
+        if (_replica.JournalHas(peer.Progress.Next))
         {
-            peer.BecomeJournal();
-            replica.ReadJournal(peer.Id, peer.Next);
+            peer.Progress.BecomeJournal();
+            _replica.ReadJournal(peer.Id, peer.Progress.Next);
         }
         else
         {
-            peer.BecomeSnapshot();
-            replica.SendSnapshot(peer.Id);
+            peer.Progress.BecomeSnapshot();
+            peer.Sync.NeededSnapshot = true;
+            _replica.SendSnapshot(peer.Id);
         }
     }
 }

@@ -14,15 +14,9 @@ internal sealed partial class Raft
 {
     private Term _durableTerm;
     private ServerId _durableVote;
-    private bool _votePending;                          // for VotedFor, sent once the vote is durable
+    private bool _votePending;              // the response to VotedFor waits until the vote is durable
     private bool _isPreVoting, _isForced;
-    private Vote _preVote, _vote;                    // of this member
-    private Instant _electionAt = Instant.Never;
-    private bool _isLeaderGone;                       // by more than silence; the election does not wait for unread messages
-    private TimeSpan _electionDelay;
-    private Instant _leaderHeardAt;
-    private (ServerId Leader, Term Term) _leaderHeard;     // heard at that time
-    private bool _leaderLinkIsClosed;
+    private Vote _preVote, _vote;           // this member's votes for itself
 
     /// <summary>Whether the term or the vote has changed since <see cref="HardStateSubmitted"/>.</summary>
     public bool HardStateChanged { get; private set; }
@@ -41,8 +35,7 @@ internal sealed partial class Raft
         (_durableTerm, _durableVote) = (term, votedFor);
         if (Failure is not null || term != Term || votedFor != VotedFor)
             return;
-        if (_electionBeganAt != Instant.Never)
-            _timeout.ObserveFlush(now.Instant - _electionBeganAt, now.Instant);
+        _electionTimer.VoteDurable(now.Instant);
         if (Role == Role.Candidate)
             AskForVotes(now, effects);
         else if (_votePending)
@@ -52,68 +45,54 @@ internal sealed partial class Raft
     /// <summary>Records that the link to another member has opened or closed. Frames in transit are lost when it closes.</summary>
     public void Linked(ServerId peer, bool up, ClockReading now)
     {
-        _linked[peer.Value] = up;
-        _warned[peer.Value] = _isListedBy[peer.Value] = false;
-        _progress[peer.Value]?.HasOtherDisk = false;
+        _peers.Linked(peer, up);
+        var waitsForElection = Role == Role.Follower && Leader == default && !_isPreVoting;
         if (Role == Role.Leader)
             LinkedAsLeader(peer, up, now);
         else if (!up && peer == Leader)
-        {
-            _leaderLinkIsClosed = true;
-            BringElectionForward(now);
-        }
-        else if (up && Leader == default && Role == Role.Follower && !_isPreVoting && IsMajorityLinked)
-            BringElectionForward(now);   // this link may have completed a majority
+            _electionTimer.LeaderLinkClosed(now.Instant);
+        else if (up && waitsForElection && _peers.IsMajorityLinked)
+            _electionTimer.BringForward(now.Instant);   // this link may have completed a majority
     }
 
-    /// <summary>Whether this member and those linked with it are a majority.</summary>
-    private bool IsMajorityLinked => ReachedByMajority(VoterValue.Linked, own: 1) == 1;
-
     /// <summary>
-    /// Whether this member may start an election: it may be needed as leader, holds what it acknowledged, has applied all committed
-    /// memberships, and can apply further entries.
+    /// Returns whether the disk has flushed nothing for too long. Such a member cannot lead, and starts no election until its disk
+    /// responds.
     /// </summary>
-    private bool MayCampaign => MayBeNeeded && IsIntact && !HasMembershipToApply && !CannotApply && !IsImporting && !IsImportRejected;
+    public bool IsDiskStuck(ClockReading now) => _stalls.IsDiskStuck(StallTimeout, now.Instant);
+
+    /// <summary>Whether this member may start an election.</summary>
+    private bool MayCampaign
+    {
+        get
+        {
+            var hasUsableLog = IsIntact && !IsImporting && !IsImportRejected;
+            var keepsApplying = !HasMembershipToApply && !CannotApply;
+            return hasUsableLog && keepsApplying && MayBeNeeded;
+        }
+    }
 
     /// <summary>
     /// Whether this member may vote for another. The only voter elects itself instead. Another leader could replace entries that recovery
     /// takes for committed (docs/design.md#the-only-voter).
     /// </summary>
-    private bool MayVote => !_repairTarget.IsUnknown && !(IsSoleVoter && IsIntact);
+    private bool MayVote => !_repair.Target.IsUnknown && !(IsSoleVoter && IsIntact);
 
     private VoteRequest OwnVoteRequest(Term term) => new(term, Log.Last, Log.LastTerm, _isForced);
 
     /// <summary>Resets the election timer with a new random delay.</summary>
     private void ResetElectionTimer(ClockReading now)
     {
-        if (_isAlone)
-            return;
-        _electionDelay = random.Between(settings.ElectionTimeout, 2 * settings.ElectionTimeout);
-        (_electionAt, _isLeaderGone) = (now.Instant + ElectionDelay, false);
+        if (!_peers.IsAlone)
+            _electionTimer.Reset(now.Instant);
     }
-
-    /// <summary>
-    /// The time that this member waits before it starts an election: a random multiple of the present election timeout. A member that
-    /// pauses repeatedly waits longer, so that others start first.
-    /// </summary>
-    private TimeSpan ElectionDelay =>
-        new((long)((Int128)_electionDelay.Ticks * ElectionTimeout.Ticks / settings.ElectionTimeout.Ticks)
-            + (_pauses.IsLate ? ElectionTimeout.Ticks : 0));
-
-    /// <summary>
-    /// Brings the election forward, because a closed link or a lost election shows that there is no leader. A random part of a heartbeat
-    /// interval separates members that notice it at the same time.
-    /// </summary>
-    private void BringElectionForward(ClockReading now) =>
-        (_electionAt, _isLeaderGone) =
-            (Instant.Earlier(_electionAt, now.Instant + random.Between(TimeSpan.Zero, settings.HeartbeatInterval)), true);
 
     private void StartPreVote(ClockReading now, Effects effects)
     {
         Invariant.Holds(Role != Role.Leader);
         if (Leader != default)
-            trace.Log(LogSeverity.Information, 0, $"Lost the leader of term {Term}, member {Leader}.");
-        ElectionEnded(isWon: false, now);
+            _trace.Log(LogSeverity.Information, 0, $"Lost the leader of term {Term}, member {Leader}.");
+        _electionTimer.AbandonElection(now.Instant);
         if (Leader != default || Role == Role.Candidate)
             BecomeFollower(Term, default, now);
         else
@@ -126,7 +105,7 @@ internal sealed partial class Raft
         _isForced = false;
         ForgetVotes();
         _preVote = Vote.Granted;
-        Ask(PeerKind.PreVote, OwnVoteRequest(Term.Next) with { Priority = OfferedPriority }, effects);
+        SendToVoters(PeerKind.PreVote, OwnVoteRequest(Term.Next) with { Priority = OfferedPriority }, effects);
         CountPreVotes(now);
     }
 
@@ -143,9 +122,9 @@ internal sealed partial class Raft
         HardStateChanged = true;
         _votePending = false;
         ForgetVotes();
-        ElectionBegan(now);
+        _electionTimer.ElectionBegan(now.Instant);
         ResetElectionTimer(now);
-        trace.RoleChanged(Role, Term, Leader);
+        _trace.RoleChanged(Role, Term, Leader);
     }
 
     /// <summary>
@@ -156,14 +135,14 @@ internal sealed partial class Raft
     {
         Invariant.Holds((_durableTerm, _durableVote) == (Term, Self));
         _vote = Vote.Granted;
-        Ask(PeerKind.Vote, OwnVoteRequest(Term), effects);
+        SendToVoters(PeerKind.Vote, OwnVoteRequest(Term), effects);
         CountVotes(now);
     }
 
-    private void Ask(PeerKind kind, in VoteRequest ballot, Effects effects)
+    private void SendToVoters(PeerKind kind, in VoteRequest request, Effects effects)
     {
         Span<byte> body = stackalloc byte[VoteRequest.Bytes];
-        ballot.Write(body);
+        request.Write(body);
         foreach (var peer in _peers)
             if (Membership.IsVoter(peer.Id))
                 Send(peer.Id, kind, body, effects);
@@ -171,26 +150,27 @@ internal sealed partial class Raft
 
     private void OnPreVote(ServerId from, in PeerMessage message, ClockReading now, Effects effects)
     {
-        var ballot = VoteRequest.Read(message.Body);
-        if (_repairTarget.IsUnknown)
+        var request = VoteRequest.Read(message.Body);
+        if (_repair.Target.IsUnknown)
             return;
-        var isFree = ballot.Term > Term || (ballot.Term == Term && (VotedFor == default || VotedFor == from));
-        var granted = MayVote && isFree && !HasOtherLeader(from, now) && IsUpToDate(ballot);
-        if (granted && _isPreVoting && Outranks(from, ballot))
+        var hasVotedForOther = VotedFor != default && VotedFor != from;
+        var isFree = request.Term > Term || (request.Term == Term && !hasVotedForOther);
+        var granted = MayVote && isFree && !HasOtherLeader(from, now) && IsUpToDate(request);
+        if (granted && _isPreVoting && Outranks(from, request))
         {
             // Two candidates at the same time would split the votes, so the one with the lower rank yields.
             _isPreVoting = false;
             ResetElectionTimer(now);
         }
-        Answer(from, PeerKind.PreVoteResponse, new VoteResponse(ballot.Term, granted), effects);
+        Respond(from, PeerKind.PreVoteResponse, new VoteResponse(request.Term, granted), effects);
     }
 
     private void OnPreVoteResponse(ServerId from, in PeerMessage message, ClockReading now)
     {
-        var answer = VoteResponse.Read(message.Body);
-        if (!_isPreVoting || answer.Term != Term.Next || FindSender(from, message) is not { } peer)
+        var response = VoteResponse.Read(message.Body);
+        if (!_isPreVoting || response.Term != Term.Next || _peers.CheckSender(from, message) is not { } peer)
             return;
-        peer.Vote = answer.Granted && !peer.IsOutdated ? Vote.Granted : Vote.Refused;
+        peer.Vote = response.Granted && !peer.Acknowledged.IsDiskOutdated ? Vote.Granted : Vote.Refused;
         CountPreVotes(now);
     }
 
@@ -211,28 +191,30 @@ internal sealed partial class Raft
     }
 
     /// <summary>Returns whether a vote request is considered. If not, it is refused without entering its term (thesis §4.2.3).</summary>
-    private bool IsAskedForVote(ServerId from, in PeerMessage message, ClockReading now)
+    private bool ConsidersVoteRequest(ServerId from, in PeerMessage message, ClockReading now)
     {
-        var ballot = VoteRequest.Read(message.Body);
-        return ballot.Term == message.Term && MayVote
-            && (message.Term <= Term || ballot.Forced || !HasOtherLeader(from, now));
+        var request = VoteRequest.Read(message.Body);
+        if (request.Term != message.Term || !MayVote)
+            return false;
+        var wouldDisturbLeader = message.Term > Term && !request.Forced && HasOtherLeader(from, now);
+        return !wouldDisturbLeader;
     }
 
     private void OnVote(ServerId from, in PeerMessage message, ClockReading now, Effects effects)
     {
-        Invariant.Holds(message.Term == Term && !_repairTarget.IsUnknown);
-        var ballot = VoteRequest.Read(message.Body);
+        Invariant.Holds(message.Term == Term && !_repair.Target.IsUnknown);
+        var request = VoteRequest.Read(message.Body);
         var isFree = VotedFor == from || (VotedFor == default && Leader == default);
-        if (!isFree || !IsUpToDate(ballot))
+        if (!isFree || !IsUpToDate(request))
         {
-            Answer(from, PeerKind.VoteResponse, new VoteResponse(Term, Granted: false), effects);
+            Respond(from, PeerKind.VoteResponse, new VoteResponse(Term, Granted: false), effects);
             return;
         }
         if (VotedFor == default)
         {
             VotedFor = from;
             HardStateChanged = true;
-            ElectionBegan(now);   // a duplicate of the request is no failed election
+            _electionTimer.ElectionBegan(now.Instant);   // a duplicate of the request is no failed election
         }
         _isPreVoting = false;
         ResetElectionTimer(now);
@@ -245,16 +227,16 @@ internal sealed partial class Raft
     {
         Invariant.Holds((_durableTerm, _durableVote) == (Term, VotedFor));
         _votePending = false;
-        Answer(VotedFor, PeerKind.VoteResponse, new VoteResponse(Term, Granted: true), effects);
+        Respond(VotedFor, PeerKind.VoteResponse, new VoteResponse(Term, Granted: true), effects);
         Failpoints?.Pass(Failpoint.Voted);
     }
 
     private void OnVoteResponse(ServerId from, in PeerMessage message, ClockReading now)
     {
-        var answer = VoteResponse.Read(message.Body);
-        if (Role != Role.Candidate || answer.Term != Term || FindSender(from, message) is not { } peer)
+        var response = VoteResponse.Read(message.Body);
+        if (Role != Role.Candidate || response.Term != Term || _peers.CheckSender(from, message) is not { } peer)
             return;
-        peer.Vote = answer.Granted && !peer.IsOutdated ? Vote.Granted : Vote.Refused;
+        peer.Vote = response.Granted && !peer.Acknowledged.IsDiskOutdated ? Vote.Granted : Vote.Refused;
         CountVotes(now);
     }
 
@@ -267,7 +249,8 @@ internal sealed partial class Raft
                 break;
             case VoteOutcome.Lost:
                 BecomeFollower(Term, default, now);
-                BringElectionForward(now);   // the votes were split, or another candidate has a better log: either is settled soon
+                // The votes were split, or another candidate has a better log. The next election settles either soon.
+                _electionTimer.BringForward(now.Instant);
                 break;
         }
     }
@@ -281,7 +264,7 @@ internal sealed partial class Raft
     private ReadOnlySpan<Vote> Votes(IReadOnlyList<Member> voters, Vote own, Span<Vote> votes)
     {
         for (var i = 0; i < voters.Count; i++)
-            votes[i] = IsSelf(voters[i]) ? own : _progress[voters[i].Id.Value]?.Vote ?? Vote.Refused;
+            votes[i] = _peers.IsSelf(voters[i]) ? own : _peers[voters[i].Id]?.Vote ?? Vote.Refused;
         return votes[..voters.Count];
     }
 
@@ -295,41 +278,41 @@ internal sealed partial class Raft
     /// <summary>
     /// Returns whether there is a live leader other than the candidate. A leader that requests votes itself does not lead any more.
     /// </summary>
-    private bool HasOtherLeader(ServerId candidate, ClockReading now) =>
-        Leader != default && Leader != candidate
-        && (Role == Role.Leader || (!_leaderLinkIsClosed && now.Instant - _leaderHeardAt < LeaderTimeout));
-
-    /// <summary>Whether a candidate's log is at least as up to date as this member's (election restriction, thesis §3.6.1).</summary>
-    private bool IsUpToDate(in VoteRequest ballot)
+    private bool HasOtherLeader(ServerId candidate, ClockReading now)
     {
-        var own = VotingPosition;
-        return ballot.LastTerm > own.Term || (ballot.LastTerm == own.Term && ballot.LastIndex >= own.Index);
+        if (Leader == default || Leader == candidate)
+            return false;
+        return Role == Role.Leader || _electionTimer.HearsLeader(now.Instant);
     }
 
-    private bool Outranks(ServerId from, in VoteRequest ballot) =>
-        (ballot.LastTerm, ballot.LastIndex) != (Log.LastTerm, Log.Last)
-        || (ballot.Priority == OfferedPriority ? from.Value > Self.Value : ballot.Priority > OfferedPriority);
-
-    /// <summary>
-    /// Records a frame from the leader of this term. Returns false if this member leads the term, since there cannot be another leader.
-    /// </summary>
-    private bool NoteHeard(ServerId from, ClockReading now)
+    /// <summary>Whether a candidate's log is at least as up to date as this member's (election restriction, thesis §3.6.1).</summary>
+    private bool IsUpToDate(in VoteRequest request)
     {
-        if (Role == Role.Leader)
-            return false;
-        if (_leaderHeard == (from, Term) && !_leaderLinkIsClosed)
-            _timeout.ObserveSilence(now.Instant - _leaderHeardAt, now.Instant);
-        _leaderHeard = (from, Term);
-        ElectionEnded(isWon: true, now);
+        var own = VotingPosition;
+        return request.LastTerm > own.Term || (request.LastTerm == own.Term && request.LastIndex >= own.Index);
+    }
+
+    /// <summary>Returns whether a candidate with an up-to-date log ranks above this member: by log, then priority, then id.</summary>
+    private bool Outranks(ServerId from, in VoteRequest request)
+    {
+        if (request.LastTerm != Log.LastTerm || request.LastIndex != Log.Last)
+            return true;
+        if (request.Priority != OfferedPriority)
+            return request.Priority > OfferedPriority;
+        return from.Value > Self.Value;
+    }
+
+    /// <summary>Follows the sender of a frame that only the leader of this term sends, and restarts the election timer.</summary>
+    private void FollowLeader(ServerId from, ClockReading now)
+    {
+        Invariant.Holds(Role != Role.Leader);
+        _electionTimer.LeaderHeard(from, Term, now.Instant);
         if (Role == Role.Candidate || Leader != from)
         {
             BecomeFollower(Term, from, now);
-            trace.Log(LogSeverity.Information, 0, $"Following member {from}, the leader of term {Term}.");
+            _trace.Log(LogSeverity.Information, 0, $"Following member {from}, the leader of term {Term}.");
         }
         _isPreVoting = false;
-        _leaderHeardAt = now.Instant;
-        _leaderLinkIsClosed = false;
-        (_electionAt, _isLeaderGone) = (now.Instant + ElectionDelay, false);
-        return true;
+        _electionTimer.Restart(now.Instant);
     }
 }

@@ -16,16 +16,16 @@ internal sealed partial class Raft
         {
             var most = 0UL;
             foreach (var peer in _peers)
-                if (Role == Role.Leader && _linked[peer.Id.Value] && peer.Match < Committed)
-                    most = Math.Max(most, Committed.Value - peer.Match.Value);
+                if (Role == Role.Leader && _peers.Links.IsUp(peer.Id) && peer.Progress.Match < Committed)
+                    most = Math.Max(most, Committed.Value - peer.Progress.Match.Value);
             return most;
         }
     }
 
     /// <summary>Leader only: returns whether a server counts towards quorums, and holds all that was committed a short time ago.</summary>
     public bool KeepsUp(ServerId id, Instant now) =>
-        _linked[id.Value] && _progress[id.Value] is { Counts: true } peer && peer.SyncedAt != Instant.Never
-        && now - peer.SyncedAt < SyncElectionTimeouts * settings.ElectionTimeout;
+        _peers.Links.IsUp(id) && _peers[id] is { Counts: true } peer
+        && peer.Sync.IsWithin(SyncElectionTimeouts * _settings.ElectionTimeout, now);
 
     /// <summary>Leader only: counts the linked members, and by their role the servers that keep up.</summary>
     public (int Linked, int Voters, int Observers, int NonMembers) CountFollowers(Instant now)
@@ -34,16 +34,23 @@ internal sealed partial class Raft
         foreach (var peer in _peers)
         {
             var isMember = Membership.Find(peer.Id) is not null;
-            linked += isMember && _linked[peer.Id.Value] ? 1 : 0;
-            if (KeepsUp(peer.Id, now))
-                (!isMember ? ref nonMembers : ref Membership.IsVoter(peer.Id) ? ref voters : ref observers)++;
+            if (isMember && _peers.Links.IsUp(peer.Id))
+                linked++;
+            if (!KeepsUp(peer.Id, now))
+                continue;
+            if (!isMember)
+                nonMembers++;
+            else if (Membership.IsVoter(peer.Id))
+                voters++;
+            else
+                observers++;
         }
         return (linked, voters, observers, nonMembers);
     }
 
-    private void ReviewSync(Progress peer, ClockReading now)
+    private void UpdateSync(Peer peer, ClockReading now)
     {
-        if (peer.ReviewSync(Committed, now.Instant))
-            Syncs = peer.NeededSnapshot ? (Syncs.Diff, Syncs.Snapshot + 1) : (Syncs.Diff + 1, Syncs.Snapshot);
+        if (peer.Sync.Update(peer.Progress.Match, Committed, now.Instant))
+            Syncs = peer.Sync.NeededSnapshot ? (Syncs.Diff, Syncs.Snapshot + 1) : (Syncs.Diff + 1, Syncs.Snapshot);
     }
 }

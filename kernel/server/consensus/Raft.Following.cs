@@ -2,7 +2,7 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>Followers: appending the leader's entries, and answering.</summary>
+/// <summary>Followers: appending the leader's entries, and responding.</summary>
 /// <remarks>
 /// Index and term identify an entry of the leader; the chain value covers all entries before it too (docs/design.md#chained-checksum). If
 /// index and term agree but the chain value does not, a disk or this code is faulty. The follower then acknowledges nothing and reports it
@@ -10,26 +10,27 @@ namespace Quorate.Kernel.Consensus;
 /// </remarks>
 internal sealed partial class Raft
 {
-    private const int AnswersPerDigest = 64;
+    private const int ResponsesPerDigest = 64;
 
     private LogIndex _received;            // up to here the log agrees with the present leader's
     private LogIndex _acknowledged;        // up to here it was acknowledged as flushed to the present leader
-    private ulong _roundHeard, _roundAnswered;
-    private bool _answerPending, _heartbeatAnswerPending;
+    private ulong _roundHeard, _roundResponded;
+    private bool _isResponseDue, _isHeartbeatResponseDue;
     private ResponseFlags _responseFlags;
     private LogIndex _rejected;
     private LogPosition _hint;
     private LogIndex _digestReported;
-    private int _answers;
+    private int _responseCount;
 
     /// <summary>What the leader had committed, by its first frame to this follower. Null without a leader.</summary>
     public LogIndex? CatchUpTarget { get; private set; }
 
     private void ForgetLeader()
     {
-        (_received, _acknowledged, CatchUpTarget) = (LogIndex.Zero, LogIndex.Zero, null);
-        (_roundHeard, _roundAnswered) = (0, 0);
-        _answerPending = _heartbeatAnswerPending = _isTimeoutNowPending = false;
+        _received = _acknowledged = LogIndex.Zero;
+        _roundHeard = _roundResponded = 0;
+        CatchUpTarget = null;
+        _isResponseDue = _isHeartbeatResponseDue = _isTimeoutNowPending = false;
         _responseFlags = ResponseFlags.None;
     }
 
@@ -38,15 +39,13 @@ internal sealed partial class Raft
         Invariant.Holds(Role == Role.Follower && message.Term == Term);
         var heartbeat = Heartbeat.Read(message.Body);
         if (heartbeat.WantsResponse)
-            _answerPending = _heartbeatAnswerPending = true;
+            _isResponseDue = _isHeartbeatResponseDue = true;
         if (heartbeat.Round > _roundHeard)
             _roundHeard = heartbeat.Round;
-        OnRepaired(heartbeat.RepairedToken);
-        // The timeout is bounded, since a wrong value must not keep this member waiting forever. What the leader's disk holds of the
-        // committed log must be in this log too.
-        var most = 8 * settings.ElectionTimeoutMax;
-        _leadersElectionTimeout = heartbeat.ElectionTimeout < most ? heartbeat.ElectionTimeout : most;
-        FindProgress(Leader, message)?.Holds(heartbeat.LeaderFlushed, Log.Last);
+        _repair.OnHeartbeat(heartbeat.RepairedToken);
+        _electionTimer.UseLeadersTimeout(heartbeat.ElectionTimeout);
+        // What the leader's disk holds of the committed log must be in this log too.
+        _peers.Find(Leader, message.Sender.DiskId)?.Acknowledged.Add(heartbeat.LeaderFlushed, Log.Last);
         CatchUpTarget ??= heartbeat.LeaderFlushed.Index;
         // The leader sends at most the last entry that it knows to be flushed here. But damage, or a former disk, can bring truncated
         // entries back in the place of acknowledged ones. Such a member commits only what an append has confirmed since its start.
@@ -58,50 +57,65 @@ internal sealed partial class Raft
     {
         Invariant.Holds(Role == Role.Follower && message.Term == Term);
         var entries = new AppendReader(message.Body);
-        var (previous, before) = (entries.Header.Previous, _received);
+        var previous = entries.Header.Previous;
+        var receivedBefore = _received;
         if (entries.Header.Round > _roundHeard)
             _roundHeard = entries.Header.Round;
         _responseFlags = ResponseFlags.None;
         CatchUpTarget ??= entries.Header.Commit;
-        if (IsOverruled(previous.Index, previous.Term, now))
+        RejectImportIfReplaced(previous.Index, previous.Term, now);
+        if (IsImportRejected)
             return;
-        if (previous.Index > Log.Last
-            || (Log.Knows(previous.Index) && previous.Index > Committed && Log.TermAt(previous.Index) != previous.Term))
+        if (previous.Index > Log.Last || HasUncommittedEntryOfOtherTerm(previous))
             Reject(previous);
         else if (Log.Knows(previous.Index) && Log.PositionAt(previous.Index) != previous)
             Contradict(Log.PositionAt(previous.Index));
         else
             TakeEntries(ref entries, now);
-        // Entries are acknowledged when they are flushed. Everything else that the leader waits for is answered at the end of the batch.
-        _answerPending |= before == LogIndex.Zero || _received == before || _responseFlags != ResponseFlags.None;
+        // Entries are acknowledged when they are flushed. In all other cases the leader gets a response at the end of the batch.
+        var wasProbe = receivedBefore == LogIndex.Zero || _received == receivedBefore;
+        _isResponseDue |= wasProbe || _responseFlags != ResponseFlags.None;
         CommitThrough(entries.Header.Commit < _received ? entries.Header.Commit : _received);
     }
+
+    private bool HasUncommittedEntryOfOtherTerm(in LogPosition position) =>
+        position.Index > Committed && Log.Knows(position.Index) && Log.TermAt(position.Index) != position.Term;
 
     /// <summary>Adds the entries to the log. Entries that are present already must agree, or are replaced by the leader's.</summary>
     private void TakeEntries(ref AppendReader entries, ClockReading now)
     {
         var agreed = entries.Header.Previous.Index;
-        while (_responseFlags == ResponseFlags.None && entries.TryNext(out var entry) && !IsOverruled(entry.Index, entry.Term, now))
+        while (entries.TryNext(out var entry))
         {
-            if (entry.Index < Log.Base)
-                agreed = entry.Index;   // applied long ago
-            else if (entry.Index <= Log.Last && Log.PositionAt(entry.Index) == new LogPosition(entry.Index, entry.Term, entry.Chain))
-                agreed = entry.Index;
-            else if (entry.Index <= Log.Last && (entry.Index <= Committed || Log.TermAt(entry.Index) == entry.Term))
-                Contradict(Log.PositionAt(entry.Index));
-            else
-            {
-                if (entry.Index <= Log.Last)
-                    TruncateAfter(entry.Index.Previous, now);
-                if (TryAppend(entry, now))
-                    agreed = entry.Index;
-            }
+            RejectImportIfReplaced(entry.Index, entry.Term, now);
+            if (IsImportRejected || !TryTakeEntry(entry, now))
+                break;
+            agreed = entry.Index;
         }
         // Committed entries agree with the log of every leader.
         if (agreed < Committed && !IsCommitAssumed)
             agreed = Committed;
         if (agreed > _received)
             _received = agreed;
+    }
+
+    /// <summary>Makes the log agree with an entry of the leader. Returns false, and sets the flags of the response, if it cannot.</summary>
+    private bool TryTakeEntry(in Entry entry, ClockReading now)
+    {
+        if (entry.Index < Log.Base)
+            return true;   // applied long ago
+        if (entry.Index > Log.Last)
+            return TryAppend(entry, now);
+        if (Log.PositionAt(entry.Index) == new LogPosition(entry.Index, entry.Term, entry.Chain))
+            return true;
+        var isReplaceable = entry.Index > Committed && Log.TermAt(entry.Index) != entry.Term;
+        if (!isReplaceable)
+        {
+            Contradict(Log.PositionAt(entry.Index));
+            return false;
+        }
+        TruncateAfter(entry.Index.Previous, now);
+        return TryAppend(entry, now);
     }
 
     private bool TryAppend(in Entry entry, ClockReading now)
@@ -134,7 +148,7 @@ internal sealed partial class Raft
             Log.TruncateAfter(entry.Index.Previous);
             return false;
         }
-        if (replica.MembershipIn(entry.Body) is { } membership)
+        if (_replica.MembershipIn(entry.Body) is { } membership)
             Adopt(entry.Index, membership, now);
         return true;
     }
@@ -144,11 +158,11 @@ internal sealed partial class Raft
         Invariant.Holds(index >= Committed);
         Failpoints?.Pass(Failpoint.Truncated);
         Invariant.Holds(Role == Role.Follower && index < Log.Last);
-        replica.Truncating(Log.PositionAt(index));
+        _replica.Truncating(Log.PositionAt(index));
         Log.TruncateAfter(index);
         if (_flushed > index)
             _flushed = index;
-        _unflushedSince = Instant.Never;
+        _stalls.EndFlushWait();
         Revert(index, now);
     }
 
@@ -169,48 +183,65 @@ internal sealed partial class Raft
     private void Contradict(in LogPosition here)
     {
         if (_responseFlags != ResponseFlags.Contradicts)
-            trace.Log(LogSeverity.Warning, 0,
+            _trace.Log(LogSeverity.Warning, 0,
                 $"The log of leader {Leader} differs from this member's at entry {here.Index}: one of them is damaged. "
                 + "The one that contradicts a majority will stop.");
         _responseFlags = ResponseFlags.Contradicts;
         _hint = here;
     }
 
-    private void AnswerLeader(ClockReading now, Effects effects)
+    private void RespondToLeader(ClockReading now, Effects effects)
     {
         Invariant.Holds(_flushed <= Log.Last);
         var durable = _flushed < _received ? _flushed : _received;
         var matched = _durableTerm >= Term ? durable : LogIndex.Zero;
-        if (Leader == default || (!_answerPending && matched <= _acknowledged && _roundHeard == _roundAnswered))
+        var hasNews = _isResponseDue || matched > _acknowledged || _roundHeard != _roundResponded;
+        if (Leader == default || !hasNews)
             return;
-        var (applied, digest) = DigestToReport();
-        var answer = new AppendResponse
+        var (applied, digest) = TakeDigestToReport();
+        var response = new AppendResponse
         {
-            Flags = _responseFlags | (_pauses.IsUnreliable(now.Instant) ? ResponseFlags.Unreliable : ResponseFlags.None)
-                | (LacksVoters ? ResponseFlags.LacksVoters : ResponseFlags.None) | (CannotApply ? ResponseFlags.CannotApply : ResponseFlags.None),
+            Flags = _responseFlags | HealthFlags(now.Instant),
             Priority = OfferedPriority,
-            Acknowledged = Prove(matched),
+            Acknowledged = _outdatedDisks.Prove(matched),
             Received = _received,
             Round = _roundHeard,
             Rejected = _rejected,
             Hint = _hint,
             Applied = applied,
             Digest = digest,
-            RepairToken = _repairToken,
+            RepairToken = _repair.Token,
         };
-        Answer(Leader, _heartbeatAnswerPending ? PeerKind.HeartbeatResponse : PeerKind.AppendResponse, answer, effects);
-        (_acknowledged, _roundAnswered) = (matched, _roundHeard);
-        _answerPending = _heartbeatAnswerPending = false;
+        var kind = _isHeartbeatResponseDue ? PeerKind.HeartbeatResponse : PeerKind.AppendResponse;
+        Respond(Leader, kind, response, effects);
+        _acknowledged = matched;
+        _roundResponded = _roundHeard;
+        _isResponseDue = _isHeartbeatResponseDue = false;
+    }
+
+    /// <summary>Returns the flags that tell the leader whether this member would be a good successor.</summary>
+    private ResponseFlags HealthFlags(Instant now)
+    {
+        var flags = ResponseFlags.None;
+        if (_pauses.IsUnreliable(now))
+            flags |= ResponseFlags.Unreliable;
+        if (_peers.LacksVoters)
+            flags |= ResponseFlags.LacksVoters;
+        if (CannotApply)
+            flags |= ResponseFlags.CannotApply;
+        return flags;
     }
 
     /// <summary>
-    /// Returns the applied index and digest for every 64th answer, and for an answer to a heartbeat if they are new; otherwise default.
+    /// Returns the applied index and digest for every 64th response, and in response to a heartbeat if they are new; otherwise default.
     /// </summary>
-    private (LogIndex Applied, Digest Digest) DigestToReport()
+    private (LogIndex Applied, Digest Digest) TakeDigestToReport()
     {
-        if (++_answers % AnswersPerDigest != 0 && !(_heartbeatAnswerPending && Applied > _digestReported))
+        _responseCount++;
+        var isDue = _responseCount % ResponsesPerDigest == 0 || (_isHeartbeatResponseDue && Applied > _digestReported);
+        if (!isDue)
             return default;
-        var state = replica.State;
+        var state = _replica.State;
         _digestReported = state.Applied;
         return state;
     }

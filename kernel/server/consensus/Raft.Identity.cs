@@ -10,17 +10,15 @@ namespace Quorate.Kernel.Consensus;
 /// </remarks>
 internal sealed partial class Raft
 {
-    private readonly bool[] _isListedBy = new bool[byte.MaxValue + 1];   // whether a server's last hello on its link listed this member
-
     /// <summary>Whether this member has taken over from ZooKeeper, and does not know the final id of its ensemble yet.</summary>
     public bool IsProvisional => EnsembleId.IsProvisional(Identity.Ensemble);
 
     /// <summary>Replaces the provisional id by the final one.</summary>
-    public void UseEnsemble(ulong ensemble) => Identity = Identity with { Ensemble = ensemble };
+    public void UseEnsemble(ulong ensemble) => _peers.Identity = Identity with { Ensemble = ensemble };
 
     /// <summary>Records the membership in the hello message of another server.</summary>
     public void RecordMembershipOf(ServerId from, Membership membership) =>
-        _isListedBy[from.Value] = membership.Includes(Self, Identity.DiskId);
+        _peers.Links.RecordHello(from, listsSelf: membership.Includes(Self, Identity.DiskId));
 
     /// <summary>
     /// Returns whether a server belongs to this ensemble. If only one side has the final id, it must list the disk of the other side.
@@ -31,20 +29,19 @@ internal sealed partial class Raft
             return true;
         if (sender.Ensemble == EnsembleId.ProvisionalOf(Identity.Ensemble))
             return Membership.Includes(from, sender.DiskId);
-        return Identity.Ensemble == EnsembleId.ProvisionalOf(sender.Ensemble) && _isListedBy[from.Value];
+        return Identity.Ensemble == EnsembleId.ProvisionalOf(sender.Ensemble) && _peers.Links.ListsSelf(from);
     }
 
-    /// <summary>Returns whether a frame counts as one of this ensemble. A stranger causes a warning, once for each link.</summary>
+    /// <summary>Checks that a frame is from this ensemble. Returns false for a stranger, with one warning for each link.</summary>
     public bool CheckEnsemble(ServerId from, in PeerMessage message)
     {
         if (message.Sender.Ensemble == Identity.Ensemble)
             return true;
         if (Recognizes(from, message.Sender))
             return IsProvisional || IsTakenFromProvisional(message.Kind);
-        if (!_warned[from.Value])
-            trace.Log(LogSeverity.Warning, 0, $"Member {from} belongs to another ensemble. Its frames are dropped. "
+        if (!_peers.Links.HasWarned(from))
+            _peers.Links.Warn(from, $"Member {from} belongs to another ensemble. Its frames are dropped. "
                 + "Check its address, its data folder, and that both have the same server lines.");
-        _warned[from.Value] = true;
         return false;
     }
 

@@ -2,27 +2,6 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>The body of a repair request from a member that lost entries.</summary>
-/// <param name="Last">The end of its log.</param>
-/// <param name="Target">Its repair target: the last entry that it may have acknowledged.</param>
-internal readonly record struct RepairRequest(LogPosition Last, LogPosition Target)
-{
-    public const int Bytes = 40;
-
-    public void Write(Span<byte> body)
-    {
-        var fields = new FieldWriter(body);
-        fields.Position(Last);
-        fields.Position(Target);
-    }
-
-    public static RepairRequest Read(ReadOnlySpan<byte> body)
-    {
-        var fields = new FieldReader(body);
-        return new(fields.Position(), fields.Position());
-    }
-}
-
 /// <summary>The repair of members that lost entries which they may have acknowledged (docs/design.md#damaged-members).</summary>
 /// <remarks>
 /// A member whose tail mark is lost cannot tell what it acknowledged. Its votes and acknowledgements do not count until it holds everything
@@ -43,20 +22,17 @@ internal readonly record struct RepairRequest(LogPosition Last, LogPosition Targ
 /// </remarks>
 internal sealed partial class Raft
 {
-    private readonly bool[] _repairs = new bool[byte.MaxValue + 1];   // members that receive what the server is reading from the journal
-
     /// <summary>Whether this member holds all that it may have acknowledged. If not, the superblock keeps the repair target.</summary>
-    public bool IsIntact => _repairTarget.IsNone;
+    public bool IsIntact => _repair.Target.IsNone;
 
     /// <summary>The end of the log for votes: the repair target as long as the log does not reach it.</summary>
-    public LogPosition VotingPosition =>
-        IsIntact || _repairTarget.IsReachedAt(Log.LastPosition) ? Log.LastPosition : _repairTarget.Position;
+    public LogPosition VotingPosition => _repair.VotingPosition;
 
-    private bool NeedsRepair => !IsIntact && !_repairTarget.IsUnknown && Leader == default && !_repairTarget.IsReachedAt(Log.LastPosition);
+    private bool NeedsRepair => Leader == default && _repair.LacksEntries;
 
     /// <summary>
-    /// Returns whether this member accepts a snapshot in a term: from its leader, or from any member while it needs a repair. It enters a
-    /// newer term of that member, since its log must not be ahead of its term.
+    /// Accepts a snapshot from the leader, or from any member while this member needs a repair; returns false for all others. This member
+    /// enters a newer term of the sender, since its log must not be ahead of its term.
     /// </summary>
     public bool AcceptSnapshotFrom(ServerId from, Term term, ClockReading now)
     {
@@ -77,34 +53,30 @@ internal sealed partial class Raft
     {
         Invariant.Holds(NeedsRepair);
         Span<byte> body = stackalloc byte[RepairRequest.Bytes];
-        new RepairRequest(Log.LastPosition, _repairTarget.Position).Write(body);
+        new RepairRequest(Log.LastPosition, _repair.Target.Position).Write(body);
         Send(from, PeerKind.RepairRequest, body, effects);
     }
 
     private void OnRepairRequest(ServerId from, in PeerMessage message, Effects effects)
     {
         var request = RepairRequest.Read(message.Body);
-        if (Role == Role.Leader || FindSender(from, message) is null || !CanRepair(request))
+        if (Role == Role.Leader || _peers.CheckSender(from, message) is null || !_repair.CanServe(request, Committed))
             return;
         if (!Log.Knows(request.Last.Index))
         {
-            _repairs[from.Value] = replica.JournalHas(request.Last.Index.Next);
-            if (_repairs[from.Value])
-                replica.ReadJournal(from, request.Last.Index.Next);
+            var isInJournal = _replica.JournalHas(request.Last.Index.Next);
+            _repair.SetAwaitsJournal(from, isInJournal);
+            if (isInJournal)
+                _replica.ReadJournal(from, request.Last.Index.Next);
             else
-                replica.SendSnapshot(from);
+                _replica.SendSnapshot(from);
             return;
         }
         var frame = new AppendWriter(
-            effects, PeerKind.RepairEntries, Identity, Term, Log.PositionAt(request.Last.Index), limits.PeerFrameBytes);
+            effects, PeerKind.RepairEntries, Identity, Term, Log.PositionAt(request.Last.Index), _limits.PeerFrameBytes);
         for (var index = request.Last.Index.Next; index <= Log.Last && frame.TryAdd(Log[index]); index = index.Next) ;
         effects.Send(from, frame.Seal(Committed, round: 0));
     }
-
-    private bool CanRepair(in RepairRequest request) =>
-        request.Last.Index < request.Target.Index && request.Target.Index <= Log.Last
-        && (request.Target.Index <= Committed || Log.PositionAt(request.Target.Index) == request.Target)
-        && (!Log.Knows(request.Last.Index) || Log.PositionAt(request.Last.Index) == request.Last);
 
     private void OnRepairEntries(ServerId from, in PeerMessage message, ClockReading now, Effects effects)
     {
@@ -112,45 +84,33 @@ internal sealed partial class Raft
         var before = Log.Last;
         if (!NeedsRepair || entries.Header.Previous != Log.LastPosition)
             return;
-        var wanted = entries.Header.Commit > _repairTarget.Position.Index ? entries.Header.Commit : _repairTarget.Position.Index;
-        while (entries.TryNext(out var entry) && entry.Index <= wanted
-            && Log.MakeRoom(entry.Body.Length, Droppable) && TryExtend(entry, now, out _)) ;
+        var wanted = entries.Header.Commit > _repair.Target.Position.Index ? entries.Header.Commit : _repair.Target.Position.Index;
+        while (entries.TryNext(out var entry) && entry.Index <= wanted)
+            if (!Log.MakeRoom(entry.Body.Length, Droppable) || !TryExtend(entry, now, out _))
+                break;
         CommitThrough(entries.Header.Commit < Log.Last ? entries.Header.Commit : Log.Last);
-        if (Log.Last > before)
-            trace.Log(LogSeverity.Information, 0, $"Restored entries {before.Next} to {Log.Last} from member {from}.");
-        if (Log.Last > before && NeedsRepair)
+        if (Log.Last == before)
+            return;
+        _trace.Log(LogSeverity.Information, 0, $"Restored entries {before.Next} to {Log.Last} from member {from}.");
+        if (NeedsRepair)
             RequestRepair(from, effects);
     }
 
-    /// <summary>Ends the repair once the flushed log reaches the repair target, or holds what a later leader put in its place.</summary>
-    private void CompleteRepair()
-    {
-        if (!IsIntact && _repairTarget.IsReachedAt(Log.PositionAt(_flushed)))
-            _repairTarget = RepairTarget.None;
-    }
-
     /// <summary>Records whether a follower is under repair and must not be counted.</summary>
-    private void UpdateRepair(Progress peer, in AppendResponse answer)
+    private void UpdateRepair(Peer peer, in AppendResponse response)
     {
         Invariant.Holds(Role == Role.Leader && IsIntact);
-        if (answer.RepairToken == 0)
-            peer.EndRepair();
-        else if (answer.RepairToken != peer.RepairToken)
+        if (response.RepairToken == 0)
+            peer.Repair.End();
+        else if (response.RepairToken != peer.Repair.Token)
         {
-            peer.BeginRepair(answer.RepairToken, Log.Last, RequestReadIndex());
-            trace.Log(LogSeverity.Warning, 0,
+            peer.Repair.Begin(response.RepairToken, Log.Last, RequestReadIndex());
+            _trace.Log(LogSeverity.Warning, 0,
                 $"Member {peer.Id} may have lost acknowledged entries. It does not count for majorities until it has all entries again.");
         }
-        peer.RepairMatch = answer.Matched;
+        peer.Repair.Match = response.Matched;
     }
 
     /// <summary>Returns the repair token to send back to a follower; 0 as long as its repair is not complete.</summary>
-    private ulong RepairedToken(Progress peer) =>
-        IsEstablishedLeader && _answered >= peer.RepairedAt.Round && peer.RepairMatch >= peer.RepairedAt.Index ? peer.RepairToken : 0;
-
-    private void OnRepaired(ulong token)
-    {
-        if (token != 0 && token == _repairToken)
-            (_repairTarget, _repairToken) = (RepairTarget.None, 0);
-    }
+    private ulong RepairedToken(Peer peer) => IsEstablishedLeader && peer.Repair.IsComplete(_rounds.QuorumRound) ? peer.Repair.Token : 0;
 }

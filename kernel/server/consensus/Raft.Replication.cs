@@ -9,17 +9,22 @@ namespace Quorate.Kernel.Consensus;
 /// <para>
 /// Proposals also leave room for housekeeping: entries that the leader itself appends about sessions (silent, touched, expired).
 /// These must not wait behind clients that keep the log full. The room is a number of small entries beyond the bound. When it is used up,
-/// housekeeping waits for applied entries like everything else. But no proposal is accepted before this room is free again, so every applied
-/// entry makes room for housekeeping first.
+/// housekeeping waits for applied entries like everything else. But no proposal is accepted before this room is free again, so every
+/// applied entry makes room for housekeeping first.
+/// </para>
+/// <para>
+/// Applied entries stay in memory only as a cache for slow followers. The methods that look for room evict them as far as necessary.
 /// </para>
 /// </remarks>
 internal sealed partial class Raft
 {
-    private const int NoOpEntries = 256, HousekeepingEntries = 256;
+    private const int NoOpEntries = EntryLog.NoOpEntries, HousekeepingEntries = EntryLog.HousekeepingEntries;
 
     private LogIndex _flushed;
 
-    private int ReservedBytes => NoOpEntries * EntryLog.SmallBytes + (_isAlone ? 0 : limits.FrameBytes + limits.IdentityBytes);
+    private int ReservedBytes => NoOpEntries * EntryLog.SmallBytes + (_peers.IsAlone ? 0 : _limits.FrameBytes + _limits.IdentityBytes);
+
+    private bool AcceptsEntries => Role == Role.Leader && !IsTransferring;
 
     /// <summary>The last entry that is both applied and flushed. Up to it, only slow followers may need the log in memory.</summary>
     private LogIndex Droppable => Applied < _flushed ? Applied : _flushed;
@@ -28,17 +33,20 @@ internal sealed partial class Raft
     /// Returns whether a proposal of <paramref name="length"/> bytes would be accepted: this member leads and is not transferring
     /// leadership, the ring has room, and the number of uncommitted bytes is below its limit.
     /// </summary>
-    public bool HasRoom(int length) =>
-        Role == Role.Leader && _transferTo == default
-        && HasRoomBesideHousekeeping(length)
-        && Log.BytesAfter(Committed) < limits.UncommittedBytes && !SeemsFull(Failpoint.LogFull) && !SeemsFull(Failpoint.UpkeepFull);
+    public bool HasRoom(int length)
+    {
+        if (!AcceptsEntries || !HasRoomBesideHousekeeping(length))
+            return false;
+        if (Log.BytesAfter(Committed) >= _limits.UncommittedBytes)
+            return false;
+        return !SeemsFull(Failpoint.LogFull) && !SeemsFull(Failpoint.UpkeepFull);
+    }
 
     /// <summary>
     /// Returns whether the leader can append an entry of its own. It may use the room that proposals of clients leave free.
     /// </summary>
     public bool HasRoomForHousekeeping(int length) =>
-        Role == Role.Leader && _transferTo == default && Log.MakeRoom(length + ReservedBytes, Droppable, NoOpEntries)
-        && !SeemsFull(Failpoint.UpkeepFull);
+        AcceptsEntries && Log.MakeRoom(length + ReservedBytes, Droppable, NoOpEntries) && !SeemsFull(Failpoint.UpkeepFull);
 
     /// <summary>Returns whether the ring can take an entry and still leave all the room for housekeeping.</summary>
     public bool HasRoomBesideHousekeeping(int length) =>
@@ -72,8 +80,8 @@ internal sealed partial class Raft
         if (through <= _flushed || through > Log.Last || Log.TermAt(through) != term)
             return;
         _flushed = through;
-        _unflushedSince = Instant.Never;
-        CompleteRepair();
+        _stalls.EndFlushWait();
+        _repair.OnFlushed(_flushed);
         Commit();
     }
 
@@ -85,7 +93,7 @@ internal sealed partial class Raft
         Applied = index;
         ApplyMemberships();
         // Without followers only the journal needs them: a member under repair applies entries before it has written them.
-        if (_isAlone || Takes(Failpoint.EvictEntries))
+        if (_peers.IsAlone || Takes(Failpoint.EvictEntries))
             Log.DropThrough(Droppable);
     }
 
@@ -93,11 +101,11 @@ internal sealed partial class Raft
     {
         if (Role != Role.Leader)
             return;
-        var committed = _isAlone ? _flushed : new LogIndex(ReachedByMajority(VoterValue.Match, own: _flushed.Value));
+        var committed = _peers.IsAlone ? _flushed : new LogIndex(_peers.ReachedByMajority(VoterValue.Match, own: _flushed.Value));
         // Only entries of the leader's own term are committed by counting. They commit the entries before them (thesis §3.6.2).
         if (committed < NoOpIndex || committed <= Committed)
             return;
-        (_commitAwaitedSince, _stalledSince) = (Instant.Earlier(_commitAwaitedSince, _stalledSince), Instant.Never);
+        _stalls.RecordCommit();
         Invariant.Holds(committed <= Log.Last);
         CommitThrough(committed);
     }
@@ -106,9 +114,9 @@ internal sealed partial class Raft
     {
         if (index <= Committed)
             return;
-        if (trace.SeesCommits)
+        if (_trace.SeesCommits)
             for (var next = Committed.Next; next <= index; next = next.Next)
-                trace.Committed(next, Log.TermAt(next), Log.ChainAt(next));
+                _trace.Committed(next, Log.TermAt(next), Log.ChainAt(next));
         Invariant.Holds(index <= Log.Last);
         Committed = index;
     }

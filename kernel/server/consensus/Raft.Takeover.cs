@@ -16,7 +16,7 @@ internal sealed partial class Raft
     public const int UncommittedImports = 4096;
 
     /// <summary>Whether this member still follows ZooKeeper. It has no links, and starts no election.</summary>
-    public bool IsImporting { get; private set; } = settings.FollowsZooKeeper;
+    public bool IsImporting { get; private set; }
 
     /// <summary>
     /// Whether the imported state is not the ensemble's (docs/design.md#imports-that-differ). Until it is discarded, the member votes, but
@@ -61,13 +61,17 @@ internal sealed partial class Raft
         if (IsImportRejected)
             return;
         IsImportRejected = true;
-        trace.Log(LogSeverity.Warning, 0, $"{reason} This member copies its files to {RecoveryText.SetAsideFolder}, and takes the state "
+        _trace.Log(LogSeverity.Warning, 0, $"{reason} This member copies its files to {RecoveryText.SetAsideFolder}, and takes the state "
             + "of the ensemble. When the ensemble has your data, check that folder with quorate inspect and delete it.");
         BecomeFollower(Term, Role == Role.Follower ? Leader : default, now);
     }
 
     /// <summary>Puts this member under repair, because it is about to lose a log that it may have acknowledged.</summary>
-    public RepairTarget RequireRepair() => _repairTarget = _repairTarget.And(RepairTarget.Until(Log.LastPosition));
+    public RepairTarget RequireRepair()
+    {
+        _repair.RequireWholeLog();
+        return _repair.Target;
+    }
 
     /// <summary>Continues with an empty log, once the superblock has the repair target.</summary>
     public void DiscardImport(ClockReading now)
@@ -81,11 +85,10 @@ internal sealed partial class Raft
     }
 
     /// <summary>Rejects the import if the leader has an entry of its own in the place of a transaction that counts as committed.</summary>
-    private bool IsOverruled(LogIndex index, Term term, ClockReading now)
+    private void RejectImportIfReplaced(LogIndex index, Term term, ClockReading now)
     {
         if (index <= Committed && term > Log.TermAt(Committed) && IsCommitAssumed)
             RejectImport("The state of this member differs from the ensemble's: it has applied transactions of its ZooKeeper server "
                 + "that a majority did not have, and that were never acknowledged.", now);
-        return IsImportRejected;
     }
 }

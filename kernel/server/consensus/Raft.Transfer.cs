@@ -1,100 +1,158 @@
 namespace Quorate.Kernel.Consensus;
 
 /// <summary>
-/// Transfer of leadership (thesis §3.10): on an operator's request, when a term runs out of zxids (docs/design.md#counter-rollover), when
-/// the leader's disk is stuck (S-34), the leader cannot apply or pauses repeatedly, and when the leader was removed.
+/// Transfer of leadership (thesis §3.10): on an operator's request, to a member with a higher priority, when a term runs out of zxids
+/// (docs/design.md#counter-rollover), and when the leader's disk is stuck (S-34), or the leader cannot apply, pauses or was removed.
 /// </summary>
 /// <remarks>
-/// The leader accepts no more proposals, sends the rest of its log to the most up-to-date voter, and tells it to start an election at once.
-/// If no member takes over within an election timeout, the leader continues as before. If the term has to end, it steps down and starts an
-/// election itself; if its disk is still stuck, it steps down.
+/// The leader accepts no more proposals, sends the rest of its log to the successor that <see cref="LeaderPlacement"/> chooses, and tells
+/// it to start an election at once. If there is no new leader within an election timeout, a <see cref="TransferFallback"/> applies.
 /// </remarks>
 internal sealed partial class Raft
 {
-    private ServerId _transferTo;
-    private Instant _transferUntil = Instant.Never;
-    private bool _isTimeoutNowSent, _mustEnd, _isForDisk;
+    private LeadershipTransfer? _transfer;
     private bool _isTimeoutNowPending;   // received while a committed membership was not applied yet
 
     /// <summary>Whether leadership is being transferred. Proposals wait until the transfer ends.</summary>
-    public bool IsTransferring => _transferTo != default;
+    public bool IsTransferring => _transfer is not null;
+
+    /// <summary>Whether the server is about to stop. It neither asks for the leadership nor hands it over by priority.</summary>
+    public bool IsStopping
+    {
+        get => _placement.IsStopping;
+        set => _placement.IsStopping = value;
+    }
+
+    /// <summary>Whether bulk writers wait at this member. They take all the time that it has, and would do so at any leader.</summary>
+    public bool IsSaturated
+    {
+        get => _placement.IsSaturated;
+        set => _placement.IsSaturated = value;
+    }
+
+    /// <summary>The priority in the frames of this member: 0 while it could not win an election.</summary>
+    private int OfferedPriority => IsIntact ? _placement.OwnPriority : 0;
+
+    private Instant TransferDeadline => _transfer?.Deadline ?? Instant.Never;
 
     private bool IsTimeoutNowDue => _isTimeoutNowPending && !HasMembershipToApply;
 
-    /// <summary>Begins to transfer leadership to the best successor. Returns false if there is none.</summary>
+    /// <summary>Begins to transfer leadership to a successor, unless a transfer is under way. Returns false if there is none.</summary>
     /// <param name="now">The time.</param>
-    /// <param name="isEligible">Which voters may take over; null for all.</param>
+    /// <param name="isEligible">Which voters may become the leader; null for all.</param>
     public bool Transfer(ClockReading now, Predicate<ServerId>? isEligible = null)
     {
         Invariant.Holds(Role == Role.Leader);
-        if (IsTransferring)
-            return true;
-        if (Successor(isEligible) is not { } successor)
-            return false;
-        _transferTo = successor.Id;
-        _transferUntil = now.Instant + settings.ElectionTimeout;
-        _isTimeoutNowSent = false;
-        trace.Log(LogSeverity.Information, 0, $"Transferring the leadership of term {Term} to member {_transferTo}.");
-        Failpoints?.Pass(Failpoint.TransferBegun);
-        return true;
+        if (!IsTransferring && _placement.FindSuccessor(isEligible) is { } successor)
+            BeginTransfer(successor, now);
+        return IsTransferring;
     }
 
-    /// <summary>Begins to transfer leadership to a voter; default is any. Returns false if it cannot take over.</summary>
-    private bool TransferTo(ServerId to, ClockReading now) => Transfer(now, voter => to == default || voter == to);
+    /// <summary>Moves the leadership for an operator; default is any member. The move overrules priorities for a while.</summary>
+    public void Move(ServerId to, ClockReading now, Effects effects)
+    {
+        if (to == Self)
+        {
+            var term = Role == Role.Leader ? Term : Term.Next;
+            _placement.RecordMove(term, now.Instant);
+        }
+        else if (IsEstablishedLeader && Transfer(now, voter => to == default || voter == to))
+            Send(_transfer!.Successor, PeerKind.MoveLeadership, [_transfer.Successor.Value], effects);
+    }
 
-    /// <summary>Ends this term: another member takes over, or this one starts another election.</summary>
+    /// <summary>Ends this term: another member becomes the leader, or this member starts another election.</summary>
     /// <param name="now">The time.</param>
     /// <param name="after">In an ensemble of one, the next term is later than this one too.</param>
     public void EndTerm(ClockReading now, Term after)
     {
         Invariant.Holds(Role == Role.Leader);
-        _mustEnd = true;
-        if (_isAlone && after > Term)
+        if (_peers.IsAlone && after > Term)
             Term = after;
-        if (!Transfer(now))
+        if (Transfer(now))
+            _transfer!.Fallback = TransferFallback.Campaign;
+        else
             CampaignAgain(now);
+    }
+
+    private void BeginTransfer(Peer successor, ClockReading now)
+    {
+        Invariant.Holds(Role == Role.Leader && !IsTransferring);
+        _transfer = new(successor.Id, now.Instant + _settings.ElectionTimeout);
+        _trace.Log(LogSeverity.Information, 0, $"Transferring the leadership of term {Term} to member {successor.Id}.");
+        Failpoints?.Pass(Failpoint.TransferBegun);
+    }
+
+    private void TransferForPriority(ClockReading now)
+    {
+        _placement.UpdateStabilization(now.Instant);
+        if (IsTransferring || IsChanging || !IsEstablishedLeader)
+            return;
+        if (_placement.FindPreferredLeader(Term, now.Instant) is not { } preferred)
+            return;
+        BeginTransfer(preferred, now);
+        preferred.Placement.RecordHandover(now.Instant);
+        _trace.Log(LogSeverity.Information, 0,
+            $"Member {preferred.Id} has a higher priority: {preferred.Placement.Priority}, this member {_settings.Priority}.");
+        _trace.HandsOver(preferred.Id);
+    }
+
+    private void TransferForPauses(ClockReading now)
+    {
+        if (IsTransferring || _placement.FindReliableSuccessor(now.Instant) is not { } successor)
+            return;
+        _placement.RecordPauseTransfer(now.Instant);
+        _trace.Log(LogSeverity.Warning, 0, "This member pauses repeatedly. Transferring leadership. Check the load of this machine.");
+        BeginTransfer(successor, now);
+    }
+
+    private void TransferForStuckDisk(ClockReading now)
+    {
+        Invariant.Holds(_flushed <= Log.Last && !IsTransferring);
+        _trace.Log(LogSeverity.Warning, 0,
+            "The disk has not completed a flush for two election timeouts. Transferring leadership. Check the disk.");
+        if (Transfer(now))
+            _transfer!.Fallback = TransferFallback.StepDownIfDiskIsStuck;
+        else
+            StepDown("its disk does not respond, and no other member can lead", now);
     }
 
     private void CampaignAgain(ClockReading now)
     {
-        Invariant.Holds(Role == Role.Leader && _mustEnd);
-        if (!_isAlone)
+        Invariant.Holds(Role == Role.Leader);
+        if (!_peers.IsAlone)
             StepDown("the term must end", now);
-        ForgetTransfer();
+        _transfer = null;
         Campaign(now, forced: true);
     }
 
     private void AbandonTransfer(ClockReading now)
     {
-        Invariant.Holds(IsTransferring);
-        if (_mustEnd)
+        switch (_transfer!.Fallback)
         {
-            CampaignAgain(now);
-            return;
+            case TransferFallback.Campaign:
+                CampaignAgain(now);
+                break;
+            case TransferFallback.StepDownIfDiskIsStuck when now.Instant >= _stalls.FlushDeadline(StallTimeout):
+                StepDown("its disk does not respond", now);
+                break;
+            default:
+                _trace.Log(LogSeverity.Information, 0,
+                    $"Member {_transfer.Successor} was not elected within an election timeout. This member keeps leading term {Term}.");
+                _transfer = null;
+                break;
         }
-        if (_isForDisk && now.Instant >= DeadlineOfWait(_unflushedSince))
-        {
-            StepDown("its disk does not respond", now);
-            return;
-        }
-        trace.Log(LogSeverity.Information, 0,
-            $"Member {_transferTo} did not take over within an election timeout. This member keeps leading term {Term}.");
-        ForgetTransfer();
     }
 
-    private void ForgetTransfer()
+    /// <summary>Tells the successor to start its election, once it has the whole log.</summary>
+    private void ContinueTransfer(Effects effects)
     {
-        (_transferTo, _transferUntil) = (default, Instant.Never);
-        _isTimeoutNowSent = _mustEnd = _isForDisk = false;
-    }
-
-    private void ContinueTransfer(ClockReading now, Effects effects)
-    {
-        if (!IsTransferring || _isTimeoutNowSent || _progress[_transferTo.Value] is not { } successor || successor.Match < Log.Last)
+        if (_transfer is not { IsTimeoutNowSent: false } transfer)
             return;
-        Invariant.Holds(successor.Match == Log.Last);
-        _isTimeoutNowSent = true;
-        Send(_transferTo, PeerKind.TimeoutNow, [], effects);
+        if (_peers[transfer.Successor] is not { } successor || successor.Progress.Match < Log.Last)
+            return;
+        Invariant.Holds(successor.Progress.Match == Log.Last);
+        transfer.IsTimeoutNowSent = true;
+        Send(successor.Id, PeerKind.TimeoutNow, [], effects);
     }
 
     private void OnTimeoutNow(ClockReading now)
@@ -103,7 +161,7 @@ internal sealed partial class Raft
         _isTimeoutNowPending = HasMembershipToApply;
         if (!MayCampaign || IsDiskStuck(now))
             return;
-        trace.Log(LogSeverity.Information, 0, $"Leader {Leader} transfers leadership to this member.");
+        _trace.Log(LogSeverity.Information, 0, $"Leader {Leader} transfers leadership to this member.");
         Campaign(now, forced: true);
     }
 
@@ -114,31 +172,8 @@ internal sealed partial class Raft
     {
         if (IsChanging || IsVoter)
             return;
-        if (Successor() is { } successor)
+        if (_placement.FindSuccessor() is { } successor)
             Send(successor.Id, PeerKind.TimeoutNow, [], effects);
         StepDown("it is no longer a voter", now);
-    }
-
-    /// <summary>
-    /// Finds the healthy voter with the highest priority, else the most up-to-date one, and of several the one that was heard last. A voter
-    /// that loses its vote with the present change could not take over afterwards, and the transfer would never end. No change begins
-    /// during a transfer (<see cref="HasRoom"/>).
-    /// </summary>
-    /// <param name="isEligible">Which voters to consider; null for all.</param>
-    private Progress? Successor(Predicate<ServerId>? isEligible = null)
-    {
-        Progress? best = null;
-        foreach (var peer in _peers)
-        {
-            var canTakeOver = Membership.KeepsVote(peer.Id) && peer.Counts && peer.Match > LogIndex.Zero && !peer.CannotApply;
-            if (!canTakeOver || isEligible?.Invoke(peer.Id) == false)
-                continue;
-            if (best is null || Rank(peer).CompareTo(Rank(best)) > 0)
-                best = peer;
-        }
-        return best;
-
-        static (int, ulong, long) Rank(Progress peer) =>
-            (peer.ProbationEnd == Instant.Never ? 0 : peer.Priority, peer.Match.Value, peer.HeardAt.Ticks);
     }
 }

@@ -21,21 +21,57 @@ namespace Quorate.Kernel.Consensus;
 /// whenever <see cref="HardStateChanged"/> is set.
 /// </para>
 /// </remarks>
-internal sealed partial class Raft(Settings settings, Limits limits, SeededRandom random, ITrace trace, IReplica replica)
+internal sealed partial class Raft
 {
-    private RepairTarget _repairTarget;
-    private ulong _repairToken;
+    /// <inheritdoc cref="StallDetector.SlowDiskTimeout"/>
+    public static readonly TimeSpan SlowDiskTimeout = StallDetector.SlowDiskTimeout;
 
-    private ServerId Self => settings.Id;
+    private readonly Settings _settings;
+    private readonly Limits _limits;
+    private readonly ITrace _trace;
+    private readonly IReplica _replica;
+
+    private readonly PeerTracker _peers;
+    private readonly AdaptiveTimeout _timeout;
+    private readonly PauseMonitor _pauses;
+    private readonly ElectionTimer _electionTimer;
+    private readonly StallDetector _stalls;
+    private readonly ConfirmationRounds _rounds;
+    private readonly LeaderPlacement _placement;
+    private readonly LogRepair _repair;
+    private readonly OutdatedDiskCheck _outdatedDisks;
+    private readonly ContradictionCheck _contradictions;
+
+    public Raft(Settings settings, Limits limits, SeededRandom random, ITrace trace, IReplica replica)
+    {
+        _settings = settings;
+        _limits = limits;
+        _trace = trace;
+        _replica = replica;
+        Log = new(limits, more: NoOpEntries + HousekeepingEntries);
+        IsImporting = settings.FollowsZooKeeper;
+        _peers = new(settings.Id, limits, trace);
+        _timeout = new(settings);
+        _pauses = new(settings);
+        _electionTimer = new(settings, random, _timeout, _pauses);
+        _stalls = new(_peers, _timeout, trace);
+        _rounds = new(settings, _peers);
+        _placement = new(settings, _peers);
+        _repair = new(Log, random);
+        _outdatedDisks = new(settings, Log, trace);
+        _contradictions = new(_peers);
+    }
+
+    private ServerId Self => _settings.Id;
 
     /// <summary>The newest entries, in memory.</summary>
-    public EntryLog Log { get; } = new(limits, more: NoOpEntries + HousekeepingEntries);
+    public EntryLog Log { get; }
 
     /// <summary>The time of the entries. It becomes ctime and mtime; consensus does not depend on it.</summary>
     public LeaderTime Time { get; } = new();
 
     /// <summary>The identity of this member in its frames.</summary>
-    public PeerIdentity Identity { get; private set; } = new(0, 0);
+    public PeerIdentity Identity => _peers.Identity;
 
     public Role Role { get; private set; }
 
@@ -56,6 +92,15 @@ internal sealed partial class Raft(Settings settings, Limits limits, SeededRando
     /// <summary>The number of entries in the log that are not applied yet.</summary>
     public int UnappliedCount => (int)(Log.Last.Value - Applied.Value);
 
+    /// <summary>
+    /// Whether the server has been unable to apply for two election timeouts, and has applied nothing since. Such a member starts no
+    /// election, and no leader chooses it as its successor (docs/design.md#leaders-that-cannot-apply).
+    /// </summary>
+    public bool CannotApply { get; set; }
+
+    /// <summary>The silence of the leader, or of a majority, after which another leader is needed.</summary>
+    public TimeSpan ElectionTimeout => Role == Role.Leader ? _timeout.Value : _electionTimer.FollowerTimeout;
+
     /// <summary>Why this member must stop, as a text for operators; null if it need not.</summary>
     public string? Failure { get; private set; }
 
@@ -67,30 +112,32 @@ internal sealed partial class Raft(Settings settings, Limits limits, SeededRando
             if (Failure is not null)
                 return Instant.Never;
             if (Role == Role.Leader)
-                return _isAlone ? Instant.Never : LeaderDeadline;
+                return _peers.IsAlone ? Instant.Never : LeaderDeadline;
             if (IsTimeoutNowDue)
                 return Instant.Origin;
             // The only voter waits for its disk or for entries to apply, not for time.
-            return IsSoleVoter && (Role == Role.Candidate || !MayCampaign) ? Instant.Never : ElectionDeadline;
+            if (IsSoleVoter && (Role == Role.Candidate || !MayCampaign))
+                return Instant.Never;
+            return _electionTimer.Deadline;
         }
     }
 
     /// <summary>The failpoints of the whole server; null outside of the simulator.</summary>
     public Failpoints? Failpoints { get; set; }
 
-    /// <summary>Returns whether the simulator chooses a rare branch.</summary>
+    /// <summary>Takes a rare branch if the simulator has enabled it, and returns whether it did.</summary>
     public bool Takes(Failpoint branch) => Failpoints is not null && Failpoints.Takes(branch);
 
     /// <summary>Sends all further frames in a format version.</summary>
-    public void UseFormat(uint format) => Identity = Identity with { Format = format };
+    public void UseFormat(uint format) => _peers.Identity = Identity with { Format = format };
 
     /// <summary>Restores the state that recovery found. The log in memory continues after the applied entries.</summary>
     public void Restore(in RaftStart start, ClockReading now)
     {
         Invariant.Holds(Log.Knows(start.Applied));
-        _horizon = new(now.Instant);
         Failpoints?.Pass(Failpoint.Recovered);
-        (Identity, _proofKey) = (start.Identity, start.ProofKey);
+        _peers.Identity = start.Identity;
+        _outdatedDisks.Restore(start.ProofKey);
         (Term, VotedFor) = (_durableTerm, _durableVote) = (start.Term, start.VotedFor);
         var newest = start.RepairTarget.Position.Term > Log.LastTerm ? start.RepairTarget.Position.Term : Log.LastTerm;
         if (newest > Term)
@@ -102,15 +149,19 @@ internal sealed partial class Raft(Settings settings, Limits limits, SeededRando
         Invariant.Holds(Log.LastTerm <= Term);
         _flushed = Log.Last;
         Committed = Applied = start.Applied;
-        _repairTarget = start.RepairTarget;
-        _repairToken = _repairTarget.IsUnknown ? random.Next() | 1 : 0;
+        _repair.Restore(start.RepairTarget);
         ResetMembership(start.Membership, now);
         for (var index = Applied.Next; index <= Log.Last; index = index.Next)
-            if (replica.MembershipIn(Log[index].Body) is { } membership)
+            if (_replica.MembershipIn(Log[index].Body) is { } membership)
                 Adopt(index, membership, now);
-        // An early pre-vote disturbs no other member: members that hear a leader refuse it.
-        if (!_isAlone)
-            _electionAt = now.Instant + random.Between(settings.HeartbeatInterval, settings.ElectionTimeout);
+        _electionTimer.Start(_peers.IsAlone, now.Instant);
+    }
+
+    /// <summary>Records a delay of the host, and the last time that it is known to have run. Call this before <see cref="Tick"/>.</summary>
+    public void Late(TimeSpan lateness, Instant ranAt, ClockReading now)
+    {
+        _electionTimer.RecordDelay(lateness, ranAt, now.Instant);
+        _pauses.RecordRun(ranAt, now.Instant);
     }
 
     /// <summary>
@@ -120,27 +171,28 @@ internal sealed partial class Raft(Settings settings, Limits limits, SeededRando
     {
         if (Failure is not null)
             return;
-        var isLateAgain = _pauses.IsLateAgain(now.Instant);
+        var isLateAgain = _pauses.EndWindowIfDue(now.Instant);
         if (IsTimeoutNowDue)
             OnTimeoutNow(now);
         else if (IsSoleVoter)
         {
             // A single voter waits for no other member, so the election timeout does not apply, unless a leader that is being removed still
             // leads.
-            if (Role == Role.Follower && (Leader == default || now.Instant >= _electionAt) && MayCampaign)
+            var hasNoLeader = Leader == default || _electionTimer.HasElapsed(now.Instant);
+            if (Role == Role.Follower && hasNoLeader && MayCampaign)
                 Campaign(now, forced: false);
         }
         else if (Role == Role.Leader)
         {
-            TickAsLeader(now, effects);
+            TickAsLeader(now);
             if (Role == Role.Leader && (isLateAgain || Takes(Failpoint.LateAgain)))
-                TransferToReliable(now);
+                TransferForPauses(now);
             if (Role == Role.Leader && Takes(Failpoint.TransferNow))
                 Transfer(now);
         }
         else if (Role == Role.Follower && Takes(Failpoint.CampaignNow))
             OnTimeoutNow(now);
-        else if ((_isLeaderGone ? now.Instant : _horizon.Advance(now.Instant)) >= _electionAt)
+        else if (_electionTimer.Advance(now.Instant))
             StartPreVote(now, effects);
     }
 
@@ -168,8 +220,8 @@ internal sealed partial class Raft(Settings settings, Limits limits, SeededRando
             case PeerKind.Outdated:
                 OnOutdated(from, message, now);
                 return;
-            case PeerKind.Vote when !IsAskedForVote(from, message, now):
-                Answer(from, PeerKind.VoteResponse, new VoteResponse(message.Term, Granted: false), effects);
+            case PeerKind.Vote when !ConsidersVoteRequest(from, message, now):
+                Respond(from, PeerKind.VoteResponse, new VoteResponse(message.Term, Granted: false), effects);
                 return;
             case PeerKind.PreVoteResponse when VoteResponse.Read(message.Body).Granted:
                 break;   // the voter may be in the term of the election already, which is no reason to enter it
@@ -178,8 +230,9 @@ internal sealed partial class Raft(Settings settings, Limits limits, SeededRando
                     BecomeFollower(message.Term, default, now);
                 break;
         }
-        if (message.Term < Term && message.Kind is not (PeerKind.PreVoteResponse or PeerKind.VoteResponse or PeerKind.RepairEntries))
-            AnswerStaleTerm(from, message, effects);
+        var countsInAnyTerm = message.Kind is PeerKind.PreVoteResponse or PeerKind.VoteResponse or PeerKind.RepairEntries;
+        if (message.Term < Term && !countsInAnyTerm)
+            RespondToStaleTerm(from, message, effects);
         else
             HandleFrame(from, message, now, effects);
     }
@@ -203,16 +256,21 @@ internal sealed partial class Raft(Settings settings, Limits limits, SeededRando
             case PeerKind.VoteResponse:
                 OnVoteResponse(from, message, now);
                 break;
-            case PeerKind.Append when NoteHeard(from, now):
+            case PeerKind.Append or PeerKind.Heartbeat or PeerKind.TimeoutNow when Role == Role.Leader:
+                break;   // a term has only one leader
+            case PeerKind.Append:
+                FollowLeader(from, now);
                 OnAppend(message, now);
                 break;
-            case PeerKind.Heartbeat when NoteHeard(from, now):
+            case PeerKind.Heartbeat:
+                FollowLeader(from, now);
                 OnHeartbeat(message);
                 break;
             case PeerKind.AppendResponse or PeerKind.HeartbeatResponse:
-                OnAnswer(from, message, now, effects);
+                OnAppendResponse(from, message, now, effects);
                 break;
-            case PeerKind.TimeoutNow when NoteHeard(from, now):
+            case PeerKind.TimeoutNow:
+                FollowLeader(from, now);
                 OnTimeoutNow(now);
                 break;
             case PeerKind.RepairEntries:
@@ -222,23 +280,23 @@ internal sealed partial class Raft(Settings settings, Limits limits, SeededRando
     }
 
     /// <summary>
-    /// Answers a frame of an older term, so that its sender learns the newer one. Leaders need that too: a member that has entered a newer
-    /// term by itself would otherwise never follow the leader, and the leader would never learn why.
+    /// Responds to a frame of an older term, so that its sender learns the newer term. Leaders need that too: a member that has entered a
+    /// newer term by itself would otherwise never follow the leader, and the leader would never learn why.
     /// </summary>
-    private void AnswerStaleTerm(ServerId from, in PeerMessage message, Effects effects)
+    private void RespondToStaleTerm(ServerId from, in PeerMessage message, Effects effects)
     {
         if (message.Kind is PeerKind.Append or PeerKind.Heartbeat)
-            Answer(from, PeerKind.HeartbeatResponse, new AppendResponse(), effects);
+            Respond(from, PeerKind.HeartbeatResponse, new AppendResponse(), effects);
         else if (message.Kind is PeerKind.Vote)
-            Answer(from, PeerKind.VoteResponse, new VoteResponse(message.Term, Granted: false), effects);
+            Respond(from, PeerKind.VoteResponse, new VoteResponse(message.Term, Granted: false), effects);
     }
 
     private void BecomeFollower(Term term, ServerId leader, ClockReading now)
     {
         Invariant.Holds(term >= Term && leader != Self);
-        SettleHeld();
+        UpdateAcknowledgedEntries();
         foreach (var peer in _peers)
-            peer.ForgetPending();
+            peer.Acknowledged.ForgetPending();
         if (term > Term)
         {
             (Term, VotedFor) = (term, default);
@@ -249,33 +307,33 @@ internal sealed partial class Raft(Settings settings, Limits limits, SeededRando
         Leader = leader;
         NoOpIndex = LogIndex.Max;
         _isPreVoting = false;
-        ClearNonMembers(now);
+        _peers.ClearNonMembers(Log.Last, now.Instant);
         ForgetLeader();
-        ForgetTransfer();
+        _transfer = null;
         ResetElectionTimer(now);
-        trace.RoleChanged(Role, Term, Leader);
+        _trace.RoleChanged(Role, Term, Leader);
     }
 
     private void Send(ServerId to, PeerKind kind, ReadOnlySpan<byte> body, Effects effects) =>
         effects.Send(to, PeerCodec.Write(effects, kind, Identity, Term, body));
 
-    private void Answer(ServerId to, PeerKind kind, in VoteResponse answer, Effects effects)
+    private void Respond(ServerId to, PeerKind kind, in VoteResponse response, Effects effects)
     {
         Span<byte> body = stackalloc byte[VoteResponse.Bytes];
-        answer.Write(body);
+        response.Write(body);
         Send(to, kind, body, effects);
     }
 
-    private void Answer(ServerId to, PeerKind kind, in AppendResponse answer, Effects effects)
+    private void Respond(ServerId to, PeerKind kind, in AppendResponse response, Effects effects)
     {
         Span<byte> body = stackalloc byte[AppendResponse.Bytes];
-        answer.Write(body);
+        response.Write(body);
         Send(to, kind, body, effects);
     }
 
     private void Fail(string reason)
     {
         Failure = reason;
-        trace.Log(LogSeverity.Error, 0, reason);
+        _trace.Log(LogSeverity.Error, 0, reason);
     }
 }

@@ -8,7 +8,7 @@ internal readonly record struct RaftStart
     /// <summary>The identity of the member in its frames.</summary>
     public required PeerIdentity Identity { get; init; }
 
-    /// <summary>The key with which the member proves what its disk held (<see cref="AcknowledgedEntry"/>).</summary>
+    /// <summary>The key with which the member proves its acknowledgements (<see cref="AcknowledgedEntry"/>).</summary>
     public required UInt128 ProofKey { get; init; }
 
     /// <summary>The membership in force at <see cref="Applied"/>. Later ones are read from the entries in the log.</summary>

@@ -161,7 +161,7 @@ public class CatchUpTests
         leader.Step(() => leader.Raft.EndTerm(leader.Now, after: default));
         world.Settle();
         Assert.NotEqual(leader, world.Leader);
-        // No other member can take over, but the term still ends, because its zxids are used up.
+        // No other member can lead, but the term still ends, because its zxids are used up.
         leader = world.Elect();
         term = leader.Raft.Term;
         leader.Step(() => leader.Raft.EndTerm(leader.Now, after: default));

@@ -158,12 +158,12 @@ public class OutdatedTests
     [Fact]
     public void A_member_that_acknowledges_before_commitment_is_known_to_have_the_committed_entries()
     {
-        var progress = new Progress(RaftWorld.NewMember(2), new());
+        var acknowledged = new AcknowledgedEntries();
         for (var index = 1ul; index <= 10; index++)
-            progress.Holds(new(new(index), new(1), Tag: index), committed: new(index - 1));
-        Assert.InRange(progress.Held.Index.Value, 8ul, 9ul);
-        progress.Settle(new(10));
-        Assert.Equal(new(new(10), new(1), Tag: 10), progress.Held);
+            acknowledged.Add(new(new(index), new(1), Tag: index), committed: new(index - 1));
+        Assert.InRange(acknowledged.LastCommitted.Index.Value, 8ul, 9ul);
+        acknowledged.CommitThrough(new(10));
+        Assert.Equal(new(new(10), new(1), Tag: 10), acknowledged.LastCommitted);
     }
 
     [Fact]

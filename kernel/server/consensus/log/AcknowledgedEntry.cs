@@ -8,7 +8,7 @@ namespace Quorate.Kernel.Consensus;
 /// Only the member itself can make and check the proof: the key lies in its superblock and is never sent. An older copy of the disk has the
 /// same key.
 /// </remarks>
-/// <param name="Index">The index of the entry. The disk held all entries up to it.</param>
+/// <param name="Index">The index of the entry. The member had flushed all entries up to it.</param>
 /// <param name="Term">The term of the entry; default if there is no proof.</param>
 /// <param name="Tag">The first 8 bytes of the HMAC-SHA256 of index and term.</param>
 internal readonly record struct AcknowledgedEntry(LogIndex Index, Term Term, ulong Tag)

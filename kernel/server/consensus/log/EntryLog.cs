@@ -4,7 +4,7 @@ namespace Quorate.Kernel.Consensus;
 
 /// <summary>
 /// The recent log: the newest entries in memory. Bodies are in one ring of bytes, headers in another, both bounded. The oldest entries are
-/// dropped once they are applied. If the ring is full of entries that are not applied, proposals are held (docs/design.md#room-in-the-log).
+/// dropped once they are applied. If the ring is full of entries that are not applied, proposals wait (docs/design.md#room-in-the-log).
 /// </summary>
 /// <remarks>
 /// A body is contiguous: if it does not fit before the end of the ring, it begins at the start. When the last entry is dropped, the ring
@@ -21,6 +21,9 @@ internal sealed class EntryLog(Limits limits, int more = 0)
 {
     /// <summary>The largest size of a small entry in bytes.</summary>
     public const int SmallBytes = 256;
+
+    /// <summary>The numbers of small entries for which proposals leave room: no-op entries of leaders, and housekeeping.</summary>
+    public const int NoOpEntries = 256, HousekeepingEntries = 256;
 
     private const int InitialHeaders = 64, InitialBytes = 8 << 10;
 
@@ -248,7 +251,11 @@ internal sealed class EntryLog(Limits limits, int more = 0)
         if (Count == 0)
             return 0;
         if (_end > _begin)
-            return _bytesMax - _end >= length ? _end : _begin > length ? 0 : -1;
+        {
+            if (_bytesMax - _end >= length)
+                return _end;
+            return _begin > length ? 0 : -1;
+        }
         return _begin - _end > length ? _end : -1;
     }
 }

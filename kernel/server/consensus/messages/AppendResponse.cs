@@ -2,7 +2,7 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>Flags of a follower's answer.</summary>
+/// <summary>Flags of a follower's response.</summary>
 [Flags]
 internal enum ResponseFlags : byte
 {
@@ -23,11 +23,11 @@ internal enum ResponseFlags : byte
     Unreliable = 8,
     /// <summary>The member has no link with some voter.</summary>
     LacksVoters = 16,
-    /// <summary>The member would refuse the leadership: see <see cref="Raft.CannotApply"/>.</summary>
+    /// <summary>The member cannot apply entries, and would refuse the leadership.</summary>
     CannotApply = 32,
 }
 
-/// <summary>The body of a follower's answer to appends and heartbeats. It has the present state, so one covers a whole batch.</summary>
+/// <summary>The body of a follower's response to appends and heartbeats. It has the present state, so one covers a whole batch.</summary>
 internal readonly record struct AppendResponse
 {
     public const int Bytes = 1 + 1 + AcknowledgedEntry.Bytes + 8 + 8 + 8 + 20 + 8 + 16 + 8;
@@ -47,7 +47,7 @@ internal readonly record struct AppendResponse
     public LogIndex Rejected { get; init; }
     /// <summary>The position at which the logs may agree, or at which they contradict each other.</summary>
     public LogPosition Hint { get; init; }
-    /// <summary>The follower's applied index; 0 in most answers.</summary>
+    /// <summary>The follower's applied index; 0 in most responses.</summary>
     public LogIndex Applied { get; init; }
     /// <summary>The digest of the follower's state at <see cref="Applied"/>.</summary>
     public Digest Digest { get; init; }

@@ -23,6 +23,12 @@ internal sealed class CatchUpFrame(Limits limits)
 
     public int EntryBytes => _entries.Length;
 
+    /// <summary>
+    /// Returns the largest number of entries in a frame: half of what a ring holds. A follower that catches up also gets no further frame
+    /// while more entries than that are unacknowledged.
+    /// </summary>
+    public static int EntriesMax(Limits limits) => (limits.LogRingEntries + EntryLog.NoOpEntries) / 2;
+
     public void Clear() => Begin(default);
 
     /// <summary>Begins a new frame after a position.</summary>
@@ -37,7 +43,7 @@ internal sealed class CatchUpFrame(Limits limits)
     {
         Invariant.Holds(entry.Index == Last.Next);
         var length = AppendWriter.EntryHeaderBytes + entry.Body.Length;
-        if (Count > 0 && (EntryBytes + length > _bytesMax || Count >= Raft.CatchUpEntries(limits)))
+        if (Count > 0 && (EntryBytes + length > _bytesMax || Count >= EntriesMax(limits)))
             return false;
         AppendWriter.Write(_entries[_entries.Reserve(length)], entry);
         Last = entry.Index;

@@ -6,7 +6,7 @@ namespace Quorate.Kernel.Consensus;
 /// <param name="Commit">The commit index, but at most the last entry that the follower is known to hold.</param>
 /// <param name="Round">The present confirmation round.</param>
 /// <param name="WantsResponse">
-/// Whether the follower must answer. It need not if the heartbeat only reports a new commit index or round.
+/// Whether the follower must respond. It need not if the heartbeat only reports a new commit index or round.
 /// </param>
 /// <param name="RepairedToken">
 /// The follower's <see cref="AppendResponse.RepairToken"/> once it holds everything that it ever acknowledged; otherwise 0.

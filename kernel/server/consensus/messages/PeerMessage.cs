@@ -26,10 +26,10 @@ internal enum PeerKind : byte
     /// <summary>Requests entries that a damaged member has lost (docs/design.md#damaged-members).</summary>
     RepairRequest = 11,
     RepairEntries = 12,
-    /// <summary>Tells the receiver that its log lacks a committed entry that its disk held, so it must stop.</summary>
+    /// <summary>Tells the receiver that its log lacks a committed entry that its disk had, so it must stop.</summary>
     Outdated = 13,
 
-    /// <summary>A portion of a snapshot, and its answer. Consensus does not read the kinds from here on.</summary>
+    /// <summary>A portion of a snapshot, and its response. Consensus does not read the kinds from here on.</summary>
     SnapshotChunk = 32,
     SnapshotResponse = 33,
     /// <summary>A command forwarded to the leader, and the leader's refusal.</summary>
@@ -44,11 +44,11 @@ internal enum PeerKind : byte
     JoinOffer = 39,
     /// <summary>Asks for the sender's addresses in the receiver's configuration.</summary>
     AddressQuery = 40,
-    /// <summary>The answer: a membership with only the member that asked.</summary>
+    /// <summary>The response: a membership with only the member that asked.</summary>
     Address = 41,
     /// <summary>Asks the leader to transfer leadership to this id; 0 for any. The leader sends it on to that member.</summary>
     MoveLeadership = 42,
-    /// <summary>Asks the receiver for its state, for an operator, and the answer.</summary>
+    /// <summary>Asks the receiver for its state, for an operator, and the response.</summary>
     StateQuery = 43,
     State = 44,
     /// <summary>Asks the leader to stop all writes, for an operator.</summary>
@@ -57,10 +57,10 @@ internal enum PeerKind : byte
     ImportedState = 46,
     /// <summary>Reports that the sender keeps clients waiting (docs/design.md#postponed-expiry). It has no body.</summary>
     ClientsWait = 47,
-    /// <summary>Asks the receiver for its links and its wanted members (docs/design.md#autopilot), and the answer.</summary>
+    /// <summary>Asks the receiver for its links and its wanted members (docs/design.md#autopilot), and the response.</summary>
     SurveyQuery = 48,
     SurveyResponse = 49,
-    /// <summary>Asks the receiver to show that its disks work (docs/design.md#leaders-that-cannot-apply), and the answer.</summary>
+    /// <summary>Asks the receiver to show that its disks work (docs/design.md#leaders-that-cannot-apply), and the response.</summary>
     DiskQuery = 50,
     DiskResponse = 51,
 }

@@ -9,7 +9,7 @@ internal enum StateComparisonKind : byte
     Contradicted = 1,
     /// <summary>The sender was reported, and asks what the receiver has.</summary>
     Query = 2,
-    /// <summary>The answer to a query.</summary>
+    /// <summary>The response to a query.</summary>
     Response = 3,
 }
 
@@ -25,10 +25,15 @@ internal readonly record struct StateComparison(StateComparisonKind Kind, LogPos
     /// Returns whether one of two members must be wrong: the chain values of the same entry differ, or the states after the same entries.
     /// Entries of different terms at one index are no contradiction, since one of the two may be replaced.
     /// </summary>
-    public bool Contradicts(in StateComparison other) =>
-        (Position.Index == other.Position.Index && Position.Term == other.Position.Term && Position.Term != default
-            && Position.Chain != other.Position.Chain)
-        || (Position.Index == other.Position.Index && State is { } state && other.State is { } others && state != others);
+    public bool Contradicts(in StateComparison other)
+    {
+        if (Position.Index != other.Position.Index)
+            return false;
+        var isSameEntry = Position.Term == other.Position.Term && Position.Term != default;
+        if (isSameEntry && Position.Chain != other.Position.Chain)
+            return true;
+        return State is { } state && other.State is { } otherState && state != otherState;
+    }
 
     public void Write(Span<byte> body)
     {

@@ -31,7 +31,7 @@ internal readonly record struct VoteRequest(Term Term, LogIndex LastIndex, Term 
     }
 }
 
-/// <summary>The body of the answer to a <see cref="VoteRequest"/>.</summary>
+/// <summary>The body of the response to a <see cref="VoteRequest"/>.</summary>
 /// <param name="Term">The term of the election.</param>
 /// <param name="Granted">Whether the candidate gets the vote.</param>
 internal readonly record struct VoteResponse(Term Term, bool Granted)

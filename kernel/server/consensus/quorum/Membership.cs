@@ -187,16 +187,16 @@ internal sealed class Membership : IEquatable<Membership>
     public Membership WithDiskIds(Func<ServerId, ulong> diskIdOf)
     {
         Invariant.Holds(!IsJoint);
-        Member Born(Member member) => member.DiskId != 0 ? member : member with { DiskId = diskIdOf(member.Id) };
-        return new(Array.ConvertAll(_voters, Born), Array.ConvertAll(_observers, Born));
+        Member Completed(Member member) => member.DiskId != 0 ? member : member with { DiskId = diskIdOf(member.Id) };
+        return new(Array.ConvertAll(_voters, Completed), Array.ConvertAll(_observers, Completed));
     }
 
     /// <summary>Returns the membership with the real disk id of a member that has <see cref="Member.AnyDiskId"/>.</summary>
     public Membership WithDiskId(ServerId id, ulong diskId)
     {
         Invariant.Holds(!IsJoint && Find(id)?.DiskId == Member.AnyDiskId);
-        Member Born(Member member) => member.Id == id ? member with { DiskId = diskId } : member;
-        return new(Array.ConvertAll(_voters, Born), Array.ConvertAll(_observers, Born));
+        Member Completed(Member member) => member.Id == id ? member with { DiskId = diskId } : member;
+        return new(Array.ConvertAll(_voters, Completed), Array.ConvertAll(_observers, Completed));
     }
 
     /// <summary>Returns the membership with the time at which the disk of a member is replaced, if it has such a member.</summary>

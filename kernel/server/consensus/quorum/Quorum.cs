@@ -3,7 +3,7 @@ namespace Quorate.Kernel.Consensus;
 /// <summary>The vote of one voter in an election.</summary>
 internal enum Vote : byte
 {
-    /// <summary>No answer yet.</summary>
+    /// <summary>No response yet.</summary>
     Missing,
     /// <summary>The vote was granted.</summary>
     Granted,
@@ -36,24 +36,24 @@ internal static class Quorum
     /// <summary>Returns the smallest number of voters such that any two groups of that size share a voter.</summary>
     public static int Majority(int voters) => voters / 2 + 1;
 
-    /// <summary>Returns the highest value that a majority has reached, such as a match index, an answered round or a time.</summary>
-    /// <param name="figures">The value of each voter, in any order.</param>
-    public static ulong ReachedByMajority(ReadOnlySpan<ulong> figures)
+    /// <summary>Returns the highest value that a majority has reached, such as a match index, a confirmed round or a time.</summary>
+    /// <param name="values">The value of each voter, in any order.</param>
+    public static ulong ReachedByMajority(ReadOnlySpan<ulong> values)
     {
-        Invariant.Holds(figures.Length <= VotersMax);
-        if (figures.IsEmpty)
+        Invariant.Holds(values.Length <= VotersMax);
+        if (values.IsEmpty)
             return ulong.MaxValue;
 
-        Span<ulong> ascending = stackalloc ulong[figures.Length];
-        for (var count = 0; count < figures.Length; count++)
+        Span<ulong> ascending = stackalloc ulong[values.Length];
+        for (var count = 0; count < values.Length; count++)
         {
             // There are few values, for which an insertion sort is cheaper than a general one.
             var place = count;
-            for (; place > 0 && ascending[place - 1] > figures[count]; place--)
+            for (; place > 0 && ascending[place - 1] > values[count]; place--)
                 ascending[place] = ascending[place - 1];
-            ascending[place] = figures[count];
+            ascending[place] = values[count];
         }
-        return ascending[^Majority(figures.Length)];
+        return ascending[^Majority(values.Length)];
     }
 
     /// <summary>Returns the state of an election.</summary>

@@ -19,7 +19,7 @@ internal sealed class AdaptiveTimeout(Settings settings)
     /// <summary>The present timeout, between the configured one and <see cref="Settings.ElectionTimeoutMax"/>.</summary>
     public TimeSpan Value { get; private set; } = settings.ElectionTimeout;
 
-    /// <summary>Records the time between two heartbeats, or between two answers to heartbeats.</summary>
+    /// <summary>Records the time between two heartbeats, or between two responses to heartbeats.</summary>
     public void ObserveSilence(TimeSpan silence, Instant now) =>
         Extend(settings.HeartbeatInterval + 4 * (silence - settings.HeartbeatInterval), now);
 
@@ -30,7 +30,7 @@ internal sealed class AdaptiveTimeout(Settings settings)
     public void ObserveCommit(TimeSpan wait, Instant now) => Extend(2 * wait, now);
 
     /// <summary>Records that an election ended without a leader, or that its leader was not heard or did not commit in time.</summary>
-    public void Failed(Instant now) => Extend(2 * Value, now);
+    public void ObserveFailure(Instant now) => Extend(2 * Value, now);
 
     private void Extend(TimeSpan timeout, Instant now)
     {

@@ -25,9 +25,9 @@ internal sealed class PauseMonitor(Settings settings)
     public bool IsUnreliable(Instant now) => _lateWindows > 0 || now < _reliableFrom;
 
     /// <summary>
-    /// Adds the pause between two batches. Only the time beyond a heartbeat interval is one: a member that is merely busy runs more often.
+    /// Adds the pause between two batches. Only the time beyond a heartbeat interval counts: a member that is only busy runs more often.
     /// </summary>
-    public void Ran(Instant before, Instant now)
+    public void RecordRun(Instant before, Instant now)
     {
         Invariant.Holds(before <= now);
         if (now - before > settings.HeartbeatInterval)
@@ -35,12 +35,13 @@ internal sealed class PauseMonitor(Settings settings)
     }
 
     /// <summary>Ends the present window if its time is over. Returns true if it has ended and <see cref="IsLate"/> holds.</summary>
-    public bool IsLateAgain(Instant now)
+    public bool EndWindowIfDue(Instant now)
     {
         if (now < _windowEnd)
             return false;
         _lateWindows = 3 * _late >= Window ? _lateWindows + 1 : 0;
-        (_late, _windowEnd) = (TimeSpan.Zero, now + Window);
+        _late = TimeSpan.Zero;
+        _windowEnd = now + Window;
         if (_lateWindows == WindowsLate)
             MarkUnreliable(now);
         return IsLate;

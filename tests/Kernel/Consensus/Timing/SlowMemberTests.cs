@@ -160,7 +160,7 @@ public class SlowMemberTests
         timeout.ObserveFlush(TimeSpan.FromMilliseconds(300), now);
         Assert.Equal(TimeSpan.FromMilliseconds(1200), timeout.Value);
         for (var i = 0; i < 10; i++)
-            timeout.Failed(now);
+            timeout.ObserveFailure(now);
         Assert.Equal(Settings.ElectionTimeoutMax, timeout.Value);
         for (var seconds = 1; seconds < 15; seconds++)
             timeout.ObserveSilence(Settings.HeartbeatInterval, now + TimeSpan.FromSeconds(seconds));

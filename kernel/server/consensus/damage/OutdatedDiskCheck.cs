@@ -1,0 +1,97 @@
+using Quorate.Kernel.Storage;
+
+namespace Quorate.Kernel.Consensus;
+
+/// <summary>The check for a disk that is an older copy of itself, such as a restored snapshot of a virtual machine.</summary>
+/// <remarks>
+/// Its member has forgotten entries that it had acknowledged, and perhaps votes. If it took part, it could help to elect a leader
+/// without these entries. It is refused, as a member with an empty disk is.
+/// <para>
+/// Invariant: a committed entry that a member's disk had stays in its log, or in the snapshot that replaces the log. No later leader lacks
+/// the entry, so none truncates it. "You had committed entry i" is therefore true in every later term, however late it arrives. A log that
+/// ends before i proves that the disk is an older copy, and the member concludes that itself. A member that knows that its journal is
+/// damaged (<see cref="RepairTarget"/>) is repaired instead, and a member that acknowledges before it flushes may lose entries.
+/// </para>
+/// <para>
+/// The member trusts only its own proofs: each acknowledgement carries one that no other member can make (<see cref="AcknowledgedEntry"/>),
+/// and the others return it with their notice. The proof does not show that the entry was committed. If it was not, a later leader may have
+/// truncated it, and then the notice must have no effect. Two signs show a truncation. The log continues with entries of a later term; or
+/// this process has acknowledged the entry itself, and a disk is replaced only while no process uses it.
+/// </para>
+/// <para>
+/// What members have acknowledged is known from their responses to this member while it led, and from the heartbeats of leaders. It is not
+/// on the disk. When all members that know it have been restarted, an older copy is not detected.
+/// </para>
+/// </remarks>
+internal sealed class OutdatedDiskCheck(Settings settings, EntryLog log, ITrace trace)
+{
+    private static readonly TimeSpan UnprovedWarningInterval = TimeSpan.FromMinutes(1);
+
+    private UInt128 _proofKey;
+    private AcknowledgedEntry _newestProof;   // most responses repeat it
+    private LogIndex _provedSinceStart;       // the highest index that this process has acknowledged
+    private Instant _nextUnprovedWarningAt;
+
+    /// <summary>Whether this member's disk is an older copy.</summary>
+    public bool IsOutdated { get; private set; }
+
+    public void Restore(UInt128 proofKey) => _proofKey = proofKey;
+
+    /// <summary>
+    /// Proves that this member's disk holds the log up to an index. There is no proof if the entry's term is not in memory any more, or if
+    /// the member acknowledges before it flushes: then even an orderly stop can lose acknowledged entries.
+    /// </summary>
+    public AcknowledgedEntry Prove(LogIndex index)
+    {
+        if (index == LogIndex.Zero || !settings.FlushBeforeReply || !log.Knows(index))
+            return new(index, default, 0);
+        var term = log.TermAt(index);
+        if (_newestProof.Index != index || _newestProof.Term != term)
+            _newestProof = AcknowledgedEntry.Prove(index, term, _proofKey);
+        if (index > _provedSinceStart)
+            _provedSinceStart = index;
+        return _newestProof;
+    }
+
+    /// <summary>Checks the end of another member's log. Returns true, after a warning, if its disk is an older copy.</summary>
+    public bool CheckPeer(Peer peer, LogIndex end)
+    {
+        peer.Acknowledged.RecordLogEnd(end);
+        if (!peer.Acknowledged.IsDiskOutdated)
+            return false;
+        trace.Log(LogSeverity.Warning, 0,
+            $"Member {peer.Id} had acknowledged entry {peer.Acknowledged.LastCommitted.Index}, but its log ends at entry {end}: "
+            + "its disk was reset to an older copy. Its votes and acknowledgements are ignored. "
+            + $"Start it on an empty data folder, then accept it: quorate members replace {peer.Id}");
+        return true;
+    }
+
+    /// <summary>
+    /// Checks another member's notice that this member, whose log ends at <paramref name="end"/>, had acknowledged an entry. Returns true,
+    /// and sets <see cref="IsOutdated"/>, if the notice proves that the entry was lost.
+    /// </summary>
+    public bool CheckNotice(ServerId from, in AcknowledgedEntry entry, in LogPosition end, Instant now)
+    {
+        if (entry.Index <= end.Index)
+            return false;
+        var wasTruncated = entry.Term < end.Term || entry.Index <= _provedSinceStart;
+        if (wasTruncated)
+            return false;
+        if (!entry.IsProvedBy(_proofKey))
+        {
+            WarnOfUnprovedNotice(from, entry.Index, now);
+            return false;
+        }
+        IsOutdated = true;
+        return true;
+    }
+
+    private void WarnOfUnprovedNotice(ServerId from, LogIndex index, Instant now)
+    {
+        if (now < _nextUnprovedWarningAt)
+            return;
+        _nextUnprovedWarningAt = now + UnprovedWarningInterval;
+        trace.Log(LogSeverity.Warning, 0, $"Member {from} claims that this member had acknowledged entry {index}, which its log lacks, "
+            + $"but has no proof. This member continues. Check member {from}: it is faulty, or another program uses its id.");
+    }
+}

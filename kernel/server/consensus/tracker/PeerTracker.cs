@@ -1,0 +1,189 @@
+namespace Quorate.Kernel.Consensus;
+
+/// <summary>The values of voters that <see cref="PeerTracker.ReachedByMajority"/> counts.</summary>
+internal enum VoterValue : byte
+{
+    Match,
+    Round,
+    Heard,
+    Linked,
+}
+
+/// <summary>The membership in force, a <see cref="Peer"/> for each other member and non-member, and the majorities among them.</summary>
+/// <remarks>
+/// A member is identified by id and disk id. A server with the same id and another disk id is not the member, because its disk was wiped
+/// or its log is older than the change. It does not count its own vote and starts no election (docs/design.md#disk-ids).
+/// </remarks>
+internal sealed class PeerTracker(ServerId self, Limits limits, ITrace trace)
+{
+    private readonly Peer?[] _byId = new Peer?[byte.MaxValue + 1];
+    private readonly List<Peer> _peers = [];
+    private readonly List<Member> _nonMembers = [];
+
+    /// <summary>The identity of this member in its frames.</summary>
+    public PeerIdentity Identity { get; set; } = new(0, 0);
+
+    /// <summary>The newest membership in the log.</summary>
+    public Membership Membership { get; private set; } = Membership.Empty;
+
+    public LinkStates Links { get; } = new(trace);
+
+    /// <summary>The other members in ascending order, and then the non-members.</summary>
+    public IReadOnlyList<Peer> All => _peers;
+
+    /// <summary>Whether this member is the only one, and replicates to no non-member either.</summary>
+    public bool IsAlone { get; private set; }
+
+    public bool HasNonMembers => _nonMembers.Count > 0;
+
+    /// <summary>Whether this member and those linked with it are a majority.</summary>
+    public bool IsMajorityLinked => ReachedByMajority(VoterValue.Linked, own: 1) == 1;
+
+    /// <summary>Whether this member has no link with some voter.</summary>
+    public bool LacksVoters
+    {
+        get
+        {
+            foreach (var peer in _peers)
+                if (!Links.IsUp(peer.Id) && Membership.IsVoter(peer.Id))
+                    return true;
+            return false;
+        }
+    }
+
+    public Peer? this[ServerId id] => _byId[id.Value];
+
+    /// <summary>Enumerates <see cref="All"/> without allocating.</summary>
+    public List<Peer>.Enumerator GetEnumerator() => _peers.GetEnumerator();
+
+    /// <summary>Returns whether a member is this member itself.</summary>
+    public bool IsSelf(Member member) => member.Id == self && member.Matches(Identity.DiskId);
+
+    /// <summary>Returns whether a peer is linked, counts towards quorums, and receives entries from memory.</summary>
+    public bool IsSynced(Peer peer) =>
+        Links.IsUp(peer.Id) && peer.Counts && peer.Progress.State == ProgressState.Replicate && peer.Progress.Match > LogIndex.Zero;
+
+    /// <summary>Returns the peer with an id and a disk id, or null.</summary>
+    public Peer? Find(ServerId id, ulong diskId) => this[id] is { } peer && peer.Member.Matches(diskId) ? peer : null;
+
+    public Member? FindNonMember(ServerId id)
+    {
+        foreach (var nonMember in _nonMembers)
+            if (nonMember.Id == id)
+                return nonMember;
+        return null;
+    }
+
+    /// <summary>
+    /// Returns the sender of a frame if its votes and acknowledgements count. A sender that is no peer, or has another disk id than the
+    /// membership says, is reported once for each link.
+    /// </summary>
+    public Peer? CheckSender(ServerId from, in PeerMessage message)
+    {
+        var peer = this[from];
+        if (peer is not null && peer.Member.Matches(message.Sender.DiskId))
+            return peer;
+        if (peer?.Member.DiskId == 0)
+            return null;   // the leader is about to append its disk id
+        peer?.HasOtherDisk = true;
+        if (Links.HasWarned(from))
+            return null;
+        if (peer is null)
+            Links.Warn(from, $"Server {from} is not a member of the ensemble. Its votes and acknowledgements are ignored.");
+        else
+            Links.Warn(from, $"Member {from} has another data folder than when it joined. Its votes and acknowledgements are ignored. "
+                + $"If its disk was lost, accept the new one: quorate members replace {from}");
+        return null;
+    }
+
+    /// <summary>Records that a link has opened or closed.</summary>
+    public void Linked(ServerId id, bool isUp)
+    {
+        Links.Reset(id, isUp);
+        this[id]?.HasOtherDisk = false;
+    }
+
+    /// <summary>Puts a membership in force. Replication to new peers begins after <paramref name="last"/>, the end of the log.</summary>
+    public void SwitchTo(Membership membership, LogIndex last, Instant now)
+    {
+        Membership = membership;
+        _nonMembers.RemoveAll(nonMember => membership.Find(nonMember.Id) is not null);
+        IsAlone = membership.IsAlone(self, Identity.DiskId) && !HasNonMembers;
+        foreach (var peer in _peers)
+        {
+            var next = membership.Find(peer.Id) ?? FindNonMember(peer.Id);
+            if (next is null || !peer.Member.Matches(next.DiskId))
+                _byId[peer.Id.Value] = null;
+        }
+        _peers.Clear();
+        for (var i = 0; i < membership.Members.Count; i++)
+            if (membership.Members[i].Id != self)
+                Track(membership.Members[i], last, now);
+        foreach (var nonMember in _nonMembers)
+            Track(nonMember, last, now);
+    }
+
+    /// <summary>Adds a non-member, in the place of any other with its id. Does nothing if it was added before.</summary>
+    public void AddNonMember(Member nonMember, LogIndex last, Instant now)
+    {
+        if (FindNonMember(nonMember.Id) == nonMember)
+            return;
+        RemoveNonMember(nonMember.Id, last, now);
+        _nonMembers.Add(nonMember);
+        SwitchTo(Membership, last, now);
+    }
+
+    public void RemoveNonMember(ServerId id, LogIndex last, Instant now)
+    {
+        if (_nonMembers.RemoveAll(nonMember => nonMember.Id == id) > 0)
+            SwitchTo(Membership, last, now);
+    }
+
+    public void ClearNonMembers(LogIndex last, Instant now)
+    {
+        if (!HasNonMembers)
+            return;
+        _nonMembers.Clear();
+        SwitchTo(Membership, last, now);
+    }
+
+    /// <summary>Returns the highest value that a majority of the voters has reached, of each half if the membership is joint.</summary>
+    public ulong ReachedByMajority(VoterValue kind, ulong own)
+    {
+        var voters = Membership.VoterSpan;
+        var leaving = Membership.OutgoingSpan;
+        Span<ulong> incoming = stackalloc ulong[voters.Length], outgoing = stackalloc ulong[leaving.Length];
+        CollectValues(voters, kind, own, incoming);
+        CollectValues(leaving, kind, own, outgoing);
+        return JointQuorum.ReachedByMajority(incoming, outgoing);
+    }
+
+    private void CollectValues(ReadOnlySpan<Member> voters, VoterValue kind, ulong own, Span<ulong> values)
+    {
+        for (var i = 0; i < voters.Length; i++)
+            values[i] = IsSelf(voters[i]) ? own : ValueOf(this[voters[i].Id], kind);
+    }
+
+    private ulong ValueOf(Peer? peer, VoterValue kind) => kind switch
+    {
+        _ when peer is null => 0,
+        VoterValue.Linked => Links.IsUp(peer.Id) ? 1ul : 0,
+        _ when !peer.Counts => 0,
+        VoterValue.Match => peer.Progress.Match.Value,
+        VoterValue.Round => peer.Round,
+        _ => (ulong)peer.HeardAt.Ticks,
+    };
+
+    private void Track(Member member, LogIndex last, Instant now)
+    {
+        Invariant.Holds(member.Id != self);
+        ref var peer = ref _byId[member.Id.Value];
+        if (peer is null)
+        {
+            peer = new(member, limits);
+            peer.BeginTerm(last, now);
+        }
+        peer.Member = member;
+        _peers.Add(peer);
+    }
+}

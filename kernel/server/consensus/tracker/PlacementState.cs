@@ -1,0 +1,51 @@
+namespace Quorate.Kernel.Consensus;
+
+/// <summary>What a leader knows about a follower as its possible successor.</summary>
+internal sealed class PlacementState
+{
+    /// <summary>The stabilization time doubles with each handover, at most this often.</summary>
+    private const int DoublingsMax = 7;
+
+    private ResponseFlags _flags;
+    private int _handovers;
+    private Instant _lastHandoverAt;
+
+    /// <summary>The priority in the follower's last response.</summary>
+    public int Priority { get; private set; }
+
+    /// <summary>The end of the follower's stabilization time; never while it has no priority or is not healthy.</summary>
+    public Instant StableAt { get; private set; } = Instant.Never;
+
+    /// <summary>Whether the follower pauses repeatedly, or did so recently.</summary>
+    public bool IsUnreliable => (_flags & ResponseFlags.Unreliable) != 0;
+
+    /// <summary>Whether the follower has no link with some voter.</summary>
+    public bool LacksVoters => (_flags & ResponseFlags.LacksVoters) != 0;
+
+    /// <summary>Whether the follower cannot apply entries, and would refuse the leadership.</summary>
+    public bool CannotApply => (_flags & ResponseFlags.CannotApply) != 0;
+
+    public void RecordResponse(in AppendResponse response)
+    {
+        _flags = response.Flags;
+        Priority = response.Priority;
+    }
+
+    /// <summary>Begins the stabilization time of a healthy follower unless it has begun, and cancels that of any other.</summary>
+    public void UpdateStabilization(bool isHealthy, TimeSpan shortest, Instant now)
+    {
+        if (now - _lastHandoverAt > (2 << DoublingsMax) * shortest)
+            _handovers = 0;
+        StableAt = isHealthy ? Instant.Earlier(StableAt, now + (1 << _handovers) * shortest) : Instant.Never;
+    }
+
+    public void RestartStabilization() => StableAt = Instant.Never;
+
+    /// <summary>Records that this member hands the leadership over to the follower because of its priority.</summary>
+    public void RecordHandover(Instant now)
+    {
+        _handovers = Math.Min(_handovers + 1, DoublingsMax);
+        _lastHandoverAt = now;
+        RestartStabilization();
+    }
+}
