@@ -25,7 +25,7 @@ internal sealed partial class Raft
             return;
         if (frame.First > progress.Next || frame.Last < progress.Next)
         {
-            progress.ProbeAgain();   // it has advanced since, or was set back
+            progress.ProbeAgain();   // the follower has advanced since, or was set back
             return;
         }
         effects.Send(to, frame.Seal(effects, PeerKind.Append, Identity, Term, Committed, _rounds.Current));
@@ -93,7 +93,7 @@ internal sealed partial class Raft
         Time.SkipEntries();
         _flushed = Committed = Applied = position.Index;
         IsImportRejected = false;          // if the superblock named the snapshot before the rejection
-        _responseFlags = ResponseFlags.None;   // they concern the replaced log
+        _responseFlags = ResponseFlags.None;   // the flags concern the replaced log
         ResetMembership(membership, now);
         _repair.OnFlushed(_flushed);
         if (Leader == default)

@@ -11,7 +11,7 @@ namespace Quorate.Kernel.Consensus;
 /// </remarks>
 internal sealed partial class Raft
 {
-    private readonly List<(LogPosition Previous, LogIndex Last, int EntryBytes, Slice Bytes)> _frames = [];   // of the present batch
+    private readonly List<(LogPosition Previous, LogIndex Last, int EntryBytes, Slice Bytes)> _frames = [];   // written in this batch
     private long _framedBytes;
     private Instant _heartbeatAt = Instant.Never;
     private Instant _checkAt = Instant.Never;    // the time of the next check-quorum
@@ -69,7 +69,8 @@ internal sealed partial class Raft
         {
             if (peer.HasOtherDisk)
                 continue;   // with a leader, a replaced disk would accept clients whose requests are never answered
-            // A probe gets a response as a heartbeat does.
+
+            // A probe takes the place of a heartbeat, since the follower responds to both.
             var sendsProbe = peer.Progress is { State: ProgressState.Probe, IsPaused: false };
             SendEntries(peer, now, effects);
             if ((hasHeartbeats && !sendsProbe) || NeedsHeartbeat(peer.Progress))
@@ -217,10 +218,10 @@ internal sealed partial class Raft
         var writer = new AppendWriter(effects, PeerKind.Append, Identity, Term, previous, _limits.PeerFrameBytes);
         var last = next < Log.Last && Takes(Failpoint.SplitAppend) ? new((next.Value + Log.Last.Value) / 2) : Log.Last;
         for (var index = next; index <= last && writer.TryAdd(Log[index]); index = index.Next) ;
-        var frame = (writer.Last, writer.EntryBytes, writer.Seal(Committed, _rounds.Current));
-        _framedBytes += frame.EntryBytes;
-        _frames.Add((previous, frame.Last, frame.EntryBytes, frame.Item3));
-        return frame;
+        var frame = writer.Seal(Committed, _rounds.Current);
+        _framedBytes += writer.EntryBytes;
+        _frames.Add((previous, writer.Last, writer.EntryBytes, frame));
+        return (writer.Last, writer.EntryBytes, frame);
     }
 
     /// <summary>Returns whether a follower should learn now that the commit index has advanced or a round has begun.</summary>

@@ -138,7 +138,8 @@ internal sealed partial class Raft
         Failpoints?.Pass(Failpoint.Recovered);
         _peers.Identity = start.Identity;
         _outdatedDisks.Restore(start.ProofKey);
-        (Term, VotedFor) = (_durableTerm, _durableVote) = (start.Term, start.VotedFor);
+        Term = _durableTerm = start.Term;
+        VotedFor = _durableVote = start.VotedFor;
         var newest = start.RepairTarget.Position.Term > Log.LastTerm ? start.RepairTarget.Position.Term : Log.LastTerm;
         if (newest > Term)
         {

@@ -39,9 +39,9 @@ internal sealed class Journal
     private readonly List<SegmentSpan> _segments = [];
     private readonly List<ulong> _replaced = [];   // segments to delete when no writes to them are outstanding
 
-    private LogPosition _last;        // appended
-    private LogPosition _written;     // submitted to the disk
-    private LogPosition _inFlight;    // covered by the outstanding flush
+    private LogPosition _last;        // the last appended entry
+    private LogPosition _written;     // the last entry that was submitted to the disk
+    private LogPosition _inFlight;    // the last entry that the outstanding flush covers
     private int _inFlightBytes;
     private ulong _nextSegment;
     private bool _segmentIsOpen;
@@ -278,7 +278,7 @@ internal sealed class Journal
     {
         Invariant.Holds(_batch.IsIdle && Flushed.Index <= _written.Index);
         _markAt = Instant.Never;
-        var start = 0;   // of the records for the open segment, in the pending bytes
+        var start = 0;   // the offset in the pending bytes of the records for the open segment
         var at = 0;
         var hasOvertaken = false;
         while (at < _pending.Length)

@@ -33,7 +33,7 @@ internal sealed class JournalReader(Journal journal, DiskTickets tickets)
     /// <summary>The size of a read in bytes, unless a single record is larger.</summary>
     public const int PortionBytes = 1 << 20;
 
-    private DiskTicket _ticket;      // of the outstanding read; default if there is none
+    private DiskTicket _ticket;      // the ticket of the outstanding read; default if there is none
     private ulong _segment;          // segment of the next record; 0 if there is none
     private long _offset;
     private LogPosition _at;         // the position before the next record

@@ -52,9 +52,13 @@ internal sealed class JournalClassifier(
         return statuses;
     }
 
-    private bool IsBehindTear(ulong segment, long offset, LogIndex index) =>
-        tornTail is { } from && (index > last || index == LogIndex.Zero)
-        && (segment > from.Segment || segment == from.Segment && offset >= from.Offset);
+    private bool IsBehindTear(ulong segment, long offset, LogIndex index)
+    {
+        var isInLog = index != LogIndex.Zero && index <= last;
+        if (isInLog || tornTail is not { } tear)
+            return false;
+        return segment == tear.Segment ? offset >= tear.Offset : segment > tear.Segment;
+    }
 
     private LogIndex CeilingOf(ulong segment)
     {

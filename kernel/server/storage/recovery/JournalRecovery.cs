@@ -28,13 +28,13 @@ internal sealed class JournalRecovery(ulong diskId, IRecoverySink sink)
     private enum Mode : byte
     {
         Follow,   // the next record should be at the front of the window
-        Search,   // it is not; search for it and for flush marks
+        Search,   // the next record is not there; search for it and for flush marks
     }
 
     private readonly uint _salt = JournalRecord.SaltOf(diskId);
     private readonly List<RecoveredSegment> _segments = [];
-    private readonly List<(LogIndex First, LogPosition Last)> _runs = [];   // of intact records that could not be delivered
-    private readonly List<LogPosition> _positions = [];                     // that a flush mark names with term and chain value
+    private readonly List<(LogIndex First, LogPosition Last)> _runs = [];   // runs of intact records that could not be delivered
+    private readonly List<LogPosition> _positions = [];                     // the flush marks that have a term and a chain value
 
     private bool _delivers;
     private LogPosition _from;
@@ -48,11 +48,11 @@ internal sealed class JournalRecovery(ulong diskId, IRecoverySink sink)
     private int _position = -1;
     private Mode _mode;
     private LogPosition _local;              // in Follow: the record before the front of the window
-    private (LogIndex Least, LogIndex Flushed) _headless;   // found in a segment with a damaged header
+    private (LogIndex Least, LogIndex Flushed) _headless;   // the indexes of the records in a segment with a damaged header
 
     private RecoveredSegment? _stopSegment;      // where the entry after Last should be
     private long _stopOffset;
-    private bool _stopIsTorn;                // there are other bytes in its place
+    private bool _stopIsTorn;                // other bytes are in the place of that entry
 
     /// <summary>The position of the last entry delivered, or of the snapshot.</summary>
     public LogPosition Last { get; private set; }
@@ -142,11 +142,11 @@ internal sealed class JournalRecovery(ulong diskId, IRecoverySink sink)
         while (!IsForeign)
         {
             bool? done = _mode == Mode.Follow ? Follow(scan) : Search(scan);
-            if (done is { } answer)
+            if (done is { } isAtEnd)
             {
-                if (answer)
+                if (isAtEnd)
                     Leave(scan);
-                return answer;
+                return isAtEnd;
             }
         }
         return true;
@@ -274,7 +274,7 @@ internal sealed class JournalRecovery(ulong diskId, IRecoverySink sink)
             return false;
         AddFlushMark(entry.Flushed);
         if (!JournalRecord.IsWhole(bytes, entry) || !JournalRecord.Continues(entry, _local))
-            return IsAnotherHistory(bytes, entry) ? true : Stop(scan, true);
+            return DetectForeignHistory(bytes, entry) ? true : Stop(scan, true);
         _local = new(entry.Index, entry.Term, entry.Chain);
         IsForeign |= entry.Index == _from.Index && _local != _from;
         if (entry.Index > Last.Index && !IsForeign)
@@ -301,7 +301,7 @@ internal sealed class JournalRecovery(ulong diskId, IRecoverySink sink)
                     at = 0;
                     if (bytes.Length < JournalRecord.SizeOf(entry.BodyLength) && !scan.AtEnd)
                         return false;
-                    if (IsAnotherHistory(bytes, entry))
+                    if (DetectForeignHistory(bytes, entry))
                         return true;
                     if (JournalRecord.IsWhole(bytes, entry) && JournalRecord.Continues(entry, Last))
                     {
@@ -396,7 +396,8 @@ internal sealed class JournalRecovery(ulong diskId, IRecoverySink sink)
             _contradiction ??= RecoveryText.Contradicted(_segment!.Number, Last.Index, who);
     }
 
-    private bool IsAnotherHistory(ReadOnlySpan<byte> bytes, in JournalEntry entry)
+    // Sets IsForeign if the entry after the snapshot is intact and does not continue the snapshot. Returns IsForeign.
+    private bool DetectForeignHistory(ReadOnlySpan<byte> bytes, in JournalEntry entry)
     {
         IsForeign |= MayBeForeign && entry.Index == Last.Index.Next
             && JournalRecord.IsWhole(bytes, entry) && !JournalRecord.Continues(entry, Last);

@@ -51,7 +51,15 @@ internal sealed partial class Recovery
     private bool IsAlone => sink.IsAlone && _image!.State.RepairTarget.IsReachedAt(_journal!.Last);
 
     /// <summary>The end of the log without the damage; null if it is unknown.</summary>
-    private LogPosition? UndamagedEnd => _markIsLost ? null : Damage is null ? _journal!.Last : Damage.ExpectedEnd;
+    private LogPosition? UndamagedEnd
+    {
+        get
+        {
+            if (_markIsLost)
+                return null;
+            return Damage is null ? _journal!.Last : Damage.ExpectedEnd;
+        }
+    }
 
     // All files are set aside, so that the copy is a data folder of its own. A start that finds the same damage again adds nothing.
     private bool TryPrepareSetAside()

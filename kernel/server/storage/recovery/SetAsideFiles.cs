@@ -61,8 +61,13 @@ internal sealed class SetAsideFiles(DiskTickets tickets)
     /// </summary>
     /// <param name="isUnderRepair">Whether the superblock has a repair target from an earlier start.</param>
     /// <param name="hasNewFiles">Whether the folder has files without a copy.</param>
-    public bool HasRoom(bool isUnderRepair, bool hasNewFiles) =>
-        IsEmpty || (_isOwn && (isUnderRepair || !hasNewFiles || !HasCopyOf(new(DiskFileKind.Superblock, 0))));
+    public bool HasRoom(bool isUnderRepair, bool hasNewFiles)
+    {
+        if (IsEmpty)
+            return true;
+        var wasInterrupted = !HasCopyOf(new(DiskFileKind.Superblock, 0));
+        return _isOwn && (isUnderRepair || !hasNewFiles || wasInterrupted);
+    }
 
     /// <summary>Prepares for further copies, and returns the manifest that must be durable before them.</summary>
     /// <param name="diskId">The disk id of the member.</param>

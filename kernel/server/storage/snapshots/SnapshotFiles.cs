@@ -11,8 +11,8 @@ internal sealed class SnapshotFiles(DiskTickets tickets, IEnumerable<SnapshotSpa
 {
     private readonly DiskRequests _disk = new(tickets, DiskFileKind.Snapshot);
     private readonly List<SnapshotSpan> _present = new(present);
-    private readonly List<ulong> _pinned = [];     // once for each reader
-    private readonly List<ulong> _unwanted = [];   // to be deleted after the last reader has finished
+    private readonly List<ulong> _pinned = [];     // a snapshot's number, once for each of its readers
+    private readonly List<ulong> _unwanted = [];   // snapshots to delete when their last reader has finished
     private ulong _next = next;
 
     /// <summary>The size of all snapshots on the disk in bytes.</summary>

@@ -57,7 +57,7 @@ internal abstract class SnapshotOutput(int bytesInFlightLimit, DiskTickets ticke
         if (ChunkStart == 0)
             return;
         _disk.Write(effects, _file, _offset, Chunks[new(0, ChunkStart)]);
-        // Also every 4 MiB, because the journal would wait for a flush of the whole file.
+        // The file is also flushed every 4 MiB, because the journal would wait for a flush of the whole file.
         if (Progress == SnapshotProgress.Flushing || Bytes >> 22 > _offset >> 22)
             _disk.Flush(effects, _file);
         var rest = Progress == SnapshotProgress.Flushing ? [] : PresentChunk;

@@ -31,9 +31,9 @@ internal sealed class SnapshotSource(SnapshotPointer pointer, long bytes, DiskTi
     private struct Place
     {
         public long Left;             // bytes of the present chunk after the portion
-        public uint Checksum;         // of its payload so far
+        public uint Checksum;         // of the chunk's payload so far
         public SnapshotChunk Chunk;
-        public bool HasChunk;         // since the last start at another offset
+        public bool HasChunk;         // whether a chunk header was read since the last change of the offset
         public bool IsResuming;
     }
 
@@ -111,8 +111,10 @@ internal sealed class SnapshotSource(SnapshotPointer pointer, long bytes, DiskTi
 
     private bool Enter(ReadOnlySpan<byte> header)
     {
-        if (SnapshotChunk.Read(header, out var chunk) != BlockCondition.Valid || chunk.Snapshot != pointer.Number
-            || _at.HasChunk && chunk.Number != _at.Chunk.Number + 1 || !_at.HasChunk && !_at.IsResuming && chunk.Number != 0)
+        if (SnapshotChunk.Read(header, out var chunk) != BlockCondition.Valid || chunk.Snapshot != pointer.Number)
+            return false;
+        var isInOrder = _at.HasChunk ? chunk.Number == _at.Chunk.Number + 1 : _at.IsResuming || chunk.Number == 0;
+        if (!isInOrder)
             return false;
         _at = _at with { Chunk = chunk, HasChunk = true, Left = chunk.PayloadBytes, Checksum = 0 };
         return true;
