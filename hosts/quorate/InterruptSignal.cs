@@ -27,7 +27,14 @@ internal sealed class InterruptSignal : IDisposable
     public CancellationToken Token => _source.Token;
 
     /// <summary>The exit code of the program; null if it was not interrupted.</summary>
-    public int? ExitCode => Volatile.Read(ref _number) is var number and not 0 ? Signalled + number : null;
+    public int? ExitCode
+    {
+        get
+        {
+            var number = Volatile.Read(ref _number);
+            return number == 0 ? null : Signalled + number;
+        }
+    }
 
     /// <summary>Records that this process has received a signal.</summary>
     public static void Received(int signal) => Interlocked.Or(ref _received, UnixProcess.SetOf(signal));

@@ -23,7 +23,10 @@ internal static class Verbs
             new("Coordinate any program",
                 [JobCommands.Lock(), JobCommands.Elect(), Register.Command(), WitnessCommand.Command(), DnsCommand.Command()]),
             new("Operate servers",
-                [Status.Command(), Top.Command(), MembersCommand.Command(), Leader.Command(), Upgrade.Command(), LogLevelCommand.Command()]),
+                [
+                    Status.Command(), Top.Command(), MembersCommand.Command(), Leader.Command(), Upgrade.Command(),
+                    LogLevelCommand.Command(),
+                ]),
             new("Back up and migrate", [Snapshot.Command(), Restore.Command(), ImportCommand.Command(), Export.Command()]),
             new("Investigate", [Rankings.Sessions(), Rankings.Subtrees(), Inspect.Command(), History.Command(), Simulate.Command()]),
             new("About this program", [Help.Command(root), Version(root), Completion.Command()]),

@@ -24,7 +24,7 @@ try
     for (var next = 0; ; next = (next + 1) % names.Length)
     {
         await Task.Delay(TimeSpan.FromSeconds(20), stopping);
-        Console.WriteLine($"*** {names[next]} is killed and started again. The others take over when its session has expired.");
+        Console.WriteLine($"*** {names[next]} is killed and started again. The others get its work when its session has expired.");
         Kill(processes[next]);
         processes[next] = Start(names[next]);
     }

@@ -40,7 +40,7 @@ public sealed class Shipping(QuorateConnection quorate, IStore store, ILogger<Sh
     {
         await using var lease = await quorate.Lock($"/shop/partitions/{partition}").AcquireAsync(cancellationToken: stopping);
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(stopping, lease.CancellationToken);
-        log.LogInformation("Took over {Partition}", partition);
+        log.LogInformation("Acquired {Partition}", partition);
         while (IsMine(partition, group))
         {
             await store.AddShipmentAsync(partition, lease.FencingToken, ending.Token);

@@ -58,9 +58,11 @@ internal sealed class TakeoverFiles(string dataDir, string dataLogDir)
     {
         if (IsFollowing)
             throw new StartRefusedException($"{dataDir} is only a copy of ZooKeeper's data. Continue with quorate import --follow.");
-        if (File.Exists(_taken) && ZooKeeperFiles.AreIn(dataDir) && ZooKeeperFiles.AreIn(dataLogDir)
-            && long.TryParse(ConfigFiles.ReadText(_taken), CultureInfo.InvariantCulture, out var taken)
-            && new ZooKeeperFiles(dataDir, dataLogDir).History(after: new(taken)).Last is var last && last.Value > taken)
+        var hasDataOfBoth = File.Exists(_taken) && ZooKeeperFiles.AreIn(dataDir) && ZooKeeperFiles.AreIn(dataLogDir);
+        if (!hasDataOfBoth || !long.TryParse(ConfigFiles.ReadText(_taken), CultureInfo.InvariantCulture, out var taken))
+            return;
+        var last = new ZooKeeperFiles(dataDir, dataLogDir).History(after: new(taken)).Last;
+        if (last.Value > taken)
             throw new StartRefusedException(
                 $"ZooKeeper has run on {dataDir} after the import, and has written up to zxid {last}. Quorate lacks these writes. "
                 + "To keep ZooKeeper's data, move everything but myid and version-2 out of the folders of all members. "

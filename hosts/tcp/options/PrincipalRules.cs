@@ -55,10 +55,16 @@ internal sealed partial class PrincipalRules
             || JavaReplacement().IsMatch(rule.Groups["to"].Value)
             || Parameter().Matches(rule.Groups["to"].Value).Any(group => group.Value[1] - '0' >= from!.GetGroupNumbers().Length))
             throw new ArgumentException("The rule would give other names than in ZooKeeper.", nameof(rule));
-        return (parts, _) => parts.Length - 1 == count - '0'
-            && Parameter().Replace(format, parameter => parts[parameter.Value[1] - '0']) is var name && filter?.IsMatch(name) != false
-                ? from?.Replace(name, rule.Groups["to"].Value, rule.Groups["all"].Success ? -1 : 1) ?? name
-                : null;
+        return (parts, _) =>
+        {
+            if (parts.Length - 1 != count - '0')
+                return null;
+            var name = Parameter().Replace(format, parameter => parts[parameter.Value[1] - '0']);
+            if (filter?.IsMatch(name) == false)
+                return null;
+            var replacementsMax = rule.Groups["all"].Success ? -1 : 1;
+            return from?.Replace(name, rule.Groups["to"].Value, replacementsMax) ?? name;
+        };
     }
 
     /// <summary>As in Java, \w and \d match only ASCII. The inner pattern refuses unknown escapes, which that mode ignores.</summary>

@@ -9,7 +9,7 @@ internal sealed class HandshakeStream(PendingSocket pending) : NetworkStream(pen
 
     private const int BytesMax = 40 << 10;   // Java permits 32 KiB for the message with the certificates
 
-    private PendingSocket? _applicant = pending;
+    private PendingSocket? _pending = pending;
     private int _received;
 
     /// <summary>Waits for the first byte of a connection, and returns whether it begins a TLS handshake. The byte stays unread.</summary>
@@ -21,13 +21,13 @@ internal sealed class HandshakeStream(PendingSocket pending) : NetworkStream(pen
     }
 
     /// <summary>Lets all further operations pass.</summary>
-    public void EndHandshake() => _applicant = null;
+    public void EndHandshake() => _pending = null;
 
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-        _applicant is null ? base.ReadAsync(buffer, cancellationToken) : ReadInTurn(buffer, cancellationToken);
+        _pending is null ? base.ReadAsync(buffer, cancellationToken) : ReadInTurn(buffer, cancellationToken);
 
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
-        _applicant is null ? base.WriteAsync(buffer, cancellationToken) : WriteInTurn(buffer, cancellationToken);
+        _pending is null ? base.WriteAsync(buffer, cancellationToken) : WriteInTurn(buffer, cancellationToken);
 
     private async ValueTask<int> ReadInTurn(Memory<byte> buffer, CancellationToken cancel)
     {
@@ -35,14 +35,14 @@ internal sealed class HandshakeStream(PendingSocket pending) : NetworkStream(pen
             throw new AuthenticationException($"it has more than {BytesMax >> 10} KiB");
         var count = await base.ReadAsync(buffer[..Math.Min(buffer.Length, BytesMax - _received)], cancel);
         _received += count;
-        ThrowIfEnded(hasTurn: await _applicant!.TakeTurn());
+        ThrowIfEnded(hasTurn: await _pending!.TakeTurn());
         return count;
     }
 
     private async ValueTask WriteInTurn(ReadOnlyMemory<byte> buffer, CancellationToken cancel)
     {
         await base.WriteAsync(buffer, cancel);
-        ThrowIfEnded(hasTurn: await _applicant!.TakeTurn());
+        ThrowIfEnded(hasTurn: await _pending!.TakeTurn());
     }
 
     /// <summary>A handshake that has ended in the meantime is not computed.</summary>

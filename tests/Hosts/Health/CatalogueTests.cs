@@ -74,7 +74,8 @@ public sealed class CatalogueTests
         ["myid-changed"] = static () => [DiskRules.MyidChanged(new(1), "/data/myid")],
         ["files-set-aside"] = static () => [DiskRules.CheckSetAside(["/data/damaged"])],
         ["port-unavailable"] = static () => [HostRules.PortUnavailable(Message)],
-        ["address-lost"] = static () => [HostRules.Describe(new PortFault(PortFaultKind.AddressLost, Port, IPAddress.Parse("203.0.113.1")))],
+        ["address-lost"] = static () =>
+            [HostRules.Describe(new PortFault(PortFaultKind.AddressLost, Port, IPAddress.Parse("203.0.113.1")))],
         ["loopback-name"] = static () => [HostRules.Describe(new PortFault(PortFaultKind.NameIsLoopback, Port, IPAddress.Loopback))],
         ["clients-refused"] = static () => [HostRules.CheckShortage(ConnectionShortage.Descriptors)],
         ["clients-wait"] = static () => [HostRules.CheckQueueDelay(TimeSpan.FromSeconds(2))],

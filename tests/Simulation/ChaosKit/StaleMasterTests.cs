@@ -11,7 +11,8 @@ public class StaleMasterTests
     [Fact]
     public void The_naive_job_is_found_and_the_message_says_how_to_repeat_it()
     {
-        var found = Assert.Throws<ChaosException>(() => Chaos.Check(seeds: 50, world => BatchJobs.World(world, BatchJobs.Naive, Faults.All, Storm)));
+        var found = Assert.Throws<ChaosException>(
+            () => Chaos.Check(seeds: 50, world => BatchJobs.World(world, BatchJobs.Naive, Faults.All, Storm)));
         TestContext.Current.TestOutputHelper!.WriteLine(found.Message);
         Assert.Equal("StaleMaster", found.Verdict);
         Assert.Contains($"QUORATE_SEED={found.Seed}", found.Message, StringComparison.Ordinal);
