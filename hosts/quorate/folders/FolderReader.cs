@@ -197,12 +197,20 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
         var command = record.Condition == BlockCondition.Valid ? CommandReport.Of(DataFolderReport.Body(file, record)) : null;
         return new(
             record.Offset, record.Bytes, Word(status), record.Position.Index.Value, record.Position.Term.Value,
-            record.Condition == BlockCondition.Valid ? ReportRows.Time(record.Time.Milliseconds) : null, command?.Kind.ToString() ?? "?",
+            record.Condition == BlockCondition.Valid ? ReportRows.Time(record.Time.Milliseconds) : null, KindOf(command),
             command?.Op?.ToString(),
             command is null || command.Session == SessionId.None ? null : command.Session.ToString(), command?.Sequence ?? 0,
             command?.Path ?? "",
             record.BodyBytes);
     }
+
+    /// <summary>Names the kind of an entry. Scripts read the name in the JSON, so it does not follow the name in the code.</summary>
+    private static string KindOf(CommandReport? command) => command?.Kind switch
+    {
+        null => "?",
+        CommandKind.NoOp => "Open",
+        { } kind => kind.ToString(),
+    };
 
     private static StateView? View(StateReport? state) => state is null ? null : new(
         state.Index.Value, state.Term.Value, state.Zxid.ToString(), state.Digest.ToString(), state.Znodes, state.Ephemerals, state.Sessions,
