@@ -24,7 +24,7 @@ internal sealed class ListingJson(Utf8JsonWriter json, ServerOptions options, Se
             return;
         json.WriteStartObject();
         json.WriteString("remote_socket_address", connection.Endpoint);
-        json.WriteNumber("interest_ops", connection.IsHeld ? 0 : 1);
+        json.WriteNumber("interest_ops", connection.IsThrottled ? 0 : 1);
         json.WriteNumber("outstanding_requests", connection.Outstanding);
         json.WriteNumber("packets_received", connection.Statistics.Received);
         json.WriteNumber("packets_sent", connection.Statistics.Sent);

@@ -82,9 +82,9 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
         connection.HasEnd = kind == InputKind.ClientClosed;
         _queuedBytes += buffer?.Length ?? 0;
         Schedule(connection);
-        if (connection.IsHeldForAll || _queuedBytes <= limits.QueuedRequestBytes)
+        if (connection.IsPausedForTotal || _queuedBytes <= limits.QueuedRequestBytes)
             return;
-        connection.IsHeldForAll = true;
+        connection.IsPausedForTotal = true;
         UpdatePause(connection);
     }
 
@@ -133,11 +133,11 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
     public void ClosedByServer(ScheduledConnection connection) => Schedule(connection);
 
     /// <summary>Handles <see cref="IPorts.Throttle"/>.</summary>
-    public void Throttle(ScheduledConnection connection, bool hold)
+    public void Throttle(ScheduledConnection connection, bool isThrottled)
     {
-        connection.IsHeld = hold;
+        connection.IsThrottled = isThrottled;
         UpdatePause(connection);
-        if (!hold)
+        if (!isThrottled)
             Schedule(connection);
     }
 
@@ -150,7 +150,8 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
     /// <returns>The number of inputs that were delivered or dropped.</returns>
     public int Serve(int taken, int queued)
     {
-        var (turns, frames) = (0, 0);
+        var turns = 0;
+        var frames = 0;
         for (var scheduled = _scheduled.Count; turns < scheduled && frames < limits.FramesPerBatch; turns++)
         {
             var connection = _scheduled.Dequeue();
@@ -176,7 +177,7 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
     /// </summary>
     private static bool SeemsAbandoned(ScheduledConnection connection, out bool isFinal)
     {
-        isFinal = connection.HasEnd || connection.IsHeldForAll || connection.AwaitsHandled;
+        isFinal = connection.HasEnd || connection.IsPausedForTotal || connection.AwaitsHandled;
         if (connection.HasDeliveredFirst || !(connection.HasEnd || connection.IsEndOnItsWay()))
             return false;
         var queuedBytes = 0;
@@ -203,15 +204,19 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
     /// <summary>Whether a connection gets no turn. It is scheduled again when the reason has ended.</summary>
     /// <remarks>Unread replies are no reason: the server must hear the pings of a slow reader (docs/design.md#slow-readers).</remarks>
     private static bool MustWait(ScheduledConnection connection) =>
-        (connection.IsHeld && !HasGivenUp(connection)) || connection.AwaitsSasl
-        || (connection.HasDeliveredFirst && !connection.HasReply && !connection.HasEnd);
+        (connection.IsThrottled && !HasGivenUp(connection)) || connection.AwaitsSasl || AwaitsFirstReply(connection);
+
+    private static bool AwaitsFirstReply(ScheduledConnection connection) =>
+        connection.HasDeliveredFirst && !connection.HasReply && !connection.HasEnd;
 
     /// <summary>
-    /// Whether only the end follows an unanswered ConnectRequest. It does not wait, or a full log would get a session without a client.
+    /// Whether only the end follows an unanswered ConnectRequest. The end does not wait, or a full log would get a session
+    /// without a client.
     /// </summary>
     private static bool HasGivenUp(ScheduledConnection connection) => connection is { HasReply: false, HasEnd: true, Waiting.Count: 1 };
 
-    private static void UpdatePause(ScheduledConnection connection) => connection.Pause(connection.IsHeld || connection.IsHeldForAll);
+    private static void UpdatePause(ScheduledConnection connection) =>
+        connection.Pause(connection.IsThrottled || connection.IsPausedForTotal);
 
     private void Continue(ScheduledConnection connection)
     {
@@ -233,9 +238,11 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
     private int TakeTurn(ScheduledConnection connection)
     {
         Invariant.Holds(!connection.AwaitsSasl);
-        var (frames, isFirst) = (0, !connection.HasDeliveredFirst);
+        var frames = 0;
+        var isFirst = !connection.HasDeliveredFirst;
+        var framesMax = isFirst ? 1 : FramesPerTurn;
         connection.HasDeliveredFirst = true;
-        for (; frames < (isFirst ? 1 : FramesPerTurn) && !connection.AwaitsSasl && connection.Waiting.TryPeek(out var input); frames++)
+        for (; frames < framesMax && !connection.AwaitsSasl && connection.Waiting.TryPeek(out var input); frames++)
         {
             var rest = input.Buffer.AsSpan(connection.Position, input.Length - connection.Position);
             if (input.Kind == InputKind.ClientFrame)
@@ -270,7 +277,9 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
         // The first frame of a client is a ConnectRequest, even if its bytes look like an auth or sasl packet.
         if (isFirst || !AuthPackets.TryRemovePassword(frame, settings, _authPacket, IsListedDigest))
         {
-            Deliver(connection, InputKind.ClientFrame, isFirst && AuthPackets.IsPremature(frame) ? frame[..sizeof(int)] : frame);
+            var mayHavePassword = isFirst && AuthPackets.IsPremature(frame);
+            var delivered = mayHavePassword ? frame[..sizeof(int)] : frame;
+            Deliver(connection, InputKind.ClientFrame, delivered);
             return;
         }
         connection.AwaitsSasl = connection.HasReply && _ports.TryBeginSasl(connection, frame);
@@ -288,9 +297,9 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
             Invariant.Holds(_queuedBytes >= 0);
             connection.Release(buffer);
         }
-        if (!connection.IsHeldForAll || connection.Waiting.Count > 0)
+        if (!connection.IsPausedForTotal || connection.Waiting.Count > 0)
             return;
-        connection.IsHeldForAll = false;
+        connection.IsPausedForTotal = false;
         UpdatePause(connection);
     }
 

@@ -28,11 +28,11 @@ public abstract class ScheduledConnection(ConnectionId id)
 
     internal bool HasReply { get; set; }
 
-    /// <summary>Whether the server has paused the requests of the connection.</summary>
-    internal bool IsHeld { get; set; }
+    /// <summary>Whether the server has throttled the connection.</summary>
+    internal bool IsThrottled { get; set; }
 
     /// <summary>Whether reading is paused until this queue is empty, because all queues together are too large.</summary>
-    internal bool IsHeldForAll { get; set; }
+    internal bool IsPausedForTotal { get; set; }
 
     /// <summary>Whether the server was told, or will be in the next batch, that the client does not read its replies.</summary>
     internal bool IsStalled { get; set; }

@@ -27,7 +27,7 @@ internal sealed class AcceptPacer
     private bool _wasBacklogEmpty;
     private int _busyTicks, _backlogTicks, _quietTicks, _fruitlessTicks;
 
-    /// <summary>The length that the backlog of each port may have (Linux holds one more); null while accepting is not paced.</summary>
+    /// <summary>The length that the backlog of each port may have (Linux keeps one more); null while accepting is not paced.</summary>
     public int? Backlog { get; private set; }
 
     public bool MayAccept(int unopened) => Backlog is null || unopened < _rate || _credit > 0;
@@ -44,8 +44,8 @@ internal sealed class AcceptPacer
         _credit--;
     }
 
-    /// <summary>Takes back the arrival of a client that had left already. It must not keep the living behind it in the backlog.</summary>
-    public void CountDeadArrival() => _credit++;
+    /// <summary>Takes back the arrival of a client that had left already. It must not keep waiting clients in the backlog.</summary>
+    public void CountAbandonedArrival() => _credit++;
 
     public void CountAdmission()
     {
@@ -83,7 +83,7 @@ internal sealed class AcceptPacer
 
     /// <summary>
     /// A short backlog keeps the line empty however many clients the system ignores. So it doubles while the host keeps up, and a crowd
-    /// shows itself before it can fill the whole backlog with connections that are dead when their turn comes.
+    /// shows itself before it can fill the whole backlog with connections that are abandoned when their turn comes.
     /// </summary>
     private int NextBacklog(bool keepsUp) => keepsUp ? 2 * Math.Max(Backlog.GetValueOrDefault(), _rate / 3) + 1 : _rate / 3;
 }

@@ -19,7 +19,7 @@ internal sealed class AdmissionGate
     private const int PreferredSteps = 8;
 
     /// <summary>How often the gate asks whether a waiting client has left. Until then its connection counts for the limits.</summary>
-    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan LeftCheckInterval = TimeSpan.FromSeconds(2);
 
     /// <summary>How often a connection passes a full window. Behind TLS, it may be a four-letter word that asks what is wrong.</summary>
     private static readonly TimeSpan TrickleInterval = TimeSpan.FromSeconds(1);
@@ -30,13 +30,17 @@ internal sealed class AdmissionGate
     private readonly ConnectionsWaitingForAdmission _begun = new(), _plain = new(), _needingSlots = new();
     private readonly AddressShares<PendingConnection> _unopened = new(), _room = new(), _slots = new();
     private readonly List<PendingConnection> _inTlsStep = [], _inPlainStep = [];
-    private readonly Queue<PendingConnection> _toReview = new();
+    private readonly Queue<PendingConnection> _toCheck = new();
     private readonly Predicate<PendingConnection> _mayBegin;
     private Instant _emptyAt, _admittedAt;
     private bool _isLineStanding, _isTurnOfPlain, _isStopped;
     private long _abandoned, _timedOut;
 
-    public AdmissionGate(AdmissionLimits limits) => (_limits, _mayBegin) = (limits, MayBegin);
+    public AdmissionGate(AdmissionLimits limits)
+    {
+        _limits = limits;
+        _mayBegin = MayBegin;
+    }
 
     /// <summary>Whether clients have been waiting without a break for longer than <see cref="TargetDelay"/>, here or in TCP.</summary>
     public bool IsOverloaded => _isLineStanding || Backlog is not null;
@@ -50,7 +54,7 @@ internal sealed class AdmissionGate
     public AdmissionReport Report { get; private set; }
 
     /// <summary>Whether the host must call <see cref="Tick"/>, once in each <see cref="TickInterval"/>.</summary>
-    public bool NeedsTicks => _toReview.Count > 0 || IsOverloaded || Report != new AdmissionReport(0, TimeSpan.Zero, _abandoned, _timedOut);
+    public bool NeedsTicks => _toCheck.Count > 0 || IsOverloaded || Report != new AdmissionReport(0, TimeSpan.Zero, _abandoned, _timedOut);
 
     private int Waiting => _plain.Count + _needingSlots.Count;
 
@@ -58,107 +62,111 @@ internal sealed class AdmissionGate
     public void CountAccept(TimeSpan time, bool wasBacklogEmpty) => _pacer.CountAccept(time, wasBacklogEmpty);
 
     /// <summary>Adds a connection that waits for its first bytes, or dismisses it at once.</summary>
-    /// <param name="applicant">The connection.</param>
+    /// <param name="connection">The connection.</param>
     /// <param name="room">How many connections may be unopened, of those that entered with such a limit; null for no limit.</param>
     /// <param name="now">The time.</param>
-    public void Enter(PendingConnection applicant, int? room, Instant now)
+    public void Enter(PendingConnection connection, int? room, Instant now)
     {
         // A client that comes again has given up its former attempt, which must not count against it.
-        if (_unopened.OldestOf(applicant.Address) is { } former)
+        if (_unopened.OldestOf(connection.Address) is { } former)
             DismissIfLeft(former, now);
         if (_isStopped)
         {
-            Dismiss(applicant, Dismissal.Stop);
+            Dismiss(connection, Dismissal.Stop);
             return;
         }
-        if (_room.Count >= room && !TryMakeRoom(applicant, now))
+        if (_room.Count >= room && !TryMakeRoom(connection, now))
         {
-            Dismiss(applicant, Dismissal.NoRoom);
+            Dismiss(connection, Dismissal.NoRoom);
             return;
         }
-        (applicant.State, applicant.EnteredAt) = (PendingState.AwaitsClient, now);
+        connection.State = PendingState.AwaitsClient;
+        connection.EnteredAt = now;
         _pacer.CountArrival();
-        _unopened.Add(applicant, applicant.Address);
-        _toReview.Enqueue(applicant);
+        _unopened.Add(connection, connection.Address);
+        _toCheck.Enqueue(connection);
         if (room is not null)
-            _room.Add(applicant, applicant.Address);
+            _room.Add(connection, connection.Address);
     }
 
     /// <summary>Queues a connection whose client has sent the bytes for its next step. Its former step may still be ending.</summary>
-    public void RequestTurn(PendingConnection applicant, Instant now)
+    public void RequestTurn(PendingConnection connection, Instant now)
     {
-        if (applicant.State != PendingState.AwaitsClient)
+        if (connection.State != PendingState.AwaitsClient)
             return;
         if (Waiting == 0)
             _emptyAt = now;
-        (applicant.State, applicant.WaitsSince, applicant.SeenAt) = (PendingState.AwaitsTurn, now, now);
-        LineOf(applicant).Add(applicant, isAlone: applicant.Steps == 0 && _unopened.CountOf(applicant.Address) == 1);
-        if (Backlog is not null && DismissIfLeft(applicant, now))
-            _pacer.CountDeadArrival();
+        connection.State = PendingState.AwaitsTurn;
+        connection.WaitsSince = now;
+        connection.SeenAt = now;
+        LineOf(connection).Add(connection, isAlone: connection.Steps == 0 && _unopened.CountOf(connection.Address) == 1);
+        if (Backlog is not null && DismissIfLeft(connection, now))
+            _pacer.CountAbandonedArrival();
     }
 
     /// <summary>Frees the worker of a step, whatever has become of its connection.</summary>
-    public void EndStep(PendingConnection applicant, Instant now)
+    public void EndStep(PendingConnection connection, Instant now)
     {
-        InStepLike(applicant).Remove(applicant);
-        applicant.Cost += now - applicant.StepBeganAt;
+        RunningStepsOf(connection).Remove(connection);
+        connection.Cost += now - connection.StepBeganAt;
     }
 
     /// <summary>Records that the host passes a connection to the server. Returns false if it was dismissed before.</summary>
-    public bool TryOpen(PendingConnection applicant)
+    public bool TryOpen(PendingConnection connection)
     {
-        if (applicant.State != PendingState.AwaitsClient)
+        if (connection.State != PendingState.AwaitsClient)
             return false;
-        Remove(applicant);
-        applicant.State = PendingState.Open;
+        Remove(connection);
+        connection.State = PendingState.Open;
         return true;
     }
 
     /// <summary>Records that the whole ConnectRequest of an open connection has arrived.</summary>
-    public void Asked(PendingConnection applicant, Instant now)
+    public void Asked(PendingConnection connection, Instant now)
     {
-        if (applicant.State != PendingState.Open)
+        if (connection.State != PendingState.Open)
             return;
-        (applicant.State, applicant.WaitsSince) = (PendingState.AwaitsAnswer, now);
+        connection.State = PendingState.AwaitsAnswer;
+        connection.WaitsSince = now;
         _window.Asked();
     }
 
     /// <summary>Records the server's first reply to an open connection, which ends its admission.</summary>
-    public void Answered(PendingConnection applicant, Instant now)
+    public void Answered(PendingConnection connection, Instant now)
     {
-        if (applicant.State == PendingState.AwaitsAnswer)
+        if (connection.State == PendingState.AwaitsAnswer)
         {
             _pacer.CountAnswer();
-            _window.CountCost(applicant.Cost);
-            _window.Answered(now - applicant.WaitsSince, othersWait: Waiting > 0);
+            _window.CountCost(connection.Cost);
+            _window.Answered(now - connection.WaitsSince, othersWait: Waiting > 0);
         }
-        applicant.State = PendingState.Outside;
+        connection.State = PendingState.Outside;
     }
 
     /// <summary>Forgets a connection that has ended, in any state.</summary>
-    /// <param name="applicant">The connection.</param>
+    /// <param name="connection">The connection.</param>
     /// <param name="byClient">Whether its client has ended it.</param>
-    public void Leave(PendingConnection applicant, bool byClient)
+    public void Leave(PendingConnection connection, bool byClient)
     {
-        if (applicant.State == PendingState.AwaitsAnswer)
+        if (connection.State == PendingState.AwaitsAnswer)
             _window.Unanswered(byClient);
-        if (byClient && applicant.State is PendingState.AwaitsAnswer or PendingState.AwaitsTurn)
+        if (byClient && connection.State is PendingState.AwaitsAnswer or PendingState.AwaitsTurn)
             _abandoned++;
-        Remove(applicant);
+        Remove(connection);
     }
 
     /// <summary>Dismisses the connections whose clients have left or are too slow, and renews the <see cref="Report"/>.</summary>
     public void Tick(Instant now)
     {
         var oldest = now;
-        for (var left = _toReview.Count; left > 0; left--)
+        for (var left = _toCheck.Count; left > 0; left--)
         {
-            var applicant = _toReview.Dequeue();
-            Review(applicant, now);
-            if (IsUnopened(applicant))
-                _toReview.Enqueue(applicant);
-            if (applicant.State == PendingState.AwaitsTurn)
-                oldest = Instant.Earlier(oldest, applicant.WaitsSince);
+            var connection = _toCheck.Dequeue();
+            CheckTimeouts(connection, now);
+            if (IsUnopened(connection))
+                _toCheck.Enqueue(connection);
+            if (connection.State == PendingState.AwaitsTurn)
+                oldest = Instant.Earlier(oldest, connection.WaitsSince);
         }
         _pacer.Tick(_plain.AddressCount + _needingSlots.AddressCount, queueDelay: now - oldest);
         Report = new(Waiting + _begun.Count, now - oldest, _abandoned, _timedOut);
@@ -168,30 +176,32 @@ internal sealed class AdmissionGate
     public void Stop()
     {
         _isStopped = true;
-        while (_toReview.TryDequeue(out var applicant))
-            if (IsUnopened(applicant))
-                Dismiss(applicant, Dismissal.Stop);
+        while (_toCheck.TryDequeue(out var connection))
+            if (IsUnopened(connection))
+                Dismiss(connection, Dismissal.Stop);
     }
 
     /// <summary>Gives the free workers their steps.</summary>
     public void Advance(Instant now)
     {
         _isLineStanding = Waiting > 0 && now - _emptyAt > TargetDelay;
-        while (Choose(now) is { } applicant)
-            if (!DismissIfLeft(applicant, now))
-                BeginStep(applicant, now);
+        while (Choose(now) is { } connection)
+            if (!DismissIfLeft(connection, now))
+                BeginStep(connection, now);
         _isLineStanding &= Waiting > 0;
     }
 
-    private static bool IsUnopened(PendingConnection applicant) => applicant.State is PendingState.AwaitsClient or PendingState.AwaitsTurn;
+    private static bool IsUnopened(PendingConnection connection) =>
+        connection.State is PendingState.AwaitsClient or PendingState.AwaitsTurn;
 
-    /// <summary>Time is counted in ticks, so that a pause of the server does not count against the client.</summary>
-    private static bool HasKeptWaiting(PendingConnection applicant, TimeSpan time) =>
-        (applicant.ClientTicks - 1) * TickInterval.Ticks >= time.Ticks;
+    /// <summary>Returns whether the gate has waited this long for a client.</summary>
+    /// <remarks>Time is counted in ticks, so that a pause of the server does not count against the client.</remarks>
+    private static bool HasClientTaken(PendingConnection connection, TimeSpan time) =>
+        (connection.ClientTicks - 1) * TickInterval.Ticks >= time.Ticks;
 
-    private ConnectionsWaitingForAdmission LineOf(PendingConnection applicant) => applicant.Steps switch
+    private ConnectionsWaitingForAdmission LineOf(PendingConnection connection) => connection.Steps switch
     {
-        0 when applicant.NeedsSlot => _needingSlots,
+        0 when connection.NeedsSlot => _needingSlots,
         > 0 and < PreferredSteps => _begun,
         _ => _plain,
     };
@@ -213,108 +223,110 @@ internal sealed class AdmissionGate
     /// <summary>Plain connections have a worker of their own, because a step of TLS can take long, or hang on a file.</summary>
     private bool HasWorker(bool forTls) => forTls ? _inTlsStep.Count < _limits.TlsWorkers : _inPlainStep.Count == 0;
 
-    private List<PendingConnection> InStepLike(PendingConnection applicant) => applicant.NeedsSlot ? _inTlsStep : _inPlainStep;
+    private List<PendingConnection> RunningStepsOf(PendingConnection connection) => connection.NeedsSlot ? _inTlsStep : _inPlainStep;
 
-    private bool MayBegin(PendingConnection applicant)
+    private bool MayBegin(PendingConnection connection)
     {
-        if (!HasWorker(forTls: applicant.NeedsSlot) || InStepLike(applicant).Contains(applicant) || HasItsShareOfWorkers(applicant))
+        if (!HasWorker(forTls: connection.NeedsSlot) || RunningStepsOf(connection).Contains(connection) || HasItsShareOfWorkers(connection))
             return false;
-        if (LineOf(applicant) != _needingSlots || _slots.Count < _limits.Handshakes)
+        if (LineOf(connection) != _needingSlots || _slots.Count < _limits.Handshakes)
             return true;
-        return _slots.IsBelowItsShare(applicant.Address) || HasKeptWaiting(_slots.NextToEvict, _limits.TimeoutWhenFull);
+        return _slots.IsBelowItsShare(connection.Address) || HasClientTaken(_slots.NextToEvict, _limits.TimeoutWhenFull);
     }
 
     /// <summary>A proxy brings all clients from one address. But a stranger's expensive steps must leave a worker to others.</summary>
-    private bool HasItsShareOfWorkers(PendingConnection applicant)
+    private bool HasItsShareOfWorkers(PendingConnection connection)
     {
         var workers = 0;
-        foreach (var other in InStepLike(applicant))
-            if (other.Address == applicant.Address)
+        foreach (var other in RunningStepsOf(connection))
+            if (other.Address == connection.Address)
                 workers++;
         return workers >= Math.Max(1, _limits.TlsWorkers - 1);
     }
 
-    private void BeginStep(PendingConnection applicant, Instant now)
+    private void BeginStep(PendingConnection connection, Instant now)
     {
-        var line = LineOf(applicant);
-        line.Remove(applicant);
+        var line = LineOf(connection);
+        line.Remove(connection);
         if (line == _needingSlots)
-            TakeSlot(applicant);
+            TakeSlot(connection);
         if (line != _begun)
         {
             _admittedAt = now;
             _isTurnOfPlain = line != _plain;
             _pacer.CountAdmission();
         }
-        (applicant.State, applicant.StepBeganAt) = (PendingState.AwaitsClient, now);
-        applicant.Steps++;
-        InStepLike(applicant).Add(applicant);
-        applicant.BeginStep();
+        connection.State = PendingState.AwaitsClient;
+        connection.StepBeganAt = now;
+        connection.Steps++;
+        RunningStepsOf(connection).Add(connection);
+        connection.BeginStep();
     }
 
-    private void TakeSlot(PendingConnection applicant)
+    private void TakeSlot(PendingConnection connection)
     {
         if (_slots.Count >= _limits.Handshakes)
             Dismiss(_slots.NextToEvict, Dismissal.NoSlot);
-        _slots.Add(applicant, applicant.Address);
+        _slots.Add(connection, connection.Address);
     }
 
-    private bool TryMakeRoom(PendingConnection applicant, Instant now)
+    private bool TryMakeRoom(PendingConnection connection, Instant now)
     {
         var oldest = _room.NextToEvict;
-        if (!_room.IsBelowItsShare(applicant.Address) && now - oldest.EnteredAt < _limits.TimeoutWhenFull)
+        if (!_room.IsBelowItsShare(connection.Address) && now - oldest.EnteredAt < _limits.TimeoutWhenFull)
             return false;
         Dismiss(oldest, Dismissal.NoRoom);
         return true;
     }
 
-    private void Review(PendingConnection applicant, Instant now)
+    private void CheckTimeouts(PendingConnection connection, Instant now)
     {
-        switch (applicant.State)
+        switch (connection.State)
         {
-            case PendingState.AwaitsTurn when now - applicant.WaitsSince >= _limits.WaitMax:
-                Dismiss(applicant, Dismissal.Abandoned);
+            case PendingState.AwaitsTurn when now - connection.WaitsSince >= _limits.WaitMax:
+                Dismiss(connection, Dismissal.Abandoned);
                 break;
-            case PendingState.AwaitsTurn when now - applicant.SeenAt >= CheckInterval:
-                DismissIfLeft(applicant, now);
+            case PendingState.AwaitsTurn when now - connection.SeenAt >= LeftCheckInterval:
+                DismissIfLeft(connection, now);
                 break;
             case PendingState.AwaitsClient:
-                applicant.ClientTicks++;
-                if (applicant.Steps == 0 && HasKeptWaiting(applicant, applicant.SilenceMax))
-                    Dismiss(applicant, Dismissal.Silent);
-                else if (HasKeptWaiting(applicant, _limits.Timeout))
-                    Dismiss(applicant, Dismissal.Slow);
+                connection.ClientTicks++;
+                if (connection.Steps == 0 && HasClientTaken(connection, connection.SilenceMax))
+                    Dismiss(connection, Dismissal.Silent);
+                else if (HasClientTaken(connection, _limits.Timeout))
+                    Dismiss(connection, Dismissal.Slow);
                 break;
         }
     }
 
-    /// <summary>A handshake that has begun is finished: its last message can have a request and the end right behind it.</summary>
-    private bool DismissIfLeft(PendingConnection applicant, Instant now)
+    /// <summary>Dismisses a connection whose client has left before the first step, and returns whether it has.</summary>
+    /// <remarks>A handshake that has begun is finished: its last message can have a request and the end right behind it.</remarks>
+    private bool DismissIfLeft(PendingConnection connection, Instant now)
     {
-        applicant.SeenAt = now;
-        if (applicant is not { State: PendingState.AwaitsTurn, Steps: 0 } || !applicant.HasLeft())
+        connection.SeenAt = now;
+        if (connection is not { State: PendingState.AwaitsTurn, Steps: 0 } || !connection.HasLeft())
             return false;
-        Dismiss(applicant, Dismissal.Abandoned);
+        Dismiss(connection, Dismissal.Abandoned);
         return true;
     }
 
-    private void Dismiss(PendingConnection applicant, Dismissal why)
+    private void Dismiss(PendingConnection connection, Dismissal why)
     {
         if (why is Dismissal.Abandoned)
             _abandoned++;
         else if (why is Dismissal.Silent or Dismissal.Slow)
             _timedOut++;
-        Remove(applicant);
-        applicant.Dismissal = why;
-        applicant.Dismiss();
+        Remove(connection);
+        connection.Dismissal = why;
+        connection.Dismiss();
     }
 
-    private void Remove(PendingConnection applicant)
+    private void Remove(PendingConnection connection)
     {
-        LineOf(applicant).Remove(applicant);
-        _unopened.Remove(applicant);
-        _room.Remove(applicant);
-        _slots.Remove(applicant);
-        applicant.State = PendingState.Outside;
+        LineOf(connection).Remove(connection);
+        _unopened.Remove(connection);
+        _room.Remove(connection);
+        _slots.Remove(connection);
+        connection.State = PendingState.Outside;
     }
 }

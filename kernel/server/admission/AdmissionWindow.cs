@@ -2,7 +2,7 @@ namespace Quorate.Kernel.Admission;
 
 /// <summary>The number of ConnectRequests that may be unanswered. It follows the delay of the answers.</summary>
 /// <remarks>
-/// An answer passes the queues of this member and of the leader, the network and the disks. What it takes with the smallest window is the
+/// An answer passes the queues of this member and of the leader, the network and the disks. Its delay with the smallest window is the
 /// base delay, and the rest is queueing. The window grows with each timely answer, and shrinks with each late one.
 /// </remarks>
 internal sealed class AdmissionWindow
@@ -30,7 +30,7 @@ internal sealed class AdmissionWindow
 
     public void Asked() => _unanswered++;
 
-    /// <summary>Counts an answer. The window grows only if it is needed, so each storm finds a small one.</summary>
+    /// <summary>Counts an answer. The window grows only if it is needed, so each burst finds a small window.</summary>
     public void Answered(TimeSpan delay, bool othersWait)
     {
         if (_aboveFloor == 0 || delay < _baseDelay)

@@ -19,28 +19,28 @@ internal sealed class ConnectionsWaitingForAdmission
 
     public int AddressCount => _addresses.Count;
 
-    /// <param name="applicant">The connection.</param>
+    /// <param name="connection">The connection.</param>
     /// <param name="isAlone">Whether this is its first turn, and its address has no other connection at the gate.</param>
-    public void Add(PendingConnection applicant, bool isAlone)
+    public void Add(PendingConnection connection, bool isAlone)
     {
-        if (!_addresses.TryGetValue(applicant.Address, out var address))
-            _addresses.Add(applicant.Address, address = _byArrival.AddLast(new LinkedList<PendingConnection>()));
-        _places.Add(applicant, address.Value.AddLast(applicant));
+        if (!_addresses.TryGetValue(connection.Address, out var address))
+            _addresses.Add(connection.Address, address = _byArrival.AddLast(new LinkedList<PendingConnection>()));
+        _places.Add(connection, address.Value.AddLast(connection));
         if (!isAlone && address.List == _byArrival)
             Rotate(address);
     }
 
     /// <summary>Removes a connection; does nothing if it is not in this line.</summary>
-    public void Remove(PendingConnection applicant)
+    public void Remove(PendingConnection connection)
     {
-        if (!_places.Remove(applicant, out var place))
+        if (!_places.Remove(connection, out var place))
             return;
-        var address = _addresses[applicant.Address];
+        var address = _addresses[connection.Address];
         address.Value.Remove(place);
         if (address.Value.Count > 0)
             return;
         address.List!.Remove(address);
-        _addresses.Remove(applicant.Address);
+        _addresses.Remove(connection.Address);
     }
 
     /// <summary>Returns the connection whose turn it is among those that may begin, or null. It stays in the line.</summary>
@@ -56,11 +56,11 @@ internal sealed class ConnectionsWaitingForAdmission
         var address = newestFirst ? _byArrival.Last : _byArrival.First;
         for (var examined = 0; address is not null && examined < SearchMax; examined++)
         {
-            var applicant = address.Value.First!.Value;
-            if (mayBegin(applicant))
+            var connection = address.Value.First!.Value;
+            if (mayBegin(connection))
             {
                 _isTurnOfRotation = true;
-                return applicant;
+                return connection;
             }
             address = newestFirst ? address.Previous : address.Next;
         }

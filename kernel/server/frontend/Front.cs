@@ -60,7 +60,7 @@ internal sealed class Front
     public ConnectionsWaitingToPropose WaitingToPropose { get; }
 
     /// <summary>The watches that the connections have set.</summary>
-    public ClientWatches Watches { get; }
+    public WatchRegistry Watches { get; }
 
     /// <summary>The touches that keep sessions alive.</summary>
     public Touches Touches { get; }
@@ -80,8 +80,9 @@ internal sealed class Front
     /// <summary>The counters.</summary>
     public ServerStatistics Statistics { get; }
 
-    /// <summary>The memory of watches, held events, unanswered requests and cached replies, in bytes.</summary>
-    public long RetainedBytes => _watchTable.RetainedBytes + Connections.HeldEventBytes + Connections.BufferBytes + Replies.RetainedBytes;
+    /// <summary>The memory of watches, delayed events, unanswered requests and cached replies, in bytes.</summary>
+    public long RetainedBytes =>
+        _watchTable.RetainedBytes + Connections.DelayedEventBytes + Connections.BufferBytes + Replies.RetainedBytes;
 
     /// <summary>The number of connections, unanswered requests and watches.</summary>
     public int ItemCount => Connections.Count + Connections.Unanswered + Watches.Count;
@@ -102,7 +103,7 @@ internal sealed class Front
             effects.Close(id);
             return;
         }
-        if (_authentication.Opened(connection, from))
+        if (_authentication.TrySetInitialIdentities(connection, from))
             return;
         Statistics.ConnectionsRejected++;
         Connections.Refuse(connection, "the identities in its certificate take too many bytes (quorate.maxIdentityBytes)", effects);
@@ -133,9 +134,7 @@ internal sealed class Front
                 break;
             case ConnectionState.Connecting:
                 Connections.CountReceived(connection, frame.Length);
-                var early = new JuteWriter(connection.EarlyFrames ??= new(256));
-                early.Buffer(frame);
-                early.Bool(isHashed);
+                connection.KeepEarlyFrame(frame, isHashed);
                 _throttle.RequestReceived(connection, frame.Length, effects);
                 break;
         }
@@ -181,13 +180,13 @@ internal sealed class Front
             return;
         var start = effects.Arena.Length;
         var caller = new CallerAccess(_context.Machine.Tree, connection.Identities.ToArray(), _settings.SkipAcl);
-        var text = new AdminText(effects.Arena) { Cut = limit => Connections.Report(connection, limit) };
-        if (_fourLetterWords.TryAnswer(word, view, text, _authentication.IsAdmitted(connection) ? caller.MaySee : null))
+        var text = new AdminText(effects.Arena) { Cut = limit => Connections.LogLimit(connection, limit) };
+        if (_fourLetterWords.TryAnswer(word, view, text, _authentication.HasLoggedIn(connection) ? caller.MaySee : null))
             effects.Reply(id, start);
         Connections.Close(connection, effects);
     }
 
-    /// <summary>Records that a client does not read its replies. Of its reads, only those that are admitted are answered.</summary>
+    /// <summary>Records that a client does not read its replies. Only its admitted reads are still answered.</summary>
     public void Stalled(ConnectionId id)
     {
         if (Connections.Find(id) is { } connection)
@@ -198,7 +197,7 @@ internal sealed class Front
     public void Drained(ConnectionId id, ClockReading now, Effects effects)
     {
         Connections.Now = now;
-        if (Connections.Find(id) is not { IsStalled: true, IsGone: false } connection)
+        if (Connections.Find(id) is not { Traffic.IsStalled: true, IsGone: false } connection)
             return;
         _throttle.Drained(connection, effects);
         Pipeline.Resume(connection, effects);
@@ -216,7 +215,7 @@ internal sealed class Front
         Connections.Closed(id);
     }
 
-    /// <summary>Sends held events, ends handshakes that timed out, and touches sessions of connections that are not being read.</summary>
+    /// <summary>Sends delayed events, ends handshakes that timed out, and touches the sessions of throttled connections.</summary>
     public void Tick(ClockReading now, Effects effects)
     {
         Connections.Now = now;
@@ -261,7 +260,7 @@ internal sealed class Front
                 break;
             case CommandKind.CreateSession:
             case CommandKind.Attach:
-                SessionUp(command, outcome, effects);
+                SessionOpened(command, outcome, effects);
                 break;
             case CommandKind.ExpireSession:
                 SessionEnded(outcome.Session, effects);
@@ -281,8 +280,8 @@ internal sealed class Front
         if (Connections.FindBySession(session) is not { } connection || !TouchReports.IsReported(connection))
             return;
         // The leader also refuses a session whose own close it has applied. That refusal can arrive before this member applies it.
-        if (connection.HasProposedClose)
-            connection.IsRefused = true;
+        if (connection.Requests.HasProposedClose)
+            connection.Touch.Refuse();
         else
             Connections.Close(connection, effects);
     }
@@ -307,7 +306,7 @@ internal sealed class Front
     /// <summary>Keeps the cache of large replies within its limits. Call this only while no effect refers to it.</summary>
     public void TrimReplies() => Replies.Trim(Budget.Free);
 
-    /// <summary>Begins a batch: connections that had used their read bytes of the last one continue.</summary>
+    /// <summary>Begins a batch: connections that had used their read bytes of the last batch continue.</summary>
     public void BeginReadBatch(ClockReading now, Effects effects)
     {
         Connections.Now = now;
@@ -344,7 +343,7 @@ internal sealed class Front
 
     /// <summary>Returns whether a connection has the identities that the settings require; null if it is closed.</summary>
     public bool? HasLoggedIn(ConnectionId id) =>
-        Connections.Find(id) is { IsGone: false } connection ? _authentication.IsAdmitted(connection) : null;
+        Connections.Find(id) is { IsGone: false } connection ? _authentication.HasLoggedIn(connection) : null;
 
     /// <summary>Lists every connection.</summary>
     public void ListConnections(IAdminListing to)
@@ -370,7 +369,7 @@ internal sealed class Front
             case OpCode.Sasl:
                 _authentication.Sasl(connection, header.Xid, record, effects);
                 break;
-            case var _ when !_authentication.IsAdmitted(connection):
+            case var _ when !_authentication.HasLoggedIn(connection):
                 _authentication.RefuseRequest(connection, header, record, effects);
                 break;
             case var _ when connection.State == ConnectionState.ReadOnly:
@@ -379,7 +378,7 @@ internal sealed class Front
                 break;
             case OpCode.Ping:
                 _throttle.RequestReceived(connection, frame.Length, effects);
-                Touches.Pinged(connection, frame.Length, Connections.Now.Instant);
+                Touches.RegisterPong(connection, frame.Length, Connections.Now.Instant);
                 break;
             default:
                 Pipeline.HandleRequest(connection, header, record, effects);
@@ -389,7 +388,7 @@ internal sealed class Front
 
     private void ServeReadOnly(Connection connection, Effects effects)
     {
-        if (!connection.AwaitsRoom || !_readOnly.TryServe(connection, effects))
+        if (!connection.ProposalWait.IsWaiting || !_readOnly.TryServe(connection, effects))
             return;
         WaitingToPropose.Leave(connection, effects);
         ServeEarlyFrames(connection, effects);
@@ -404,7 +403,7 @@ internal sealed class Front
             SessionEnded(command.Session, effects);
     }
 
-    private void SessionUp(in Command command, in Outcome outcome, Effects effects)
+    private void SessionOpened(in Command command, in Outcome outcome, Effects effects)
     {
         if (outcome.Error == ErrorCode.Ok)
         {
@@ -420,15 +419,14 @@ internal sealed class Front
     /// <summary>Handles the frames that were pipelined behind the ConnectRequest.</summary>
     private void ServeEarlyFrames(Connection connection, Effects effects)
     {
-        if (connection.EarlyFrames is not { } early)
+        if (connection.TakeEarlyFrames() is not { } early)
             return;
-        connection.EarlyFrames = null;
         var reader = new JuteReader(early.Written);
         while (!reader.Rest.IsEmpty && !connection.IsGone)
         {
             var frame = reader.Buffer(out _);
             var isHashed = reader.Bool();
-            _throttle.Answered(connection, frame.Length, effects);   // it is counted again by its kind
+            _throttle.Answered(connection, frame.Length, effects);   // Dispatch counts the frame again, by its kind
             if (connection.State is ConnectionState.Established or ConnectionState.ReadOnly)
                 Dispatch(connection, frame, isHashed, effects);
         }

@@ -74,7 +74,7 @@ internal abstract class TreeScan(string top, bool seesAll) : IScan
             level.IsVisible = access.MayShow(level.Znode.Slot);
             if (level.LastChild is not { } last || last.IsIn(tree))
                 continue;
-            // The link to the next sibling is gone. So the walk begins at the first child again, and skips those that it has had.
+            // The link to the next sibling is gone. So the walk begins at the first child again, and skips the visited children.
             level.LastChild = null;
             level.SkipsThrough = Math.Max(level.SkipsThrough, last.Ordinal);
         }
@@ -125,7 +125,7 @@ internal abstract class TreeScan(string top, bool seesAll) : IScan
         return level.IsVisible ? Visit(tree, slot, level.Totals) : 0;
     }
 
-    /// <summary>A slot with what tells its znode from a later one in the same slot.</summary>
+    /// <summary>A slot, with the fields that distinguish its znode from a later znode in the same slot.</summary>
     private readonly record struct Bookmark(int Slot, int Parent, Zxid Czxid, long Ordinal)
     {
         public static Bookmark Of(Tree tree, int slot)

@@ -71,7 +71,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     public bool AwaitsOnlyClose => _open[0] && _open[1] && _unanswered == 1 && _closeXid is not null;
 
     /// <summary>Whether the server throttles the open connection, and so touches its session itself.</summary>
-    public bool IsKeptAlive => IsHeld && _open[1];
+    public bool IsKeptAlive => IsThrottled && _open[1];
 
     /// <summary>When the server last stopped or resumed reading.</summary>
     public TrueTime ThrottledSince { get; private set; }

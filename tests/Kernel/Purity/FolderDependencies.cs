@@ -47,7 +47,8 @@ internal static class FolderDependencies
 
         [Consensus] = ["log", "quorum", "messages", "tracker", "timing", "rounds", "placement", "damage"],
 
-        [Frontend] = ["statistics", "watches/table", "connections", "auth", "sessions", "flow", "watches", "requests", "admin"],
+        [Frontend] =
+            ["statistics", "watches/table", "connections/state", "connections", "auth", "sessions", "flow", "watches", "requests", "admin"],
 
         [Member] =
         [

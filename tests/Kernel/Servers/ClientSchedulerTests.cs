@@ -158,8 +158,8 @@ public sealed class ClientSchedulerTests
     private sealed class Connection(Host host, int number) : ScheduledConnection(new((ulong)number + 1))
     {
         public int Sent, Delivered, InThisBatch;
-        public bool IsPaused, IsThrottled, IsAnswered, HasUnread, IsClosedByServer, HasEnded, MayLoseFrames, IsEndKnown, IsStallKnown;
-        public bool HasUnreadEnd;
+        public bool IsPaused, IsThrottledByServer, IsAnswered, HasUnread, IsClosedByServer, HasEnded, MayLoseFrames, IsEndKnown;
+        public bool IsStallKnown, HasUnreadEnd;
 
         public List<int> DeliveredAtReports { get; } = [];
 
@@ -191,7 +191,7 @@ public sealed class ClientSchedulerTests
                 to.IsStallKnown = input.Kind == InputKind.ClientStalled;
             if (input.Kind != InputKind.ClientFrame)
                 return;
-            Assert.False(to.IsThrottled || to.IsClosedByServer);
+            Assert.False(to.IsThrottledByServer || to.IsClosedByServer);
             Assert.True(to.Delivered == 0 || to.IsAnswered || to.HasEnded);
             Assert.Equal(to.Delivered++, BinaryPrimitives.ReadInt32BigEndian(input.Bytes));
             Assert.InRange(++to.InThisBatch, 1, 32);
@@ -242,8 +242,8 @@ public sealed class ClientSchedulerTests
                     Scheduler.Drained(connection);
                     break;
                 case Step.Hold or Step.Release:
-                    Scheduler.Throttle(connection, connection.IsThrottled = step == Step.Hold);
-                    Assert.True(connection.IsPaused || !connection.IsThrottled);
+                    Scheduler.Throttle(connection, connection.IsThrottledByServer = step == Step.Hold);
+                    Assert.True(connection.IsPaused || !connection.IsThrottledByServer);
                     break;
                 case Step.Close:
                     connection.IsClosedByServer = true;

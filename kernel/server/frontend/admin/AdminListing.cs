@@ -64,7 +64,7 @@ internal sealed class AdminListing(ClockReading now, Limits limits, ConnectionFo
     }
 
     /// <summary>Sorts by group and counts the groups.</summary>
-    public int Groups()
+    public int SortIntoGroups()
     {
         _items.Sort((a, b) => Compare(a, b));
         var groups = 0;
@@ -76,7 +76,7 @@ internal sealed class AdminListing(ClockReading now, Limits limits, ConnectionFo
     /// <summary>Writes the number of groups and lines, then a heading and the lines for each expiry time, the earliest first.</summary>
     public void WriteByDeadline(AdminText text)
     {
-        text.Add("("u8).Add(Groups()).Add(")/("u8).Add(_items.Count).Add("):"u8).Line();
+        text.Add("("u8).Add(SortIntoGroups()).Add(")/("u8).Add(_items.Count).Add("):"u8).Line();
         for (int at = 0, length; at < _items.Count; at += length)
         {
             length = GroupLength(at);
@@ -89,7 +89,7 @@ internal sealed class AdminListing(ClockReading now, Limits limits, ConnectionFo
     /// <summary>Writes each session, in ascending order, with its paths under it.</summary>
     public void WriteBySession(AdminText text, ReadOnlySpan<byte> behindSession)
     {
-        Groups();
+        SortIntoGroups();
         for (int at = 0, length; at < _items.Count; at += length)
         {
             length = GroupLength(at);
@@ -102,7 +102,7 @@ internal sealed class AdminListing(ClockReading now, Limits limits, ConnectionFo
     /// <summary>Writes each path, in ascending order, with its sessions under it.</summary>
     public void WriteByPath(AdminText text)
     {
-        _items.Sort((a, b) => LineOf(a).SequenceCompareTo(LineOf(b)) is var order && order != 0 ? order : a.Group.CompareTo(b.Group));
+        _items.Sort((a, b) => CompareByLine(a, b));
         for (var i = 0; i < _items.Count; i++)
         {
             if (i == 0 || !LineOf(_items[i]).SequenceEqual(LineOf(_items[i - 1])))
@@ -170,6 +170,12 @@ internal sealed class AdminListing(ClockReading now, Limits limits, ConnectionFo
         if (a.Group != b.Group)
             return a.Group.CompareTo(b.Group);
         return a.Number != b.Number ? a.Number.CompareTo(b.Number) : LineOf(a).SequenceCompareTo(LineOf(b));
+    }
+
+    private int CompareByLine(in Item a, in Item b)
+    {
+        var order = LineOf(a).SequenceCompareTo(LineOf(b));
+        return order != 0 ? order : a.Group.CompareTo(b.Group);
     }
 
     private ReadOnlySpan<byte> LineOf(in Item item) => _lines[item.Line];

@@ -21,7 +21,7 @@ internal static class ConnectionText
             text.Add("ip: /"u8).Add(connection.Endpoint).Add(" sessionId: 0x"u8).Hex(connection.Session.Value);
             return;
         }
-        text.Add(" /"u8).Add(connection.Endpoint).Add(connection.IsHeld ? "[0]("u8 : "[1]("u8);
+        text.Add(" /"u8).Add(connection.Endpoint).Add(connection.IsThrottled ? "[0]("u8 : "[1]("u8);
         text.Add("queued="u8).Add(connection.Outstanding);
         text.Add(",recved="u8).Add(connection.Statistics.Received);
         text.Add(",sent="u8).Add(connection.Statistics.Sent);

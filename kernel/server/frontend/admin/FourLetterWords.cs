@@ -136,7 +136,7 @@ internal sealed class FourLetterWords(Settings settings, Limits limits)
 
         var ephemerals = new AdminListing(view.Now, limits) { MaySee = maySee };
         view.ListEphemerals(ephemerals);
-        text.Add("ephemeral nodes dump:"u8).Line().Add("Sessions with Ephemerals ("u8).Add(ephemerals.Groups()).Add("):"u8).Line();
+        text.Add("ephemeral nodes dump:"u8).Line().Add("Sessions with Ephemerals ("u8).Add(ephemerals.SortIntoGroups()).Add("):"u8).Line();
         ephemerals.WriteBySession(text, ":"u8);
 
         var connections = new AdminListing(view.Now, limits, ConnectionForm.Owner);

@@ -12,7 +12,7 @@ internal sealed class AuditTrail(ITrace trace)
     /// <summary>The error code of a reply lies behind the length of the frame, the xid and the zxid.</summary>
     private const int ErrorAt = sizeof(int) + sizeof(int) + sizeof(long);
 
-    /// <summary>The length beyond which the names in a report are cut. Every client can choose the unverified ones.</summary>
+    /// <summary>The length beyond which the names in a report are cut. Every client can choose unverified names.</summary>
     private const int VerifiedLength = 256, UnverifiedLength = 64;
 
     /// <summary>The connections, open or closed, whose writes are not all applied.</summary>
@@ -37,12 +37,13 @@ internal sealed class AuditTrail(ITrace trace)
         var isOwn = command.Origin == self;
         var server = new Author("server", null, command.Session, outcome.Zxid);
         // The entries of a former disk of this member were reported when that disk applied them.
-        if (isOwn && command.Kind is CommandKind.Write or CommandKind.CloseSession && command.Incarnation.DiskId == diskId)
-            Written(command, outcome, reply);
+        var isOfThisDisk = isOwn && command.Incarnation.DiskId == diskId;
+        if (isOfThisDisk && command.Kind is CommandKind.Write or CommandKind.CloseSession)
+            ReportWrite(command, outcome, reply);
         else if (isOwn && command.Kind == CommandKind.ExpireSession)
             Report(server, OpCode.CloseSession, default, outcome.Error);
-        var isCleaning = command.Kind == CommandKind.DeleteUnused;
-        if (isOwn && (isCleaning || command.Kind is CommandKind.CloseSession or CommandKind.ExpireSession))
+        var serverDeletes = command.Kind is CommandKind.DeleteUnused or CommandKind.CloseSession or CommandKind.ExpireSession;
+        if (isOwn && serverDeletes)
             for (var i = 0; i < changes.Count; i++)
                 Report(server, OpCode.Delete, machine.Tree.PathAt(changes[i].Path), ErrorCode.Ok);
         if (outcome.Error == ErrorCode.Ok && command.Kind is CommandKind.Attach or CommandKind.CloseSession or CommandKind.ExpireSession)
@@ -59,7 +60,7 @@ internal sealed class AuditTrail(ITrace trace)
         if (error == ErrorCode.NoAuth || (error != ErrorCode.Ok && Operations.Changes(op)))
             Refused(connection, op, record, error);
         else if (op == OpCode.MultiRead && error == ErrorCode.Ok)
-            Reads(connection, record, new(reader.Rest));
+            ReportMultiRead(connection, record, new(reader.Rest));
     }
 
     /// <summary>Reports a request that was refused without an entry.</summary>
@@ -73,8 +74,11 @@ internal sealed class AuditTrail(ITrace trace)
     /// <remarks>A client may swap scheme and credentials, so the scheme ends before a password.</remarks>
     public void Authenticated(Connection connection, ReadOnlySpan<byte> identities, ReadOnlySpan<byte> scheme, ErrorCode error)
     {
-        if (trace.SeesRequests)
-            Report(AuthorOf(connection, identities), OpCode.Auth, scheme.IndexOf(":"u8) is > 0 and var at ? scheme[..at] : scheme, error);
+        if (!trace.SeesRequests)
+            return;
+        var colon = scheme.IndexOf(":"u8);
+        var shownScheme = colon > 0 ? scheme[..colon] : scheme;
+        Report(AuthorOf(connection, identities), OpCode.Auth, shownScheme, error);
     }
 
     /// <summary>Reports a SASL exchange that has failed, with the user that it has named, if any.</summary>
@@ -89,26 +93,26 @@ internal sealed class AuditTrail(ITrace trace)
         Report(author with { User = user.ToString().TrimStart(',') }, OpCode.Auth, Schemes.Sasl, ErrorCode.AuthFailed);
     }
 
-    private void Written(in Command command, in Outcome outcome, ReadOnlySpan<byte> reply)
+    private void ReportWrite(in Command command, in Outcome outcome, ReadOnlySpan<byte> reply)
     {
         // An entry from before a restart has no connection.
         if (_writers.TryGetValue(command.Session, out var connection) && connection.Attachment != command.Attachment)
             connection = null;
-        if (connection?.LastSequence == command.Sequence)
+        if (connection?.Requests.LastSequence == command.Sequence)
             _writers.Remove(command.Session);
-        var user = Describe(new(command.Identities), new(connection?.ListedDigests));
+        var user = Describe(new(command.Identities), new(connection?.Login.ListedDigests));
         var author = new Author(user, connection?.Endpoint, command.Session, outcome.Zxid);
         var isDone = outcome.Error == ErrorCode.Ok;
         // Only the reply has the number of a sequential znode.
         var hasCreated = isDone && command.Op is OpCode.Create or OpCode.Create2 or OpCode.CreateContainer or OpCode.CreateTtl;
         if (command.Op == OpCode.Multi && isDone)
-            Writes(author, command.Body, new(reply));
+            ReportMulti(author, command.Body, new(reply));
         else
             Report(author, command.Op, PathOf(command.Op, hasCreated ? reply : command.Body), outcome.Error);
     }
 
     /// <summary>Reports each change of a multi, or the operation because of which it has failed.</summary>
-    private void Writes(in Author author, ReadOnlySpan<byte> record, MultiReply results)
+    private void ReportMulti(in Author author, ReadOnlySpan<byte> record, MultiReply results)
     {
         var reader = new JuteReader(record);
         foreach (var result in results)
@@ -124,7 +128,7 @@ internal sealed class AuditTrail(ITrace trace)
         }
     }
 
-    private void Reads(Connection connection, ReadOnlySpan<byte> record, MultiReply results)
+    private void ReportMultiRead(Connection connection, ReadOnlySpan<byte> record, MultiReply results)
     {
         var reader = new JuteReader(record);
         foreach (var result in results)
@@ -150,7 +154,7 @@ internal sealed class AuditTrail(ITrace trace)
     });
 
     private static Author AuthorOf(Connection connection, ReadOnlySpan<byte> identities) =>
-        new(Describe(new(identities), new(connection.ListedDigests)), connection.Endpoint, connection.Session);
+        new(Describe(new(identities), new(connection.Login.ListedDigests)), connection.Endpoint, connection.Session);
 
     private static string Describe(Identities identities, Identities listed)
     {

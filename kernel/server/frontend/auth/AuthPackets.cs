@@ -30,7 +30,7 @@ internal static class AuthPackets
     {
         if (!RequestHeader.TryRead(frame, out var header, out var record) || header.Op is not (OpCode.Auth or OpCode.Sasl))
             return false;
-        // Of a packet that cannot be read, only the header remains. That cannot be read either.
+        // Of a packet that cannot be read, only the header remains. The server cannot read such a packet either.
         header.Write(new(into));
         if (header.Op == OpCode.Auth)
             WriteAuth(record, settings, isListed, new(into));
@@ -47,8 +47,10 @@ internal static class AuthPackets
             return;
         var type = writer.Gap();
         writer.Patch(type, 0);
-        // No scheme has a colon. A password follows it if a client has put digest:user:password there.
-        writer.Buffer(request.Scheme.IndexOf((byte)':') is >= 0 and var colon ? request.Scheme[..(colon + 1)] : request.Scheme);
+        // No scheme has a colon. A password follows the colon if a client has put digest:user:password there.
+        var colon = request.Scheme.IndexOf((byte)':');
+        var scheme = colon >= 0 ? request.Scheme[..(colon + 1)] : request.Scheme;
+        writer.Buffer(scheme);
         if (!request.Scheme.SequenceEqual(Schemes.Digest))
         {
             writer.Buffer(request.Scheme.SequenceEqual(Schemes.Ensemble) ? request.Credentials : []);

@@ -5,7 +5,7 @@ namespace Quorate.Kernel.Frontend;
 internal sealed class Authentication(
     Settings settings, Limits limits, Connections connections, ServerStatistics statistics, AuditTrail audit)
 {
-    /// <summary>The packets that a connection may send without being admitted. Its socket takes all their replies, read or not.</summary>
+    /// <summary>The packets that a connection may send before it has logged in. Its socket takes all their replies, read or not.</summary>
     public const int LoginPacketsMax = 64;
 
     private readonly AuthenticationProviders _providers = new(settings);
@@ -17,14 +17,14 @@ internal sealed class Authentication(
 
     /// <summary>Sets the initial identities of a connection: its address and the identities that the host has verified.</summary>
     /// <returns>False if they exceed <see cref="Limits.IdentityBytes"/>.</returns>
-    public bool Opened(Connection connection, ClientOrigin origin)
+    public bool TrySetInitialIdentities(Connection connection, ClientOrigin origin)
     {
         _proven.Clear();
         _providers.AddVerified(origin.VerifiedIdentities, default, new(_proven));
         Identities.Write(new(_proven), Schemes.Ip, origin.Address);
         if (_proven.Length > limits.IdentityBytes)
             return false;
-        connection.SetIdentities(_proven.Written);
+        connection.Login.SetIdentities(_proven.Written);
         return true;
     }
 
@@ -54,11 +54,8 @@ internal sealed class Authentication(
         _proven.Append(connection.Identities);
         var succeeded = _providers.TryAuthenticate(request.Scheme, request.Credentials, connection.Identities, new(_proven), isHashed);
         var isListed = isHashed && AuthPackets.IsListed(record);
-        var fault = !succeeded ? "its auth packet failed"
-            : _proven.Length > limits.IdentityBytes ? TooManyIdentities
-            : request.Scheme.SequenceEqual(Schemes.Digest) && !isListed && LacksVerifiedIdentity(connection, new(_proven.Written))
-                ? "its digest has a wrong password, or a user that is not in quorate.digestFile (quorate.closed)"
-                : null;
+        var isUnlistedDigest = request.Scheme.SequenceEqual(Schemes.Digest) && !isListed;
+        var fault = succeeded ? FaultOfProvenIdentities(connection, isUnlistedDigest) : "its auth packet failed";
         if (fault is not null)
         {
             statistics.AuthFailures++;
@@ -69,7 +66,7 @@ internal sealed class Authentication(
         var isNewlyListed = isListed && TryAddListed(connection, request.Credentials);
         if (isNewlyListed || _proven.Length > connection.Identities.Length)
         {
-            connection.SetIdentities(_proven.Written);
+            connection.Login.SetIdentities(_proven.Written);
             audit.Authenticated(connection, connection.Identities, request.Scheme, ErrorCode.Ok);
         }
         Reply(connection, xid, ErrorCode.Ok, effects);
@@ -83,7 +80,7 @@ internal sealed class Authentication(
         reader.Buffer(out _);
         if (reader.Failed)
             connections.Refuse(connection, "a sasl packet that cannot be read", effects);
-        else if (connection.IsSaslOver)
+        else if (connection.Login.IsSaslOver)
             RefuseSasl(connection, xid, "it insists on SASL, which is not configured (java.security.auth.login.config)", effects);
         else
             ReplyToken(connection, xid, ErrorCode.Ok, default, effects);
@@ -92,7 +89,7 @@ internal sealed class Authentication(
     /// <summary>Handles a sasl packet that the host has evaluated.</summary>
     public void Sasl(Connection connection, in SaslStep step, Effects effects)
     {
-        if (!step.Fault.IsEmpty || connection.IsSaslOver)
+        if (!step.Fault.IsEmpty || connection.Login.IsSaslOver)
             SaslFailed(connection, step, effects);
         else if (step.Identity.IsEmpty || TryAddSasl(connection, step.Identity))
             ReplyToken(connection, step.Xid, ErrorCode.Ok, step.Token, effects);
@@ -101,28 +98,39 @@ internal sealed class Authentication(
     }
 
     /// <summary>Whether a connection may send requests: it has the identities that the settings require.</summary>
-    public bool IsAdmitted(Connection connection) =>
+    public bool HasLoggedIn(Connection connection) =>
         HasRequiredScheme(connection) && !LacksVerifiedIdentity(connection, new(connection.Identities));
 
-    /// <summary>Refuses a request of a connection that is not admitted.</summary>
+    /// <summary>Refuses a request of a connection that has not logged in.</summary>
     public void RefuseRequest(Connection connection, RequestHeader header, ReadOnlySpan<byte> record, Effects effects)
     {
         audit.Refused(connection, header.Op, record, ErrorCode.SessionClosedRequireSaslAuth);
-        var fault = $"a request before authentication ({(settings.RequiresVerifiedIdentity ? "quorate.closed" : "enforce.auth.schemes")})";
+        var key = settings.RequiresVerifiedIdentity ? "quorate.closed" : "enforce.auth.schemes";
+        var fault = $"a request before authentication ({key})";
         Refuse(connection, header.Xid, ErrorCode.SessionClosedRequireSaslAuth, fault, effects);
     }
 
+    /// <summary>Returns why the connection may not have the identities in <see cref="_proven"/>; null if it may.</summary>
+    private string? FaultOfProvenIdentities(Connection connection, bool isUnlistedDigest)
+    {
+        if (_proven.Length > limits.IdentityBytes)
+            return TooManyIdentities;
+        if (isUnlistedDigest && LacksVerifiedIdentity(connection, new(_proven.Written)))
+            return "its digest has a wrong password, or a user that is not in quorate.digestFile (quorate.closed)";
+        return null;
+    }
+
     private bool LacksVerifiedIdentity(Connection connection, Identities identities) =>
-        settings.RequiresVerifiedIdentity && connection.ListedDigests.Length == 0
+        settings.RequiresVerifiedIdentity && connection.Login.ListedDigests.Length == 0
         && !identities.HasScheme(Schemes.X509) && !identities.HasScheme(Schemes.Sasl) && !identities.HasScheme(Schemes.Super);
 
     private static bool TryAddListed(Connection connection, ReadOnlySpan<byte> id)
     {
-        if (new Identities(connection.ListedDigests).Contains(Schemes.Digest, id))
+        if (new Identities(connection.Login.ListedDigests).Contains(Schemes.Digest, id))
             return false;
         var identity = new Arena(256);
         Identities.Write(new(identity), Schemes.Digest, id);
-        connection.ListedDigests = [.. connection.ListedDigests, .. identity.Written];
+        connection.Login.AddListedDigest(identity.Written);
         return true;
     }
 
@@ -165,10 +173,10 @@ internal sealed class Authentication(
     private void Send(Connection connection, int start, Effects effects)
     {
         connections.Reply(connection, start, effects);
-        if (IsAdmitted(connection))
+        if (HasLoggedIn(connection))
             return;
-        connection.LoginPackets++;
-        if (connection.LoginPackets > LoginPacketsMax)
+        connection.Login.CountPacket();
+        if (connection.Login.Packets > LoginPacketsMax)
             connections.Refuse(connection, $"it has not authenticated after {LoginPacketsMax} auth and sasl packets", effects);
     }
 
@@ -179,7 +187,7 @@ internal sealed class Authentication(
         _providers.AddSasl(identity, connection.Identities, new(_proven));
         if (_proven.Length > limits.IdentityBytes)
             return false;
-        connection.SetIdentities(_proven.Written);
+        connection.Login.SetIdentities(_proven.Written);
         audit.Authenticated(connection, connection.Identities, Schemes.Sasl, ErrorCode.Ok);
         return true;
     }
@@ -188,21 +196,22 @@ internal sealed class Authentication(
     {
         statistics.AuthFailures++;
         var fault = step.Fault.IsEmpty ? "the client has begun another exchange" : Encoding.UTF8.GetString(step.Fault);
-        if (!_toleratesFailedSasl || connection.IsSaslOver)   // a second failure is not tolerated: kazoo would go on without end
+        if (!_toleratesFailedSasl || connection.Login.IsSaslOver)   // a second failure is not tolerated: kazoo would go on without end
         {
             RefuseSasl(connection, step.Xid, $"SASL failed: {fault}", effects, step.Identity);
             return;
         }
         audit.SaslFailed(connection, step.Identity);
         var client = Encoding.UTF8.GetString(connection.Endpoint);
-        connections.Report(connection, $"SASL failed for {client}, which is served all the same (allowSaslFailedClients): {fault}.");
+        connections.Log(connection, $"SASL failed for {client}, which is served all the same (allowSaslFailedClients): {fault}.");
         ReplyToken(connection, step.Xid, ErrorCode.Ok, default, effects);
     }
 
     /// <summary>Replies to a sasl packet. An empty token is sent as a null token, which ends the exchange.</summary>
     private void ReplyToken(Connection connection, int xid, ErrorCode error, ReadOnlySpan<byte> token, Effects effects)
     {
-        connection.IsSaslOver |= token.IsEmpty;
+        if (token.IsEmpty)
+            connection.Login.EndSasl();
         var start = effects.Writer.BeginFrame();
         ReplyHeader.Write(effects.Writer, xid, Zxid.Zero, error);
         effects.Writer.Buffer(token, isNull: token.IsEmpty);

@@ -9,7 +9,7 @@ internal readonly ref struct ConnectionView
     /// <summary>Address and port.</summary>
     public required ReadOnlySpan<byte> Endpoint { get; init; }
     /// <summary>Whether the server has stopped reading from the connection.</summary>
-    public required bool IsHeld { get; init; }
+    public required bool IsThrottled { get; init; }
     /// <summary>The number of unanswered requests.</summary>
     public required int Outstanding { get; init; }
     public required ConnectionStatistics Statistics { get; init; }

@@ -2,21 +2,21 @@ using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Kernel.Frontend;
 
-/// <summary>The client connections of this server, by id, by slot, and by session.</summary>
+/// <summary>The client connections of this server, by id, by slot, and by session, with the limits on their number and buffers.</summary>
 internal sealed class Connections(Settings settings, Limits limits, WatchTable watches, ServerStatistics statistics, ITrace trace)
 {
     /// <summary>
     /// The number of watches of closed connections that are removed per batch, so that the end of a connection with a million watches does
-    /// not hold up the others.
+    /// not delay the other connections.
     /// </summary>
     private const int WatchesPerBatch = 1 << 14;
 
-    /// <summary>The memory that a held event takes besides its frame, in bytes.</summary>
-    private const int HeldEventOverhead = 128;
+    /// <summary>The memory that a delayed event takes besides its frame, in bytes.</summary>
+    private const int DelayedEventOverhead = 128;
 
     private readonly Dictionary<ConnectionId, Connection> _byId = [];
     private readonly Dictionary<SessionId, Connection> _bySession = [];
-    private readonly Deadlines _handshakes = new(), _heldEvents = new();
+    private readonly Deadlines _handshakes = new(), _delayedEvents = new();
     private readonly List<Connection?> _slots = [];
     private readonly List<int> _freeSlots = [];
     private readonly Queue<int> _closedWithWatches = new();   // their slots are free when their watches are removed
@@ -49,14 +49,14 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
     /// <summary>The connection in a slot; null if the slot is free.</summary>
     public Connection? this[int slot] => _slots[slot];
 
-    /// <summary>The earliest <see cref="Connection.HandshakeDeadline"/>, or the time at which a held event is due.</summary>
-    public Instant NextDeadline => Instant.Earlier(_handshakes.Earliest, _heldEvents.Earliest);
+    /// <summary>The earliest <see cref="Connection.HandshakeDeadline"/>, or the time at which a delayed event is due.</summary>
+    public Instant NextDeadline => Instant.Earlier(_handshakes.Earliest, _delayedEvents.Earliest);
 
-    /// <summary>The memory of all held events, in bytes.</summary>
-    public long HeldEventBytes { get; private set; }
+    /// <summary>The memory of all delayed events, in bytes.</summary>
+    public long DelayedEventBytes { get; private set; }
 
-    /// <summary>Whether there is room for another held event. One step can send them all, so the limit of a transaction applies.</summary>
-    public bool MayHoldEvent => HeldEventBytes < limits.NotificationBytesPerTransaction;
+    /// <summary>Whether another event may be delayed. One step can send all such events, so the limit of a transaction applies.</summary>
+    public bool MayDelayEvent => DelayedEventBytes < limits.NotificationBytesPerTransaction;
 
     /// <summary>Finds a connection by id; null if it was refused or is closed.</summary>
     public Connection? Find(ConnectionId id) => _byId.GetValueOrDefault(id);
@@ -84,23 +84,22 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
         Invariant.Holds(_slots[slot] is null);
         _slots[slot] = connection;
         _byId.Add(id, connection);
-        _handshakes.Set(slot, handshakeDeadline);
-        connection.HandshakeDeadline = handshakeDeadline;
+        SetDeadline(connection, handshakeDeadline);
         return connection;
     }
 
     /// <summary>Keeps the connection of a read-only client open for another session timeout.</summary>
-    public void Renew(Connection connection) => _handshakes.Set(
-        connection.Slot, connection.HandshakeDeadline = Now.Instant + TimeSpan.FromMilliseconds(connection.TimeoutMilliseconds));
+    public void Renew(Connection connection) =>
+        SetDeadline(connection, Now.Instant + TimeSpan.FromMilliseconds(connection.TimeoutMilliseconds));
 
     /// <summary>Clears the deadline of a connection that has sent its ConnectRequest.</summary>
     public void HandshakeReceived(Connection connection) => _handshakes.Clear(connection.Slot);
 
-    /// <summary>Sends the held events that are due, and closes the connections whose deadline has passed.</summary>
+    /// <summary>Sends the delayed events that are due, and closes the connections whose deadline has passed.</summary>
     public void Tick(Effects effects)
     {
-        while (_heldEvents.TryTake(Now.Instant, out var due))
-            SendHeldEvents(_slots[due]!, effects);
+        while (_delayedEvents.TryTake(Now.Instant, out var due))
+            SendDelayedEvents(_slots[due]!, effects);
         while (_handshakes.TryTake(Now.Instant, out var slot))
         {
             if (_slots[slot]!.State == ConnectionState.ReadOnly)
@@ -125,7 +124,7 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
     {
         if (connection.IsGone)
             return;
-        SendHeldEvents(connection, effects);
+        SendDelayedEvents(connection, effects);
         effects.Close(connection.Id);
         Remove(connection);
     }
@@ -135,19 +134,18 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
     {
         if (connection.IsGone)
             return;
-        Report(connection, $"Closed the connection of {Encoding.UTF8.GetString(connection.Endpoint)}: {fault}.");
+        Log(connection, $"Closed the connection of {Encoding.UTF8.GetString(connection.Endpoint)}: {fault}.");
         Close(connection, effects);
     }
 
     /// <summary>Logs a text about a connection.</summary>
-    public void Report(Connection connection, string text) => trace.Log(LogSeverity.Information, connection.Id.Value, text);
+    public void Log(Connection connection, string text) => trace.Log(LogSeverity.Information, connection.Id.Value, text);
 
     /// <summary>Logs the limit that has refused a request, if any. A client that repeats the request causes no further line.</summary>
-    public void Report(Connection connection, ExceededLimit limit)
+    public void LogLimit(Connection connection, ExceededLimit limit)
     {
-        if (limit == default || limit == connection.ReportedLimit)
+        if (limit == default || !connection.TryMarkLogged(limit))
             return;
-        connection.ReportedLimit = limit;
         trace.Log(LogSeverity.Warning, connection.Id.Value,
             $"A request of {Encoding.UTF8.GetString(connection.Endpoint)} exceeds {limit.Name} ({limit.Value}), and is refused "
             + "in whole or in part (hosts/docs/reference/limits.md).");
@@ -198,17 +196,20 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
     public void CloseAll(Effects effects, bool exceptLeaderless)
     {
         for (var slot = 0; slot < _slots.Count; slot++)
-            if (_slots[slot] is { } connection
-                && !(exceptLeaderless && connection.State is ConnectionState.Fresh or ConnectionState.ReadOnly))
+        {
+            if (_slots[slot] is not { } connection)
+                continue;
+            var needsLeader = connection.State is not (ConnectionState.Fresh or ConnectionState.ReadOnly);
+            if (needsLeader || !exceptLeaderless)
                 Close(connection, effects);
+        }
     }
 
     /// <summary>Adds to the numbers of unanswered requests and bytes; negative numbers are for answered requests.</summary>
     public void CountUnanswered(Connection connection, int requests, int bytes)
     {
-        connection.Unanswered += requests;
-        connection.UnansweredBytes += bytes;
-        if (!connection.IsStalled)
+        connection.Traffic.CountUnanswered(requests, bytes);
+        if (!connection.Traffic.IsStalled)
             Unanswered += requests;
     }
 
@@ -218,28 +219,25 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
     /// </summary>
     public void SetStalled(Connection connection, bool stalled)
     {
-        if (connection.IsStalled == stalled || connection.IsGone)
+        if (connection.Traffic.IsStalled == stalled || connection.IsGone)
             return;
-        connection.IsStalled = stalled;
-        Unanswered += stalled ? -connection.Unanswered : connection.Unanswered;
+        connection.Traffic.SetStalled(stalled);
+        Unanswered += stalled ? -connection.Traffic.Unanswered : connection.Traffic.Unanswered;
     }
 
     /// <summary>Keeps an event until a time, or until anything else is sent on its connection.</summary>
-    public void HoldEvent(Connection connection, byte[] frame, Instant until)
+    public void DelayEvent(Connection connection, byte[] frame, Instant until)
     {
-        var (frames, due) = connection.HeldEvents ?? ([], until);
-        frames.Add(frame);
-        due = Instant.Earlier(due, until);
-        connection.HeldEvents = (frames, due);
-        _heldEvents.Set(connection.Slot, due);
-        HeldEventBytes += frame.Length + HeldEventOverhead;
+        connection.DelayedEvents.Add(frame, until);
+        _delayedEvents.Set(connection.Slot, connection.DelayedEvents.Due);
+        DelayedEventBytes += frame.Length + DelayedEventOverhead;
     }
 
-    /// <summary>Appends frames to a connection's output, behind its held events. Every frame of a session passes here.</summary>
+    /// <summary>Appends frames to a connection's output, behind its delayed events. Every frame of a session passes here.</summary>
     public void Reply(Connection connection, Slice frame, Effects effects, CachedBody body = default)
     {
-        SendHeldEvents(connection, effects);
-        connection.LastReply = effects.Reply(connection.Id, frame, connection.LastReply, body);
+        SendDelayedEvents(connection, effects);
+        connection.Traffic.Replied(effects.Reply(connection.Id, frame, connection.Traffic.LastReply, body));
         connection.Statistics.Sent++;
         statistics.PacketsSent++;
         statistics.BytesSent += frame.Length + body.Length;
@@ -273,72 +271,75 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
         statistics.Requests.Add(latency);
     }
 
-    /// <summary>Appends the held events of a connection to its output, if it has any.</summary>
-    public void SendHeldEvents(Connection connection, Effects effects)
+    /// <summary>Appends the delayed events of a connection to its output, if it has any.</summary>
+    public void SendDelayedEvents(Connection connection, Effects effects)
     {
-        if (TakeHeldEvents(connection) is { } frames)
+        if (TakeDelayedEvents(connection) is { } frames)
             foreach (var frame in frames)
                 Reply(connection, effects.Arena.Append(frame), effects);
     }
 
-    private List<byte[]>? TakeHeldEvents(Connection connection)
+    private List<byte[]>? TakeDelayedEvents(Connection connection)
     {
-        if (connection.HeldEvents is not var (frames, _))
+        if (connection.DelayedEvents.Take() is not { } frames)
             return null;
-        connection.HeldEvents = null;
-        _heldEvents.Clear(connection.Slot);
+        _delayedEvents.Clear(connection.Slot);
         foreach (var frame in frames)
-            HeldEventBytes -= frame.Length + HeldEventOverhead;
+            DelayedEventBytes -= frame.Length + DelayedEventOverhead;
         return frames;
+    }
+
+    private void SetDeadline(Connection connection, Instant deadline)
+    {
+        connection.HandshakeDeadline = deadline;
+        _handshakes.Set(connection.Slot, deadline);
     }
 
     private void Recount(Connection connection)
     {
         var bytes = connection.BufferBytes;
-        BufferBytes += bytes - connection.CountedBufferBytes;
-        connection.CountedBufferBytes = bytes;
+        BufferBytes += bytes - connection.Traffic.BufferBytes;
+        connection.Traffic.CountBuffers(bytes);
     }
 
-    // It frees a quarter of the limit, so that the connections are not visited again for each request.
+    // Frees a quarter of the limit, so that the connections are not visited again for each request.
     private void ShrinkBuffers(Effects effects)
     {
         var largest = 0L;
         for (var slot = 0; slot < _slots.Count; slot++)
             if (_slots[slot] is { } connection)
             {
-                connection.Records.Trim();
                 connection.Requests.Trim();
                 Recount(connection);
-                largest = Math.Max(largest, connection.CountedBufferBytes);
+                largest = Math.Max(largest, connection.Traffic.BufferBytes);
             }
         var wanted = BufferBytesMax / 4 * 3;
         for (var least = largest; BufferBytes > wanted; least /= 2)
             for (var slot = 0; slot < _slots.Count && BufferBytes > wanted; slot++)
-                if (_slots[slot] is { } connection && connection.CountedBufferBytes >= least)
+                if (_slots[slot] is { } connection && connection.Traffic.BufferBytes >= least)
                     Refuse(connection, $"the unanswered requests of all clients take more than {wanted} bytes, "
                         + "and it has the most (quorate.maxClientBytes)", effects);
     }
 
     /// <summary>Names the address of a session again, because the log may have omitted or rotated away the first line.</summary>
-    private void ReportEnd(Connection connection)
+    private void LogEnd(Connection connection)
     {
         var hasClosedSession = connection.Statistics.LastOp == OpCode.CloseSession;
-        var ownClose = hasClosedSession ? 1UL : 0;   // it has a sequence number, too
-        var hasWritten = connection.LastSequence > ownClose;
+        var ownClose = hasClosedSession ? 1UL : 0;   // a closeSession has a sequence number, too
+        var hasWritten = connection.Requests.LastSequence > ownClose;
         if (connection.Row != Sessions.None && (hasWritten || !hasClosedSession))
             trace.SessionDisconnected(connection.Session, connection.Endpoint, hasWritten);
     }
 
     private void Remove(Connection connection)
     {
-        ReportEnd(connection);
-        Invariant.Holds(_slots[connection.Slot] == connection && BufferBytes >= connection.CountedBufferBytes);
-        BufferBytes -= connection.CountedBufferBytes;
-        connection.State = ConnectionState.Gone;
-        connection.DropRecords();
-        TakeHeldEvents(connection);   // the client has seen no later zxid, so its setWatches gets them
-        if (!connection.IsStalled)
-            Unanswered -= connection.Unanswered;
+        LogEnd(connection);
+        Invariant.Holds(_slots[connection.Slot] == connection && BufferBytes >= connection.Traffic.BufferBytes);
+        BufferBytes -= connection.Traffic.BufferBytes;
+        connection.MarkGone();
+        TakeDelayedEvents(connection);   // the client has seen no later zxid, so its setWatches gets these events
+        if (!connection.Traffic.IsStalled)
+            Unanswered -= connection.Traffic.Unanswered;
         _handshakes.Clear(connection.Slot);
         if (FindBySession(connection.Session) == connection)
             _bySession.Remove(connection.Session);

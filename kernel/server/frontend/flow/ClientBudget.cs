@@ -4,13 +4,14 @@ namespace Quorate.Kernel.Frontend;
 
 /// <summary>The use of <see cref="Limits.ClientBytes"/>, in bytes.</summary>
 /// <param name="Used">All memory of clients, with the buffers of the host.</param>
-/// <param name="Lasting">That of connections and watches. It moves to the other members if this one fails.</param>
+/// <param name="Lasting">The memory of connections and watches. It moves to the other members if this member fails.</param>
 /// <param name="Limit">The value of <paramref name="Lasting"/> from which clients are refused. The rest is kept in reserve.</param>
 internal readonly record struct ClientMemoryUsage(long Used, long Lasting, long Limit);
 
 /// <summary>The memory of a member's clients, and who gets the last of it (docs/design.md#the-budget-of-clients).</summary>
 /// <remarks>
-/// Connections and watches last, so they are admitted or refused here. Requests and replies pass, and share whatever these leave.
+/// Connections and watches stay for a long time, so they are admitted or refused here. Requests and replies are short-lived, and share the
+/// memory that connections and watches leave.
 /// </remarks>
 internal sealed class ClientBudget(
     Settings settings, Limits limits, Connections connections, Authentication authentication, WatchTable watches, ReplyCache cache)
@@ -19,7 +20,7 @@ internal sealed class ClientBudget(
 
     private const int WatchesAtOnce = 1024;
 
-    /// <summary>How many times more watches a connection must have than a large holder, to be closed for it.</summary>
+    /// <summary>A connection is closed for a client with many watches only if it has this many times as many watches.</summary>
     private const int DisplacementFactor = 8;
 
     /// <summary>The purposes of memory, each with the 64ths of the budget up to which connections and watches may grow for it.</summary>
@@ -40,13 +41,13 @@ internal sealed class ClientBudget(
     // The sessions that were closed for their watches, with the room that each needs to be admitted again.
     private readonly Dictionary<SessionId, long> _closed = [];
     private readonly Queue<(SessionId Session, Instant Until)> _closedInOrder = new();
-    private long _mostWatchBytes = long.MaxValue;   // of any connection in this batch, so that not each refusal visits them all
+    private long _mostWatchBytes = long.MaxValue;   // of any connection in this batch; saves a search for each refusal
     private long _answeredBytes;                    // in this batch; the host has not reported them yet
 
     /// <summary>What the host has last reported.</summary>
     public HostBuffers Host { get; set; }
 
-    public ClientMemoryUsage Usage => new(ServerBytes + Host.Total, connections.LastingBytes, Mark(Claim.MoreWatches));
+    public ClientMemoryUsage Usage => new(ServerBytes + Host.Total, connections.LastingBytes, LimitFor(Claim.MoreWatches));
 
     /// <summary>The bytes that the server leaves for the buffers of the host.</summary>
     public long HostRoom => limits.ClientBytes - ServerBytes;
@@ -59,7 +60,7 @@ internal sealed class ClientBudget(
 
     /// <summary>The number of connections that the host may have, with those that the server does not know yet.</summary>
     public long ConnectionsMax =>
-        connections.Count + (Mark(Claim.Overhead) - connections.LastingBytes) / Math.Max(1, limits.ConnectionBytes);
+        connections.Count + (LimitFor(Claim.Overhead) - connections.LastingBytes) / Math.Max(1, limits.ConnectionBytes);
 
     /// <summary>Whether free slots of watches take memory that requests and replies could miss.</summary>
     public bool HasSlotsToRelease => watches.CanShrink && watches.FreeBytes > limits.ClientBytes / 64;
@@ -69,7 +70,7 @@ internal sealed class ClientBudget(
     /// <summary>The bytes of watches up to which a connection has few. They are enough for locks, elections and a small cache.</summary>
     private long FewWatchesBytes => Math.Min(32 << 10, limits.ClientBytes / 128);
 
-    private long ServerBytes => connections.LastingBytes + watches.FreeBytes + connections.HeldEventBytes + cache.RetainedBytes
+    private long ServerBytes => connections.LastingBytes + watches.FreeBytes + connections.DelayedEventBytes + cache.RetainedBytes
         + HostBuffers.RequestWeight * connections.BufferBytes;
 
     /// <summary>Begins a batch, and releases a portion of the free slots.</summary>
@@ -85,8 +86,8 @@ internal sealed class ClientBudget(
     /// <summary>Counts the reply to a read, until the host reports what is left of it.</summary>
     public void Answered(int bytes) => _answeredBytes += bytes;
 
-    /// <summary>Returns whether there is room for the session that a connection asks for. Otherwise closes the connection.</summary>
-    public bool AdmitSession(Connection connection, Effects effects)
+    /// <summary>Makes room for the session that a connection asks for. If there is none, closes the connection and returns false.</summary>
+    public bool TryAdmitSession(Connection connection, Effects effects)
     {
         ForgetClosedSessions();
         var isNew = connection.Session == SessionId.None && !new Identities(connection.Identities).IsLocalOperator;
@@ -100,22 +101,22 @@ internal sealed class ClientBudget(
         return false;
     }
 
-    /// <summary>Returns whether there is room for the watch of a request.</summary>
-    public bool AdmitWatch(Connection connection, ReadOnlySpan<byte> path, Effects effects)
+    /// <summary>Makes room for the watch of a request, which can close other connections. Returns false if there is none.</summary>
+    public bool TryAdmitWatch(Connection connection, ReadOnlySpan<byte> path, Effects effects)
     {
         var bytes = watches.BytesOf(connection.Slot) + WatchTable.BytesFor(path.Length);
         var claim = Claim.Continuation;
-        if (bytes > connection.MostWatchBytes)
+        if (bytes > connection.Watches.MostBytes)
             claim = bytes > FewWatchesBytes ? Claim.MoreWatches : Claim.FewWatches;
         if (TryMakeRoomForWatch(connection, path, claim, effects))
             return true;
-        connections.Report(connection, Limit);
+        connections.LogLimit(connection, Limit);
         return false;
     }
 
-    /// <summary>Returns whether there is room for a watch of a setWatches. Otherwise closes the connection.</summary>
+    /// <summary>Makes room for a watch of a setWatches. If there is none, closes the connection and returns false.</summary>
     /// <remarks>Clients ignore an error of that request, and would wait for events that never come.</remarks>
-    public bool AdmitRestoredWatch(Connection connection, ReadOnlySpan<byte> path, Effects effects)
+    public bool TryAdmitRestoredWatch(Connection connection, ReadOnlySpan<byte> path, Effects effects)
     {
         var bytes = watches.BytesOf(connection.Slot) + WatchTable.BytesFor(path.Length);
         var claim = Claim.Continuation;
@@ -123,15 +124,15 @@ internal sealed class ClientBudget(
             claim = _closed.ContainsKey(connection.Session) ? Claim.ClosedSession : Claim.RestoredWatches;
         if (TryMakeRoomForWatch(connection, path, claim, effects))
             return true;
-        var added = Math.Min(bytes, connection.AddedWatchBytes + WatchTable.BytesFor(path.Length));
+        var added = Math.Min(bytes, connection.Watches.AddedBytes + WatchTable.BytesFor(path.Length));
         RememberClosed(connection.Session, needed: added + added / 4);   // with the rounding of the blocks for paths
         connections.Refuse(connection, $"the memory for clients has no room for its watches ({Key})", effects);
         return false;
     }
 
-    private long Mark(Claim claim) => limits.ClientBytes / 64 * (int)claim;
+    private long LimitFor(Claim claim) => limits.ClientBytes / 64 * (int)claim;
 
-    private bool Fits(Claim claim, long bytes) => connections.LastingBytes + bytes <= Mark(claim);
+    private bool Fits(Claim claim, long bytes) => connections.LastingBytes + bytes <= LimitFor(claim);
 
     private bool TryMakeRoomForWatch(Connection connection, ReadOnlySpan<byte> path, Claim claim, Effects effects)
     {
@@ -148,7 +149,7 @@ internal sealed class ClientBudget(
                 continue;
             if (_closed.ContainsKey(asking.Session))
                 return false;   // otherwise sessions would close each other for ever
-            if (FindLargestHolder(above: DisplacesAbove(asking, bytes)) is not { } largest)
+            if (FindLargestWatcher(above: DisplacesAbove(asking, bytes)) is not { } largest)
                 return false;
             RememberClosed(largest.Session, needed: 0);
             connections.Refuse(largest, $"the memory for clients is full, and it has the most watches ({Key})", effects);
@@ -158,18 +159,18 @@ internal sealed class ClientBudget(
         return true;
     }
 
-    /// <summary>Returns the bytes of watches above which another connection is closed to make room for this one.</summary>
+    /// <summary>Returns the bytes of watches above which another connection is closed to make room for the asking connection.</summary>
     private long DisplacesAbove(Connection asking, long bytes)
     {
-        // A session comes before its login. It may be a stranger's, so it displaces a leak, but no ordinary cache.
-        if (!authentication.IsAdmitted(asking))
+        // A client gets its session before it logs in. It may be a stranger, so it may displace a leak of watches, but no ordinary cache.
+        if (!authentication.HasLoggedIn(asking))
             return limits.ClientBytes / 64;
         var wanted = watches.BytesOf(asking.Slot) + bytes;
         return wanted <= FewWatchesBytes ? FewWatchesBytes : DisplacementFactor * wanted;
     }
 
     /// <summary>Finds the connection with the most watches; null if none has more than so many bytes of them.</summary>
-    private Connection? FindLargestHolder(long above)
+    private Connection? FindLargestWatcher(long above)
     {
         if (_mostWatchBytes <= above)
             return null;

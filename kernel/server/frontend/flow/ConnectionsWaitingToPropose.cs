@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Frontend;
 
-/// <summary>The connections that wait to propose, in arrival order. Each can make one proposal before the next one follows.</summary>
+/// <summary>The connections that wait to propose, in arrival order. Each can make one proposal before the next follows.</summary>
 /// <remarks>
 /// While a connection waits, every other connection with a proposal joins the queue behind it. So free space goes to the connection that
 /// has waited longest, not to the one whose request was just answered. While the <see cref="WriteWindow"/> is full, bulk writers keep their
@@ -22,27 +22,27 @@ internal sealed class ConnectionsWaitingToPropose(IProposer proposer, Throttle t
 
     private bool HasAdmittedBulk => HasBulk && window.HasRoom;
 
-    /// <summary>Returns whether a connection may propose a write at once. That of a bulk writer must also fit into the window.</summary>
+    /// <summary>Returns whether a connection may propose a write at once. A bulk writer also needs room in the window.</summary>
     public bool MayWriteAtOnce(Connection connection) => (window.HasRoom || window.IsLight(connection)) && MayProposeAtOnce;
 
     /// <summary>Queues a connection.</summary>
     public void Enqueue(Connection connection, Effects effects)
     {
-        if (connection.AwaitsRoom)
+        if (connection.ProposalWait.IsWaiting)
             return;
         var queue = window.IsLight(connection) ? _light : _bulk;
-        while (queue.Count > 0 && (queue[0].Connection.IsGone || !queue[0].Connection.AwaitsRoom))
-            queue.Dequeue();   // without a leader they are not removed elsewhere
-        connection.AwaitsRoom = true;
+        while (queue.Count > 0 && (queue[0].Connection.IsGone || !queue[0].Connection.ProposalWait.IsWaiting))
+            queue.Dequeue();   // without a leader, nothing else removes connections that wait no longer
+        connection.ProposalWait.Begin();
         queue.Enqueue((connection, ++_arrivals));
-        HoldIfNecessary(connection, effects);
+        ThrottleIfNecessary(connection, effects);
     }
 
-    /// <summary>Stops reading from a waiting connection until it has proposed. A light session is read on, to get its pongs.</summary>
-    public void HoldIfNecessary(Connection connection, Effects effects)
+    /// <summary>Stops reading from a waiting connection until it has proposed. A light session is still read, for its pings.</summary>
+    public void ThrottleIfNecessary(Connection connection, Effects effects)
     {
         if (connection.State != ConnectionState.Established || !window.IsLight(connection))
-            throttle.Hold(connection, ThrottleReasons.CannotPropose, effects);
+            throttle.AddReason(connection, ThrottleReasons.CannotPropose, effects);
     }
 
     /// <summary>Takes the connection that has waited longest; returns false if none waits.</summary>
@@ -52,7 +52,7 @@ internal sealed class ConnectionsWaitingToPropose(IProposer proposer, Throttle t
         {
             var isBulkNext = HasAdmittedBulk && (_light.Count == 0 || _bulk[0].Arrival < _light[0].Arrival);
             (connection, _) = isBulkNext ? _bulk.Dequeue() : _light.Dequeue();
-            connection.AwaitsRoom = false;
+            connection.ProposalWait.End();
             if (!connection.IsGone)
                 return true;
         }
@@ -63,15 +63,15 @@ internal sealed class ConnectionsWaitingToPropose(IProposer proposer, Throttle t
     /// <summary>Releases a connection that has nothing to propose any more.</summary>
     public void Leave(Connection connection, Effects effects)
     {
-        connection.AwaitsRoom = false;
-        throttle.Release(connection, ThrottleReasons.CannotPropose, effects);
+        connection.ProposalWait.End();
+        throttle.RemoveReason(connection, ThrottleReasons.CannotPropose, effects);
     }
 
     /// <summary>Resumes reading from a connection that has made its proposals, unless it waits again.</summary>
     public void Served(Connection connection, Effects effects)
     {
-        if (!connection.AwaitsRoom)
-            throttle.Release(connection, ThrottleReasons.CannotPropose, effects);
+        if (!connection.ProposalWait.IsWaiting)
+            throttle.RemoveReason(connection, ThrottleReasons.CannotPropose, effects);
     }
 
     /// <summary>Clears the queue, because all connections were closed.</summary>

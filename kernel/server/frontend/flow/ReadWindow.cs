@@ -24,26 +24,25 @@ internal sealed class ReadWindow(Limits limits)
 
     /// <summary>Whether the next read of a connection may be admitted.</summary>
     public bool MayAdmit(Connection connection) =>
-        connection.AdmittedReads < connection.Window && !connection.HasUsedReadBatch && !connection.IsStalled && !connection.AwaitsMemory;
+        connection.Requests.AdmittedReads < connection.ReadWindow.Size
+        && !connection.ReadWindow.IsExhausted && !connection.Traffic.IsStalled && !connection.MemoryWait.IsWaiting;
 
     /// <summary>Counts an answer by its bytes, or by its work if that is more than such an answer usually takes.</summary>
     public void Answered(Connection connection, int bytes, long work)
     {
-        if (connection.ReadBatch != _batch)
-            (connection.ReadBatch, connection.ReadBatchBytes) = (_batch, 0);
-        connection.ReadBatchBytes += (int)Math.Max(bytes, work / WorkPerByte);
-        if (connection.ReadBatchBytes < limits.AnswerBytesPerBatch || connection.HasUsedReadBatch)
+        ref var window = ref connection.ReadWindow;
+        window.Count(_batch, (int)Math.Max(bytes, work / WorkPerByte));
+        if (window.BatchBytes < limits.AnswerBytesPerBatch || window.IsExhausted)
             return;
-        connection.HasUsedReadBatch = true;
-        connection.Window = 1;
+        window.Exhaust();
         _exhausted.Enqueue(connection);
     }
 
     /// <summary>Doubles the window after all admitted reads are answered, if their replies were small.</summary>
     public void Grow(Connection connection)
     {
-        if (connection.ReadBatchBytes <= limits.AnswerBytesPerBatch / 4)
-            connection.Window = Math.Min(connection.Window * 2, limits.ReadWindowMax);
+        if (connection.ReadWindow.BatchBytes <= limits.AnswerBytesPerBatch / 4)
+            connection.ReadWindow.Grow(limits.ReadWindowMax);
     }
 
     /// <summary>
@@ -58,7 +57,11 @@ internal sealed class ReadWindow(Limits limits)
         return true;
     }
 
-    public void BeginBatch() => (_batch, _syncBytes) = (_batch + 1, 0);
+    public void BeginBatch()
+    {
+        _batch++;
+        _syncBytes = 0;
+    }
 
     /// <summary>Takes a connection that had used its read bytes of an earlier batch.</summary>
     public bool TryTake(out Connection connection)
@@ -67,8 +70,8 @@ internal sealed class ReadWindow(Limits limits)
         if (_exhausted.Count == 0)
             return false;
         connection = _exhausted.Dequeue();
-        Invariant.Holds(connection.HasUsedReadBatch);
-        connection.HasUsedReadBatch = false;
+        Invariant.Holds(connection.ReadWindow.IsExhausted);
+        connection.ReadWindow.Resume();
         return true;
     }
 

@@ -2,8 +2,8 @@ namespace Quorate.Kernel.Frontend;
 
 /// <summary>The connections whose next read waits, in arrival order, until there is memory for its large reply.</summary>
 /// <remarks>
-/// A new read passes a queue only if it leaves room for the first in it. Replies that are longer than any request have their own queue:
-/// one of them can need most of the budget, and would stop all reads of data while it waits.
+/// A new read passes a queue only if it leaves room for the queue's first read. Replies that are longer than any request have their own
+/// queue: such a reply can need most of the budget, and would stop all reads of data while it waits.
 /// </remarks>
 internal sealed class ReadsWaitingForMemory(Limits limits, ClientBudget budget, Connections connections)
 {
@@ -25,21 +25,21 @@ internal sealed class ReadsWaitingForMemory(Limits limits, ClientBudget budget, 
     /// <summary>Whether so much is unread that waiting can free memory. Until then, nobody needs the size of a reply beforehand.</summary>
     public bool IsWaitingUseful => budget.Host.Replies > Math.Min(limits.ClientBytes / 64, 4 << 20);
 
-    /// <summary>Returns whether the next read of a connection must wait with a reply of this size, and queues it then.</summary>
-    public bool MustWait(Connection connection, long bytes)
+    /// <summary>Postpones the next read of a connection, whose reply has this size. Returns false if the read need not wait.</summary>
+    public bool TryPostpone(Connection connection, long bytes)
     {
         if (bytes <= SmallBytes)
             return false;
-        if (connection.IsStalled)
-            return true;   // it continues when its client has read
+        if (connection.Traffic.IsStalled)
+            return true;   // the read continues when its client has read
         var queue = bytes > limits.FrameBytes ? _long : _usual;
-        var isFirst = queue.Count == 0 || connection.HasAwaitedMemory;
+        var isFirst = queue.Count == 0 || connection.MemoryWait.HasTurn;
         var promised = isFirst ? 0 : queue[0].Bytes;
         if (HasRoomFor(bytes + promised))
             return false;
         if (queue.Count > 2 * connections.Count)
             RemoveClosed(queue);
-        connection.AwaitsMemory = true;
+        connection.MemoryWait.Begin();
         queue.Enqueue((connection, bytes));
         return true;
     }
@@ -64,8 +64,7 @@ internal sealed class ReadsWaitingForMemory(Limits limits, ClientBudget budget, 
             return false;
         (connection, var bytes) = queue.Dequeue();
         _resumedBytes += bytes;
-        connection.AwaitsMemory = false;
-        connection.HasAwaitedMemory = true;
+        connection.MemoryWait.GiveTurn();
         return true;
     }
 

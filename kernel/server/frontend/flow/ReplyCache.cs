@@ -16,7 +16,7 @@ internal sealed class ReplyCache(Tree tree, Limits limits)
     /// <summary>The size up to which the cache stays however little memory is free.</summary>
     private const int BytesMin = 2 << 20;
 
-    private readonly Dictionary<int, (Zxid Version, Slice Place)> _bodies = [];   // by slot; that of a list is inverted
+    private readonly Dictionary<int, (Zxid Version, Slice Place)> _bodies = [];   // by slot, which is inverted for a list
     private Arena _arena = NewArena(limits);
 
     /// <summary>The memory of the cache, in bytes.</summary>
@@ -25,7 +25,8 @@ internal sealed class ReplyCache(Tree tree, Limits limits)
     /// <summary>Returns the cached list of children. A short list is written to <paramref name="reply"/> instead.</summary>
     public CachedBody Children(int slot, JuteWriter reply, WorkMeter work)
     {
-        var (length, body) = ((int)tree.ListBytesOf(slot), default(CachedBody));
+        var length = (int)tree.ListBytesOf(slot);
+        var body = default(CachedBody);
         if (length >= limits.CachedListBytes && FindOrBegin(~slot, tree.PzxidOf(slot), length, out body))
             return body;
         var writer = body.IsEmpty ? reply : new(_arena);
@@ -39,15 +40,16 @@ internal sealed class ReplyCache(Tree tree, Limits limits)
     }
 
     /// <summary>Returns the cached data. Short data are written to <paramref name="reply"/> instead.</summary>
-    /// <remarks>So are those of system znodes, which the server changes without a new mzxid.</remarks>
+    /// <remarks>The data of system znodes are never cached: the server changes them without a new mzxid.</remarks>
     public CachedBody Data(int slot, JuteWriter reply)
     {
         var data = tree.DataOf(slot, out var isNull);
         var body = default(CachedBody);
-        if (data.Length >= DataFactor * limits.CachedListBytes && !SystemNodes.Contains(tree.PathOf(slot))
-            && FindOrBegin(slot, tree.MzxidOf(slot), sizeof(int) + data.Length, out body))
+        var isCacheable = data.Length >= DataFactor * limits.CachedListBytes && !SystemNodes.Contains(tree.PathOf(slot));
+        if (isCacheable && FindOrBegin(slot, tree.MzxidOf(slot), sizeof(int) + data.Length, out body))
             return body;
-        (body.IsEmpty ? reply : new(_arena)).Buffer(data, isNull);
+        var writer = body.IsEmpty ? reply : new(_arena);
+        writer.Buffer(data, isNull);
         return End(body);
     }
 

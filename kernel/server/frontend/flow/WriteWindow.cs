@@ -25,7 +25,7 @@ internal sealed class WriteWindow(long floor, int members)
     /// <param name="Applied">The cost of all applied entries then.</param>
     private readonly record struct Proposal(Connection Connection, ulong Sequence, int Cost, Instant At, long InFlight, long Applied)
     {
-        public bool IsApplied => Connection.State != ConnectionState.Connecting && Connection.AppliedSequence >= Sequence;
+        public bool IsApplied => Connection.State != ConnectionState.Connecting && Connection.Requests.AppliedSequence >= Sequence;
     }
 
     private readonly Ring<Proposal> _proposals = new(int.MaxValue);
@@ -44,14 +44,14 @@ internal sealed class WriteWindow(long floor, int members)
     /// <summary>Returns whether a connection has so little unanswered that its proposals pass the window.</summary>
     public bool IsLight(Connection connection) =>
         connection.State == ConnectionState.Connecting
-        || (long)connection.Requests.Count * EntryCost + connection.UnansweredBytes <= _floor / LightPerFloor;
+        || (long)connection.Requests.Count * EntryCost + connection.Traffic.UnansweredBytes <= _floor / LightPerFloor;
 
     /// <summary>Records the handshake or the newest write of a connection, with the length of its body in bytes.</summary>
     public void Proposed(Connection connection, int length, Instant now)
     {
         var cost = IsLight(connection) ? 0 : length + EntryCost;
         _inFlight += cost;
-        _proposals.Enqueue(new(connection, connection.LastSequence, cost, now, _inFlight, _applied));
+        _proposals.Enqueue(new(connection, connection.Requests.LastSequence, cost, now, _inFlight, _applied));
     }
 
     /// <summary>Counts an applied entry of any member, with the length of its body in bytes.</summary>

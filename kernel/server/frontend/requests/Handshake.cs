@@ -31,19 +31,15 @@ internal sealed class Handshake(
         if (request.LastZxidSeen > context.Machine.Zxid)
         {
             context.Proposer.ClientIsAhead(request.LastZxidSeen);
-            // No reply: the client tries another server, or this one again.
+            // No reply: the client tries another server, or this server again.
             connections.Refuse(
                 connection, $"it has seen zxid {request.LastZxidSeen}, this server has only {context.Machine.Zxid}", effects);
             return;
         }
         context.Statistics.ConnectRequests++;
         connections.HandshakeReceived(connection);
-        connection.State = ConnectionState.Connecting;
-        (connection.HasReadOnly, connection.AsksForConfirmedPongs) = (request.HasReadOnly, request.AsksForConfirmedPongs);
-        connection.AcceptsReadOnly = request.ReadOnly;
-        connection.Session = request.Session;
-        connection.TimeoutMilliseconds = Negotiate(request.TimeoutMilliseconds);
-        connection.Password = request.Session == SessionId.None ? NewPassword() : PasswordOf(request);
+        var password = request.Session == SessionId.None ? NewPassword() : PasswordOf(request);
+        connection.BeginConnecting(request, Negotiate(request.TimeoutMilliseconds), password);
         if (request.Session != SessionId.None)
         {
             context.Statistics.ResumeRequests++;
@@ -56,7 +52,7 @@ internal sealed class Handshake(
             if (connections.FindBySession(request.Session) is { } former && IsPassword(request.Session, connection.Password))
                 connections.Close(former, effects);
         }
-        if (!budget.AdmitSession(connection, effects))
+        if (!budget.TryAdmitSession(connection, effects))
         {
             context.Statistics.ConnectionsRejected++;
             return;
@@ -100,7 +96,7 @@ internal sealed class Handshake(
         {
             if (command.Kind == CommandKind.CreateSession)
                 context.Statistics.ConnectionsRejected++;
-            connections.Report(connection, context.Machine.Exceeded);
+            connections.LogLimit(connection, context.Machine.Exceeded);
             Refuse(connection, effects);
             return null;
         }
@@ -117,7 +113,7 @@ internal sealed class Handshake(
         connection = null!;
         if (command.Origin != context.Settings.Id || command.Incarnation != context.Incarnation)
             return false;
-        // Proposals are applied in the order of their numbers. Those before this one were dropped when all connections were closed.
+        // Proposals are applied in the order of their numbers. Earlier proposals were dropped when all connections were closed.
         while (_proposed.Count > 0 && _proposed[0].Number < command.Sequence)
             _proposed.Dequeue();
         if (_proposed.Count == 0 || _proposed[0].Number != command.Sequence)
@@ -128,13 +124,11 @@ internal sealed class Handshake(
 
     private void Establish(Connection connection, in Command command, in Outcome outcome)
     {
-        connection.State = ConnectionState.Established;
-        connection.Session = outcome.Session;
-        connection.Row = context.Machine.Sessions.Find(outcome.Session);
-        connection.Attachment = outcome.Attachment;
-        connection.TimeoutMilliseconds = context.Machine.Sessions[connection.Row].TimeoutMilliseconds;
-        connection.Password = context.Machine.Sessions[connection.Row].Password;   // during a probation not the proposed one
-        connection.AwaitsFirstRequest = command.Kind == CommandKind.Attach;
+        var sessions = context.Machine.Sessions;
+        var row = sessions.Find(outcome.Session);
+        connection.Establish(outcome.Session, row, outcome.Attachment, sessions[row].TimeoutMilliseconds, sessions[row].Password);
+        if (command.Kind == CommandKind.Attach)
+            connection.Touch.AwaitFirstRequest();
         connections.Bind(connection);
     }
 
@@ -182,8 +176,11 @@ internal sealed class Handshake(
         return key;
     }
 
-    private bool IsPassword(SessionId session, UInt128 password) =>
-        context.Machine.Sessions.Find(session) is var row && row != Sessions.None && context.Machine.Sessions[row].Password == password;
+    private bool IsPassword(SessionId session, UInt128 password)
+    {
+        var row = context.Machine.Sessions.Find(session);
+        return row != Sessions.None && context.Machine.Sessions[row].Password == password;
+    }
 
     private static UInt128 PasswordOf(in ConnectRequest request) => request.Password.Length == ConnectResponse.PasswordLength
         ? BinaryPrimitives.ReadUInt128BigEndian(request.Password)

@@ -24,11 +24,17 @@ internal sealed class Pipeline(
     /// <summary>The bytes of <see cref="_records"/>. Further records stay with their connections, whose buffers have a limit.</summary>
     private const int RecordBytesMax = 1 << 20;
 
+    private const int PingXid = -2;
+
     private readonly ReadWindow _readWindow = new(context.Limits);
     private readonly ReadsWaitingForMemory _waitingReads = new(context.Limits, budget, connections);
     private readonly Ring<Connection> _ready = new(int.MaxValue);   // each connection once for each of its ready reads
     private readonly ByteQueue _records = new(4 << 20);             // of the reads that were ready at once, in the same order
 
+    /// <summary>The reconfig that is applied, while its change of membership is not complete.</summary>
+    private (Connection Connection, ulong Sequence, byte[] Reply)? _reconfigured;
+
+    /// <summary>The number of reads that are ready to be answered.</summary>
     public int ReadyReads => _ready.Count;
 
     /// <summary>Whether reads wait for the next batch.</summary>
@@ -47,15 +53,10 @@ internal sealed class Pipeline(
         _readWindow.Clear();
     }
 
-    private const int PingXid = -2;
-
-    // applied, but the membership change is not complete yet
-    private (Connection Connection, ulong Sequence, byte[] Reply)? _reconfigured;
-
     /// <summary>Handles a request of a connection whose session is established, or of a read-only client.</summary>
     public void HandleRequest(Connection connection, RequestHeader header, ReadOnlySpan<byte> record, Effects effects)
     {
-        var last = connection.Requests.Count;
+        var earlier = connection.Requests.Count;
         ref var request = ref connection.Requests.Enqueue(new()
         {
             Kind = connection.IsReadOnly ? RequestKind.Read : KindOf(connection, header.Op, record),
@@ -69,29 +70,29 @@ internal sealed class Pipeline(
         switch (request.Kind)
         {
             case RequestKind.Read:
-                TakeRead(connection, ref request, last, record);
+                TakeRead(connection, ref request, earlier, record);
                 break;
             case RequestKind.Write:
-                TakeWrite(connection, ref request, last, record, effects);
+                TakeWrite(connection, ref request, earlier, record, effects);
                 break;
             default:
-                request.Position = connection.Records.Append(record);
-                request.Number = touches.Synced(connection);
+                request.Position = connection.Requests.Records.Append(record);
+                request.Number = touches.RegisterSync(connection);
                 break;
         }
-        if (connection.AwaitsRoom)
-            waiting.HoldIfNecessary(connection, effects);
+        if (connection.ProposalWait.IsWaiting)
+            waiting.ThrottleIfNecessary(connection, effects);
     }
 
     /// <summary>Whether an entry may be applied now: no earlier read of its session is unanswered.</summary>
-    public bool MayApply(in Command command) => connections.FindBySession(command.Session) is not { Ready: > 0 };
+    public bool MayApply(in Command command) => connections.FindBySession(command.Session) is not { Requests.Ready: > 0 };
 
     /// <summary>Replies to a write or close that was applied, and continues with the requests behind it.</summary>
     public void Applied(Connection connection, in Command command, in Outcome outcome, ReadOnlySpan<byte> body, Effects effects)
     {
-        connection.AppliedSequence = command.Sequence;
-        connections.Report(connection, context.Machine.Exceeded);
-        Invariant.Holds(connection.Ready == 0);
+        connection.Requests.MarkApplied(command.Sequence);
+        connections.LogLimit(connection, context.Machine.Exceeded);
+        Invariant.Holds(connection.Requests.Ready == 0);
         ref readonly var request = ref connection.Requests[0];
         Invariant.Holds(request.Kind == RequestKind.Write && request.Number == command.Sequence);
         if (outcome.Error is ErrorCode.SessionMoved or ErrorCode.SessionExpired)
@@ -121,8 +122,10 @@ internal sealed class Pipeline(
         if (_reconfigured is not var (connection, sequence, body))
             return;
         _reconfigured = null;
-        if (connection.IsGone || connection.Requests.Count == 0
-            || connection.Requests[0] is not { Kind: RequestKind.Write } request || request.Number != sequence)
+        if (connection.IsGone || connection.Requests.Count == 0)
+            return;
+        var request = connection.Requests[0];
+        if (request.Kind != RequestKind.Write || request.Number != sequence)
             return;
         Reply(connection, request.Xid, context.Machine.Zxid, ErrorCode.Ok, body, effects);
         Advance(connection, effects);
@@ -132,7 +135,7 @@ internal sealed class Pipeline(
     public void AnswerConfirmed(Effects effects)
     {
         while (touches.TryTake(out var waiter))
-            if (waiter.Connection.IsGone || waiter.Connection.IsRefused)
+            if (waiter.Connection.IsGone || waiter.Connection.Touch.IsRefused)
                 continue;
             else if (waiter.IsPong)
                 Pong(waiter, effects);
@@ -144,32 +147,31 @@ internal sealed class Pipeline(
     /// <returns>The bytes of the replies, and the work.</returns>
     public (int Bytes, long Work) AnswerReads(int bytesMax, long workMax, Effects effects)
     {
-        var (bytes, work) = (0, 0L);
+        var bytes = 0;
+        var work = 0L;
         for (var left = _ready.Count; left > 0 && bytes < bytesMax && work < workMax; left--)
-            if (_ready.Dequeue() is { IsGone: false } connection)
-            {
-                if (connection.WithdrawnReads > 0)
-                {
-                    connection.WithdrawnReads--;
-                    continue;
-                }
-                if (_waitingReads.IsWaitingUseful && TryPostpone(connection, ref work, effects))
-                    continue;
-                connection.HasAwaitedMemory = false;
-                var request = connection.Requests[0];
-                var cost = Answer(connection, request, effects);
-                (bytes, work) = (bytes + cost.Bytes, work + cost.Work);
-                budget.Answered(cost.Bytes);
-                _readWindow.Answered(connection, cost.Bytes, cost.Work);
-                if (!connection.IsGone)
-                    Finish(connection, request, effects);
-            }
+        {
+            var connection = _ready.Dequeue();
+            if (connection.IsGone || connection.Requests.TrySkipWithdrawnRead())
+                continue;
+            if (_waitingReads.IsWaitingUseful && TryPostpone(connection, ref work, effects))
+                continue;
+            connection.MemoryWait.EndTurn();
+            var request = connection.Requests[0];
+            var cost = Answer(connection, request, effects);
+            bytes += cost.Bytes;
+            work += cost.Work;
+            budget.Answered(cost.Bytes);
+            _readWindow.Answered(connection, cost.Bytes, cost.Work);
+            if (!connection.IsGone)
+                Finish(connection, request, effects);
+        }
         if (_ready.Count == 0)
-            _records.DropTo(_records.Append([]));   // those of closed connections are left
+            _records.DropTo(_records.Append([]));   // only records of closed connections are left
         return (bytes, work);
     }
 
-    /// <summary>Begins a batch: connections that had used their read bytes of the last one continue.</summary>
+    /// <summary>Begins a batch: connections that had used their read bytes of the last batch continue.</summary>
     public void BeginReadBatch(Effects effects)
     {
         _readWindow.BeginBatch();
@@ -190,39 +192,40 @@ internal sealed class Pipeline(
     /// <param name="hasTurn">Whether the connection is the next in the fair queue, and may make one proposal although others wait.</param>
     public void Propose(Connection connection, Effects effects, bool hasTurn = false)
     {
-        while (connection.Proposed < connection.Requests.Count && !connection.AwaitsRoom && !IsChangingMembers(connection))
+        ref var requests = ref connection.Requests;
+        while (requests.Proposed < requests.Count && !connection.ProposalWait.IsWaiting && !requests.IsChangingMembers)
         {
-            ref var request = ref connection.Requests[connection.Proposed];
+            ref var request = ref requests[requests.Proposed];
             if (request.Kind == RequestKind.Sync || !IsConfirmed(request))
                 return;
-            if (request.Kind == RequestKind.Write)
+            if (request.Kind == RequestKind.Read)
             {
-                if (!hasTurn && !waiting.MayWriteAtOnce(connection))
-                {
-                    waiting.Enqueue(connection, effects);
+                if (!_readWindow.MayAdmit(connection))
                     return;
-                }
-                hasTurn = false;
-                Propose(connection, ref request, connection.Records.Read(request.Position, request.Length));
+                requests.AdmitRead();
+                continue;
             }
-            else if (!_readWindow.MayAdmit(connection))
+            if (!hasTurn && !waiting.MayWriteAtOnce(connection))
+            {
+                waiting.Enqueue(connection, effects);
                 return;
-            else
-                connection.AdmittedReads++;
-            connection.Proposed++;
+            }
+            hasTurn = false;
+            Propose(connection, ref request, requests.Records.Read(request.Position, request.Length));
+            requests.MarkProposed();
         }
     }
 
     /// <summary>Proposes the remaining writes of a closed connection. They need not wait for reads any more.</summary>
     public void ProposeRest(Connection connection)
     {
-        for (;
-            connection.Proposed < connection.Requests.Count && context.Proposer.MayPropose && !IsChangingMembers(connection);
-            connection.Proposed++)
+        ref var requests = ref connection.Requests;
+        while (requests.Proposed < requests.Count && context.Proposer.MayPropose && !requests.IsChangingMembers)
         {
-            ref var request = ref connection.Requests[connection.Proposed];
+            ref var request = ref requests[requests.Proposed];
             if (request.Kind == RequestKind.Write)
-                Propose(connection, ref request, connection.Records.Read(request.Position, request.Length));
+                Propose(connection, ref request, requests.Records.Read(request.Position, request.Length));
+            requests.MarkProposed();
         }
     }
 
@@ -237,46 +240,42 @@ internal sealed class Pipeline(
         Answered(connection, zxid, effects);
     }
 
-    private void TakeRead(Connection connection, ref Request request, int last, ReadOnlySpan<byte> record)
+    private void TakeRead(Connection connection, ref Request request, int earlier, ReadOnlySpan<byte> record)
     {
         if (connection.IsReadOnly)
             request.Number = 0;   // no leader could confirm it
         else if (Operations.IsUnknown(request.Op))
-            connection.State = ConnectionState.Closing;
+            connection.BeginClosing();
         else if (context.Settings.LinearizableReads)
-            request.Number = touches.Synced(connection);
-        var isAdmitted = connection.Proposed == last && !IsChangingMembers(connection) && IsConfirmed(request)
+            request.Number = touches.RegisterSync(connection);
+        var isAdmitted = connection.Requests.Proposed == earlier && !connection.Requests.IsChangingMembers && IsConfirmed(request)
             && _readWindow.MayAdmit(connection);
         if (isAdmitted)
+            connection.Requests.AdmitRead();
+        if (!isAdmitted || connection.Requests.Ready < earlier)
         {
-            connection.Proposed++;
-            connection.AdmittedReads++;
-        }
-        if (!isAdmitted || connection.Ready < last)
-        {
-            request.Position = connection.Records.Append(record);
+            request.Position = connection.Requests.Records.Append(record);
             return;
         }
         request.InBatch = _records.Length + record.Length <= RecordBytesMax;
         request.Position = RecordsOf(connection, request).Append(record);
-        connection.Ready++;
+        connection.Requests.MarkReady();
         _ready.Enqueue(connection);
     }
 
     /// <summary>Takes back the admission of a connection's reads if the first must wait for memory, and no write depends on them.</summary>
     private bool TryPostpone(Connection connection, ref long work, Effects effects)
     {
-        if (connection.Proposed > connection.Ready || connection.AwaitsRoom)
+        if (connection.Requests.Proposed > connection.Requests.Ready || connection.ProposalWait.IsWaiting)
             return false;
         var first = connection.Requests[0];
         var workBefore = reads.Work;
         var bytes = reads.MemoryFor(connection, first.Op, RecordsOf(connection, first).Read(first.Position, first.Length));
         work += reads.Work - workBefore;
-        if (!_waitingReads.MustWait(connection, bytes))
+        if (!_waitingReads.TryPostpone(connection, bytes))
             return false;
         TakeRecordsOutOfBatch(connection);
-        connection.WithdrawnReads = connection.Ready - 1;
-        connection.Ready = connection.Proposed = connection.AdmittedReads = 0;
+        connection.Requests.WithdrawReads();
         connections.CountBuffers(connection, effects);
         return true;
     }
@@ -285,7 +284,7 @@ internal sealed class Pipeline(
     private void TakeRecordsOutOfBatch(Connection connection)
     {
         var isAnyInBatch = false;
-        for (var i = 0; i < connection.Ready; i++)
+        for (var i = 0; i < connection.Requests.Ready; i++)
             isAnyInBatch |= connection.Requests[i].InBatch;
         if (!isAnyInBatch)
             return;
@@ -297,23 +296,24 @@ internal sealed class Pipeline(
             request.InBatch = false;
             connections.Work.Visit(request.Length);
         }
-        connection.Records = records;
+        connection.Requests.ReplaceRecords(records);
     }
 
-    private ByteQueue RecordsOf(Connection connection, in Request request) => request.InBatch ? _records : connection.Records;
+    private ByteQueue RecordsOf(Connection connection, in Request request) =>
+        request.InBatch ? _records : connection.Requests.Records;
 
-    private void TakeWrite(Connection connection, ref Request request, int last, ReadOnlySpan<byte> record, Effects effects)
+    private void TakeWrite(Connection connection, ref Request request, int earlier, ReadOnlySpan<byte> record, Effects effects)
     {
         if (request.Op == OpCode.CloseSession)
-            connection.State = ConnectionState.Closing;
-        var isNext = connection.Proposed == last && !IsChangingMembers(connection);
+            connection.BeginClosing();
+        var isNext = connection.Requests.Proposed == earlier && !connection.Requests.IsChangingMembers;
         if (isNext && waiting.MayWriteAtOnce(connection))
         {
-            connection.Proposed++;
+            connection.Requests.MarkProposed();
             Propose(connection, ref request, record);
             return;
         }
-        request.Position = connection.Records.Append(record);
+        request.Position = connection.Requests.Records.Append(record);
         if (isNext)
             waiting.Enqueue(connection, effects);
     }
@@ -321,8 +321,8 @@ internal sealed class Pipeline(
     private void Propose(Connection connection, ref Request request, ReadOnlySpan<byte> record)
     {
         Invariant.Holds(request.Kind == RequestKind.Write && !connection.IsReadOnly);
-        request.Number = ++connection.LastSequence;
-        if (request.Op != OpCode.Reconfig)   // it waits at the leader while later writes pass it
+        request.Number = connection.Requests.TakeSequence();
+        if (request.Op != OpCode.Reconfig)   // a reconfig waits at the leader while later writes pass it
             writeWindow.Proposed(connection, record.Length, connections.Now.Instant);
         context.Audit.Proposed(connection);
         context.Proposer.Propose(new()
@@ -340,13 +340,6 @@ internal sealed class Pipeline(
     }
 
     /// <summary>
-    /// Whether the last proposal is an unanswered reconfig. Nothing is proposed behind it: the leader may keep it for a while, and its
-    /// reply is sent later than its entry is applied.
-    /// </summary>
-    private static bool IsChangingMembers(Connection connection) =>
-        connection.Proposed > 0 && connection.Requests[connection.Proposed - 1] is { Kind: RequestKind.Write, Op: OpCode.Reconfig };
-
-    /// <summary>
     /// Whether a linearizable read may be answered, because its confirmation round has completed. Writes behind it wait with it, as behind
     /// a sync.
     /// </summary>
@@ -355,18 +348,19 @@ internal sealed class Pipeline(
     /// <summary>Processes every request that can proceed.</summary>
     private void Advance(Connection connection, Effects effects)
     {
+        ref var requests = ref connection.Requests;
         while (true)
         {
             Propose(connection, effects);
-            while (connection.Ready < connection.Proposed && connection.Requests[connection.Ready].Kind == RequestKind.Read)
+            while (requests.Ready < requests.Proposed && requests[requests.Ready].Kind == RequestKind.Read)
             {
-                connection.Ready++;
+                requests.MarkReady();
                 _ready.Enqueue(connection);
             }
-            Invariant.Holds(connection.Ready <= connection.Proposed && connection.Proposed <= connection.Requests.Count);
-            if (connection.Ready > 0 || connection.Requests.Count == 0)
+            Invariant.Holds(requests.Ready <= requests.Proposed && requests.Proposed <= requests.Count);
+            if (requests.Ready > 0 || requests.Count == 0)
                 return;
-            ref var first = ref connection.Requests[0];
+            ref var first = ref requests[0];
             if (first.Kind != RequestKind.Sync || !touches.IsConfirmed(first.Number))
                 return;
             if (_readWindow.TryChargeSync(first.Length))
@@ -378,8 +372,8 @@ internal sealed class Pipeline(
 
     private void AnswerSync(Connection connection, in Request request, Effects effects)
     {
-        Invariant.Holds(connection.Ready == 0 && touches.IsConfirmed(request.Number));
-        var reader = new JuteReader(connection.Records.Read(request.Position, request.Length));
+        Invariant.Holds(connection.Requests.Ready == 0 && touches.IsConfirmed(request.Number));
+        var reader = new JuteReader(connection.Requests.Records.Read(request.Position, request.Length));
         var start = effects.Writer.BeginFrame();
         ReplyHeader.Write(effects.Writer, request.Xid, context.Machine.Zxid, ErrorCode.Ok);
         Reads.Sync(ref reader, effects.Writer);
@@ -406,12 +400,13 @@ internal sealed class Pipeline(
             watchRequests.Execute(connection, request.Xid, request.Op, record, effects);
             return (0, (long)record.Length * WatchReplay.EventBytesPerByte * ReadWindow.WorkPerByte);   // the most that it can send
         }
-        var (start, work) = (effects.Arena.Length, reads.Work);
+        var start = effects.Arena.Length;
+        var work = reads.Work;
         var (watch, body) = reads.Answer(connection, request.Xid, request.Op, record, effects.Writer);
         var frame = new Slice(start, effects.Arena.Length - start);
         var reader = new JuteReader(record);
         var watched = watch == WatchKinds.None ? default : ReadRequest.Read(ref reader).Path;
-        if (watch != WatchKinds.None && !budget.AdmitWatch(connection, watched, effects))
+        if (watch != WatchKinds.None && !budget.TryAdmitWatch(connection, watched, effects))
         {
             RefuseWatch(connection, request.Xid, effects);
             return (frame.Length + body.Length, reads.Work - work);
@@ -436,8 +431,7 @@ internal sealed class Pipeline(
     private void Finish(Connection connection, in Request request, Effects effects)
     {
         var isUnknown = Operations.IsUnknown(request.Op);
-        Invariant.Holds(connection.Ready > 0);
-        connection.Ready--;
+        connection.Requests.ReadAnswered();
         Answered(connection, context.Machine.Zxid, effects);
         if (connection.IsReadOnly)
             connections.Renew(connection);   // its next request may wait unread for this answer
@@ -445,7 +439,7 @@ internal sealed class Pipeline(
             connections.Refuse(connection, $"a request of the unknown type {(int)request.Op}", effects);
         else if (connection.IsReadOnly && request.Op == OpCode.CloseSession)
             connections.Close(connection, effects);
-        else if (connection.Ready == 0)
+        else if (connection.Requests.Ready == 0)
         {
             _readWindow.Grow(connection);
             Advance(connection, effects);
@@ -456,15 +450,11 @@ internal sealed class Pipeline(
     private void Answered(Connection connection, Zxid zxid, Effects effects)
     {
         var request = connection.Requests.Dequeue();
-        connection.Proposed = Math.Max(0, connection.Proposed - 1);
-        if (request.Kind == RequestKind.Read)
-            connection.AdmittedReads--;
-        Invariant.Holds(connection.AdmittedReads >= 0);
         if (request.Position != Request.Nowhere)
             RecordsOf(connection, request).DropTo(request.Position + request.Length);
         connections.CountServed(connection, request.Op, request.Xid, zxid, request.Received);
-        (request.Kind == RequestKind.Write ? context.Statistics.Updates : context.Statistics.Reads)
-            .Add(connections.Now.Instant - request.Received);
+        var latencies = request.Kind == RequestKind.Write ? context.Statistics.Updates : context.Statistics.Reads;
+        latencies.Add(connections.Now.Instant - request.Received);
         throttle.Answered(connection, RequestHeader.Length + request.Length, effects);
     }
 

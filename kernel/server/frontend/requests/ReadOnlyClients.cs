@@ -32,8 +32,9 @@ internal sealed class ReadOnlyClients(Incarnation incarnation, Connections conne
             connections.Refuse(connection, $"this server has no leader and does not know its session {connection.Session}", effects);
             return true;
         }
-        Invariant.Holds(connection.Session != SessionId.None);
-        connection.State = ConnectionState.ReadOnly;
+        var session = connection.Session == SessionId.None ? new SessionId((long)++_lastLocal) : connection.Session;
+        Invariant.Holds(session != SessionId.None);
+        connection.BeginReadOnly(session);
         connections.Renew(connection);
         Span<byte> password = stackalloc byte[ConnectResponse.PasswordLength];
         BinaryPrimitives.WriteUInt128BigEndian(password, connection.Password);
@@ -51,9 +52,7 @@ internal sealed class ReadOnlyClients(Incarnation incarnation, Connections conne
     /// </summary>
     private bool MayContinueSession(Connection connection)
     {
-        if (connection.Session == SessionId.None)
-            connection.Session = new((long)++_lastLocal);
-        if (connection.Session.Value < 0)
+        if (connection.Session == SessionId.None || connection.Session.Value < 0)
             return true;
         var row = machine.Sessions.Find(connection.Session);
         return row != Sessions.None && machine.Sessions[row].Password == connection.Password;

@@ -31,13 +31,15 @@ internal sealed class Reads(
     /// <returns>The watch to set when the reply is sent, and the cached body.</returns>
     public (WatchKinds, CachedBody) Answer(Connection connection, int xid, OpCode op, ReadOnlySpan<byte> record, JuteWriter writer)
     {
-        var (before, arming, body) = (writer.Arena.Appended, WatchKinds.None, default(CachedBody));
+        var before = writer.Arena.Appended;
+        var watchToSet = WatchKinds.None;
+        var body = default(CachedBody);
         if (op == OpCode.MultiRead)
             AnswerMulti(connection, xid, record, writer);
         else
-            (arming, body) = Write(connection, xid, op, record, writer);
+            (watchToSet, body) = Write(connection, xid, op, record, writer);
         _access.Work.Visit(record.Length + writer.Arena.Appended - before + body.Length);
-        return (arming, body);
+        return (watchToSet, body);
     }
 
     /// <summary>Returns about how much memory the data and the lists of children in the reply to a read need, in bytes.</summary>
@@ -75,12 +77,14 @@ internal sealed class Reads(
     {
         var start = writer.BeginFrame();
         ReplyHeader.Write(writer, xid, machine.Zxid, ErrorCode.Ok);
-        var (arming, body) = (WatchKinds.None, default(CachedBody));
+        var watchToSet = WatchKinds.None;
+        var body = default(CachedBody);
         var reader = new JuteReader(record);
         var error = op switch
         {
-            OpCode.Exists => Exists(connection, ref reader, writer, ref arming),
-            OpCode.GetData or OpCode.GetChildren or OpCode.GetChildren2 => Get(connection, op, ref reader, writer, ref arming, ref body),
+            OpCode.Exists => Exists(connection, ref reader, writer, ref watchToSet),
+            OpCode.GetData or OpCode.GetChildren or OpCode.GetChildren2 =>
+                Get(connection, op, ref reader, writer, ref watchToSet, ref body),
             OpCode.GetAcl => GetAcl(connection, ref reader, writer),
             OpCode.GetAllChildrenNumber => GetAllChildrenNumber(connection, ref reader, writer),
             OpCode.GetEphemerals => GetEphemerals(connection, ref reader, writer),
@@ -95,11 +99,11 @@ internal sealed class Reads(
         if (error == ErrorCode.Ok)
         {
             writer.Patch(start, writer.Position - start - sizeof(int) + body.Length);
-            return (arming, body);
+            return (watchToSet, body);
         }
         writer.Arena.CutTo(start);
         ReplyHeader.WriteFrame(writer, xid, error == ErrorCode.Unimplemented ? new Zxid(-1) : machine.Zxid, error);
-        return (arming, default);
+        return (watchToSet, default);
     }
 
     /// <summary>Writes the body of the reply to a sync that is confirmed: its path.</summary>
@@ -115,7 +119,7 @@ internal sealed class Reads(
     private static bool NeedsLeader(OpCode op) =>
         Operations.Of(op).Kind is OperationKind.Write or OperationKind.Membership or OperationKind.Sync;
 
-    private ErrorCode Exists(Connection connection, ref JuteReader reader, JuteWriter writer, ref WatchKinds arming)
+    private ErrorCode Exists(Connection connection, ref JuteReader reader, JuteWriter writer, ref WatchKinds watchToSet)
     {
         var request = ReadRequest.Read(ref reader);
         if (reader.Failed || request.PathIsNull)
@@ -125,7 +129,7 @@ internal sealed class Reads(
         var error = FindPermitted(connection, request.Path, malformed: false, Permissions.Read, out var slot);
         if (error == ErrorCode.NoAuth)
             return error;
-        arming = request.Watch ? WatchKinds.Data : WatchKinds.None;   // also if there is no such znode
+        watchToSet = request.Watch ? WatchKinds.Data : WatchKinds.None;   // also if there is no such znode
         if (error == ErrorCode.Ok)
             machine.Tree.StatOf(slot).Write(writer);
         return error;
@@ -133,7 +137,7 @@ internal sealed class Reads(
 
     /// <summary>Answers getData, getChildren or getChildren2.</summary>
     private ErrorCode Get(
-        Connection connection, OpCode op, ref JuteReader reader, JuteWriter writer, ref WatchKinds arming, ref CachedBody body)
+        Connection connection, OpCode op, ref JuteReader reader, JuteWriter writer, ref WatchKinds watchToSet, ref CachedBody body)
     {
         var request = ReadRequest.Read(ref reader);
         var error = FindPermitted(connection, request.Path, reader.Failed || request.PathIsNull, Permissions.Read, out var slot);
@@ -151,7 +155,7 @@ internal sealed class Reads(
         if (op != OpCode.GetChildren)
             machine.Tree.StatOf(slot).Write(writer);
         if (request.Watch)
-            arming = isList ? WatchKinds.Child : WatchKinds.Data;
+            watchToSet = isList ? WatchKinds.Child : WatchKinds.Data;
         return ErrorCode.Ok;
     }
 
@@ -231,7 +235,8 @@ internal sealed class Reads(
     private bool TryCountEphemerals(SessionId session, ReadOnlySpan<byte> prefix, out int count)
     {
         const int shortComparison = 256;
-        var (tree, bytes) = (machine.Tree, (long)sizeof(int));
+        var tree = machine.Tree;
+        long bytes = sizeof(int);
         var bytesMax = limits.ShortListBytes;
         count = 0;
         for (var slot = tree.FirstEphemeral(session); slot != Tree.None; slot = tree.NextEphemeral(slot))
@@ -323,7 +328,7 @@ internal sealed class Reads(
 
     private ErrorCode Refuse(Connection connection, ExceededLimit limit)
     {
-        connections.Report(connection, limit);
+        connections.LogLimit(connection, limit);
         return ErrorCode.SystemError;
     }
 
@@ -366,8 +371,11 @@ internal sealed class Reads(
         }
     }
 
-    private static ReadOnlySpan<byte> UserOf(ReadOnlySpan<byte> digestId) =>
-        digestId.IndexOf((byte)':') is var colon && colon < 0 ? digestId : digestId[..colon];
+    private static ReadOnlySpan<byte> UserOf(ReadOnlySpan<byte> digestId)
+    {
+        var colon = digestId.IndexOf((byte)':');
+        return colon < 0 ? digestId : digestId[..colon];
+    }
 
     private static bool IsBlank(ReadOnlySpan<byte> text) => text.TrimStart(" \t\n\v\f\r\u001c\u001d\u001e\u001f"u8).IsEmpty;
 }

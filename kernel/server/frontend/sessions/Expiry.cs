@@ -2,7 +2,7 @@ using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Kernel.Frontend;
 
-/// <summary>The session timers of the leader (docs/design.md#sessions).</summary>
+/// <summary>The session timers of the leader, which decide when a session expires (docs/design.md#sessions).</summary>
 /// <remarks>
 /// A session never expires early: its whole timeout must have passed since its last touch, by the leader's monotonic clock. A touch only
 /// records the time. When the timer fires, it is set again for the remaining time. So a request costs two array accesses, and a session
@@ -22,12 +22,12 @@ internal sealed class Expiry
         public int TimeoutMilliseconds;
         /// <summary>The timeout granted to the newest attachment. It applies alone once the client is known to have received it.</summary>
         public int GrantedMilliseconds;
-        public bool Closing;
+        public bool IsClosing;
         /// <summary>The log says that the session is silent. When it no longer is, the log must say so too.</summary>
         public bool IsLogged;
         /// <summary>How often the expiry was postponed during the silence that is in the log, also by earlier leaders.</summary>
         public byte Postponements;
-        /// <summary>The end of the last postponement. That of an earlier leader has ended with its leadership.</summary>
+        /// <summary>The end of the last postponement. A postponement by an earlier leader has ended with its leadership.</summary>
         public Instant PostponedUntil;
         /// <summary>The entry of this leader that ended the last silence in the log.</summary>
         public LogIndex SilenceEnd;
@@ -57,7 +57,7 @@ internal sealed class Expiry
     private readonly Deadlines _deadlines = new();
     private Timer[] _timers = [];
     private Instant _clientsWaitUntil = Instant.Origin;
-    private Instant _delivered = Instant.Never;   // the horizon of the last complete pass through a backlog; never without a backlog
+    private Instant _delivered = Instant.Never;   // the horizon of the last complete pass through queued inputs; never without any
     private Instant _passHorizon;                 // the horizon at the beginning of the current pass
     private LogIndex _applied;
     private Sessions? _sessions;
@@ -144,7 +144,7 @@ internal sealed class Expiry
         if ((uint)row >= (uint)_timers.Length)
             return false;
         ref var timer = ref _timers[row];
-        if (timer.Id != id || timer.Closing)
+        if (timer.Id != id || timer.IsClosing)
             return false;
         timer.Touched = now.Instant;
         return true;
@@ -180,8 +180,8 @@ internal sealed class Expiry
     public void Expire(int row, ClockReading now)
     {
         ref var timer = ref _timers[row];
-        timer.Closing = true;
-        // No touch that waits in a late host could save it, so it is due before all of them.
+        timer.IsClosing = true;
+        // No touch that waits in a late host could save the session, so it is due before all such touches.
         var clock = Instant.Earlier(_horizon.Advance(now.Instant), _delivered);
         timer.Touched = clock + -timer.Timeout;
         _deadlines.Set(row, timer.Due);
@@ -197,7 +197,7 @@ internal sealed class Expiry
     }
 
     /// <summary>Whether the close of a session has been requested. Its touches and syncs are refused.</summary>
-    public bool IsClosing(int row) => (uint)row < (uint)_timers.Length && _timers[row].Closing;
+    public bool IsClosing(int row) => (uint)row < (uint)_timers.Length && _timers[row].IsClosing;
 
     /// <summary>Returns the time at which a session expires if it stays silent.</summary>
     public Instant DeadlineOf(int row) => _timers[row].Due;
@@ -206,14 +206,19 @@ internal sealed class Expiry
     /// <param name="lateness">The length of the pause.</param>
     /// <param name="ranAt">The last time at which the host is known to have run.</param>
     /// <param name="now">The current time.</param>
-    public void Late(TimeSpan lateness, Instant ranAt, ClockReading now) =>
-        _horizon.Late(lateness, lateness < ReadingMin ? ReadingMin : lateness < ReadingMax ? lateness : ReadingMax, ranAt, now.Instant);
+    public void Late(TimeSpan lateness, Instant ranAt, ClockReading now)
+    {
+        var readingTime = new TimeSpan(Math.Clamp(lateness.Ticks, ReadingMin.Ticks, ReadingMax.Ticks));
+        _horizon.Late(lateness, readingTime, ranAt, now.Instant);
+    }
 
     /// <summary>Records what still waits in the host after the inputs of a batch.</summary>
-    public void InputsDelivered(QueuedInputs backlog, ClockReading now)
+    public void InputsDelivered(QueuedInputs queued, ClockReading now)
     {
-        if (backlog != QueuedInputs.SamePass)
-            (_delivered, _passHorizon) = (backlog == QueuedInputs.Empty ? Instant.Never : _passHorizon, _horizon.Advance(now.Instant));
+        if (queued == QueuedInputs.SamePass)
+            return;
+        _delivered = queued == QueuedInputs.Empty ? Instant.Never : _passHorizon;
+        _passHorizon = _horizon.Advance(now.Instant);
     }
 
     /// <summary>
@@ -231,14 +236,14 @@ internal sealed class Expiry
         {
             ref var timer = ref _timers[row];
             Invariant.Holds(timer.Id != SessionId.None);
-            if (timer.LastAttach > _applied && !timer.Closing)
+            if (timer.LastAttach > _applied && !timer.IsClosing)
                 timer.Touched = now.Instant;
             if (timer.Next > clock)
             {
                 _deadlines.Set(row, timer.Next);
                 continue;
             }
-            var mayPostpone = timer.Due <= clock && clock < _clientsWaitUntil && !timer.Closing;
+            var mayPostpone = timer.Due <= clock && clock < _clientsWaitUntil && !timer.IsClosing;
             if (mayPostpone && clock < timer.PostponedUntil)
             {
                 _deadlines.Set(row, Instant.Earlier(timer.PostponedUntil, _clientsWaitUntil));
@@ -253,7 +258,7 @@ internal sealed class Expiry
             id = timer.Id;
             if (timer.Due <= clock)
             {
-                timer.Closing = true;
+                timer.IsClosing = true;
                 return true;
             }
             timer.IsLogged = true;

@@ -50,23 +50,22 @@ internal sealed class TouchReports(Incarnation incarnation)
     /// <summary>Records a touch of an established session.</summary>
     public void Heard(Connection connection)
     {
-        connection.ReportsFirstRequest |= connection.AwaitsFirstRequest;
-        connection.AwaitsFirstRequest = false;
+        connection.Touch.RequestToReport();
         KeepAlive(connection);
     }
 
     /// <summary>Records a touch of a session whose connection is not being read.</summary>
     public void KeepAlive(Connection connection)
     {
-        if (connection.HasTouchToReport)
+        if (connection.Touch.HasTouchToReport)
             return;
-        connection.HasTouchToReport = true;
+        connection.Touch.QueueForReport();
         _heard.Add(connection);
     }
 
     /// <summary>
     /// Writes the next report, for rounds up to <paramref name="round"/>. Sessions beyond <paramref name="atMost"/> go into the following
-    /// report. Returns whether this one confirms the rounds.
+    /// report. Returns whether this report confirms the rounds.
     /// </summary>
     public bool Write(Arena to, ulong round, int atMost, Instant now)
     {
@@ -74,11 +73,12 @@ internal sealed class TouchReports(Incarnation incarnation)
         RemoveClosed(_heard);
         var count = Math.Min(_heard.Count, atMost);
         // Rounds of sessions that wait for the next report cannot be separated from the others. So this report confirms no round.
-        _outstanding.Enqueue((++_lastNumber, count == _heard.Count ? round : 0, count, now));
+        var confirmedRound = count == _heard.Count ? round : 0;
+        _outstanding.Enqueue((++_lastNumber, confirmedRound, count, now));
         for (var i = 0; i < count; i++)
         {
-            Invariant.Holds(_heard[i].HasTouchToReport);
-            (_heard[i].HasTouchToReport, _heard[i].FirstReport) = (false, Math.Min(_heard[i].FirstReport, _lastNumber));
+            Invariant.Holds(_heard[i].Touch.HasTouchToReport);
+            _heard[i].Touch.Reported(_lastNumber);
             _underWay.Add(_heard[i]);
         }
         _heard.RemoveRange(0, count);
@@ -114,12 +114,12 @@ internal sealed class TouchReports(Incarnation incarnation)
             var report = to[to.Reserve(ReportLength)];
             BinaryPrimitives.WriteInt64LittleEndian(report, connection.Session.Value);
             BinaryPrimitives.WriteUInt32LittleEndian(report[8..], connection.Attachment);
-            report[12] = connection.ReportsFirstRequest ? (byte)1 : (byte)0;
+            report[12] = connection.Touch.ReportsFirstRequest ? (byte)1 : (byte)0;
         }
     }
 
-    /// <summary>Returns whether the oldest outstanding report means this connection if it names its session.</summary>
-    public bool IsReported(Connection connection) => connection.FirstReport <= Number;
+    /// <summary>Returns whether the oldest outstanding report means this connection, and no former one, by its session.</summary>
+    public bool IsReported(Connection connection) => connection.Touch.FirstReport <= Number;
 
     /// <summary>Ends the oldest outstanding report, which was answered.</summary>
     /// <param name="isComplete">Whether the leader has recorded all its touches. Otherwise first requests are reported again.</param>
@@ -127,7 +127,8 @@ internal sealed class TouchReports(Incarnation incarnation)
     {
         var count = _outstanding.Dequeue().Count;
         for (var i = 0; i < count; i++)
-            _underWay[i].ReportsFirstRequest &= !isComplete;
+            if (isComplete)
+                _underWay[i].Touch.ReportRecorded();
         _underWay.RemoveRange(0, count);
     }
 

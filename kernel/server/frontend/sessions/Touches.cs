@@ -30,8 +30,8 @@ internal sealed class Touches(IProposer proposer, Machine machine, Expiry expiry
     {
         if (!proposer.Leads)
             reports.Heard(connection);
-        else if (Touch(connection.Row, connection.Session, connection.AwaitsFirstRequest, now))
-            connection.AwaitsFirstRequest = false;
+        else if (Touch(connection.Row, connection.Session, connection.Touch.AwaitsFirstRequest, now))
+            connection.Touch.RequestRecorded();
     }
 
     /// <summary>Touches the session of a connection that is not being read.</summary>
@@ -113,8 +113,9 @@ internal sealed class Touches(IProposer proposer, Machine machine, Expiry expiry
             if (waiter.Connection.IsGone)
                 continue;
             Heard(waiter.Connection, now);
-            if (Register(waiter) is var round && !waiter.IsPong)
-                Renumber(waiter.Connection, Unrecorded, round);
+            var round = Register(waiter);
+            if (!waiter.IsPong)
+                waiter.Connection.Requests.ChangeRound(Unrecorded, round);
         }
     }
 
@@ -164,7 +165,7 @@ internal sealed class Touches(IProposer proposer, Machine machine, Expiry expiry
     }
 
     /// <summary>Registers the pong of a ping.</summary>
-    public void Pinged(Connection connection, int bytes, Instant received)
+    public void RegisterPong(Connection connection, int bytes, Instant received)
     {
         Register(new(connection, Unrecorded, bytes, received));
     }
@@ -172,7 +173,7 @@ internal sealed class Touches(IProposer proposer, Machine machine, Expiry expiry
     /// <summary>
     /// Registers a sync and returns its round. The round may change while the sync waits; then <see cref="Request.Number"/> is updated.
     /// </summary>
-    public ulong Synced(Connection connection) => Register(new(connection, Unrecorded, Waiter.Sync, default));
+    public ulong RegisterSync(Connection connection) => Register(new(connection, Unrecorded, Waiter.Sync, default));
 
     /// <summary>Whether a round is confirmed.</summary>
     public bool IsConfirmed(ulong round) => round <= _confirmed;
@@ -218,11 +219,13 @@ internal sealed class Touches(IProposer proposer, Machine machine, Expiry expiry
             return;
         var left = machine.Sessions.Count;
         for (var row = 0; left > 0 && !to.IsFull; row++)
-            if (machine.Sessions[row].Id is var id && id != SessionId.None)
-            {
-                to.Session(id, expiry.DeadlineOf(row));
-                left--;
-            }
+        {
+            var id = machine.Sessions[row].Id;
+            if (id == SessionId.None)
+                continue;
+            to.Session(id, expiry.DeadlineOf(row));
+            left--;
+        }
         to.LeaveOut(left);
     }
 
@@ -306,22 +309,12 @@ internal sealed class Touches(IProposer proposer, Machine machine, Expiry expiry
     private void Postpone(in Waiter waiter)
     {
         if (!waiter.IsPong)
-            Renumber(waiter.Connection, waiter.Round, Unrecorded);
+            waiter.Connection.Requests.ChangeRound(waiter.Round, Unrecorded);
         _unrecorded.Enqueue(waiter with { Round = Unrecorded });
-    }
-
-    private static void Renumber(Connection connection, ulong from, ulong to)
-    {
-        for (var i = 0; i < connection.Requests.Count; i++)
-        {
-            ref var request = ref connection.Requests[i];
-            if (request.Kind != RequestKind.Write && request.Number == from)
-                request.Number = to;
-        }
     }
 }
 
-/// <summary>The leader's answer to a reported touch.</summary>
+/// <summary>The leader's response to a reported touch.</summary>
 internal enum TouchReportResult : byte
 {
     /// <summary>The touch is recorded. It counts when a round that begins now is confirmed.</summary>

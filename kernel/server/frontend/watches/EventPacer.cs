@@ -9,18 +9,18 @@ internal sealed class EventPacer(Limits limits)
     /// <summary>The longest interval. It leaves a late timer some room within the second that is promised.</summary>
     private const int MillisecondsMax = 900;
 
-    /// <summary>The present interval of a directory, and the watchers whose events were held in it.</summary>
+    /// <summary>The present interval of a directory, and the watchers whose events were delayed in it.</summary>
     private record struct Pace(Instant ChangedAt, Instant EndsAt, TimeSpan Interval, int Watchers);
 
     // Two generations by slot, so that the directories that have become quiet are forgotten without a search.
     private Dictionary<int, Pace> _recent = [], _older = [];
     private Instant _swapAt;
 
-    /// <summary>Until this time <see cref="Changed"/> must be called also for a change that nobody watches.</summary>
+    /// <summary>Until this time <see cref="RecordChange"/> must be called also for a change that nobody watches.</summary>
     public Instant BusyUntil { get; private set; }
 
-    /// <summary>Whether events of the directory in this slot may be held now.</summary>
-    public bool IsHolding(int directory, Instant now) =>
+    /// <summary>Whether events of the directory in this slot may be delayed now.</summary>
+    public bool IsDelaying(int directory, Instant now) =>
         (_recent.TryGetValue(directory, out var pace) || _older.TryGetValue(directory, out pace)) && now < pace.EndsAt;
 
     /// <summary>Records a change of the children of a large directory.</summary>
@@ -29,11 +29,12 @@ internal sealed class EventPacer(Limits limits)
     /// <param name="watchers">The number of one-shot watches that the change fires.</param>
     /// <param name="now">The time of the change.</param>
     /// <returns>When their events are due.</returns>
-    public Instant Changed(int directory, long listBytes, int watchers, Instant now)
+    public Instant RecordChange(int directory, long listBytes, int watchers, Instant now)
     {
         if (now >= _swapAt)
         {
-            (_recent, _older, _swapAt) = (_older, _recent, now + TimeSpan.FromMilliseconds(MillisecondsMax));
+            (_recent, _older) = (_older, _recent);
+            _swapAt = now + TimeSpan.FromMilliseconds(MillisecondsMax);
             _recent.Clear();
         }
         var isKnown = _recent.TryGetValue(directory, out var pace) || _older.TryGetValue(directory, out pace);

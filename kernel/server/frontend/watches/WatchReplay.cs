@@ -11,7 +11,7 @@ namespace Quorate.Kernel.Frontend;
 /// Events for missed changes have the zxid −1. A znode that the client may not read counts as unchanged. Its watch is set for every zxid
 /// that the client names, so the request reveals nothing about it.
 /// </remarks>
-internal sealed class WatchReplay(ClientWatches watches, Connections connections, Machine machine, ClientBudget budget)
+internal sealed class WatchReplay(WatchRegistry watches, Connections connections, Machine machine, ClientBudget budget)
 {
     /// <summary>The most bytes of events for a byte of a request: the event for an empty path is 32 bytes long.</summary>
     public const int EventBytesPerByte = 8;
@@ -45,7 +45,7 @@ internal sealed class WatchReplay(ClientWatches watches, Connections connections
             return;
         if (missed is null || watches.IsHidden(connection, path))
         {
-            if (budget.AdmitRestoredWatch(connection, path, effects))
+            if (budget.TryAdmitRestoredWatch(connection, path, effects))
                 watches.Set(connection, path, kind, effects);
             return;
         }

@@ -4,9 +4,9 @@ namespace Quorate.Kernel.Frontend;
 
 /// <summary>The requests that read or change the watch table (docs/design.md#watch-requests-in-read-order).</summary>
 internal sealed class WatchRequests(
-    ClientWatches watches, WatchTable table, WatchReplay replay, Connections connections, Machine machine, ClientBudget budget)
+    WatchRegistry watches, WatchTable table, WatchReplay replay, Connections connections, Machine machine, ClientBudget budget)
 {
-    public ClientWatches Watches => watches;
+    public WatchRegistry Watches => watches;
 
     public static bool Covers(OpCode op) => Operations.Of(op).Kind == OperationKind.Watches;
 
@@ -34,7 +34,7 @@ internal sealed class WatchRequests(
         var request = PathIntRequest.Read(ref reader);
         if (reader.Failed || request.PathIsNull || request.Value is not (0 or 1))
             return ErrorCode.MarshallingError;
-        if (!budget.AdmitWatch(connection, request.Path, effects))
+        if (!budget.TryAdmitWatch(connection, request.Path, effects))
             return ErrorCode.SystemError;
         watches.Set(connection, request.Path, request.Value == 0 ? WatchKinds.Persistent : WatchKinds.Recursive, effects);
         return ErrorCode.Ok;

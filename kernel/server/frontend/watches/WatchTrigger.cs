@@ -4,8 +4,8 @@ using Quorate.Kernel.Trees;
 namespace Quorate.Kernel.Frontend;
 
 /// <summary>
-/// The notifications for the changes of an applied entry. They are appended to the output when the entry is applied, so before any reply
-/// that could reveal the change. Clients rely on this order. It also holds for the events that <see cref="EventPacer"/> delays.
+/// The firing of watches for the changes of an applied entry. Their events are appended to the output when the entry is applied, so before
+/// any reply that could reveal the change. Clients rely on this order. It also holds for the events that <see cref="EventPacer"/> delays.
 /// </summary>
 /// <remarks>
 /// As in ZooKeeper 3.9 (docs/protocol.md#watch-events), kinds of watches on one path coexist, and the header has the zxid of the change. A
@@ -25,16 +25,16 @@ internal sealed class WatchTrigger(WatchTable table, Connections connections, Ma
     /// </summary>
     internal const long WorkMax = 128 << 20;
 
-    private readonly record struct TriggeredEvent(WatchEvent What, Blob Path, int Acl, Instant? HeldUntil = null);
+    private readonly record struct TriggeredEvent(WatchEvent What, Blob Path, int Acl, Instant? DelayedUntil = null);
 
     private readonly EventPacer _pacer = new(limits);
-    private readonly List<int> _heldDirectories = [];   // whose first contender may have a held event after the present transaction
+    private readonly List<int> _delayingDirectories = [];   // whose first contender may have a delayed event after the present transaction
     private ulong _event;
     private long _aclEntriesUntil, _workUntil;
     private int _notifications;   // of the present transaction
     private long _notificationBytes;
     private Slice _frame;
-    private byte[]? _heldFrame;
+    private byte[]? _delayedFrame;
 
     private long Work => table.Work.Bytes + machine.Access.Work.Bytes;
 
@@ -42,7 +42,9 @@ internal sealed class WatchTrigger(WatchTable table, Connections connections, Ma
     public void Fire(Changes changes, Effects effects)
     {
         _aclEntriesUntil = machine.Access.EntriesRead + limits.AclEntriesPerTransaction;
-        (_notifications, _notificationBytes, _workUntil) = (0, 0, Work + WorkMax);
+        _notifications = 0;
+        _notificationBytes = 0;
+        _workUntil = Work + WorkMax;
         for (var i = 0; i < changes.Count && (table.Count > 0 || connections.Now.Instant < _pacer.BusyUntil); i++)
         {
             ref readonly var change = ref changes[i];
@@ -50,36 +52,36 @@ internal sealed class WatchTrigger(WatchTable table, Connections connections, Ma
             {
                 case ChangeKind.Created:
                     Notify(new(WatchEvent.NodeCreated, change.Path, change.Acl), ForData, changes, effects);
-                    Notify(ChildEventOf(change), ForChildren, changes, effects);
+                    Notify(PaceChildEvent(change), ForChildren, changes, effects);
                     break;
                 case ChangeKind.DataSet:
                     Notify(new(WatchEvent.NodeDataChanged, change.Path, change.Acl), ForData, changes, effects);
                     break;
                 case ChangeKind.Deleted:
                     Notify(new(WatchEvent.NodeDeleted, change.Path, change.Acl), ForData | ForChildren, changes, effects);
-                    Notify(ChildEventOf(change), ForChildren, changes, effects);
+                    Notify(PaceChildEvent(change), ForChildren, changes, effects);
                     break;
                 default:
                     Invariant.Broken("unknown kind of change");
                     break;
             }
         }
-        if (_heldDirectories.Count > 0)
+        if (_delayingDirectories.Count > 0)
             WakeFirstContenders(effects);
     }
 
-    /// <summary>Sends the held events of the sessions whose turn it is in a lock. An earlier change may have caused these events.</summary>
+    /// <summary>Sends the delayed events of the sessions whose turn it is in a lock. An earlier change may have caused them.</summary>
     private void WakeFirstContenders(Effects effects)
     {
-        _heldDirectories.Sort();
+        _delayingDirectories.Sort();
         var previous = Tree.None;
-        foreach (var directory in _heldDirectories)
+        foreach (var directory in _delayingDirectories)
         {
             if (directory != previous && FirstContenderIn(directory) is { } connection)
-                connections.SendHeldEvents(connection, effects);
+                connections.SendDelayedEvents(connection, effects);
             previous = directory;
         }
-        _heldDirectories.Clear();
+        _delayingDirectories.Clear();
     }
 
     /// <summary>Returns the connection that owns the oldest ephemeral sequential child, if this member has it.</summary>
@@ -95,26 +97,29 @@ internal sealed class WatchTrigger(WatchTable table, Connections connections, Ma
         return null;
     }
 
-    /// <summary>Returns the event of the parent of a created or deleted znode, with the time until which it may be held.</summary>
-    private TriggeredEvent ChildEventOf(in Change change)
+    /// <summary>Tells the pacer of a created or deleted znode. Returns the event for its parent, with the time when it is due.</summary>
+    private TriggeredEvent PaceChildEvent(in Change change)
     {
-        var (tree, now, parent) = (machine.Tree, connections.Now.Instant, ParentOf(change.Path));
+        var tree = machine.Tree;
+        var now = connections.Now.Instant;
+        var parent = ParentOf(change.Path);
         var path = tree.PathAt(parent);
         table.Work.Touch(path.Length);
         var slot = tree.Find(path);
         var due = slot != Tree.None && tree.ListBytesOf(slot) >= limits.PacedListBytes
-            ? _pacer.Changed(slot, tree.ListBytesOf(slot), table.OneShotChildWatchesOn(path), now)
+            ? _pacer.RecordChange(slot, tree.ListBytesOf(slot), table.OneShotChildWatchesOn(path), now)
             : now;
-        var holdsNewEvents = due > now && table.OneShotChildWatchesOn(path) > 0;
-        if (holdsNewEvents || (change.WasContender && _pacer.IsHolding(slot, now)))
-            _heldDirectories.Add(slot);
+        var delaysNewEvents = due > now && table.OneShotChildWatchesOn(path) > 0;
+        if (delaysNewEvents || (change.WasContender && _pacer.IsDelaying(slot, now)))
+            _delayingDirectories.Add(slot);
         return new(WatchEvent.NodeChildrenChanged, parent, change.ParentAcl, due > now ? due : null);
     }
 
     private void Notify(in TriggeredEvent triggered, WatchKinds kinds, Changes changes, Effects effects)
     {
         _event++;
-        (_frame, _heldFrame) = (default, null);
+        _frame = default;
+        _delayedFrame = null;
         var path = machine.Tree.PathAt(triggered.Path);
         var first = table.FirstFor(path, kinds, out var onlyLasting);
         Notify(triggered, first, onlyLasting, kinds, changes, effects);
@@ -126,8 +131,11 @@ internal sealed class WatchTrigger(WatchTable table, Connections connections, Ma
             Notify(triggered, table.FirstAbove(path[..end], ref hash), onlyLasting: true, WatchKinds.Recursive, changes, effects);
     }
 
-    private static int NextLevel(ReadOnlySpan<byte> path, int end) =>
-        path[(end + 1)..].IndexOf((byte)'/') is var slash and >= 0 ? end + 1 + slash : path.Length;
+    private static int NextLevel(ReadOnlySpan<byte> path, int end)
+    {
+        var slash = path[(end + 1)..].IndexOf((byte)'/');
+        return slash >= 0 ? end + 1 + slash : path.Length;
+    }
 
     private void Notify(in TriggeredEvent triggered, int first, bool onlyLasting, WatchKinds kinds, Changes changes, Effects effects)
     {
@@ -152,36 +160,40 @@ internal sealed class WatchTrigger(WatchTable table, Connections connections, Ma
                 continue;
             }
             table.RemoveKinds(watch, matching & WatchKinds.OneShot);
-            if (connection.LastEvent == _event)
+            if (!connection.Watches.TryClaimEvent(_event))
                 continue;
-            connection.LastEvent = _event;
-            if (!MayRead(connection, triggered.Acl, effects))
-                continue;
-            if (_notifications >= limits.NotificationsPerTransaction)
-                connections.Refuse(
-                    connection,
-                    $"one transaction caused more than {limits.NotificationsPerTransaction} notifications "
-                        + "(quorate.maxNotificationsPerTransaction)",
-                    effects);
-            else if (_notificationBytes > limits.NotificationBytesPerTransaction)
-                connections.Refuse(
-                    connection,
-                    $"one transaction caused more than {limits.NotificationBytesPerTransaction} bytes of notifications "
-                        + "(quorate.maxNotificationBytesPerTransaction)",
-                    effects);
-            else
-            {
-                var frame = Frame(triggered, changes, effects);
-                (_notifications, _notificationBytes) = (_notifications + 1, _notificationBytes + frame.Length);
-                if (triggered.HeldUntil is { } until && matching == WatchKinds.Child && connections.MayHoldEvent)
-                    connections.HoldEvent(connection, _heldFrame ??= effects.Arena[frame].ToArray(), until);
-                else
-                    connections.Reply(connection, frame, effects);
-            }
+            if (TryAuthorize(connection, triggered.Acl, effects))
+                Send(connection, triggered, matching, changes, effects);
         }
     }
 
-    private Slice Frame(in TriggeredEvent triggered, Changes changes, Effects effects)
+    /// <summary>Sends or delays an event. Closes the connection instead if the transaction has reached a limit.</summary>
+    private void Send(Connection connection, in TriggeredEvent triggered, WatchKinds matching, Changes changes, Effects effects)
+    {
+        if (_notifications >= limits.NotificationsPerTransaction || _notificationBytes > limits.NotificationBytesPerTransaction)
+        {
+            RefuseForNotifications(connection, effects);
+            return;
+        }
+        var frame = EncodeOnce(triggered, changes, effects);
+        _notifications++;
+        _notificationBytes += frame.Length;
+        var mayWait = matching == WatchKinds.Child;
+        if (triggered.DelayedUntil is { } until && mayWait && connections.MayDelayEvent)
+            connections.DelayEvent(connection, _delayedFrame ??= effects.Arena[frame].ToArray(), until);
+        else
+            connections.Reply(connection, frame, effects);
+    }
+
+    private void RefuseForNotifications(Connection connection, Effects effects)
+    {
+        var limit = _notifications >= limits.NotificationsPerTransaction
+            ? $"{limits.NotificationsPerTransaction} notifications (quorate.maxNotificationsPerTransaction)"
+            : $"{limits.NotificationBytesPerTransaction} bytes of notifications (quorate.maxNotificationBytesPerTransaction)";
+        connections.Refuse(connection, $"one transaction caused more than {limit}", effects);
+    }
+
+    private Slice EncodeOnce(in TriggeredEvent triggered, Changes changes, Effects effects)
     {
         if (_frame.Length > 0)
             return _frame;
@@ -190,13 +202,15 @@ internal sealed class WatchTrigger(WatchTable table, Connections connections, Ma
         return _frame = new(start, effects.Arena.Length - start);
     }
 
-    private bool MayRead(Connection connection, int acl, Effects effects)
+    /// <summary>Checks that a client may read a znode. Closes its connection if the transaction has read too many ACL entries.</summary>
+    private bool TryAuthorize(Connection connection, int acl, Effects effects)
     {
-        var (access, lists) = (machine.Access, machine.Tree.Acls);
         if (acl == AclTable.OpenToAll)
             return true;
+        var access = machine.Access;
+        var lists = machine.Tree.Acls;
         var serial = lists.SerialOf(acl);
-        if (connection.LastAcl.Serial != serial)
+        if (connection.Login.CachedAcl != serial)
         {
             if (lists.IsLong(acl) && access.EntriesRead >= _aclEntriesUntil)
             {
@@ -206,9 +220,9 @@ internal sealed class WatchTrigger(WatchTable table, Connections connections, Ma
                     effects);
                 return false;
             }
-            connection.LastAcl = (serial, access.Allows(lists, acl, Permissions.Read, connection.Identities, settings.SkipAcl));
+            connection.Login.CacheAcl(serial, access.Allows(lists, acl, Permissions.Read, connection.Identities, settings.SkipAcl));
         }
-        return connection.LastAcl.MayRead;
+        return connection.Login.MayReadCachedAcl;
     }
 
     /// <summary>Returns the parent's path as a part of the path. The parent of a top-level znode is the root, "/".</summary>

@@ -52,7 +52,7 @@ internal sealed class ExampleView : IAdminView
         {
             Id = new(12),
             Endpoint = "127.0.0.1:45412"u8,
-            IsHeld = true,
+            IsThrottled = true,
             Outstanding = 2,
             Statistics = new() { Received = 1 },
             Deadline = Instant.Never,
@@ -62,7 +62,7 @@ internal sealed class ExampleView : IAdminView
         {
             Id = new(3),
             Endpoint = "127.0.0.1:45446"u8,
-            IsHeld = false,
+            IsThrottled = false,
             Outstanding = 0,
             Deadline = In(8001),
             Session = new(0x100001d1ec20172),

@@ -64,7 +64,7 @@ public class WriteWindowTests
         Start();
         Run(5000, writers: 1);
         Run(20_000, writers: 3);
-        Assert.InRange(_members[2].Writer.AppliedSequence, 8000ul, 20_000ul);
+        Assert.InRange(_members[2].Writer.Requests.AppliedSequence, 8000ul, 20_000ul);
     }
 
     [Fact]
@@ -72,7 +72,7 @@ public class WriteWindowTests
     {
         Run(1, writers: 1);
         Assert.False(_members[0].Window.HasRoom);
-        _members[0].Writer.State = ConnectionState.Gone;
+        _members[0].Writer.MarkGone();
         _members[0].Window.Advance(Now);
         Assert.True(_members[0].Window.HasRoom);
     }
@@ -104,7 +104,7 @@ public class WriteWindowTests
 
     private void Propose(Member member)
     {
-        member.Writer.LastSequence++;
+        member.Writer.Requests.TakeSequence();
         member.Window.Proposed(member.Writer, WriteBytes, Now);
         _waiting.Enqueue(new(member, _now));
     }
@@ -120,7 +120,8 @@ public class WriteWindowTests
 
     private long Apply(Write write)
     {
-        write.Origin.Writer.AppliedSequence++;
+        ref var requests = ref write.Origin.Writer.Requests;
+        requests.MarkApplied(requests.AppliedSequence + 1);
         foreach (var member in _members)
             member.Window.Applied(WriteBytes);
         return _now - write.ProposedAt;
@@ -130,6 +131,14 @@ public class WriteWindowTests
     {
         public WriteWindow Window { get; } = new(new Limits().WriteWindowFloor, members: 3);
 
-        public Connection Writer { get; } = new(new(1), 0, [], default) { State = ConnectionState.Established, UnansweredBytes = 1 << 20 };
+        public Connection Writer { get; } = BulkWriter();
+
+        private static Connection BulkWriter()
+        {
+            var connection = new Connection(new(1), 0, [], default);
+            connection.Establish(SessionId.None, row: 0, attachment: 0, timeoutMilliseconds: 0, password: 0);
+            connection.Traffic.CountUnanswered(requests: 0, bytes: 1 << 20);
+            return connection;
+        }
     }
 }

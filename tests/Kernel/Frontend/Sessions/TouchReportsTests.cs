@@ -16,7 +16,7 @@ public class TouchReportsTests
     {
         var (former, present) = (Carrying(attachment: 4), Carrying(attachment: 5));
         _reports.Heard(former);
-        former.State = ConnectionState.Gone;
+        former.MarkGone();
         _reports.Heard(present);
         _reports.Write(_bytes, round: 1, atMost: 10, Instant.Origin);
         var reports = new List<TouchReport>();
@@ -30,7 +30,7 @@ public class TouchReportsTests
         var (former, present) = (Carrying(attachment: 4), Carrying(attachment: 5));
         _reports.Heard(former);
         _reports.Write(_bytes, round: 1, atMost: 10, Instant.Origin);
-        former.State = ConnectionState.Gone;
+        former.MarkGone();
         _reports.Heard(present);
         _reports.Write(_bytes, round: 2, atMost: 10, Instant.Origin);
         Assert.Equal((true, false), (_reports.IsReported(former), _reports.IsReported(present)));
@@ -52,10 +52,10 @@ public class TouchReportsTests
         Assert.NotEqual(former.Number, present.Number);
     }
 
-    private static Connection Carrying(uint attachment) => new(new(attachment), 0, [], default)
+    private static Connection Carrying(uint attachment)
     {
-        State = ConnectionState.Established,
-        Session = Session,
-        Attachment = attachment,
-    };
+        var connection = new Connection(new(attachment), 0, [], default);
+        connection.Establish(Session, row: 0, attachment, timeoutMilliseconds: 0, password: 0);
+        return connection;
+    }
 }

@@ -4,7 +4,7 @@ using Quorate.Kernel.Trees;
 namespace Quorate.Kernel.Frontend;
 
 /// <summary>The watches that connections have set. The <see cref="WatchTrigger"/> fires them.</summary>
-internal sealed class ClientWatches(WatchTable table, Connections connections, Machine machine, Settings settings, Limits limits)
+internal sealed class WatchRegistry(WatchTable table, Connections connections, Machine machine, Settings settings, Limits limits)
 {
     private const WatchKinds ForDataEvents = WatchKinds.All & ~WatchKinds.Child;
 
@@ -32,14 +32,18 @@ internal sealed class ClientWatches(WatchTable table, Connections connections, M
         }
         var bytesBefore = table.Bytes;
         table.Set(connection.Slot, path, kinds);
-        connection.AddedWatchBytes += table.Bytes - bytesBefore;
-        connection.MostWatchBytes = Math.Max(connection.MostWatchBytes, table.BytesOf(connection.Slot));
+        connection.Watches.Count(addedBytes: table.Bytes - bytesBefore, totalBytes: table.BytesOf(connection.Slot));
     }
 
     /// <summary>Returns whether a znode exists that a client may not read. That a znode is missing is no secret: exists tells it.</summary>
-    public bool IsHidden(Connection connection, ReadOnlySpan<byte> path) =>
-        machine.Tree.Find(path) is var slot and not Tree.None
-        && !machine.Access.Allows(machine.Tree.Acls, machine.Tree.AclOf(slot), Permissions.Read, connection.Identities, settings.SkipAcl);
+    public bool IsHidden(Connection connection, ReadOnlySpan<byte> path)
+    {
+        var tree = machine.Tree;
+        var slot = tree.Find(path);
+        if (slot == Tree.None)
+            return false;
+        return !machine.Access.Allows(tree.Acls, tree.AclOf(slot), Permissions.Read, connection.Identities, settings.SkipAcl);
+    }
 
     /// <summary>Lists every watch on data with its session, until the list is full.</summary>
     /// <remarks>

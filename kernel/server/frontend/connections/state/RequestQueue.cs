@@ -1,0 +1,122 @@
+using System.Runtime.CompilerServices;
+using Quorate.Kernel.Wire;
+
+namespace Quorate.Kernel.Frontend;
+
+/// <summary>The unanswered requests of a connection in the <see cref="Pipeline"/>, oldest first.</summary>
+/// <remarks>Pings, auth and sasl packets are never in this queue.</remarks>
+internal struct RequestQueue()
+{
+    private readonly Ring<Request> _requests = new(int.MaxValue);
+    private int _withdrawnReads;   // their places in the pipeline's queue of ready reads are void
+
+    /// <summary>The number of oldest requests that are reads ready to be answered.</summary>
+    public int Ready { get; private set; }
+
+    /// <summary>The number of oldest requests that are proposed writes or admitted reads.</summary>
+    public int Proposed { get; private set; }
+
+    /// <summary>The number of reads among <see cref="Proposed"/>.</summary>
+    public int AdmittedReads { get; private set; }
+
+    /// <summary>The records of requests that could not be served at once.</summary>
+    public ByteQueue Records { get; private set; } = new();
+
+    /// <summary>The sequence number of the last write that was proposed on this attachment.</summary>
+    public ulong LastSequence { get; private set; }
+
+    /// <summary>The sequence number of the last write that was applied.</summary>
+    public ulong AppliedSequence { get; private set; }
+
+    public readonly int Count => _requests.Count;
+
+    /// <summary>The memory of the requests and their records, in bytes.</summary>
+    public readonly long BufferBytes => Records.Capacity + (long)_requests.Capacity * Unsafe.SizeOf<Request>();
+
+    /// <summary>Whether a closeSession is proposed. Then no earlier request waits for a confirmation.</summary>
+    public readonly bool HasProposedClose => Proposed > 0 && _requests[Proposed - 1].Op == OpCode.CloseSession;
+
+    /// <summary>
+    /// Whether the last proposal is an unanswered reconfig. Nothing is proposed behind a reconfig: the leader may keep it for a while, and
+    /// its reply is sent later than its entry is applied.
+    /// </summary>
+    public readonly bool IsChangingMembers => Proposed > 0 && _requests[Proposed - 1] is { Kind: RequestKind.Write, Op: OpCode.Reconfig };
+
+    public readonly ref Request this[int index] => ref _requests[index];
+
+    public readonly ref Request Enqueue(in Request request) => ref _requests.Enqueue(request);
+
+    /// <summary>Removes the oldest request, which has its reply.</summary>
+    public Request Dequeue()
+    {
+        var request = _requests.Dequeue();
+        Proposed = Math.Max(0, Proposed - 1);
+        if (request.Kind == RequestKind.Read)
+            AdmittedReads--;
+        Invariant.Holds(AdmittedReads >= 0);
+        return request;
+    }
+
+    /// <summary>Adds the next request to the <see cref="Proposed"/> requests.</summary>
+    public void MarkProposed() => Proposed++;
+
+    /// <summary>Assigns the sequence number of the next write.</summary>
+    public ulong TakeSequence() => ++LastSequence;
+
+    public void MarkApplied(ulong sequence) => AppliedSequence = sequence;
+
+    /// <summary>Admits the next request, which is a read.</summary>
+    public void AdmitRead()
+    {
+        Proposed++;
+        AdmittedReads++;
+    }
+
+    /// <summary>Adds the next admitted read to the <see cref="Ready"/> reads.</summary>
+    public void MarkReady() => Ready++;
+
+    /// <summary>Records that the oldest ready read has its reply.</summary>
+    public void ReadAnswered()
+    {
+        Invariant.Holds(Ready > 0);
+        Ready--;
+    }
+
+    /// <summary>Takes back the admission of all reads. The oldest read has left the pipeline's queue of ready reads already.</summary>
+    public void WithdrawReads()
+    {
+        _withdrawnReads = Ready - 1;
+        Ready = 0;
+        Proposed = 0;
+        AdmittedReads = 0;
+    }
+
+    /// <summary>Uses up a void place in the pipeline's queue of ready reads. Returns false if the connection has none.</summary>
+    public bool TrySkipWithdrawnRead()
+    {
+        if (_withdrawnReads <= 0)
+            return false;
+        _withdrawnReads--;
+        return true;
+    }
+
+    /// <summary>Moves the syncs and reads that wait for one confirmation round to another round.</summary>
+    public readonly void ChangeRound(ulong from, ulong to)
+    {
+        for (var i = 0; i < _requests.Count; i++)
+        {
+            ref var request = ref _requests[i];
+            if (request.Kind != RequestKind.Write && request.Number == from)
+                request.Number = to;
+        }
+    }
+
+    public void ReplaceRecords(ByteQueue records) => Records = records;
+
+    /// <summary>Releases unused capacity.</summary>
+    public readonly void Trim()
+    {
+        Records.Trim();
+        _requests.Trim();
+    }
+}
