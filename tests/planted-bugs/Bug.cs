@@ -87,7 +87,7 @@ internal enum Bug
     ObserversCount,
 
     [Planted("S-36", 3, "A leader confirms reads and sessions before the first entry of its term is committed.")]
-    ConfirmsBeforeOpening,
+    ConfirmsBeforeNoOp,
 
     [Planted("S-74", 3, "A leader without a majority does not step down.")]
     NeverStepsDown,
@@ -127,7 +127,7 @@ internal enum Bug
     ShorterTimeoutAtOnce,
 
     [Planted("Held connections", 3, "Sessions expire while the server does not read from their connections.")]
-    HeldUntouched,
+    ThrottledUntouched,
 
     [Planted("Slow readers", 3, "A client with unread replies gets no turn, so the server does not hear its pings.")]
     SlowReaderUnheard,
@@ -360,7 +360,7 @@ internal enum Bug
     ExpiresBeforeReading,
 
     [Planted("Late hosts", 3, "A busy leader closes sessions whose touches wait in its queue.")]
-    BacklogIgnored,
+    QueuedInputsIgnored,
 
     [Planted("Late hosts", 3, "The time that a batch takes counts as a pause, so a busy leader closes no session.")]
     WorkIsPause,
@@ -443,8 +443,8 @@ internal enum Bug
     PriorityWithoutStabilization,
     [Planted("Priorities", 3, "A leader hands over to a member with the same priority, which hands back.")]
     EqualPrioritiesAlternate,
-    [Planted("Numbered touch reports", 3, "The answer to the oldest touch report confirms the syncs of all reports under way.")]
-    AnswerConfirmsLaterReports,
+    [Planted("Numbered touch reports", 3, "The response to the oldest touch report confirms the syncs of all reports under way.")]
+    ResponseConfirmsLaterReports,
     [Planted("Bounded disk use", 3, "The short segments of many starts make no snapshot due, so they are never deleted.")]
     StartsPileUpSegments,
     [Planted("Room in the log", 3, "The leader's own clients wait for as long as any forwarded proposal does.")]
@@ -469,8 +469,8 @@ internal enum Bug
     RoundsNeverEnd,
     [Planted("Late hosts", 1, "Each pause restarts the time to read, so a leader with regular pauses closes no session.")]
     PauseRestartsReading,
-    [Planted("Held connections", 1, "The session of a held connection is touched for ever.")]
-    HeldForEver,
+    [Planted("Held connections", 1, "The session of a throttled connection is touched for ever.")]
+    ThrottledForEver,
     [Planted("Confirmed pongs", 3, "The leader ignores the touch that a follower reports for a session whose silence is in the log.")]
     ReportedTouchIgnored,
     [Planted("Confirmed pongs", 3, "A follower reports a touch again and again, for as long as its connection is open.")]
@@ -501,26 +501,26 @@ internal enum Bug
     ProbeIgnoresDisk,
     [Planted("Work", 3, "Each step looks at all entries in memory, which is within the bound of a step.")]
     LogScannedInEachStep,
-    [Planted("Confirmation rounds", 3, "A leader ignores the answers of a member that is several confirmed rounds behind.")]
+    [Planted("Confirmation rounds", 3, "A leader ignores the responses of a member that is several confirmed rounds behind.")]
     LateResponsesIgnored,
-    [Planted("Held events", 3, "A pong does not send the held events of its connection first.")]
-    PongPassesHeldEvents,
-    [Planted("Held events", 3, "An event that is not held passes the held events of its connection.")]
-    EventPassesHeldEvents,
-    [Planted("Held events", 3, "A member closes a connection without sending its held events.")]
-    HeldEventsLostAtClose,
+    [Planted("Held events", 3, "A pong does not send the delayed events of its connection first.")]
+    PongPassesDelayedEvents,
+    [Planted("Held events", 3, "An event that is not delayed passes the delayed events of its connection.")]
+    EventPassesDelayedEvents,
+    [Planted("Held events", 3, "A member closes a connection without sending its delayed events.")]
+    DelayedEventsLostAtClose,
     [Planted("Held events", 3, "The interval of a directory is not limited to a second.")]
-    EventsHeldTooLong,
-    [Planted("Held events", 1, "A member does not ask to be called when a held event is due.")]
-    HeldEventsWithoutTimer,
-    [Planted("Held events", 3, "The first change of a quiet directory is held, too.")]
-    FirstChangeHeld,
-    [Planted("Held events", 3, "The child events of a small directory are held.")]
-    SmallDirectoryHeld,
-    [Planted("Held events", 3, "The deletion of a watched znode, for which the next holder of a lock waits, is held like a child event.")]
-    LockWaiterHeld,
-    [Planted("Held events", 3, "An event is held for the owner of the directory's first ephemeral sequential child.")]
-    FirstContenderHeld,
+    EventsDelayedTooLong,
+    [Planted("Held events", 1, "A member does not ask to be called when a delayed event is due.")]
+    DelayedEventsWithoutTimer,
+    [Planted("Held events", 3, "The first change of a quiet directory is delayed, too.")]
+    FirstChangeDelayed,
+    [Planted("Held events", 3, "The child events of a small directory are delayed.")]
+    SmallDirectoryDelayed,
+    [Planted("Held events", 3, "The deletion of a znode, for which the next holder of a lock waits, is delayed like a child event.")]
+    LockWaiterDelayed,
+    [Planted("Held events", 3, "An event is delayed for the owner of the directory's first ephemeral sequential child.")]
+    FirstContenderDelayed,
     [Planted("Large replies", 3, "A cached list or cached data are used for another version of the same length.")]
     CachedVersionIgnored,
     [Planted("The fence", 3, "A witness takes a process that /proc hides for another one with the same pid.")]
@@ -547,8 +547,8 @@ internal enum Bug
     OwnTurnFlagSurvivesClear,
     [Planted("The scheduler of clients", 1, "A paused connection stays paused if the other queues are full when its own empties.")]
     PausedUntilTotalIsLow,
-    [Planted("Late hosts", 1, "After a backlog, the leader checks sessions only up to the time of that backlog.")]
-    BacklogHorizonSticks,
+    [Planted("Late hosts", 1, "After inputs have queued up, the leader checks sessions only up to that time.")]
+    QueuedInputsHorizonSticks,
     [Planted("Watch events", 1, "A client that reconnects gets no event for a child watch on a znode that was deleted in between.")]
     ReplayKeepsChildWatchOfDeletedZnode,
     [Planted("Touches at append", 3, "A follower drops the reply to a closeSession if the leader refuses the session's touch first.")]
@@ -563,7 +563,7 @@ internal enum Bug
     DamagedSnapshotOfferedAgain,
     [Planted("Confirmed pongs", 3, "A sync whose touch was postponed does not get the number of its round.")]
     PostponedSyncKeepsNoRound,
-    [Planted("Held connections", 3, "The server goes on touching the session of a connection that is no longer held.")]
+    [Planted("Held connections", 3, "The server goes on touching the session of a connection that is no longer throttled.")]
     ReleasedConnectionKeptAlive,
     [Planted("Settings in the log", 3, "The proposed deletion of a TTL znode does not check its age again.")]
     TtlAgeNotRecheckedOnApply,
@@ -589,7 +589,7 @@ internal enum Bug
     FollowerIgnoresStop,
     [Planted("Members without a leader", 3, "A follower that has lost a leader never serves again.")]
     FollowerNeverServesAgain,
-    [Planted("Reconfigurations", 3, "A leader that has held back proposals for a reconfig never takes any again.")]
+    [Planted("Reconfigurations", 3, "A leader that has paused proposals for a reconfig never takes any again.")]
     ReconfigStopsProposalsForEver,
     [Planted("Confirmation rounds", 1, "In a joint membership, a majority of the old voters alone confirms a round.")]
     OldMajorityConfirms,
