@@ -46,7 +46,8 @@ public sealed class Driver<TPorts>(Server server, TPorts ports) where TPorts : s
     public void EndBatch()
     {
         server.EndInputs(_effects);
-        var (made, work) = (0, 0L);
+        var made = 0;
+        var work = 0L;
         do
         {
             var slice = server.AnswerReads(SliceBytes, BatchWork - work, _effects);

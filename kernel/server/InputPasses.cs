@@ -32,10 +32,20 @@ internal struct InputPasses
             this = default;
             return QueuedInputs.Empty;
         }
-        (_inputsLeft, _turnsLeft) = _inputsLeft > 0 ? (_inputsLeft - taken, scheduled) : (0, _turnsLeft - served);
+        if (_inputsLeft > 0)
+        {
+            _inputsLeft -= taken;
+            _turnsLeft = scheduled;
+        }
+        else
+        {
+            _inputsLeft = 0;
+            _turnsLeft -= served;
+        }
         if (_inputsLeft > 0 || _turnsLeft > 0)
             return QueuedInputs.SamePass;
-        (_inputsLeft, _turnsLeft) = (queued, scheduled);
+        _inputsLeft = queued;
+        _turnsLeft = scheduled;
         return QueuedInputs.NewPass;
     }
 }

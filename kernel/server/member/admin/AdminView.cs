@@ -35,20 +35,7 @@ internal sealed class AdminView(
         : _raft.IsVoter ? "follower" : "observer";
 
     /// <inheritdoc/>
-    public EnsembleStatus? Ensemble => !_raft.IsAlone && _raft.CountFollowers(context.Now.Instant) is var followers
-        ? new(
-            _raft.Term, Math.Max(_raft.Committed.Value - _raft.Applied.Value, _raft.FurthestBehind), readIndex.Confirmed,
-            followers.Linked, followers.Voters, _raft.ElectionTimeout)
-        {
-            SyncedObservers = followers.Observers,
-            SyncedNonMembers = followers.NonMembers,
-            Syncs = _raft.Syncs,
-            Voters = _raft.Membership.Voters.Count,
-            Leader = _raft.Leader,
-            PendingSyncs = readIndex.Pending,
-            LeaderUptime = _raft.IsEstablishedLeader ? context.Now.Instant - context.Leader.Since : TimeSpan.Zero,
-        }
-        : null;
+    public EnsembleStatus? Ensemble => _raft.IsAlone ? null : DescribeEnsemble();
 
     /// <inheritdoc/>
     public long? ReplacedDisks
@@ -143,5 +130,22 @@ internal sealed class AdminView(
                 left--;
             }
         to.LeaveOut(left);
+    }
+
+    private EnsembleStatus DescribeEnsemble()
+    {
+        var followers = _raft.CountFollowers(context.Now.Instant);
+        return new(
+            _raft.Term, Math.Max(_raft.Committed.Value - _raft.Applied.Value, _raft.FurthestBehind), readIndex.Confirmed,
+            followers.Linked, followers.Voters, _raft.ElectionTimeout)
+        {
+            SyncedObservers = followers.Observers,
+            SyncedNonMembers = followers.NonMembers,
+            Syncs = _raft.Syncs,
+            Voters = _raft.Membership.Voters.Count,
+            Leader = _raft.Leader,
+            PendingSyncs = readIndex.Pending,
+            LeaderUptime = _raft.IsEstablishedLeader ? context.Now.Instant - context.Leader.Since : TimeSpan.Zero,
+        };
     }
 }

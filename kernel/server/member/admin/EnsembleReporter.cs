@@ -74,7 +74,9 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
         if (body.Length < HeaderBytes)
             return;
         var fields = new FieldReader(body);
-        var (applied, disk, connections) = (fields.ULong(), fields.ULong(), fields.UInt());
+        var applied = fields.ULong();
+        var disk = fields.ULong();
+        var connections = fields.UInt();
         var rest = body[HeaderBytes..];
         var mode = Encoding.ASCII.GetString(TakeWithLength(ref rest));
         _responses[from.Value] = new(mode, new(applied), (int)connections, (long)disk)
@@ -189,7 +191,8 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
 
     private MemberReport ReportOn(Member member, MemberState? leader)
     {
-        var (state, sender) = (StateOf(member.Id), context.Links.SenderOf(member.Id));
+        var state = StateOf(member.Id);
+        var sender = context.Links.SenderOf(member.Id);
         var unlinked = new List<ServerId>();
         foreach (var id in state?.Unlinked ?? [])
             if (StateOf(new(id)) is not null)

@@ -29,7 +29,11 @@ internal sealed class Applier(
     private bool IsBatchFull => _entriesInBatch >= _limits.EntriesPerBatch || _workInBatch / WorkMeter.ItemBytes >= _limits.WorkPerBatch
         || (_entriesInBatch > 0 && _raft.Takes(Failpoint.SlowApply));
 
-    public void BeginBatch() => (_entriesInBatch, _workInBatch) = (0, 0);
+    public void BeginBatch()
+    {
+        _entriesInBatch = 0;
+        _workInBatch = 0;
+    }
 
     /// <summary>Applies committed entries, up to the limits of a batch.</summary>
     public void Apply(Effects effects)

@@ -21,7 +21,11 @@ internal sealed class ApplyStall(ServerContext context)
     public void Update()
     {
         if (_raft.Applied != _applied)
-            (_applied, Since, _raft.CannotApply) = (_raft.Applied, Instant.Never, false);
+        {
+            _applied = _raft.Applied;
+            Since = Instant.Never;
+            _raft.CannotApply = false;
+        }
         var waitsForSnapshot = _raft.Applied < _raft.Committed && context.Machine.Tree.IsSnapshotBehind;
         Since = waitsForSnapshot ? Instant.Earlier(Since, context.Now.Instant) : Instant.Never;
         if (_raft.CannotApply || context.Now.Instant < Since + _raft.StallTimeout)

@@ -29,7 +29,8 @@ internal sealed class Divergence
             Begin(term);
         if (members == leaders)
         {
-            (_lastEqual[member.Value], _firstDifferent[member.Value]) = (index, LogIndex.Zero);
+            _lastEqual[member.Value] = index;
+            _firstDifferent[member.Value] = LogIndex.Zero;
             return;
         }
         if (_firstDifferent[member.Value] == LogIndex.Zero)

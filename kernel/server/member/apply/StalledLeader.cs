@@ -63,7 +63,8 @@ internal sealed class StalledLeader(Settings settings, Raft raft, LinkTable link
 
     private void BeginRound(Instant at, bool isSecond)
     {
-        (_askAt, _isSecondRound) = (at, isSecond);
+        _askAt = at;
+        _isSecondRound = isSecond;
         _round++;
         _working.Clear();
     }

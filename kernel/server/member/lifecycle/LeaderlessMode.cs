@@ -92,12 +92,18 @@ internal sealed class LeaderlessMode(ServerContext context, Lifecycle lifecycle)
     {
         if (lifecycle.State is not ServerState.Looking || lifecycle.IsNonMember)   // a non-member refuses clients for that reason
         {
-            (_isLeaderless, RefusesClients, Deadline) = (false, false, Instant.Never);
+            _isLeaderless = false;
+            RefusesClients = false;
+            Deadline = Instant.Never;
             return;
         }
         var now = context.Now.Instant;
         if (!_isLeaderless)
-            (_isLeaderless, _lostLeaderAt, Deadline) = (true, now, now + ConnectionTimeout);
+        {
+            _isLeaderless = true;
+            _lostLeaderAt = now;
+            Deadline = now + ConnectionTimeout;
+        }
         else if (Deadline == Instant.Never && context.Front.Connections.Count > 0)
             Deadline = now + RefusalPause;
         if (now < Deadline)
@@ -105,7 +111,8 @@ internal sealed class LeaderlessMode(ServerContext context, Lifecycle lifecycle)
         if (!RefusesClients)
             context.Trace.Log(LogSeverity.Warning, 0,
                 $"No leader for {(now - _lostLeaderAt).TotalSeconds:0.#} s: closing all client connections until there is a leader.");
-        (RefusesClients, Deadline) = (true, Instant.Never);
+        RefusesClients = true;
+        Deadline = Instant.Never;
         context.Front.CloseAll(effects, exceptLeaderless: true);
     }
 }

@@ -40,7 +40,10 @@ internal sealed class OperatorWarnings(ServerContext context, Lifecycle lifecycl
             return;
         }
         if (_majorityLostAt == Instant.Never)
-            (_majorityLostAt, _missingFor) = (context.Now.Instant, WarningElectionTimeouts * context.Settings.ElectionTimeout);
+        {
+            _majorityLostAt = context.Now.Instant;
+            _missingFor = WarningElectionTimeouts * context.Settings.ElectionTimeout;
+        }
         if (context.Now.Instant - _majorityLostAt < _missingFor)
             return;
         _missingFor *= 2;
@@ -52,7 +55,8 @@ internal sealed class OperatorWarnings(ServerContext context, Lifecycle lifecycl
 
     private string MissingMembers()
     {
-        var (unlinked, others) = ("", "");
+        var unlinked = "";
+        var others = "";
         foreach (var member in _raft.Membership.Members)
             if (_raft.Membership.IsVoter(member.Id) && !IsLinked(member))
                 unlinked += (unlinked.Length > 0 ? ", " : " is not connected to ") + member.Id;

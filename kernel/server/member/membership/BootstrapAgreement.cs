@@ -68,8 +68,12 @@ internal sealed class BootstrapAgreement(IReadOnlyList<EnsembleMember> configure
     public BootstrapStatus OwnStatus { get; set; }
 
     /// <summary>Records the disk id and the hello message of a configured member.</summary>
-    public void Record(ServerId member, ulong itsDiskId, in BootstrapHello hello) =>
-        (_diskIds[member.Value], _statuses[member.Value], _formats[member.Value]) = (itsDiskId, hello.Status, hello.NewestFormat);
+    public void Record(ServerId member, ulong itsDiskId, in BootstrapHello hello)
+    {
+        _diskIds[member.Value] = itsDiskId;
+        _statuses[member.Value] = hello.Status;
+        _formats[member.Value] = hello.NewestFormat;
+    }
 
     /// <summary>Forgets what a member has reported.</summary>
     public void Forget(ServerId member) => Record(member, 0, default);

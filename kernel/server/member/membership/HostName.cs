@@ -9,7 +9,9 @@ internal static class HostName
     public static string Of(string address)
     {
         var end = address.IndexOf(address.StartsWith('[') ? ']' : ':', StringComparison.Ordinal);
-        return end < 0 ? address : address[..(address[end] == ']' ? end + 1 : end)];
+        if (end < 0)
+            return address;
+        return address[end] == ']' ? address[..(end + 1)] : address[..end];
     }
 
     /// <summary>Returns whether a host is an unspecified address, such as 0.0.0.0. Other servers cannot connect to it.</summary>

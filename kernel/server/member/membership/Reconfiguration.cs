@@ -48,12 +48,14 @@ internal sealed class Reconfiguration
         {
             foreach (var member in now.Members)
                 _servers[member.Id.Value] = new(member, now.IsObserver(member.Id));
-            if (Leave(Encoding.UTF8.GetString(request.Leaving)) is var bad and not ErrorCode.Ok)
-                return bad;
+            var leaveError = Leave(Encoding.UTF8.GetString(request.Leaving));
+            if (leaveError != ErrorCode.Ok)
+                return leaveError;
         }
         var joining = Encoding.UTF8.GetString(request.Members.IsEmpty ? request.Joining : request.Members);
-        if (Join(joining, now) is var wrong and not ErrorCode.Ok)
-            return wrong;
+        var joinError = Join(joining, now);
+        if (joinError != ErrorCode.Ok)
+            return joinError;
         Refusal = FindAddressConflict();
         return Refusal is null && HasValidSize(now, votersMin) ? ErrorCode.Ok : ErrorCode.BadArguments;
     }
@@ -77,8 +79,9 @@ internal sealed class Reconfiguration
     {
         foreach (var text in ids.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {
-            if (ServerSpec.ParseId(text, out var id) is var wrong and not ErrorCode.Ok)
-                return wrong;
+            var error = ServerSpec.ParseId(text, out var id);
+            if (error != ErrorCode.Ok)
+                return error;
             _servers.Remove(id.Value);
         }
         return ErrorCode.Ok;
@@ -92,12 +95,14 @@ internal sealed class Reconfiguration
                 continue;   // of a configuration that was read and is sent back
             if (text.EndsWith('='))
             {
-                if (Renew(text[..^1], now) is var refusal and not ErrorCode.Ok)
-                    return refusal;
+                var renewError = Renew(text[..^1], now);
+                if (renewError != ErrorCode.Ok)
+                    return renewError;
                 continue;
             }
-            if (ServerSpec.Parse(text, out var server) is var wrong and not ErrorCode.Ok)
-                return wrong;
+            var error = ServerSpec.Parse(text, out var server);
+            if (error != ErrorCode.Ok)
+                return error;
             if (HostName.IsUnspecified(HostName.Of(server.Member.PeerAddress)))
             {
                 Refusal = $"{text} has an address for listening, at which no other member can reach the server. "
@@ -115,8 +120,9 @@ internal sealed class Reconfiguration
     /// <summary>Accepts the new disk of a member. Its line has no addresses, and they stay: server.3=</summary>
     private ErrorCode Renew(string name, Membership now)
     {
-        if (ServerSpec.ParseId(name[(name.LastIndexOf('.') + 1)..], out var id) is var wrong and not ErrorCode.Ok)
-            return wrong;
+        var error = ServerSpec.ParseId(name[(name.LastIndexOf('.') + 1)..], out var id);
+        if (error != ErrorCode.Ok)
+            return error;
         if (now.Find(id) is not { } member)
         {
             Refusal = $"server.{id} has no addresses, and is no member that has some";
@@ -134,7 +140,8 @@ internal sealed class Reconfiguration
     private string? FindAddressConflict()
     {
         string? conflict = null;
-        var (places, clients) = (new HashSet<string>(StringComparer.OrdinalIgnoreCase), new List<string>());
+        var places = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
+        var clients = new List<string>();
         foreach (var (_, server) in _servers)
         {
             var (host, peerPort, electionPort) = Parts(server.Member.PeerAddress);

@@ -21,7 +21,7 @@ internal sealed class Reconfigurer(
     private readonly Settings _settings = context.Settings;
     private readonly ITrace _trace = context.Trace;
     private string? _refusal;     // why the reconfig is refused, if there is more to say than the error code
-    private (Membership? Of, int Responses) _addressed;   // the membership whose addresses were checked last, and with which responses
+    private (Membership? Of, int Responses) _addressed;   // the membership and the number of responses at the last check of addresses
 
     /// <summary>Whether no change is under way or requested.</summary>
     public bool IsIdle => !_raft.IsChanging && pending.Command is null && !lifecycle.IsTakingOver;

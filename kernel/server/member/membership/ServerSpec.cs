@@ -20,8 +20,9 @@ internal readonly record struct ServerSpec(Member Member, bool IsObserver)
             return ErrorCode.BadArguments;
         var key = text[..equals].Trim();
         var dot = key.LastIndexOf('.');
-        if (ParseId(key[(dot + 1)..], out var id) is var wrong and not ErrorCode.Ok)
-            return wrong;
+        var error = ParseId(key[(dot + 1)..], out var id);
+        if (error != ErrorCode.Ok)
+            return error;
         var sides = text[(equals + 1)..].Trim().Split(';');
         if (key[..(dot + 1)] != Prefix || sides.Length != 2
             || !TryParseMember(sides[0], out var peer, out var isObserver) || !TryParseClient(sides[1], out var client))
@@ -67,7 +68,8 @@ internal readonly record struct ServerSpec(Member Member, bool IsObserver)
     /// <summary>Parses host:peerPort:electionPort with an optional role after it.</summary>
     private static bool TryParseMember(string text, out string address, out bool isObserver)
     {
-        (address, isObserver) = ("", false);
+        address = "";
+        isObserver = false;
         if (!TryFields(text, out var host, out var rest) || rest.Length is < 2 or > 3 || !IsPort(rest[0]) || !IsPort(rest[1]))
             return false;
         if (rest.Length == 3)
@@ -97,7 +99,8 @@ internal readonly record struct ServerSpec(Member Member, bool IsObserver)
     {
         text = text.Trim();
         var end = text.StartsWith('[') ? text.IndexOf(']', StringComparison.Ordinal) + 1 : text.IndexOf(':', StringComparison.Ordinal);
-        (host, rest) = ("", []);
+        host = "";
+        rest = [];
         if (end <= 0 || end >= text.Length || text[end] != ':')
             return false;
         host = text[..end];

@@ -142,7 +142,8 @@ internal sealed class ForwardedProposals(Limits limits)
     {
         if (_unlogged == 0)
             Since = now;
-        if (Find(ticket) is var position and >= 0)
+        var position = Find(ticket);
+        if (position >= 0)
             Unlog(position);
         if (ticket <= _missedThrough)
             return;
@@ -203,8 +204,12 @@ internal sealed class ForwardedProposals(Limits limits)
     {
         _proposals.Clear();
         _newest.Clear();
-        (_bytes, _sent, Since) = (0, 0, Instant.Never);
-        (_logged, _unlogged, _unloggedBytes) = (0, 0, 0);
+        _bytes = 0;
+        _sent = 0;
+        Since = Instant.Never;
+        _logged = 0;
+        _unlogged = 0;
+        _unloggedBytes = 0;
     }
 
     private static Proposal Of(byte[] command)
@@ -217,7 +222,10 @@ internal sealed class ForwardedProposals(Limits limits)
     {
         // Handshakes are never dropped. If they were linked, each applied handshake would visit all others of its session.
         if (proposal.Attachment != 0)
-            (proposal.Before, _newest[proposal.Session]) = (_newest.GetValueOrDefault(proposal.Session), proposal.Ticket);
+        {
+            proposal.Before = _newest.GetValueOrDefault(proposal.Session);
+            _newest[proposal.Session] = proposal.Ticket;
+        }
         _proposals.Enqueue(proposal);
         _bytes += proposal.Command.Length;
         if (proposal.IsUnderWay)
@@ -229,8 +237,11 @@ internal sealed class ForwardedProposals(Limits limits)
     {
         _takenBack.Sort(static (one, other) => one.Ticket.CompareTo(other.Ticket));
         _newest.Clear();
-        (_bytes, _unlogged, _unloggedBytes) = (0, 0, 0);
-        var (last, next) = (0UL, 0);
+        _bytes = 0;
+        _unlogged = 0;
+        _unloggedBytes = 0;
+        var last = 0UL;
+        var next = 0;
         for (var left = _proposals.Count; left > 0; left--)
         {
             var kept = _proposals.Dequeue();
@@ -282,7 +293,8 @@ internal sealed class ForwardedProposals(Limits limits)
         if (!kept.IsLogged)
             CountUnlogged(kept.Command, -1);
         _bytes -= kept.Command.Length;
-        (kept.IsDone, kept.Command) = (true, []);
+        kept.IsDone = true;
+        kept.Command = [];
     }
 
     private void Unlog(int position)

@@ -49,7 +49,11 @@ internal sealed class PendingReconfig(Settings settings)
     public void ResumeProposals() => StopsProposals = false;
 
     /// <summary>Begins to wait for the responses to a confirmation round.</summary>
-    public void AwaitRound(ulong round, Instant until) => (Round, _roundUntil) = (round, until);
+    public void AwaitRound(ulong round, Instant until)
+    {
+        Round = round;
+        _roundUntil = until;
+    }
 
     /// <summary>Discards the round, because its responses would be old at the end of another wait.</summary>
     public void ForgetRound() => Round = 0;

@@ -123,7 +123,7 @@ internal sealed class ProposalForwarder(ServerContext context, Lifecycle lifecyc
     {
         Invariant.Holds(keep >= _raft.Applied);
         for (var index = keep.Next; index <= _raft.Log.Last; index = index.Next)
-            if (CommandCodec.Read(_raft.Log[index].Body) is var command && IsOwn(command))
+            if (IsOwn(CommandCodec.Read(_raft.Log[index].Body)))
                 _proposals.TakeBack(CommandCodec.WithoutDecision(_raft.Log[index].Body));
         Resend();
     }

@@ -21,6 +21,9 @@ internal sealed class NewestMembership(SuperblockState superblock)
     {
         var position = new LogPosition(entry.Index, entry.Term, entry.Chain);
         if (position.IsNewerThan(_position) && Reconfigurer.MembershipIn(body) is { } named)
-            (_position, _membership) = (position, named);
+        {
+            _position = position;
+            _membership = named;
+        }
     }
 }

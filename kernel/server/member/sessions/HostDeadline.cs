@@ -27,7 +27,8 @@ internal sealed class HostDeadline(ServerContext context)
     {
         if (expiry == Instant.Never)
             return Instant.Never;
-        var (check, now) = (expiry + -2 * Tolerance, context.Now.Instant);
+        var check = expiry + -2 * Tolerance;
+        var now = context.Now.Instant;
         return check > now ? check : now + 2 * Tolerance;
     }
 

@@ -58,7 +58,9 @@ internal sealed class ReadIndex(ServerContext context)
             if (!context.Leader.IsAnother)
                 return Instant.Never;
             var reports = context.Front.TouchReports;
-            var next = _requested > Reported ? Instant.Origin : reports.HasHeard ? _reportAt : Instant.Never;
+            var next = _requested > Reported ? Instant.Origin
+                : reports.HasHeard ? _reportAt
+                : Instant.Never;
             return reports.Number == 0 ? next : Instant.Earlier(reports.SentAt + ReportTimeout, Instant.Later(next, _pipelineAt));
         }
     }
@@ -107,7 +109,8 @@ internal sealed class ReadIndex(ServerContext context)
                 return;
             context.Front.Touches.RetryUnrecorded(context.Now);
         }
-        (_retryAfter, _retryAt) = (_raft.Applied, now + _settings.HeartbeatInterval);
+        _retryAfter = _raft.Applied;
+        _retryAt = now + _settings.HeartbeatInterval;
     }
 
     private void AdvanceAsLeader(Effects effects)
@@ -203,7 +206,8 @@ internal sealed class ReadIndex(ServerContext context)
             reports.GiveUp();
             Reported = Confirmed;
         }
-        (_reportAt, _pipelineAt) = (now + _settings.HeartbeatInterval, isOverdue ? Instant.Never : now + _settings.PipelineInterval);
+        _reportAt = now + _settings.HeartbeatInterval;
+        _pipelineAt = isOverdue ? Instant.Never : now + _settings.PipelineInterval;
         context.Links.Body.Clear();
         var atMost = (context.Limits.PeerFrameBytes - TouchReports.HeaderLength - PeerCodec.HeaderBytes) / TouchReports.ReportLength;
         if (isOverdue && reports.Number != 0)

@@ -185,7 +185,8 @@ internal sealed class Checkpointer(ServerContext context, Lifecycle lifecycle, O
 
     private void Finish(Effects effects)
     {
-        var (pointer, bytes) = (_writer.Pointer, _writer.Bytes);
+        var pointer = _writer.Pointer;
+        var bytes = _writer.Bytes;
         _lastSnapshotBytes = bytes;
         context.SnapshotFiles.Add(pointer.Number, bytes);
         backup.SnapshotWritten(pointer, bytes);

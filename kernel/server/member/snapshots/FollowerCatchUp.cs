@@ -74,8 +74,14 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
             catchUp.RepairsUntil = context.Now.Instant + SnapshotPortion.RepairElectionTimeouts * _raft.ElectionTimeout;
     }
 
-    private bool HasSnapshotToGive =>
-        context.HardState.State.Snapshot is var newest && newest.Number > _unreadableSnapshot && newest.Position.Index >= _unreadable;
+    private bool HasSnapshotToGive
+    {
+        get
+        {
+            var newest = context.HardState.State.Snapshot;
+            return newest.Number > _unreadableSnapshot && newest.Position.Index >= _unreadable;
+        }
+    }
 
     /// <summary>
     /// The first entry that a catch-up still needs from the journal: the entry after the snapshot that is being sent, or the next entry to
@@ -158,7 +164,8 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
     private bool BeginReading(CatchUp catchUp, Effects effects)
     {
         Invariant.Holds(!catchUp.Reader.IsReading);
-        (catchUp.Begun, catchUp.BegunAt) = (catchUp.From, context.Now.Instant);
+        catchUp.Begun = catchUp.From;
+        catchUp.BegunAt = context.Now.Instant;
         catchUp.Frame.Clear();
         return catchUp.Reader.Read(catchUp.From, effects);
     }
@@ -220,7 +227,9 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
         Invariant.Holds(catchUp.Source is null && snapshot.Number > _unreadableSnapshot);
         catchUp.WantsSnapshot = false;
         catchUp.Source = new(snapshot, context.SnapshotFiles.BytesOf(snapshot.Number), context.Tickets);
-        (catchUp.Window, catchUp.Heard, catchUp.ActiveAt) = (new(context.Settings, context.Limits), default, context.Now.Instant);
+        catchUp.Window = new(context.Settings, context.Limits);
+        catchUp.Heard = default;
+        catchUp.ActiveAt = context.Now.Instant;
         context.SnapshotFiles.Pin(snapshot.Number);
     }
 
@@ -228,7 +237,8 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
     {
         if (catchUp.Source is { } source)
             context.SnapshotFiles.Unpin(source.Pointer.Number, effects);
-        (catchUp.Source, catchUp.IsEnded) = (null, false);
+        catchUp.Source = null;
+        catchUp.IsEnded = false;
     }
 
     private void SendPortion(CatchUp catchUp, Effects effects)
@@ -278,7 +288,8 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
                         Send(new((byte)id), source, bytes[..source.Length], effects);
                     return;
                 case SnapshotSourceResult.Misplaced:
-                    (catchUp.Heard, catchUp.ActiveAt) = (default, context.Now.Instant + -_raft.ElectionTimeout);   // starts again at once
+                    catchUp.Heard = default;
+                    catchUp.ActiveAt = context.Now.Instant + -_raft.ElectionTimeout;   // starts again at once
                     return;
                 default:
                     GiveSnapshotUp(catchUp, source.Problem, effects);

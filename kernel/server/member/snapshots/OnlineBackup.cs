@@ -53,7 +53,9 @@ internal sealed class OnlineBackup(ServerContext context, Lifecycle lifecycle, R
     {
         if (Stage == BackupStage.Ready)
             context.SnapshotFiles.Unpin(Snapshot, effects);
-        (Stage, Failure, _header) = (BackupStage.None, null, null);
+        Stage = BackupStage.None;
+        Failure = null;
+        _header = null;
     }
 
     /// <summary>Continues the wait for the read index. Returns whether the wait has ended now, so that the snapshot is due.</summary>
@@ -125,5 +127,9 @@ internal sealed class OnlineBackup(ServerContext context, Lifecycle lifecycle, R
             Fail($"The snapshot could not be written: {why}");
     }
 
-    private void Fail(string why) => (Stage, Failure) = (BackupStage.Failed, why);
+    private void Fail(string why)
+    {
+        Stage = BackupStage.Failed;
+        Failure = why;
+    }
 }

@@ -56,7 +56,7 @@ internal sealed class SnapshotInstaller(
         {
             context.Trace.Log(LogSeverity.Warning, 0, $"Rejected a snapshot from member {from}: {_receiver.Failure}");
             Respond(from, portion.Snapshot, 0, PortionResponse.Abandoned, effects);
-            (_receiver, _loading) = (null, null);
+            EndTransfer();
             return;
         }
         if (!_receiver.IsFull && _receiver.Progress == SnapshotProgress.Writing)
@@ -109,7 +109,7 @@ internal sealed class SnapshotInstaller(
         if (_receiver.Progress == SnapshotProgress.Writing)
             _receiver.Abandon("the log has reached it", effects);
         if (_receiver is { Progress: SnapshotProgress.Abandoned, Idle: true })
-            (_receiver, _loading) = (null, null);
+            EndTransfer();
     }
 
     /// <summary>Processes a completion of the disk.</summary>
@@ -137,7 +137,7 @@ internal sealed class SnapshotInstaller(
         {
             context.SnapshotFiles.Add(pointer.Number, _receiver.Bytes);
             Respond(_source.From, _source.Number, 0, PortionResponse.Done, effects);
-            (_receiver, _loading) = (null, null);
+            EndTransfer();
             return;
         }
         checkpointer.Abandon(effects);
@@ -202,7 +202,7 @@ internal sealed class SnapshotInstaller(
             $"Installed a snapshot from member {_source.From}: {machine.Tree.Count} znodes, " +
             $"{machine.Sessions.Count} sessions, up to entry {pointer.Position.Index}.");
         Respond(_source.From, _source.Number, 0, PortionResponse.Done, effects);
-        (_receiver, _loading) = (null, null);
+        EndTransfer();
         _raft.Failpoints?.Pass(Failpoint.SnapshotInstalled);
     }
 
@@ -226,6 +226,12 @@ internal sealed class SnapshotInstaller(
         Invariant.Holds(context.Journal.NextSegment == context.HardState.State.FirstSegment);
         context.Journal.Restart(position);
         logWriter.ContinueAfter(position.Index);
+    }
+
+    private void EndTransfer()
+    {
+        _receiver = null;
+        _loading = null;
     }
 
     private void Respond(ServerId to, ulong snapshot, long wanted, PortionResponse response, Effects effects)

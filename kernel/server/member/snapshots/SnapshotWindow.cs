@@ -18,7 +18,8 @@ internal sealed class SnapshotWindow(Settings settings, Limits limits)
     public void Sent(long end, int bytes, Instant now)
     {
         _sent.Enqueue((end, bytes, end - bytes < _furthest ? Instant.Never : now));
-        (_inFlight, _furthest) = (_inFlight + bytes, Math.Max(_furthest, end));
+        _inFlight += bytes;
+        _furthest = Math.Max(_furthest, end);
     }
 
     /// <summary>Records that everything before an offset has arrived. The window grows unless portions have waited in a queue.</summary>
@@ -39,6 +40,7 @@ internal sealed class SnapshotWindow(Settings settings, Limits limits)
     public void Lost()
     {
         _sent.Clear();
-        (_bytes, _inFlight) = (_least, 0);
+        _bytes = _least;
+        _inFlight = 0;
     }
 }

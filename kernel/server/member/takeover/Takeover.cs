@@ -37,7 +37,8 @@ internal sealed class Takeover(
     public void Add(ReadOnlySpan<byte> transactions)
     {
         Invariant.Holds(_next == _waiting.Length && !_hasEnded);
-        (_waiting, _next) = (transactions.ToArray(), 0);
+        _waiting = transactions.ToArray();
+        _next = 0;
     }
 
     /// <summary>Records that ZooKeeper has ended, and which epoch it had accepted. Its clients may have seen zxids of that epoch.</summary>

@@ -88,7 +88,8 @@ internal sealed class TakeoverAgreement(
         if (_term == _raft.Term)
             return;
         Array.Clear(_states);
-        (_term, _reportAt) = (_raft.Term, context.Now.Instant);
+        _term = _raft.Term;
+        _reportAt = context.Now.Instant;
         _awaitedUntil = context.Now.Instant + ElectionTimeoutsAwaited * context.Settings.ElectionTimeout;
     }
 
