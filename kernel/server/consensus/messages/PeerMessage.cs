@@ -1,5 +1,3 @@
-using Quorate.Kernel.Storage;
-
 namespace Quorate.Kernel.Consensus;
 
 /// <summary>The kind of a frame between members. The numbers are part of the protocol.</summary>
@@ -64,12 +62,6 @@ internal enum PeerKind : byte
     DiskQuery = 50,
     DiskResponse = 51,
 }
-
-/// <summary>The identity of a member in its frames.</summary>
-/// <param name="Ensemble">The ensemble id, computed at bootstrap; 0 before that.</param>
-/// <param name="DiskId">The disk id of the member (docs/design.md#disk-ids).</param>
-/// <param name="Format">The format version of its frames (docs/design.md#format-versions).</param>
-internal readonly record struct PeerIdentity(ulong Ensemble, ulong DiskId, uint Format = FormatVersion.First);
 
 /// <summary>One frame between members, as a view over its bytes. <see cref="PeerCodec.TryRead"/> has checked it.</summary>
 internal readonly ref struct PeerMessage
