@@ -33,7 +33,7 @@ public class SilenceSpecTests(ITestOutputHelper output)
         private readonly SessionTimers _client = new(drift: 0);
         private readonly Machine _machine = new(hashKey: 1);
         private readonly Expiry _expiry = new();
-        private readonly Connection _connection = new(new(1), 0, [], default) { Session = new(7) };
+        private readonly Connection _connection = new(new(1), 0, [], default);
         private readonly Touches _touches;
         private ClockReading _now = new(Instant.Origin, default);
         private string _tail = "";
@@ -42,7 +42,9 @@ public class SilenceSpecTests(ITestOutputHelper output)
         public Shipped()
         {
             _touches = new(this, _machine, _expiry, new(default));
-            _connection.Row = _machine.Sessions.Open(new() { Id = _connection.Session, TimeoutMilliseconds = SilenceSpec.Timeout * 1000 });
+            var session = new SessionId(7);
+            var row = _machine.Sessions.Open(new() { Id = session, TimeoutMilliseconds = SilenceSpec.Timeout * 1000 });
+            _connection.Establish(session, row, attachment: 0, timeoutMilliseconds: 0, password: 0);
             _expiry.Begin(_machine.Sessions, _now);
             _client.Attached(_now.Instant, TimeSpan.FromSeconds(SilenceSpec.Timeout), isNew: true, arePongsConfirmed: true, _now.Instant);
         }
@@ -102,7 +104,7 @@ public class SilenceSpecTests(ITestOutputHelper output)
                 case "Ping":
                     _client.PingSent(_now.Instant);
                     _touches.Heard(_connection, _now);
-                    _touches.Pinged(_connection, bytes: 0, _now.Instant);
+                    _touches.RegisterPong(_connection, bytes: 0, _now.Instant);
                     break;
                 case "Read":
                     _touches.Heard(_connection, _now);
