@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Quorate.Simulation.Costs;
 
-/// <summary>What a request cost a server (kernel/docs/design.md#work).</summary>
+/// <summary>What a request cost a server (kernel/docs/design/limits.md#work).</summary>
 /// <param name="Case">The request and the state.</param>
 /// <param name="Work">The bytes that the server touched.</param>
 /// <param name="Budget">The bytes that it may touch.</param>

@@ -9,7 +9,8 @@ using Quorate.Kernel.Wire;
 namespace Quorate.Simulation.Costs;
 
 /// <summary>
-/// One case on a real server: it builds the state, makes the request, and compares the work with the budget (kernel/docs/design.md#work).
+/// One case on a real server: it builds the state, makes the request, and compares the work with the budget
+/// (kernel/docs/design/limits.md#work).
 /// </summary>
 internal sealed class CostTrial
 {

@@ -4,7 +4,7 @@ namespace Quorate.Hosts;
 
 /// <summary>
 /// Emulates a clock that includes suspensions: the monotonic clock, advanced by each jump of the wall clock beyond it since the last
-/// reading (kernel/docs/design.md#suspended-computers).
+/// reading (kernel/docs/design/client.md#suspended-computers).
 /// </summary>
 /// <remarks>
 /// If the wall clock is set forward, that counts as a suspension. A fence may then end too early, which is safe. If it is set back, that is

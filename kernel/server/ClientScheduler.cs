@@ -21,7 +21,8 @@ public interface IClientPorts
 }
 
 /// <summary>
-/// The choice of the client frame that the server gets next (docs/design.md#the-scheduler-of-clients). Hosts and the simulator share it.
+/// The choice of the client frame that the server gets next (docs/design/admission.md#the-scheduler-of-clients). Hosts and the simulator
+/// share it.
 /// </summary>
 /// <remarks>
 /// In a batch, call <see cref="BeginBatch"/>, pass on what has happened, call <see cref="Serve"/>, and end the batch of the driver. The
@@ -202,7 +203,7 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
         || (connection.HasEnd && (connection.IsStalled || connection.IsCongested));
 
     /// <summary>Whether a connection gets no turn. It is scheduled again when the reason has ended.</summary>
-    /// <remarks>Unread replies are no reason: the server must hear the pings of a slow reader (docs/design.md#slow-readers).</remarks>
+    /// <remarks>Unread replies are no reason: the server must hear the pings of a slow reader (docs/design/flow.md#slow-readers).</remarks>
     private static bool MustWait(ScheduledConnection connection) =>
         (connection.IsThrottled && !HasGivenUp(connection)) || connection.AwaitsSasl || AwaitsFirstReply(connection);
 

@@ -43,7 +43,7 @@ public enum InputKind : byte
     ClientsRefused,
     /// <summary>
     /// The host begins to keep new connections waiting, if <see cref="Input.Subject"/> is 1, or ceases to, if it is 0. Meanwhile the
-    /// ensemble postpones the expiry of sessions (docs/design.md#postponed-expiry).
+    /// ensemble postpones the expiry of sessions (docs/design/sessions.md#postponed-expiry).
     /// </summary>
     ClientsWait,
     /// <summary>The state of the host's admission gate, for the metrics; the bytes are an internal record.</summary>

@@ -11,7 +11,7 @@ internal enum QueuedInputs : byte
     SamePass,
 }
 
-/// <summary>The passes of a busy host through its waiting inputs (docs/design.md#late-hosts).</summary>
+/// <summary>The passes of a busy host through its waiting inputs (docs/design/sessions.md#late-hosts).</summary>
 /// <remarks>
 /// Under load the queues are never empty. A pass ends when the inputs that were queued at its beginning have been taken, and each
 /// connection has had a turn after that. One turn is enough, because any frame touches its session.

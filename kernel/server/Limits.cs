@@ -72,7 +72,7 @@ public sealed record Limits
     /// <summary>
     /// Memory for all clients of this member, in bytes: connections, watches, requests, unread replies and cached replies. Each of them can
     /// take most of it. Near the limit, large reads wait, and connections with many watches get no further ones. New sessions and
-    /// connections with few watches keep their room (docs/design.md#the-budget-of-clients).
+    /// connections with few watches keep their room (docs/design/flow.md#the-budget-of-clients).
     /// </summary>
     public long ClientBytes { get; init; } = 16L << 30;
 
@@ -125,7 +125,7 @@ public sealed record Limits
     internal int EntriesPerBatch { get; init; } = 1024;
 
     /// <summary>
-    /// Work of the entries applied per batch: items visited, and units of 64 bytes touched (docs/design.md#work). At the limit,
+    /// Work of the entries applied per batch: items visited, and units of 64 bytes touched (docs/design/limits.md#work). At the limit,
     /// further entries wait for the next batch.
     /// </summary>
     internal int WorkPerBatch { get; init; } = 1 << 16;
@@ -133,7 +133,9 @@ public sealed record Limits
     /// <summary>Bytes of proposed but uncommitted entries. Beyond it, the server stops reading from connections that write.</summary>
     internal long UncommittedBytes { get; init; } = 64L << 20;
 
-    /// <summary>The smallest size of the write window in bytes (docs/design.md#the-write-window). Only the simulator sets it.</summary>
+    /// <summary>
+    /// The smallest size of the write window in bytes (docs/design/flow.md#the-write-window). Only the simulator sets it.
+    /// </summary>
     internal int WriteWindowFloor { get; init; } = 32 << 10;
 
     /// <summary>
@@ -178,7 +180,9 @@ public sealed record Limits
     /// </summary>
     internal long NotificationBytesPerTransaction { get; init; } = 32 << 20;
 
-    /// <summary>Bytes of a list of children from which its events may be delayed by up to a second (docs/design.md#held-events).</summary>
+    /// <summary>
+    /// Bytes of a list of children from which its events may be delayed by up to a second (docs/design/watches.md#delayed-events).
+    /// </summary>
     internal int PacedListBytes { get; init; } = 4096;
 
     /// <summary>The one-shot child watches on a directory from which its events may be delayed. Only the simulator sets it.</summary>
@@ -206,7 +210,7 @@ public sealed record Limits
     /// </summary>
     /// <remarks>
     /// The last 32nd of it is a reserve for small ephemerals and containers. So is that of <see cref="Znodes"/> and of
-    /// <see cref="DataBytes"/> (docs/design.md#the-reserve).
+    /// <see cref="DataBytes"/> (docs/design/limits.md#the-reserve).
     /// </remarks>
     public long StateBytes { get; init; } = 24L << 30;
 

@@ -181,7 +181,7 @@ public sealed class Server : IReplica
     /// <summary>The members whose wanted addresses this leader has reported as not followed.</summary>
     internal IReadOnlyList<Member> MovedMembers => _autopilot.Autopilot.Moved;
 
-    /// <summary>The work so far, in bytes touched (docs/design.md#work). The containers count it themselves.</summary>
+    /// <summary>The work so far, in bytes touched (docs/design/limits.md#work). The containers count it themselves.</summary>
     internal long Work => (_raft.Log.Visits + Forwarder.Visits) * WorkMeter.ItemBytes + Machine.Work + (_context.Front?.Work ?? 0);
 
     /// <summary>What the server holds, in the unit of <see cref="Work"/>. <see cref="Limits"/> bounds all of it.</summary>
@@ -193,7 +193,9 @@ public sealed class Server : IReplica
     internal (long Visits, long Count) Items =>
         (_raft.Log.Visits + Forwarder.Visits + Machine.Sessions.Visits, _raft.Log.Count + Forwarder.Count + Machine.Sessions.Rows);
 
-    /// <summary>The memory of znodes, watches, requests and cached replies, in bytes, with free parts (docs/design.md#memory).</summary>
+    /// <summary>
+    /// The memory of znodes, watches, requests and cached replies, in bytes, with free parts (docs/design/limits.md#memory).
+    /// </summary>
     internal long RetainedBytes => Machine.Tree.RetainedBytes + (_context.Front?.RetainedBytes ?? 0);
 
     /// <summary>Processes an input: advances the time, then handles the input.</summary>

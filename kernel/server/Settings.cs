@@ -35,7 +35,7 @@ public sealed record Settings
 
     /// <summary>
     /// The interval between heartbeats of the leader. At most a sixth of <see cref="MinSessionTimeout"/>, because pongs may wait for a
-    /// heartbeat (docs/design.md#heartbeat-interval).
+    /// heartbeat (docs/design/sessions.md#heartbeat-interval).
     /// </summary>
     public TimeSpan HeartbeatInterval { get; init; } = TimeSpan.FromMilliseconds(100);
 
@@ -120,7 +120,7 @@ public sealed record Settings
     /// </summary>
     public bool StandaloneEnabled { get; init; } = true;
 
-    /// <summary>Whether this member, while it leads, changes the membership by itself (docs/design.md#autopilot).</summary>
+    /// <summary>Whether this member, while it leads, changes the membership by itself (docs/design/autopilot.md).</summary>
     internal bool Autopilot { get; init; }
 
     /// <summary>The name of the file with the wanted members; null for none. With one, no reconfig changes members or roles.</summary>

@@ -1,7 +1,7 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of the autopilot (kernel/docs/design.md#autopilot). There is only one ensemble. A voter can start without a line. Each
+/// The checker of the autopilot (kernel/docs/design/autopilot.md). There is only one ensemble. A voter can start without a line. Each
 /// change has working majorities, and accepts only servers at their addresses. It follows a list that both majorities have, or replaces
 /// one disk by a stable, empty one, and not too often.
 /// </summary>

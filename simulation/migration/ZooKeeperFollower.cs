@@ -4,7 +4,7 @@ namespace Quorate.Simulation;
 
 /// <summary>
 /// The work of <c>quorate import --follow</c> on the computer of a member: it imports at each start, passes on what ZooKeeper logs, and
-/// lets the server take over once ZooKeeper has ended (kernel/docs/design.md#takeover).
+/// lets the server take over once ZooKeeper has ended (kernel/docs/design/takeover.md).
 /// </summary>
 internal sealed class ZooKeeperFollower(MemberComputer member, ZooKeeperEnsemble ensemble, ZooKeeperServer source) : IEventTarget
 {

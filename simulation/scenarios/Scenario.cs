@@ -62,7 +62,7 @@ internal sealed record Scenario
     /// <summary>The additional time for each client or member that a batch sends to: the system calls on its socket.</summary>
     public TimeSpan SendTime { get; init; } = TimeSpan.FromMicroseconds(9);
 
-    /// <summary>The additional time for 1,000 bytes of counted work (kernel/docs/design.md#work).</summary>
+    /// <summary>The additional time for 1,000 bytes of counted work (kernel/docs/design/limits.md#work).</summary>
     public TimeSpan WorkTime { get; init; } = TimeSpan.FromTicks(2);
 
     /// <summary>The time to accept a client's connection and to close it. Each attempt costs that, also one that is abandoned.</summary>

@@ -3,8 +3,8 @@ using Quorate.Kernel.Importing;
 namespace Quorate.Simulation;
 
 /// <summary>
-/// The operator who replaces the ensemble by a restore or an import (kernel/docs/design.md#cutover): all members stop, one empty disk gets
-/// the state, and all start after the wait. The clients keep running.
+/// The operator who replaces the ensemble by a restore or an import (kernel/docs/design/tools.md#cutover): all members stop, one empty disk
+/// gets the state, and all start after the wait. The clients keep running.
 /// </summary>
 internal sealed class Cutovers(World world) : IEventTarget
 {

@@ -4,7 +4,7 @@ namespace Quorate.Simulation;
 /// <param name="Messages">Frames between members, and writes to the connections of clients in both directions.</param>
 /// <param name="Bytes">The bytes of these messages.</param>
 /// <param name="Flushes">Requests to flush a file.</param>
-/// <param name="Work">The bytes that the servers have touched (kernel/docs/design.md#work).</param>
+/// <param name="Work">The bytes that the servers have touched (kernel/docs/design/limits.md#work).</param>
 internal record struct Load(long Messages, long Bytes, long Flushes, long Work)
 {
     public static Load operator -(Load a, Load b) =>

@@ -248,7 +248,7 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
 
     /// <summary>
     /// Returns whether this running member must know that another is a stranger. Before it has served, it can take each ensemble for its
-    /// own that still waits for a member (kernel/docs/design.md#identity-after-a-takeover).
+    /// own that still waits for a member (kernel/docs/design/takeover.md#identity-after-a-takeover).
     /// </summary>
     public bool MustRefuse(MemberComputer stranger) => _hasServed || (Server!.Raft.IsProvisional && stranger.KnowsAllDisks);
 

@@ -49,7 +49,7 @@ internal sealed class World : IEventTarget
         _treeAgreement = new(ZooKeeper);
         TakeoverRule = ZooKeeper is null || checkers is not null ? null : new(this, ZooKeeper, _treeAgreement);
         OtherEnsemble = scenario.HasStrangers ? new(this) : null;
-        // A cutover needs a clock that gives terms, which it does since July 2026 (kernel/docs/design.md#cutover).
+        // A cutover needs a clock that gives terms, which it does since July 2026 (kernel/docs/design/tools.md#cutover).
         _wallStart = new(scenario.HasCutovers ? 1_800_000_000_000 : 1_700_000_000_000);
         diagramData?.Begin(this);
         (Checkers, QuorumHealth, Liveness) = (new(Events), new(this), new(this));

@@ -7,7 +7,8 @@ using Quorate.Simulation.Times;
 namespace Quorate.Tests.Simulation;
 
 /// <summary>
-/// In a healthy ensemble, a member with damaged memory stops, whether it leads or not (kernel/docs/design.md#contradicting-members).
+/// In a healthy ensemble, a member with damaged memory stops, whether it leads or not
+/// (kernel/docs/design/consensus.md#contradicting-members).
 /// </summary>
 public class DivergenceTests
 {

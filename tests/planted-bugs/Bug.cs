@@ -126,7 +126,7 @@ internal enum Bug
     [Planted("Shorter timeouts", 3, "A shorter session timeout applies before the client knows it.")]
     ShorterTimeoutAtOnce,
 
-    [Planted("Held connections", 3, "Sessions expire while the server does not read from their connections.")]
+    [Planted("Throttled connections", 3, "Sessions expire while the server does not read from their connections.")]
     ThrottledUntouched,
 
     [Planted("Slow readers", 3, "A client with unread replies gets no turn, so the server does not hear its pings.")]
@@ -469,7 +469,7 @@ internal enum Bug
     RoundsNeverEnd,
     [Planted("Late hosts", 1, "Each pause restarts the time to read, so a leader with regular pauses closes no session.")]
     PauseRestartsReading,
-    [Planted("Held connections", 1, "The session of a throttled connection is touched for ever.")]
+    [Planted("Throttled connections", 1, "The session of a throttled connection is touched for ever.")]
     ThrottledForEver,
     [Planted("Confirmed pongs", 3, "The leader ignores the touch that a follower reports for a session whose silence is in the log.")]
     ReportedTouchIgnored,
@@ -503,23 +503,23 @@ internal enum Bug
     LogScannedInEachStep,
     [Planted("Confirmation rounds", 3, "A leader ignores the responses of a member that is several confirmed rounds behind.")]
     LateResponsesIgnored,
-    [Planted("Held events", 3, "A pong does not send the delayed events of its connection first.")]
+    [Planted("Delayed events", 3, "A pong does not send the delayed events of its connection first.")]
     PongPassesDelayedEvents,
-    [Planted("Held events", 3, "An event that is not delayed passes the delayed events of its connection.")]
+    [Planted("Delayed events", 3, "An event that is not delayed passes the delayed events of its connection.")]
     EventPassesDelayedEvents,
-    [Planted("Held events", 3, "A member closes a connection without sending its delayed events.")]
+    [Planted("Delayed events", 3, "A member closes a connection without sending its delayed events.")]
     DelayedEventsLostAtClose,
-    [Planted("Held events", 3, "The interval of a directory is not limited to a second.")]
+    [Planted("Delayed events", 3, "The interval of a directory is not limited to a second.")]
     EventsDelayedTooLong,
-    [Planted("Held events", 1, "A member does not ask to be called when a delayed event is due.")]
+    [Planted("Delayed events", 1, "A member does not ask to be called when a delayed event is due.")]
     DelayedEventsWithoutTimer,
-    [Planted("Held events", 3, "The first change of a quiet directory is delayed, too.")]
+    [Planted("Delayed events", 3, "The first change of a quiet directory is delayed, too.")]
     FirstChangeDelayed,
-    [Planted("Held events", 3, "The child events of a small directory are delayed.")]
+    [Planted("Delayed events", 3, "The child events of a small directory are delayed.")]
     SmallDirectoryDelayed,
-    [Planted("Held events", 3, "The deletion of a znode, for which the next holder of a lock waits, is delayed like a child event.")]
+    [Planted("Delayed events", 3, "The deletion of a znode, for which the next holder of a lock waits, is delayed like a child event.")]
     LockWaiterDelayed,
-    [Planted("Held events", 3, "An event is delayed for the owner of the directory's first ephemeral sequential child.")]
+    [Planted("Delayed events", 3, "An event is delayed for the owner of the directory's first ephemeral sequential child.")]
     FirstContenderDelayed,
     [Planted("Large replies", 3, "A cached list or cached data are used for another version of the same length.")]
     CachedVersionIgnored,
@@ -563,7 +563,7 @@ internal enum Bug
     DamagedSnapshotOfferedAgain,
     [Planted("Confirmed pongs", 3, "A sync whose touch was postponed does not get the number of its round.")]
     PostponedSyncKeepsNoRound,
-    [Planted("Held connections", 3, "The server goes on touching the session of a connection that is no longer throttled.")]
+    [Planted("Throttled connections", 3, "The server goes on touching the session of a connection that is no longer throttled.")]
     ReleasedConnectionKeptAlive,
     [Planted("Settings in the log", 3, "The proposed deletion of a TTL znode does not check its age again.")]
     TtlAgeNotRecheckedOnApply,
@@ -702,7 +702,7 @@ internal enum Bug
 [AttributeUsage(AttributeTargets.Field)]
 internal sealed class PlantedAttribute(string after, int members, string what) : Attribute
 {
-    /// <summary>The incidents by number, and the headings of violated rules in kernel/docs/design.md.</summary>
+    /// <summary>The incidents by number, and the headings of violated rules in kernel/docs/design.md and its pages.</summary>
     public string After => after;
 
     /// <summary>The number of members needed to reproduce the bug.</summary>

@@ -4,7 +4,7 @@ namespace Quorate;
 
 /// <summary>
 /// The system's clock and timers. The timestamps include the time for which the computer was suspended
-/// (kernel/docs/design.md#suspended-computers).
+/// (kernel/docs/design/client.md#suspended-computers).
 /// </summary>
 internal sealed class BootTime : TimeProvider
 {

@@ -2,7 +2,7 @@ namespace Quorate.Hosts.Tcp;
 
 /// <summary>
 /// The host's part of the budget for clients: it tells the server what the buffers hold, and limits them to the room that the server leaves
-/// (kernel/docs/design.md#the-budget-of-clients). Kernel thread only.
+/// (kernel/docs/design/flow.md#the-budget-of-clients). Kernel thread only.
 /// </summary>
 internal sealed class ClientMemory(Settings settings, Limits limits, ClientServices services, ConnectionLimiter connections)
 {

@@ -8,9 +8,10 @@ namespace Quorate.Hosts.Tcp;
 /// have the same names in the subfolder set-aside of their folder.
 /// </summary>
 /// <remarks>
-/// When a file is created or deleted, its folder is flushed before the request completes (kernel/docs/design.md#failed-disk-requests). The
-/// space of a journal segment is reserved when it is created. So a full disk is reported before the segment is used, and its writes need no
-/// allocation. Older segments first give back what they have not used (kernel/docs/design.md#bounded-disk-use).
+/// When a file is created or deleted, its folder is flushed before the request completes
+/// (kernel/docs/design/storage.md#failed-disk-requests). The space of a journal segment is reserved when it is created. So a full disk is
+/// reported before the segment is used, and its writes need no allocation. Older segments first give back what they have not used
+/// (kernel/docs/design/storage.md#bounded-disk-use).
 /// <para>
 /// If the process has no file descriptor left, the disk has not failed: the request waits until there is one. Before the first
 /// write it fails instead: recovery keeps its files open and no client has a descriptor to give back, so the start would never end.

@@ -1,6 +1,6 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>The files in a data folder that say how far the takeover from ZooKeeper is (kernel/docs/design.md#takeover).</summary>
+/// <summary>The files in a data folder that say how far the takeover from ZooKeeper is (kernel/docs/design/takeover.md).</summary>
 internal sealed class TakeoverFiles(string dataDir, string dataLogDir)
 {
     private const string CaughtUp = "caught up";

@@ -3,7 +3,7 @@ namespace Quorate.Hosts.Tcp;
 /// <summary>The division of the memory of this process: a budget for the tree, one for clients, and the buffers of the log.</summary>
 /// <remarks>
 /// The available memory is that of the machine or the container, or <c>DOTNET_GCHeapHardLimit</c>. The tree can hold 1.4 times what it
-/// counts. The parts are chosen so that all fit even then (kernel/docs/design.md#memory).
+/// counts. The parts are chosen so that all fit even then (kernel/docs/design/limits.md#memory).
 /// </remarks>
 internal static class MemoryBudgets
 {

@@ -2,7 +2,7 @@ namespace Quorate.Hosts.Tcp;
 
 /// <summary>
 /// The clocks of the host; no other class reads them. The monotonic clock includes the time for which the machine was suspended
-/// (kernel/docs/design.md#suspended-computers).
+/// (kernel/docs/design/client.md#suspended-computers).
 /// </summary>
 internal static class SystemClock
 {

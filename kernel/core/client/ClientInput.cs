@@ -41,7 +41,7 @@ internal readonly ref struct ClientInput
 {
     /// <summary>
     /// The local instant, read after the input was received. Its clock continues while the computer is suspended
-    /// (docs/design.md#suspended-computers).
+    /// (docs/design/client.md#suspended-computers).
     /// </summary>
     public required Instant Now { get; init; }
     public required ClientInputKind Kind { get; init; }

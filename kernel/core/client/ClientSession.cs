@@ -11,7 +11,7 @@ namespace Quorate.Kernel.Clients;
 /// <para>When a connection is lost, all earlier requests are completed in order, with or without a reply. Requests made without a
 /// connection wait for the next one. So of several pipelined requests, the executed ones always come first.</para>
 /// <para>The client sends nothing after a ConnectRequest until it has the answer. The answer may grant a shorter timeout, and the next
-/// request tells the server that the client knows it (docs/design.md#shorter-timeouts).</para>
+/// request tells the server that the client knows it (docs/design/sessions.md#shorter-timeouts).</para>
 /// </remarks>
 internal sealed partial class ClientSession
 {

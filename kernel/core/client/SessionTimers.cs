@@ -4,7 +4,7 @@ namespace Quorate.Kernel.Clients;
 /// <remarks>
 /// All timers follow from the newest <em>confirmed</em> request: an answered attach, write, sync or ping, because these answers prove
 /// contact with a leader. A read proves nothing, because any server answers it from its own memory. So a client that only reads still sends
-/// pings (docs/design.md#pings). It leaves a server that answers reads but not pings, because that server has lost the leader.
+/// pings (docs/design/client.md#pings). It leaves a server that answers reads but not pings, because that server has lost the leader.
 /// <para>The fence counts from the instant at which the request was <em>sent</em>. The leader recorded the touch later, and waits for a
 /// whole timeout on a clock that is at most ρ fast. The client waits for timeout × (1 − ρ)/(1 + ρ) on a clock that is at most ρ slow. So
 /// the client reaches the fence before the session expires.</para>
@@ -45,7 +45,7 @@ internal sealed class SessionTimers(int drift)
 
     /// <summary>
     /// Handles an attached session with its negotiated timeout. The fence may move back. The server applies a shorter timeout from the
-    /// first request that shows that the client knows it (docs/design.md#shorter-timeouts), and the client knows it now.
+    /// first request that shows that the client knows it (docs/design/sessions.md#shorter-timeouts), and the client knows it now.
     /// </summary>
     public void Attached(Instant sent, TimeSpan timeout, bool isNew, bool arePongsConfirmed, Instant now)
     {

@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Primitives;
 
-/// <summary>A count of work in bytes touched: copied, hashed, compared or parsed (docs/design.md#work).</summary>
+/// <summary>A count of work in bytes touched: copied, hashed, compared or parsed (docs/design/limits.md#work).</summary>
 /// <remarks>The count is local to a member. It may delay work or close a connection, but decides no outcome of an entry.</remarks>
 internal sealed class WorkMeter
 {

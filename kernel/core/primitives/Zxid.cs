@@ -3,7 +3,9 @@ using Quorate.Kernel;
 namespace Quorate;
 
 /// <summary>A transaction id: the epoch (the Raft term) in the high 32 bits, and a counter in the low 32 bits.</summary>
-/// <remarks>Zxids are compared as signed 64-bit numbers, as in ZooKeeper. They follow from the log alone (docs/design.md#zxids).</remarks>
+/// <remarks>
+/// Zxids are compared as signed 64-bit numbers, as in ZooKeeper. They follow from the log alone (docs/design/statemachine.md#zxids).
+/// </remarks>
 public readonly record struct Zxid(long Value) : IComparable<Zxid>
 {
     /// <summary>The zxid before the first transaction.</summary>

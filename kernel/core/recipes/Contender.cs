@@ -20,7 +20,7 @@ namespace Quorate.Kernel.Recipes;
 /// <item>Requests are sent in order, on the session for which they were made, and each is completed once.</item>
 /// <item>The recipe receives every change of the session's state and the events of its watches. It ignores other events.</item>
 /// <item>Effects are performed in order. So the owner gives up a lock before the request that releases it is sent
-/// (docs/design.md#recipes).</item>
+/// (docs/design/client.md#recipes).</item>
 /// </list>
 /// </remarks>
 internal sealed partial class Contender

@@ -1,8 +1,8 @@
 namespace Quorate.Kernel.Recipes;
 
 /// <summary>
-/// What the contenders of one session on one path know of each other. It saves the lists of a long queue (docs/design.md#recipes). It
-/// records only contenders that exclude all others.
+/// What the contenders of one session on one path know of each other. It saves the lists of a long queue (docs/design/client.md#recipes).
+/// It records only contenders that exclude all others.
 /// </summary>
 internal sealed class LocalQueue
 {

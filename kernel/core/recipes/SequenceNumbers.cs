@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Recipes;
 
-/// <summary>What the numbers in the names of sequential znodes say about their order (docs/design.md#recipes).</summary>
+/// <summary>What the numbers in the names of sequential znodes say about their order (docs/design/client.md#recipes).</summary>
 internal static class SequenceNumbers
 {
     /// <summary>

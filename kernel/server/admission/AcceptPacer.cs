@@ -1,6 +1,8 @@
 namespace Quorate.Kernel.Admission;
 
-/// <summary>The back-pressure on the ports while far more clients connect than can be admitted (docs/design.md#paced-accepts).</summary>
+/// <summary>
+/// The back-pressure on the ports while far more clients connect than can be admitted (docs/design/admission.md#paced-accepts).
+/// </summary>
 /// <remarks>
 /// The host then accepts little more than the gate admits, from a backlog that takes a third of a tick. The system ignores further
 /// attempts, and TCP repeats them.

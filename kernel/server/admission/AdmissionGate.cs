@@ -1,7 +1,8 @@
 namespace Quorate.Kernel.Admission;
 
 /// <summary>
-/// The choice of the new connection that a host works on next (docs/design.md#the-admission-gate). The TCP host and the simulator share it.
+/// The choice of the new connection that a host works on next (docs/design/admission.md#the-admission-gate). The TCP host and the simulator
+/// share it.
 /// </summary>
 /// <remarks>
 /// The work for a connection consists of steps: one opens a plain connection, and TLS needs one for each message of the client. A host

@@ -1,7 +1,8 @@
 namespace Quorate.Kernel.Admission;
 
 /// <summary>
-/// The inputs that wait in a host. Those with priority pass the others (docs/design.md#members-first), and each kind keeps its order.
+/// The inputs that wait in a host. Those with priority pass the others (docs/design/admission.md#members-first), and each kind keeps its
+/// order.
 /// </summary>
 internal sealed class InputQueue<T>
 {

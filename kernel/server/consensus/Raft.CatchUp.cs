@@ -4,7 +4,7 @@ namespace Quorate.Kernel.Consensus;
 
 /// <summary>
 /// Followers that need entries which are not in memory any more. They get them from the journal, or a snapshot if the journal does not have
-/// them either (docs/design.md#catching-up). The server reads both.
+/// them either (docs/design/snapshots.md#catching-up). The server reads both.
 /// </summary>
 internal sealed partial class Raft
 {
@@ -58,7 +58,7 @@ internal sealed partial class Raft
 
     /// <summary>
     /// Records that a portion of a snapshot has arrived. The ensemble makes progress, although nothing is committed
-    /// (docs/design.md#leaders-without-progress).
+    /// (docs/design/consensus.md#leaders-without-progress).
     /// </summary>
     public void SnapshotAdvanced() => _stalls.RecordProgress();
 
@@ -85,7 +85,9 @@ internal sealed partial class Raft
         return false;
     }
 
-    /// <summary>Continues the log after a durable snapshot that has replaced the state (docs/design.md#installed-snapshots).</summary>
+    /// <summary>
+    /// Continues the log after a durable snapshot that has replaced the state (docs/design/snapshots.md#installed-snapshots).
+    /// </summary>
     public void Installed(in LogPosition position, WallTime time, Membership membership, ClockReading now)
     {
         Invariant.Holds(position.Index > Committed && position.Term <= Term);

@@ -74,7 +74,7 @@ internal sealed partial class Raft
 
     /// <summary>
     /// Whether this member may vote for another. The only voter elects itself instead. Another leader could replace entries that recovery
-    /// takes for committed (docs/design.md#the-only-voter).
+    /// takes for committed (docs/design/consensus.md#the-only-voter).
     /// </summary>
     private bool MayVote => !_repair.Target.IsUnknown && !(IsSoleVoter && IsIntact);
 

@@ -4,9 +4,9 @@ namespace Quorate.Kernel.Consensus;
 
 /// <summary>Followers: appending the leader's entries, and responding.</summary>
 /// <remarks>
-/// Index and term identify an entry of the leader; the chain value covers all entries before it too (docs/design.md#chained-checksum). If
-/// index and term agree but the chain value does not, a disk or this code is faulty. The follower then acknowledges nothing and reports it
-/// to the leader (docs/design.md#contradicting-members).
+/// Index and term identify an entry of the leader; the chain value covers all entries before it too
+/// (docs/design/consensus.md#chained-checksum). If index and term agree but the chain value does not, a disk or this code is faulty. The
+/// follower then acknowledges nothing and reports it to the leader (docs/design/consensus.md#contradicting-members).
 /// </remarks>
 internal sealed partial class Raft
 {

@@ -2,7 +2,9 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>The servers of this ensemble. After a takeover its id changes once (docs/design.md#identity-after-a-takeover).</summary>
+/// <summary>
+/// The servers of this ensemble. After a takeover its id changes once (docs/design/takeover.md#identity-after-a-takeover).
+/// </summary>
 /// <remarks>
 /// A server with the provisional id may be a late member or a stranger. It may follow members that have the final id, and vote for them,
 /// but they neither follow it nor vote for it. That blocks no election: the newest log of any majority holds the entry with the final id,

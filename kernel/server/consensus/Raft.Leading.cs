@@ -5,9 +5,9 @@ namespace Quorate.Kernel.Consensus;
 /// <summary>Leaders: replication to followers, their responses, and when to step down.</summary>
 /// <remarks>
 /// A leader that has not heard a quorum for an election timeout steps down (check-quorum). So does a leader that hears its followers but
-/// commits nothing for two election timeouts (docs/design.md#leaders-without-progress): heartbeats may arrive where entries do not. A
-/// leader whose own disk flushes nothing can still commit with the disks of the others, until its memory is full of entries that it must
-/// not drop. It transfers leadership before that (S-25, S-34). Neither helps while the disks of a majority stall.
+/// commits nothing for two election timeouts (docs/design/consensus.md#leaders-without-progress): heartbeats may arrive where entries do
+/// not. A leader whose own disk flushes nothing can still commit with the disks of the others, until its memory is full of entries that it
+/// must not drop. It transfers leadership before that (S-25, S-34). Neither helps while the disks of a majority stall.
 /// </remarks>
 internal sealed partial class Raft
 {
@@ -335,7 +335,7 @@ internal sealed partial class Raft
     /// <summary>Sends entries again if the follower has received nothing for a heartbeat interval, and they are known to be lost.</summary>
     /// <remarks>
     /// On a slow link, responses to older heartbeats arrive while the entries are in transit. A copy for each of them would fill the link.
-    /// Only a response to a round that began after the last append proves a loss (docs/design.md#lost-appends). A probe is also
+    /// Only a response to a round that began after the last append proves a loss (docs/design/consensus.md#lost-appends). A probe is also
     /// overdue if it has arrived, but the rejection of a late append hides its success.
     /// </remarks>
     private void ResendIfLost(Progress progress, in AppendResponse response)

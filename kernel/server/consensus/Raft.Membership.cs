@@ -2,7 +2,7 @@ namespace Quorate.Kernel.Consensus;
 
 /// <summary>
 /// The membership of the ensemble. A membership is in force as soon as its entry is in the log, and until the entry is truncated
-/// (docs/design.md#reconfigurations).
+/// (docs/design/membership.md#reconfigurations).
 /// </summary>
 /// <remarks>
 /// Joint consensus (thesis §4.3): a change is proposed as a joint membership. When that is applied, <see cref="MustLeaveJoint"/> tells the

@@ -73,7 +73,7 @@ internal sealed partial class Raft
     /// <summary>
     /// Records that the disk holds the log up to <paramref name="through"/>, an entry of <paramref name="term"/>. The completion is ignored
     /// if the log has another entry at that index now. Entries that were truncated and then appended again must not count either: the
-    /// journal lowers what a pending flush covers (<see cref="IReplica.Truncating"/>; docs/design.md#stale-flushes).
+    /// journal lowers what a pending flush covers (<see cref="IReplica.Truncating"/>; docs/design/consensus.md#stale-flushes).
     /// </summary>
     public void Flushed(LogIndex through, Term term)
     {

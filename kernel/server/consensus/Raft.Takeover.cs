@@ -2,7 +2,7 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>A member whose log begins with the transactions of a ZooKeeper server (docs/design.md#takeover).</summary>
+/// <summary>A member whose log begins with the transactions of a ZooKeeper server (docs/design/takeover.md).</summary>
 /// <remarks>
 /// An epoch of ZooKeeper has one leader, as a term has. So its members' logs are logs that Raft could have left behind, and an ordinary
 /// election finds the newest of a majority. But their files do not say which transactions were committed.
@@ -19,8 +19,8 @@ internal sealed partial class Raft
     public bool IsImporting { get; private set; }
 
     /// <summary>
-    /// Whether the imported state is not the ensemble's (docs/design.md#imports-that-differ). Until it is discarded, the member votes, but
-    /// accepts no entries and starts no election.
+    /// Whether the imported state is not the ensemble's (docs/design/takeover.md#imports-that-differ). Until it is discarded, the member
+    /// votes, but accepts no entries and starts no election.
     /// </summary>
     public bool IsImportRejected { get; private set; }
 

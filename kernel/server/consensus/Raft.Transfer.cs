@@ -2,7 +2,8 @@ namespace Quorate.Kernel.Consensus;
 
 /// <summary>
 /// Transfer of leadership (thesis §3.10): on an operator's request, to a member with a higher priority, when a term runs out of zxids
-/// (docs/design.md#counter-rollover), and when the leader's disk is stuck (S-34), or the leader cannot apply, pauses or was removed.
+/// (docs/design/proposals.md#counter-rollover), and when the leader's disk is stuck (S-34), or the leader cannot apply, pauses or was
+/// removed.
 /// </summary>
 /// <remarks>
 /// The leader accepts no more proposals, sends the rest of its log to the successor that <see cref="LeaderPlacement"/> chooses, and tells

@@ -94,7 +94,7 @@ internal sealed partial class Raft
 
     /// <summary>
     /// Whether the server has been unable to apply for two election timeouts, and has applied nothing since. Such a member starts no
-    /// election, and no leader chooses it as its successor (docs/design.md#leaders-that-cannot-apply).
+    /// election, and no leader chooses it as its successor (docs/design/consensus.md#leaders-that-cannot-apply).
     /// </summary>
     public bool CannotApply { get; set; }
 

@@ -324,7 +324,7 @@ internal sealed class Front
 
     /// <summary>
     /// Closes every connection and clears all waiting requests, because this member no longer serves clients or has missed changes that
-    /// clients watch (docs/design.md#installed-snapshots).
+    /// clients watch (docs/design/snapshots.md#installed-snapshots).
     /// </summary>
     /// <param name="effects">Receives the effects.</param>
     /// <param name="exceptLeaderless">

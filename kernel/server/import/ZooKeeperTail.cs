@@ -5,7 +5,7 @@ namespace Quorate.Kernel.Importing;
 /// <summary>The place of a record in a log.</summary>
 internal sealed record LogPlace(string File, long Offset, TxnHeader Header);
 
-/// <summary>A reader that follows the logs of a running ZooKeeper server (docs/design.md#takeover).</summary>
+/// <summary>A reader that follows the logs of a running ZooKeeper server (docs/design/takeover.md).</summary>
 /// <remarks>
 /// It reads in rounds: <see cref="Begin"/> takes the names of the files, and <see cref="Give"/> the bytes that are <see cref="Wanted"/>.
 /// Each round first reads the last known record again. ZooKeeper truncates a log before it writes the next one, so if that record is still

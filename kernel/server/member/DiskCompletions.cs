@@ -52,7 +52,7 @@ internal sealed class DiskCompletions(
 
     /// <summary>
     /// Acts on what both slots of the superblock hold: the vote of its term, and the snapshot that it names
-    /// (docs/design.md#both-superblock-slots).
+    /// (docs/design/storage.md#both-superblock-slots).
     /// </summary>
     private void SuperblockDurable(Effects effects)
     {

@@ -4,7 +4,7 @@ using Quorate.Kernel.StateMachine;
 namespace Quorate.Kernel.Scans;
 
 /// <summary>A read of all znodes or sessions for an operator, in portions between which clients are served.</summary>
-/// <remarks>A scan changes nothing, and keeps no reference to the state between two portions (docs/design.md#scans).</remarks>
+/// <remarks>A scan changes nothing, and keeps no reference to the state between two portions (docs/design/tree.md#scans).</remarks>
 internal interface IScan
 {
     /// <summary>The work of a portion, in bytes touched. The last item of a portion can exceed it.</summary>

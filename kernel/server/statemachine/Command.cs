@@ -8,7 +8,8 @@ internal enum CommandKind : byte
     /// <summary>Sets the replicated limits. Takes no zxid.</summary>
     Limits = 2,
     /// <summary>
-    /// Creates a session. Numbered per incarnation of its member, because there is no session yet (docs/design.md#member-proposals).
+    /// Creates a session. Numbered per incarnation of its member, because there is no session yet
+    /// (docs/design/proposals.md#member-proposals).
     /// </summary>
     CreateSession = 3,
     /// <summary>Attaches a session to a connection. Numbered like <see cref="CreateSession"/>; takes no zxid.</summary>
@@ -36,13 +37,13 @@ internal enum CommandKind : byte
     /// zxid.
     /// </summary>
     Membership = 11,
-    /// <summary>A transaction of ZooKeeper's log, with its own zxid (docs/design.md#takeover).</summary>
+    /// <summary>A transaction of ZooKeeper's log, with its own zxid (docs/design/takeover.md).</summary>
     Imported = 12,
     /// <summary>Stops all changes of znodes and sessions for good, before an export. Takes no zxid.</summary>
     StopWrites = 13,
     /// <summary>
     /// Records a silence as <see cref="Silent"/> does, and that the leader has postponed the expiry of the session once more
-    /// (docs/design.md#postponed-expiry). Takes no zxid.
+    /// (docs/design/sessions.md#postponed-expiry). Takes no zxid.
     /// </summary>
     Postponed = 14,
 }

@@ -1,6 +1,8 @@
 namespace Quorate.Kernel.StateMachine;
 
-/// <summary>The digests of recent states, by their applied index. Members compare them (docs/design.md#contradicting-members).</summary>
+/// <summary>
+/// The digests of recent states, by their applied index. Members compare them (docs/design/consensus.md#contradicting-members).
+/// </summary>
 internal sealed class DigestRing
 {
     /// <summary>The number of entries between two digests, equal on all members.</summary>

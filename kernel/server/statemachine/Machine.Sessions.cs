@@ -27,7 +27,7 @@ internal sealed partial class Machine
 
     /// <summary>
     /// Moves a session to the connection that requested it. A wrong password or an unknown session changes nothing
-    /// (docs/design.md#handshake-order).
+    /// (docs/design/requests.md#handshake-order).
     /// </summary>
     private Outcome Attach(in Command command)
     {
@@ -107,9 +107,9 @@ internal sealed partial class Machine
     /// entry is refused or skipped.
     /// </summary>
     /// <remarks>
-    /// Refusals because the session has expired or moved take a zxid, like failed writes; skipped entries take none (docs/design.md#zxids).
-    /// The leader has touched the session when it appended the entry. So the entry ends the session's silence in the log, even if it is
-    /// refused.
+    /// Refusals because the session has expired or moved take a zxid, like failed writes; skipped entries take none
+    /// (docs/design/statemachine.md#zxids). The leader has touched the session when it appended the entry. So the entry ends the session's
+    /// silence in the log, even if it is refused.
     /// </remarks>
     private Outcome? AdvanceSequence(in Command command, out int row)
     {

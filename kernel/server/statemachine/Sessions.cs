@@ -8,7 +8,7 @@ internal struct Session
     /// <summary>
     /// The longest timeout that the client may assume, in milliseconds. It is longer than the negotiated timeout after an attach that
     /// shortened it, until the first write on that attachment shows that the client knows the new timeout
-    /// (docs/design.md#shorter-timeouts).
+    /// (docs/design/sessions.md#shorter-timeouts).
     /// </summary>
     public int OwnerTimeoutMilliseconds;
     /// <summary>
@@ -18,7 +18,9 @@ internal struct Session
     public int SilentMilliseconds;
     /// <summary>The number of times that the session was attached to a connection. Writes of an older attachment are refused.</summary>
     public uint Attachment;
-    /// <summary>How often leaders have postponed the expiry during the present silence (docs/design.md#postponed-expiry).</summary>
+    /// <summary>
+    /// How often leaders have postponed the expiry during the present silence (docs/design/sessions.md#postponed-expiry).
+    /// </summary>
     public byte Postponements;
     /// <summary>The number that the next write of the attachment must have.</summary>
     public ulong NextSequence;

@@ -11,7 +11,9 @@ internal enum ReserveAccess : byte
     Whole,
 }
 
-/// <summary>What a tree counts against <see cref="Limits.StateBytes"/>, and the reserve of each limit (docs/design.md#memory).</summary>
+/// <summary>
+/// What a tree counts against <see cref="Limits.StateBytes"/>, and the reserve of each limit (docs/design/limits.md#memory).
+/// </summary>
 /// <remarks>These numbers decide the outcome of entries. A change of any of them is a change of the format.</remarks>
 internal static class StateBudget
 {

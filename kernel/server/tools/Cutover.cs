@@ -4,7 +4,7 @@ namespace Quorate.Kernel;
 
 /// <summary>
 /// The change from a former service to a new one that starts with a copy of its state, by a restore, an import or an export. Clients must
-/// not see zxids go back, and must have given up the locks that the copy lacks (docs/design.md#cutover).
+/// not see zxids go back, and must have given up the locks that the copy lacks (docs/design/tools.md#cutover).
 /// </summary>
 internal sealed class Cutover
 {

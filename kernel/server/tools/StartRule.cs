@@ -3,7 +3,7 @@ using Quorate.Kernel.Members;
 
 namespace Quorate.Kernel;
 
-/// <summary>The rule by which a server finds its id and its addresses at a start (docs/design.md#the-own-line).</summary>
+/// <summary>The rule by which a server finds its id and its addresses at a start (docs/design/autopilot.md#the-own-line).</summary>
 internal static class StartRule
 {
     /// <summary>Returns the server line with which a server starts; null if it has none, and must refuse to start.</summary>

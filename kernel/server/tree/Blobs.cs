@@ -21,7 +21,7 @@ internal interface IBlobOwners
     ref Blob ReferenceTo(uint place, int owner);
 }
 
-/// <summary>The storage for paths, data and ACL lists: slabs with size classes, and compaction (docs/design.md#memory).</summary>
+/// <summary>The storage for paths, data and ACL lists: slabs with size classes, and compaction (docs/design/limits.md#memory).</summary>
 /// <remarks>
 /// A chunk is divided into blocks of one size. Sizes are multiples of 8 bytes up to 256, then eight steps per doubling, so rounding wastes
 /// at most an eighth. Chunks grow with their size class up to 128 KiB, so that a small tree takes little memory. Values larger than 16 KiB

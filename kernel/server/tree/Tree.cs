@@ -170,7 +170,7 @@ internal sealed partial class Tree : IBlobOwners
 
     /// <summary>
     /// Frees the paths, data and ACLs that changes have left unused, and compacts the rest. Until then, watch events and the snapshot in
-    /// progress read them without a copy (docs/design.md#memory). Must not be called inside a transaction.
+    /// progress read them without a copy (docs/design/limits.md#memory). Must not be called inside a transaction.
     /// </summary>
     public void Sweep()
     {

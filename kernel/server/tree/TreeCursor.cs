@@ -2,7 +2,9 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Trees;
 
-/// <summary>A snapshot in progress: a position that passes the slots while the tree changes (docs/design.md#moving-cursor).</summary>
+/// <summary>
+/// A snapshot in progress: a position that passes the slots while the tree changes (docs/design/snapshots.md#moving-cursor).
+/// </summary>
 /// <remarks>
 /// A znode that the position has not reached is written before its first change. So each znode is written once, in its state at the start.
 /// Slots used since the start are marked as visited. So the order of the records is arbitrary, and loading does not depend on it. The marks

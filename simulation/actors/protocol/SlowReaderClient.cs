@@ -2,7 +2,7 @@ namespace Quorate.Simulation.Actors;
 
 /// <summary>
 /// Sends more requests than a server lets stand unanswered, and reads the replies slowly, for longer than its session timeout. The server
-/// then does not read its pings, but the session must survive (kernel/docs/design.md#held-connections).
+/// then does not read its pings, but the session must survive (kernel/docs/design/flow.md#throttled-connections).
 /// </summary>
 internal sealed class SlowReaderClient : ProtocolClient
 {

@@ -3,7 +3,7 @@ namespace Quorate.Simulation.Actors;
 /// <summary>
 /// Requests a different session timeout at each reconnect, and reconnects often. Sometimes it disconnects just before or after it receives
 /// the granted timeout, and stays away for nearly as long as the last timeout that it knows. Its session must survive
-/// (kernel/docs/design.md#shorter-timeouts).
+/// (kernel/docs/design/sessions.md#shorter-timeouts).
 /// </summary>
 internal sealed class TimeoutNegotiator(ClientPlan plan, IActorPorts ports) : ProtocolClient(plan, ports)
 {

@@ -2,7 +2,8 @@ namespace Quorate.Simulation.Checking;
 
 /// <summary>
 /// The checker of a member's inbox: while a frame of another member waits, no two frames of clients leave it in a row
-/// (kernel/docs/design.md#members-first). It sees the broken rule without the thousands of clients that it takes to depose a leader.
+/// (kernel/docs/design/admission.md#members-first). It sees the broken rule without the thousands of clients that it takes to depose a
+/// leader.
 /// </summary>
 internal struct MembersFirst
 {

@@ -1,9 +1,9 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of members that cannot apply (kernel/docs/design.md#leaders-that-cannot-apply). A leader hands over to a healthy majority
-/// when it has applied nothing for long, although committed entries wait and its snapshot makes no progress. A member whose snapshot has
-/// blocked it for two election timeouts starts no election until it applies again.
+/// The checker of members that cannot apply (kernel/docs/design/consensus.md#leaders-that-cannot-apply). A leader hands over to a healthy
+/// majority when it has applied nothing for long, although committed entries wait and its snapshot makes no progress. A member whose
+/// snapshot has blocked it for two election timeouts starts no election until it applies again.
 /// </summary>
 internal sealed class HandoverRule(World world) : MemberChecker
 {

@@ -1,9 +1,9 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of hand-overs by priority (kernel/docs/design.md#priorities). They go upwards only, and a leader lets the stabilization time
-/// pass after its election, and between two attempts with the same successor. So the leadership does not flap. No hand-over undoes an
-/// operator's move.
+/// The checker of hand-overs by priority (kernel/docs/design/consensus.md#priorities). They go upwards only, and a leader lets the
+/// stabilization time pass after its election, and between two attempts with the same successor. So the leadership does not flap. No
+/// hand-over undoes an operator's move.
 /// </summary>
 internal sealed class PriorityRule(World world) : MemberChecker
 {

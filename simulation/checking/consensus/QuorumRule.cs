@@ -7,7 +7,7 @@ namespace Quorate.Simulation.Checking;
 /// commits only what a majority has acknowledged. A joint membership needs both of its majorities.
 /// A joint membership begins only if both majorities have responded since the reconfig reached the leader, and ends only after its commit.
 /// The membership in force is the last in the member's log. The only voter votes for no other member
-/// (kernel/docs/design.md#the-only-voter).
+/// (kernel/docs/design/consensus.md#the-only-voter).
 /// </summary>
 /// <remarks>
 /// A wrong majority loses data only if further faults follow at the right moments. So this checker counts the votes and acknowledgements

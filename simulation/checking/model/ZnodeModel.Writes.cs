@@ -165,7 +165,7 @@ internal sealed partial class ZnodeModel
             && !ExceedsQuota(requester, path, 1, length);
     }
 
-    /// <summary>Returns the part of each limit that a znode must leave free (kernel/docs/design.md#the-reserve).</summary>
+    /// <summary>Returns the part of each limit that a znode must leave free (kernel/docs/design/limits.md#the-reserve).</summary>
     private static int ClosedSixtyFourths(ZnodeKind kind, long bytes, int ephemeralsOfOwner) => kind switch
     {
         ZnodeKind.Ephemeral when bytes <= 4096 && ephemeralsOfOwner <= 64 => 0,

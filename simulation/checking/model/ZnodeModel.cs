@@ -75,7 +75,7 @@ internal sealed partial class ZnodeModel
         switch (entry.Kind)
         {
             case CommandKind.NoOp:
-                // Since July 2026 the clock chooses the first counter of an ensemble (kernel/docs/design.md#the-first-term).
+                // Since July 2026 the clock chooses the first counter of an ensemble (kernel/docs/design/statemachine.md#the-first-term).
                 Zxid = new(entry.Term, Zxid == Zxid.Zero && entry.Time.Milliseconds > 1_782_864_000_000 ? entry.Zxid.Counter : 0);
                 return null;
             case CommandKind.Limits:

@@ -2,7 +2,7 @@ namespace Quorate.Simulation.Checking;
 
 /// <summary>
 /// The checker of revoked locks. If another client deletes a holder's znode, the holder is notified and stops, at the latest a session
-/// timeout after it has received a reply that is newer than the deletion (kernel/docs/design.md#recipes).
+/// timeout after it has received a reply that is newer than the deletion (kernel/docs/design/client.md#recipes).
 /// </summary>
 /// <remarks>
 /// The watch event precedes such a reply, or arrives when the watches are set again after a reconnect. A session timeout is enough for

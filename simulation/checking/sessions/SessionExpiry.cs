@@ -12,7 +12,7 @@ namespace Quorate.Simulation.Checking;
 /// <para>
 /// Requests are confirmed by the replies to writes, syncs, pings and session handshakes (kernel/docs/design.md#the-fence). A new session
 /// timeout moves the fence only when the client learns of it. A server that does not read from a connection keeps its session open
-/// (kernel/docs/design.md#held-connections), since it cannot hear a client that sends much and reads slowly.
+/// (kernel/docs/design/flow.md#throttled-connections), since it cannot hear a client that sends much and reads slowly.
 /// <see cref="Liveness"/> says how much time counts, and which pings.
 /// </para>
 /// </remarks>
@@ -44,7 +44,9 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
         public bool IsOpen { get; set; } = true;
     }
 
-    /// <summary>How long expiry may be postponed after the last client has waited (kernel/docs/design.md#postponed-expiry).</summary>
+    /// <summary>
+    /// How long expiry may be postponed after the last client has waited (kernel/docs/design/sessions.md#postponed-expiry).
+    /// </summary>
     private static readonly TimeSpan Linger = TimeSpan.FromSeconds(2);
 
     private readonly Dictionary<SessionId, TrackedSession> _sessions = [];
@@ -157,7 +159,7 @@ internal sealed class SessionExpiry(CommittedHistory history, HistoryCheckerSett
 
     /// <summary>
     /// Ends the fence of a client that sends a request before it knows its new timeout. The leader takes that request as proof that the
-    /// client knows it (kernel/docs/design.md#shorter-timeouts).
+    /// client knows it (kernel/docs/design/sessions.md#shorter-timeouts).
     /// </summary>
     public override void Sent(Operation operation)
     {

@@ -5,7 +5,7 @@ namespace Quorate.Simulation.Checking;
 /// lose. An acknowledged entry has been flushed since the log was last truncated (S-70). Both slots of the superblock hold the term in
 /// which the member votes or leads (kernel/docs/design.md#durable-before-it-counts). Both refer to a received snapshot before it is
 /// installed (S-11), and neither refers to a snapshot that is deleted (S-42). Before the member writes after a truncation, its tail mark
-/// has been lowered (kernel/docs/design.md#truncation). The journal keeps all entries after the oldest snapshot that is kept.
+/// has been lowered (kernel/docs/design/storage.md#truncation). The journal keeps all entries after the oldest snapshot that is kept.
 /// </summary>
 /// <remarks>
 /// The checker sees disk requests, their results and messages to other members. It knows nothing about data from before a restart until

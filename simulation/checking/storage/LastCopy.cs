@@ -1,10 +1,10 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>
-/// The checker of deletions: a member never deletes its last copy of anything (kernel/docs/design.md#files-set-aside). After a failed read,
-/// a start changes nothing and does not succeed. A member with a damaged disk deletes a file only if it has set a copy aside, or holds the
-/// committed entries of the file elsewhere. It deletes a copy only if it holds all entries of the damaged folder again, in the same
-/// history. The only voter of an ensemble begins no repair.
+/// The checker of deletions: a member never deletes its last copy of anything (kernel/docs/design/storage.md#files-set-aside). After a
+/// failed read, a start changes nothing and does not succeed. A member with a damaged disk deletes a file only if it has set a copy aside,
+/// or holds the committed entries of the file elsewhere. It deletes a copy only if it holds all entries of the damaged folder again, in the
+/// same history. The only voter of an ensemble begins no repair.
 /// </summary>
 /// <remarks>
 /// The checker reads the flushed bytes of the disks, and compares them with the committed log. <see cref="DiskFirst"/> checks the deletions

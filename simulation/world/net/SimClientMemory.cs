@@ -1,6 +1,6 @@
 namespace Quorate.Simulation.Net;
 
-/// <summary>The part of a simulated host in the budget of clients (kernel/docs/design.md#the-budget-of-clients).</summary>
+/// <summary>The part of a simulated host in the budget of clients (kernel/docs/design/flow.md#the-budget-of-clients).</summary>
 /// <remarks>A reply takes memory until its client has read it, as if neither socket had a buffer.</remarks>
 internal sealed class SimClientMemory(MemberComputer member)
 {

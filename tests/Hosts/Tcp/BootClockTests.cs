@@ -9,7 +9,7 @@ using Quorate.Hosts.Tcp;
 namespace Quorate.Tests.Hosts;
 
 /// <summary>
-/// The time of a suspension counts on the client's clock and on the server's (kernel/docs/design.md#suspended-computers).
+/// The time of a suspension counts on the client's clock and on the server's (kernel/docs/design/client.md#suspended-computers).
 /// </summary>
 public class BootClockTests
 {

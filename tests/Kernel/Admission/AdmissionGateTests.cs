@@ -4,7 +4,7 @@ using Quorate.Kernel.Admission;
 
 namespace Quorate.Tests.Admission;
 
-/// <summary>The rules of the admission gate (kernel/docs/design.md#the-admission-gate).</summary>
+/// <summary>The rules of the admission gate (kernel/docs/design/admission.md#the-admission-gate).</summary>
 public sealed class AdmissionGateTests
 {
     private const int Slots = 4;

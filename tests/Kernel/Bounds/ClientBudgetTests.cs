@@ -7,7 +7,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Bounds;
 
-/// <summary>Who gets the last memory for clients, and who waits for it (kernel/docs/design.md#the-budget-of-clients).</summary>
+/// <summary>Who gets the last memory for clients, and who waits for it (kernel/docs/design/flow.md#the-budget-of-clients).</summary>
 public class ClientBudgetTests
 {
     private const int Megabyte = 1 << 20;

@@ -59,7 +59,7 @@ internal readonly record struct Phase(PhaseKind Kind, int Bytes = 0, int KeptEac
 
 /// <summary>
 /// Phases of requests on a real server with the default limits of a small process. After each, the memory that the server holds must be
-/// within what these limits allow (kernel/docs/design.md#memory).
+/// within what these limits allow (kernel/docs/design/limits.md#memory).
 /// </summary>
 internal sealed class MemoryHistory
 {

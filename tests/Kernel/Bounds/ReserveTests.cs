@@ -4,7 +4,7 @@ using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Bounds;
 
-/// <summary>A program that fills the tree leaves room for the elections of others (kernel/docs/design.md#the-reserve).</summary>
+/// <summary>A program that fills the tree leaves room for the elections of others (kernel/docs/design/limits.md#the-reserve).</summary>
 public class ReserveTests
 {
     private const int Persistent = 0, Ephemeral = 1, Container = 4;

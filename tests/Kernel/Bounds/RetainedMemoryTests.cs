@@ -7,7 +7,7 @@ using Quorate.Tests.StateMachine;
 
 namespace Quorate.Tests.Bounds;
 
-/// <summary>The memory that a server holds, with free blocks and copies, within its limits (kernel/docs/design.md#memory).</summary>
+/// <summary>The memory that a server holds, with free blocks and copies, within its limits (kernel/docs/design/limits.md#memory).</summary>
 [Slow]
 public class RetainedMemoryTests(ITestOutputHelper output)
 {

@@ -6,7 +6,7 @@ using static Quorate.Simulation.Costs.Dimension;
 
 namespace Quorate.Tests.Bounds;
 
-/// <summary>Requests stay within their budget of work (kernel/docs/design.md#work). Each named case once exceeded it.</summary>
+/// <summary>Requests stay within their budget of work (kernel/docs/design/limits.md#work). Each named case once exceeded it.</summary>
 public class WorkTests
 {
     private static readonly Limits Base = new() { LogRingBytes = 8 << 20, LogRingEntries = 1 << 12 };

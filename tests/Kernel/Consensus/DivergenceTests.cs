@@ -5,7 +5,7 @@ using Quorate.Kernel.Members;
 namespace Quorate.Tests.Consensus;
 
 /// <summary>
-/// Which side stops when members have different states after the same entries (kernel/docs/design.md#contradicting-members).
+/// Which side stops when members have different states after the same entries (kernel/docs/design/consensus.md#contradicting-members).
 /// </summary>
 public class DivergenceTests
 {

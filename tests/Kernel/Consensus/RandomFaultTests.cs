@@ -227,7 +227,8 @@ public class RandomFaultTests
                     + $"of {member.Raft.Membership} base {member.Raft.Log.Base} journal {member.JournalFrom} "
                     + $"asked {string.Join(',', member.JournalReads)} {string.Join(',', member.SnapshotsAsked)} peers "
                     + string.Join(' ', member.Raft.Peers.Select(static peer =>
-                        $"{peer.Id}:{peer.Progress.State}{(peer.Progress.IsPaused ? "!" : "")} {peer.Progress.Match}-{peer.Progress.Next}")))));
+                        $"{peer.Id}:{peer.Progress.State}{(peer.Progress.IsPaused ? "!" : "")} "
+                        + $"{peer.Progress.Match}-{peer.Progress.Next}")))));
                 _world.Run(_world.ElectionTimeout);
                 Serve();
                 SendLogEnd();

@@ -8,7 +8,7 @@ namespace Quorate.Tests.Consensus;
 
 /// <summary>
 /// Stale flushes with the real journal: an entry is truncated while its flush runs, and then appended again
-/// (kernel/docs/design.md#stale-flushes). The script aba.txt shows the same with five members.
+/// (kernel/docs/design/consensus.md#stale-flushes). The script aba.txt shows the same with five members.
 /// </summary>
 public class StaleFlushTests
 {

@@ -7,7 +7,7 @@ namespace Quorate.Tests.Kits;
 /// <summary>
 /// A client that states its requests and expected replies in one line each. <see cref="SendAll"/> sends the collected requests in one
 /// batch. Replies are described in the words of the request. For each reply it checks that header zxids never decrease
-/// (kernel/docs/design.md#writes-behind-a-sync).
+/// (kernel/docs/design/requests.md#writes-behind-a-sync).
 /// </summary>
 internal sealed class WorldClient(SoloWorld world, ConnectionId id)
 {

@@ -52,7 +52,8 @@ internal static class FolderDependencies
 
         [Member] =
         [
-            "context", "lifecycle", "sessions", "proposals", "snapshots", "membership", "autopilot", "apply", "recovery", "takeover", "admin",
+            "context", "lifecycle", "sessions", "proposals", "snapshots", "membership", "autopilot", "apply", "recovery", "takeover",
+            "admin",
         ],
     };
 

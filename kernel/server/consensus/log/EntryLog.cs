@@ -4,7 +4,8 @@ namespace Quorate.Kernel.Consensus;
 
 /// <summary>
 /// The recent log: the newest entries in memory. Bodies are in one ring of bytes, headers in another, both bounded. The oldest entries are
-/// dropped once they are applied. If the ring is full of entries that are not applied, proposals wait (docs/design.md#room-in-the-log).
+/// dropped once they are applied. If the ring is full of entries that are not applied, proposals wait
+/// (docs/design/proposals.md#room-in-the-log).
 /// </summary>
 /// <remarks>
 /// A body is contiguous: if it does not fit before the end of the ring, it begins at the start. When the last entry is dropped, the ring

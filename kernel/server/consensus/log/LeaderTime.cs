@@ -1,6 +1,8 @@
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>The time that a leader records in its entries, and how far a member can trust it (docs/design.md#leader-time).</summary>
+/// <summary>
+/// The time that a leader records in its entries, and how far a member can trust it (docs/design/statemachine.md#leader-time).
+/// </summary>
 /// <remarks>
 /// A leader whose clock is far behind the log cannot know which of the two is wrong. It follows its clock, so that a wrong time does not
 /// last. If the clock was the wrong one, its correction makes new znodes look old. So every member compares the time of the entries with

@@ -16,7 +16,7 @@ internal enum ResponseFlags : byte
     Full = 2,
     /// <summary>
     /// The log has the same index and term as the leader's at <see cref="AppendResponse.Hint"/>, but another chain value
-    /// (docs/design.md#contradicting-members).
+    /// (docs/design/consensus.md#contradicting-members).
     /// </summary>
     Contradicts = 4,
     /// <summary>The member pauses repeatedly, or did so recently. It should not lead.</summary>

@@ -18,7 +18,8 @@ internal enum PeerKind : byte
     /// <summary>Tells the receiver to start an election at once, without waiting for the timeout (thesis §3.10).</summary>
     TimeoutNow = 9,
     /// <summary>
-    /// Compares what members have at an index when their logs or states contradict each other (docs/design.md#contradicting-members).
+    /// Compares what members have at an index when their logs or states contradict each other
+    /// (docs/design/consensus.md#contradicting-members).
     /// </summary>
     StateComparison = 10,
     /// <summary>Requests entries that a damaged member has lost (docs/design.md#damaged-members).</summary>
@@ -53,12 +54,14 @@ internal enum PeerKind : byte
     StopWrites = 45,
     /// <summary>Tells the first leader after a takeover the digest of the sender's imported state.</summary>
     ImportedState = 46,
-    /// <summary>Reports that the sender keeps clients waiting (docs/design.md#postponed-expiry). It has no body.</summary>
+    /// <summary>Reports that the sender keeps clients waiting (docs/design/sessions.md#postponed-expiry). It has no body.</summary>
     ClientsWait = 47,
-    /// <summary>Asks the receiver for its links and its wanted members (docs/design.md#autopilot), and the response.</summary>
+    /// <summary>Asks the receiver for its links and its wanted members (docs/design/autopilot.md), and the response.</summary>
     SurveyQuery = 48,
     SurveyResponse = 49,
-    /// <summary>Asks the receiver to show that its disks work (docs/design.md#leaders-that-cannot-apply), and the response.</summary>
+    /// <summary>
+    /// Asks the receiver to show that its disks work (docs/design/consensus.md#leaders-that-cannot-apply), and the response.
+    /// </summary>
     DiskQuery = 50,
     DiskResponse = 51,
 }

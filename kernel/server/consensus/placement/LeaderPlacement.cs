@@ -1,6 +1,8 @@
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>Decides which member should lead: by priorities (docs/design.md#priorities), by pauses, and by moves of an operator.</summary>
+/// <summary>
+/// Decides which member should lead: by priorities (docs/design/consensus.md#priorities), by pauses, and by moves of an operator.
+/// </summary>
 /// <remarks>
 /// A leader hands over to a voter with a higher priority once that voter has been healthy for the stabilization time. A leader that pauses
 /// repeatedly hands over too, but only to a member that has been reliable for a while.

@@ -14,14 +14,14 @@ internal readonly record struct DiskReplacements(uint Count, WallTime Last)
 /// <param name="ClientAddress">The address for clients; empty if it is not known.</param>
 /// <param name="DiskId">
 /// The disk id with which the server is a member. A wiped disk has another disk id, and its votes and acknowledgements do not count
-/// (docs/design.md#disk-ids). 0 until an added server, or one with a new disk, connects for the first time; until then no votes or
-/// acknowledgements with its id count.
+/// (docs/design/membership.md#disk-ids). 0 until an added server, or one with a new disk, connects for the first time; until then no votes
+/// or acknowledgements with its id count.
 /// </param>
 internal sealed record Member(ServerId Id, string PeerAddress = "", string ClientAddress = "", ulong DiskId = 0)
 {
     /// <summary>
     /// Stands for the disk id of a member that takes over from ZooKeeper, until a leader has appended the real one. Unlike with 0, its
-    /// votes and acknowledgements count (docs/design.md#identity-after-a-takeover).
+    /// votes and acknowledgements count (docs/design/takeover.md#identity-after-a-takeover).
     /// </summary>
     public const ulong AnyDiskId = 0x414E_5942_4952_5448;
 

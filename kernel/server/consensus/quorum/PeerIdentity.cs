@@ -4,6 +4,6 @@ namespace Quorate.Kernel.Consensus;
 
 /// <summary>The identity of a member in its frames.</summary>
 /// <param name="Ensemble">The ensemble id, computed at bootstrap; 0 before that.</param>
-/// <param name="DiskId">The disk id of the member (docs/design.md#disk-ids).</param>
-/// <param name="Format">The format version of its frames (docs/design.md#format-versions).</param>
+/// <param name="DiskId">The disk id of the member (docs/design/membership.md#disk-ids).</param>
+/// <param name="Format">The format version of its frames (docs/design/storage.md#format-versions).</param>
 internal readonly record struct PeerIdentity(ulong Ensemble, ulong DiskId, uint Format = FormatVersion.First);

@@ -2,8 +2,8 @@ namespace Quorate.Kernel.Consensus;
 
 /// <summary>Measures for how long entries have waited for the next commit, and for this member's disk.</summary>
 /// <remarks>
-/// A leader that commits nothing steps down (docs/design.md#leaders-without-progress). But it stays while the commits wait for disks that
-/// any other leader would need too (docs/design.md#slow-disks).
+/// A leader that commits nothing steps down (docs/design/consensus.md#leaders-without-progress). But it stays while the commits wait for
+/// disks that any other leader would need too (docs/design/consensus.md#slow-disks).
 /// </remarks>
 internal sealed class StallDetector(PeerTracker peers, AdaptiveTimeout timeout, ITrace trace)
 {

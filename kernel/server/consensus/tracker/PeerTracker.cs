@@ -12,7 +12,7 @@ internal enum VoterValue : byte
 /// <summary>The membership in force, a <see cref="Peer"/> for each other member and non-member, and the majorities among them.</summary>
 /// <remarks>
 /// A member is identified by id and disk id. A server with the same id and another disk id is not the member, because its disk was wiped
-/// or its log is older than the change. It does not count its own vote and starts no election (docs/design.md#disk-ids).
+/// or its log is older than the change. It does not count its own vote and starts no election (docs/design/membership.md#disk-ids).
 /// </remarks>
 internal sealed class PeerTracker(ServerId self, Limits limits, ITrace trace)
 {

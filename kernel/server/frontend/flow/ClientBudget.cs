@@ -8,7 +8,7 @@ namespace Quorate.Kernel.Frontend;
 /// <param name="Limit">The value of <paramref name="Lasting"/> from which clients are refused. The rest is kept in reserve.</param>
 internal readonly record struct ClientMemoryUsage(long Used, long Lasting, long Limit);
 
-/// <summary>The memory of a member's clients, and who gets the last of it (docs/design.md#the-budget-of-clients).</summary>
+/// <summary>The memory of a member's clients, and who gets the last of it (docs/design/flow.md#the-budget-of-clients).</summary>
 /// <remarks>
 /// Connections and watches stay for a long time, so they are admitted or refused here. Requests and replies are short-lived, and share the
 /// memory that connections and watches leave.

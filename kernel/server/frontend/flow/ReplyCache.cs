@@ -3,8 +3,8 @@ using Quorate.Kernel.Trees;
 namespace Quorate.Kernel.Frontend;
 
 /// <summary>
-/// The encoded bodies of large replies: each version of a list of children or of data once (docs/design.md#large-replies). It knows nothing
-/// of permissions, so the caller checks them first.
+/// The encoded bodies of large replies: each version of a list of children or of data once (docs/design/flow.md#large-replies). It knows
+/// nothing of permissions, so the caller checks them first.
 /// </summary>
 internal sealed class ReplyCache(Tree tree, Limits limits)
 {

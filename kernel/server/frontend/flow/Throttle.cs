@@ -6,8 +6,8 @@ namespace Quorate.Kernel.Frontend;
 /// </summary>
 /// <remarks>
 /// Pings of a connection that is not being read stay in its stream, so the server touches the session itself
-/// (docs/design.md#held-connections). This can only delay expiry, which is safe. It ends after the longest session timeout, so that the
-/// session of a dead client expires.
+/// (docs/design/flow.md#throttled-connections). This can only delay expiry, which is safe. It ends after the longest session timeout, so
+/// that the session of a dead client expires.
 /// </remarks>
 internal sealed class Throttle(Settings settings, Limits limits, Connections connections, Touches touches)
 {

@@ -2,7 +2,7 @@ namespace Quorate.Kernel.Frontend;
 
 /// <summary>
 /// The limit on the writes of bulk writers that this member has proposed and not applied. It follows the measured rate, so that they add
-/// about 100 ms to the latency of the log (docs/design.md#the-write-window).
+/// about 100 ms to the latency of the log (docs/design/flow.md#the-write-window).
 /// </summary>
 /// <remarks>All sizes are costs: the bytes of requests, and <see cref="EntryCost"/> for each.</remarks>
 /// <param name="floor">The smallest size.</param>

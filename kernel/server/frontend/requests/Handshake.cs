@@ -6,8 +6,8 @@ namespace Quorate.Kernel.Frontend;
 /// <summary>Handles ConnectRequests: a log entry creates a session or attaches an existing one (docs/protocol.md#handshake).</summary>
 /// <remarks>
 /// These proposals are numbered per incarnation of the member, so that a proposal that reaches the log twice is applied once
-/// (docs/design.md#member-proposals). This class decides nothing about a session: a member that lags may not know the session yet, so even
-/// "no such session" is decided when the entry is applied (docs/design.md#handshake-order).
+/// (docs/design/proposals.md#member-proposals). This class decides nothing about a session: a member that lags may not know the session
+/// yet, so even "no such session" is decided when the entry is applied (docs/design/requests.md#handshake-order).
 /// </remarks>
 internal sealed class Handshake(
     FrontContext context, SeededRandom random, Connections connections, Touches touches, ConnectionsWaitingToPropose waiting,

@@ -9,8 +9,8 @@ namespace Quorate.Kernel.Frontend;
 /// <para>
 /// Two rules prevent a read from seeing later writes, and a reply from showing an older zxid than the last one. An entry of a session is
 /// not applied while an earlier read is ready and unanswered (docs/design.md#reads-before-later-writes). A write behind an unanswered sync
-/// is not proposed until the sync is answered (docs/design.md#writes-behind-a-sync). Together they ensure that a write is the oldest
-/// unanswered request when it is applied.
+/// is not proposed until the sync is answered (docs/design/requests.md#writes-behind-a-sync). Together they ensure that a write is the
+/// oldest unanswered request when it is applied.
 /// </para>
 /// <para>
 /// Requests that cannot be decoded are refused where ZooKeeper refuses them. A malformed multi is refused when it is applied, since it
@@ -113,9 +113,9 @@ internal sealed class Pipeline(
     }
 
     /// <summary>
-    /// Sends the reply to a reconfig when the change of membership is complete (docs/design.md#reconfigurations). The header has the
-    /// current zxid, because events and pongs on this connection may have shown zxids greater than that of the reconfig. The version and
-    /// the Stat in the reply are those of the reconfig.
+    /// Sends the reply to a reconfig when the change of membership is complete (docs/design/membership.md#reconfigurations). The header has
+    /// the current zxid, because events and pongs on this connection may have shown zxids greater than that of the reconfig. The version
+    /// and the Stat in the reply are those of the reconfig.
     /// </summary>
     public void MembershipChanged(Effects effects)
     {

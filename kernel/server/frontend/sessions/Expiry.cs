@@ -9,7 +9,7 @@ namespace Quorate.Kernel.Frontend;
 /// costs one heap operation per timeout, however many requests it sends.
 /// <para>
 /// Touches that wait in the sockets and queues of a paused or busy leader were sent in time. So sessions are checked only up to the instant
-/// for which all touches have been read from the sockets (<see cref="ReadHorizon"/>) and delivered (docs/design.md#late-hosts).
+/// for which all touches have been read from the sockets (<see cref="ReadHorizon"/>) and delivered (docs/design/sessions.md#late-hosts).
 /// </para>
 /// </remarks>
 internal sealed class Expiry
@@ -119,7 +119,9 @@ internal sealed class Expiry
         timer.PostponedUntil = Instant.Origin;
     }
 
-    /// <summary>Postpones the expiry of sessions while their clients may wait at a member (docs/design.md#postponed-expiry).</summary>
+    /// <summary>
+    /// Postpones the expiry of sessions while their clients may wait at a member (docs/design/sessions.md#postponed-expiry).
+    /// </summary>
     public void PostponeUntil(Instant end) => _clientsWaitUntil = end;
 
     /// <summary>Whether the expiry of a session has been postponed during its present silence.</summary>
@@ -153,7 +155,7 @@ internal sealed class Expiry
     /// <summary>
     /// Applies the timeout of a new attachment, and touches the session if it is not closing. A longer timeout applies at once. A shorter
     /// one applies from <see cref="FirstRequest"/>, because until then the client may not know it and may rely on the longer one
-    /// (docs/design.md#shorter-timeouts).
+    /// (docs/design/sessions.md#shorter-timeouts).
     /// </summary>
     public void Attached(int row, SessionId id, int oldTimeoutMilliseconds, int newTimeoutMilliseconds, ClockReading now)
     {

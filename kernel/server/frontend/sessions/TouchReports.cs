@@ -16,8 +16,8 @@ internal readonly record struct TouchReport(SessionId Session, uint Attachment, 
 /// </summary>
 /// <remarks>
 /// Several reports can be outstanding. Each has a number that no other start of this member uses. Only a response to the oldest one counts,
-/// since the round of a report also covers the touches of all reports before it (docs/design.md#numbered-touch-reports). A report without
-/// a response is repeated. This is safe, because a late touch only lengthens a session's life.
+/// since the round of a report also covers the touches of all reports before it (docs/design/sessions.md#numbered-touch-reports). A report
+/// without a response is repeated. This is safe, because a late touch only lengthens a session's life.
 /// <para>
 /// The format of a report, little-endian: number (8 bytes), count (4), then for each touch the session (8), the attachment (4), and 1 if it
 /// is the first (1). The format of a response: number (8), the index that must be applied first (8), the count of refused sessions (4),

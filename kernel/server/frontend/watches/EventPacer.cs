@@ -1,8 +1,8 @@
 namespace Quorate.Kernel.Frontend;
 
 /// <summary>
-/// The times at which the events of one-shot child watches are sent (docs/design.md#held-events). Many clients read the whole list after
-/// each event. So while a large, much watched directory keeps changing, its events are sent together, once in each interval.
+/// The times at which the events of one-shot child watches are sent (docs/design/watches.md#delayed-events). Many clients read the whole
+/// list after each event. So while a large, much watched directory keeps changing, its events are sent together, once in each interval.
 /// </summary>
 internal sealed class EventPacer(Limits limits)
 {

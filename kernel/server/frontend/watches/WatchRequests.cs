@@ -2,7 +2,7 @@ using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Kernel.Frontend;
 
-/// <summary>The requests that read or change the watch table (docs/design.md#watch-requests-in-read-order).</summary>
+/// <summary>The requests that read or change the watch table (docs/design/watches.md#watch-requests-in-read-order).</summary>
 internal sealed class WatchRequests(
     WatchRegistry watches, WatchTable table, WatchReplay replay, Connections connections, Machine machine, ClientBudget budget)
 {

@@ -4,7 +4,7 @@ namespace Quorate.Kernel.Members;
 
 /// <summary>
 /// The change to a newer format version. An operator commits it on any member, and the others learn it from the frames of that member
-/// (docs/design.md#format-versions).
+/// (docs/design/storage.md#format-versions).
 /// </summary>
 internal sealed class FormatUpgrade(Raft raft, HardState hardState, ITrace trace, Lifecycle lifecycle, EnsembleReporter reporter)
 {

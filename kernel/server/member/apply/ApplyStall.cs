@@ -4,7 +4,7 @@ namespace Quorate.Kernel.Members;
 
 /// <summary>
 /// Detects that this member cannot apply committed entries, because they wait for a snapshot whose disk hangs
-/// (docs/design.md#leaders-that-cannot-apply).
+/// (docs/design/consensus.md#leaders-that-cannot-apply).
 /// </summary>
 internal sealed class ApplyStall(ServerContext context)
 {

@@ -4,7 +4,7 @@ namespace Quorate.Kernel.Members;
 
 /// <summary>
 /// Shows a stalled leader that this follower could take part in an election and serve under another leader. The follower writes its
-/// superblock again, as it must for a vote (docs/design.md#leaders-that-cannot-apply).
+/// superblock again, as it must for a vote (docs/design/consensus.md#leaders-that-cannot-apply).
 /// </summary>
 internal sealed class DiskProbe(Raft raft, HardState hardState, LinkTable links, InputClock clock, ApplyStall stall)
 {

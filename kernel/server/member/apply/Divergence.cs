@@ -4,8 +4,8 @@ namespace Quorate.Kernel.Members;
 
 /// <summary>
 /// Leader only: finds members whose state differs from the leader's, and decides which side has to stop
-/// (docs/design.md#contradicting-members). Members that have applied the same entries must have the same state. If they differ, a memory, a
-/// disk or this code is faulty, and two members cannot tell which.
+/// (docs/design/consensus.md#contradicting-members). Members that have applied the same entries must have the same state. If they differ, a
+/// memory, a disk or this code is faulty, and two members cannot tell which.
 /// </summary>
 /// <remarks>
 /// Members compare the digests of their states at the same index. States that are equal at an index were equal at all earlier ones. Without

@@ -7,7 +7,7 @@ namespace Quorate.Kernel.Members;
 
 /// <summary>
 /// Comparison of this member's state with that of the others: after the same entry, all members have the same digest. The side that a
-/// majority contradicts stops (docs/design.md#contradicting-members).
+/// majority contradicts stops (docs/design/consensus.md#contradicting-members).
 /// </summary>
 internal sealed class DivergenceCheck(ServerContext context, Lifecycle lifecycle)
 {
@@ -31,7 +31,7 @@ internal sealed class DivergenceCheck(ServerContext context, Lifecycle lifecycle
     {
         if (zxid != Zxid.Zero && zxid.Counter % DigestLog.Interval == 0)
             Log.Applied(zxid, context.Machine.Digest);
-        // Before the first membership, imported states may still differ (docs/design.md#imports-that-differ).
+        // Before the first membership, imported states may still differ (docs/design/takeover.md#imports-that-differ).
         if (DigestRing.IsSampled(index) && context.Machine.HasMembership)
             _digests.Record(index, context.Machine.Digest);
     }

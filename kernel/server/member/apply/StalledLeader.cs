@@ -3,7 +3,8 @@ using Quorate.Kernel.Consensus;
 namespace Quorate.Kernel.Members;
 
 /// <summary>
-/// Transfers the leadership of a member that cannot apply, if other members could do better (docs/design.md#leaders-that-cannot-apply).
+/// Transfers the leadership of a member that cannot apply, if other members could do better
+/// (docs/design/consensus.md#leaders-that-cannot-apply).
 /// </summary>
 /// <remarks>
 /// A transfer that fails costs the leader, and with it all pongs. So the leader first asks the voters for a <see cref="DiskProbe"/>. It

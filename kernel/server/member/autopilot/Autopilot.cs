@@ -2,7 +2,7 @@ using Quorate.Kernel.Consensus;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>The leader's own changes of the membership: for lost disks, and by a file of members (docs/design.md#autopilot).</summary>
+/// <summary>The leader's own changes of the membership: for lost disks, and by a file of members (docs/design/autopilot.md).</summary>
 /// <remarks>
 /// The leader surveys all servers regularly, and plans a change from their responses. A joint membership cannot be undone. So it first
 /// appends a barrier, an entry without effect, and begins another survey. The change begins when the same plan follows from those servers

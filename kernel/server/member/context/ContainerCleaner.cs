@@ -3,7 +3,9 @@ using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>The leader's choice of empty containers and expired TTL znodes to delete (docs/design.md#the-container-cleaner).</summary>
+/// <summary>
+/// The leader's choice of empty containers and expired TTL znodes to delete (docs/design/proposals.md#the-container-cleaner).
+/// </summary>
 /// <remarks>
 /// The caller proposes a deletion for each znode of <see cref="TryTake"/>, and reports every applied entry. A znode may be taken again
 /// while its deletion is under way. This is harmless, because the deletion is checked again when it is applied.

@@ -56,7 +56,9 @@ internal sealed class ServerContext
     /// <summary>The superblock, with the term and the vote.</summary>
     public HardState HardState { get; } = new();
 
-    /// <summary>The format version of the ensemble. The member writes and sends nothing newer (docs/design.md#format-versions).</summary>
+    /// <summary>
+    /// The format version of the ensemble. The member writes and sends nothing newer (docs/design/storage.md#format-versions).
+    /// </summary>
     public uint Format => Raft.Identity.Format;
 
     /// <summary>The replicated state. Recovery and an installed snapshot replace it.</summary>

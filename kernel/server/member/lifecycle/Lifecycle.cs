@@ -40,7 +40,9 @@ internal sealed class Lifecycle(ServerContext context)
     /// <summary>Whether the member has no leader, and serves reads to clients that accept a read-only server.</summary>
     public bool IsReadOnly { get; private set; }
 
-    /// <summary>Whether the member has no state while it loads a received snapshot (docs/design.md#one-state-at-a-time).</summary>
+    /// <summary>
+    /// Whether the member has no state while it loads a received snapshot (docs/design/snapshots.md#one-state-at-a-time).
+    /// </summary>
     public bool HasReleasedState { get; private set; }
 
     public bool IsServing => State is ServerState.Serving;

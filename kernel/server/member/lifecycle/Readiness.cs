@@ -3,8 +3,8 @@ using Quorate.Kernel.Consensus;
 namespace Quorate.Kernel.Members;
 
 /// <summary>
-/// The first readiness of a member after its start (docs/design.md#first-readiness). A rolling restart then stops the next member, and
-/// this member needs its links with the others for a majority.
+/// The first readiness of a member after its start (docs/design/lifecycle.md#first-readiness). A rolling restart then stops the next
+/// member, and this member needs its links with the others for a majority.
 /// </summary>
 internal sealed class Readiness(ServerContext context, Lifecycle lifecycle)
 {

@@ -6,8 +6,8 @@ namespace Quorate.Kernel.Members;
 
 /// <summary>
 /// Bootstrap of an ensemble from empty data folders or from an initial state. A server starts a new ensemble when all configured members
-/// agree, or joins an existing one through a member (docs/design.md#starting-an-ensemble). A member that has lost its leader uses the same
-/// hello messages to find the ensemble again.
+/// agree, or joins an existing one through a member (docs/design/membership.md#starting-an-ensemble). A member that has lost its leader
+/// uses the same hello messages to find the ensemble again.
 /// </summary>
 internal sealed class Bootstrap(
     ServerContext context, Lifecycle lifecycle, Contacts contacts, AddressExchange addresses, NonMembers nonMembers)

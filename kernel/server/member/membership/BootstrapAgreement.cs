@@ -36,8 +36,8 @@ internal readonly ref struct BootstrapHello
 
 /// <summary>
 /// The bootstrap of a new ensemble. Members with empty disks form it once every configured member has reported an empty disk
-/// (docs/design.md#starting-an-ensemble). A single member that is silent or belongs to another ensemble makes the others wait: its data may
-/// be all that is left.
+/// (docs/design/membership.md#starting-an-ensemble). A single member that is silent or belongs to another ensemble makes the others wait:
+/// its data may be all that is left.
 /// </summary>
 /// <remarks>
 /// A member sends its disk id only when it is durable, so it has the same id after a restart. All members compute the same ensemble id

@@ -7,9 +7,9 @@ namespace Quorate.Kernel.Members;
 /// <remarks>
 /// The leader decides a reconfig when it appends it, after all earlier entries are applied. The command then has the next sequence number,
 /// and the machine would decide the same. The decision is stored in the entry (<see cref="ReconfigDecision"/>), and the membership takes
-/// effect when the entry is appended (docs/design.md#reconfigurations). A reconfig that adds servers waits a while until they are connected
-/// and up to date; then a majority of the new voters suffices. The change begins when both majorities have responded to a confirmation
-/// round. The member that received the request keeps it until then, so that the next leader gets it if this leader fails.
+/// effect when the entry is appended (docs/design/membership.md#reconfigurations). A reconfig that adds servers waits a while until they
+/// are connected and up to date; then a majority of the new voters suffices. The change begins when both majorities have responded to a
+/// confirmation round. The member that received the request keeps it until then, so that the next leader gets it if this leader fails.
 /// <para>A server that was not running when it was added has no disk id in the membership, and neither has a member whose disk was
 /// replaced. It does not count until the leader has seen it and the log holds its disk id.</para>
 /// </remarks>
@@ -318,7 +318,7 @@ internal sealed class Reconfigurer(
 
     /// <summary>
     /// Returns the disk id of a member after a reconfig. A member whose disk was replaced has none until the change is complete
-    /// (docs/design.md#replaced-disks).
+    /// (docs/design/membership.md#replaced-disks).
     /// </summary>
     private ulong DiskIdOf(Member member, bool hasNewDisk) =>
         member.DiskId == 0 ? nonMembers.DiskIdSinceChange(member.Id)

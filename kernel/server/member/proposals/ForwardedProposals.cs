@@ -4,7 +4,7 @@ namespace Quorate.Kernel.Members;
 
 /// <summary>
 /// Proposals forwarded to the leader. Each is kept until it is applied, and sent again, in order, when it may have been lost
-/// (docs/design.md#forwarded-proposals). The machine skips duplicates.
+/// (docs/design/proposals.md#forwarded-proposals). The machine skips duplicates.
 /// </summary>
 /// <remarks>
 /// Proposals are identified by tickets, which increase as long as this member runs. Proposals that this member makes as leader are in its

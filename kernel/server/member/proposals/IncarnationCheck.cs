@@ -4,7 +4,7 @@ namespace Quorate.Kernel.Members;
 
 /// <summary>
 /// The check for starts that the disk has forgotten, because it went back to an older copy. The machine would skip this member's proposals
-/// as duplicates of theirs (docs/design.md#starts-that-a-disk-has-forgotten).
+/// as duplicates of theirs (docs/design/proposals.md#starts-that-a-disk-has-forgotten).
 /// </summary>
 internal sealed class IncarnationCheck(ServerContext context, Lifecycle lifecycle, ProposalForwarder forwarder, Proposer proposer)
 {

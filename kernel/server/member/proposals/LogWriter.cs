@@ -13,8 +13,9 @@ internal sealed class LogWriter(ServerContext context, ProposalForwarder forward
     public Instant Deadline => MayWrite ? context.Journal.Deadline : Instant.Never;
 
     /// <summary>
-    /// Whether the superblock allows new records. It must keep out the programs that cannot read them (docs/design.md#format-versions).
-    /// And once it names a received snapshot, the next segment belongs to the log after that snapshot.
+    /// Whether the superblock allows new records. It must keep out the programs that cannot read them
+    /// (docs/design/storage.md#format-versions). And once it names a received snapshot, the next segment belongs to the log after that
+    /// snapshot.
     /// </summary>
     private bool MayWrite =>
         context.HardState.IsDurable(HardStateChange.Format) && !context.HardState.IsWritten(HardStateChange.ReceivedSnapshot);

@@ -6,7 +6,7 @@ namespace Quorate.Kernel.Members;
 
 /// <summary>
 /// The proposals of this member that are not applied yet. They are forwarded to the leader, and again after a loss, until this member
-/// applies them (docs/design.md#forwarded-proposals).
+/// applies them (docs/design/proposals.md#forwarded-proposals).
 /// </summary>
 internal sealed class ProposalForwarder(ServerContext context, Lifecycle lifecycle, OperatorWarnings warnings)
 {
@@ -40,7 +40,7 @@ internal sealed class ProposalForwarder(ServerContext context, Lifecycle lifecyc
 
     /// <summary>
     /// Begins the tickets at a number that follows from the clock. They then differ from those of a process that had the same incarnation,
-    /// before the disk went back to an older copy (docs/design.md#starts-that-a-disk-has-forgotten).
+    /// before the disk went back to an older copy (docs/design/proposals.md#starts-that-a-disk-has-forgotten).
     /// </summary>
     public void Start() => _proposals.BeginTicketsAfter((ulong)context.Now.Wall.Milliseconds * TicketsPerMillisecond);
 

@@ -38,7 +38,7 @@ internal sealed class Proposer(
 
     /// <summary>
     /// Whether the zxid counter of this term has room for another entry. Each unapplied entry may use a zxid, and the counter must never
-    /// wrap (docs/design.md#counter-rollover).
+    /// wrap (docs/design/proposals.md#counter-rollover).
     /// </summary>
     private bool CounterHasRoom => context.Machine.Zxid.Counter + (ulong)_raft.UnappliedCount + 1 < context.Limits.ZxidCounter;
 

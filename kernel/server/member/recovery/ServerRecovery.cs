@@ -53,7 +53,9 @@ internal sealed class ServerRecovery : IRecoverySink
         _newestMembership = new(state);
     }
 
-    /// <summary>Whether this member elects itself at once, so that no entry of it is replaced (docs/design.md#the-only-voter).</summary>
+    /// <summary>
+    /// Whether this member elects itself at once, so that no entry of it is replaced (docs/design/consensus.md#the-only-voter).
+    /// </summary>
     private bool ElectsItself => _isAlone && !_isUnderRepair;
 
     /// <summary>Whether the folder belongs to no ensemble and no other members are configured.</summary>
@@ -199,7 +201,7 @@ internal sealed class ServerRecovery : IRecoverySink
 
     /// <summary>
     /// Starts on an empty disk with other members configured. The disk id is durable before this member reports that it is empty
-    /// (docs/design.md#starting-an-ensemble).
+    /// (docs/design/membership.md#starting-an-ensemble).
     /// </summary>
     private void BeginOnEmptyDisk(Effects effects)
     {
@@ -250,7 +252,9 @@ internal sealed class ServerRecovery : IRecoverySink
         return all.Members.Find(member => member.DiskId == state.DiskId)?.Id;
     }
 
-    /// <summary>Starts a new incarnation. It is durable before anything is proposed under it (docs/design.md#member-proposals).</summary>
+    /// <summary>
+    /// Starts a new incarnation. It is durable before anything is proposed under it (docs/design/proposals.md#member-proposals).
+    /// </summary>
     private void EndRecovery(SuperblockState state, RecoveredFolder? folder, Effects effects)
     {
         _context.OpenFiles(state.DiskId, folder);

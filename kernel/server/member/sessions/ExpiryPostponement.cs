@@ -2,7 +2,7 @@ using Quorate.Kernel.Consensus;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>Postpones the expiry of sessions while any member keeps clients waiting (docs/design.md#postponed-expiry).</summary>
+/// <summary>Postpones the expiry of sessions while any member keeps clients waiting (docs/design/sessions.md#postponed-expiry).</summary>
 internal sealed class ExpiryPostponement(ServerContext context, Lifecycle lifecycle)
 {
     /// <summary>

@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Members;
 
-/// <summary>The time at which the host was asked to call, and how late it calls (docs/design.md#late-hosts).</summary>
+/// <summary>The time at which the host was asked to call, and how late it calls (docs/design/sessions.md#late-hosts).</summary>
 internal sealed class HostDeadline(ServerContext context)
 {
     private Instant _publishedAt;

@@ -6,7 +6,7 @@ namespace Quorate.Kernel.Members;
 /// <summary>
 /// Read index requests. Pongs and syncs wait until a quorum has confirmed that the leader still led after it recorded the touch
 /// (docs/design.md#confirmed-pongs). The leader requests a read index itself. Another member sends the leader one touch report for all its
-/// clients. Only syncs also wait for the entries that were committed before (docs/design.md#slow-disks).
+/// clients. Only syncs also wait for the entries that were committed before (docs/design/consensus.md#slow-disks).
 /// </summary>
 internal sealed class ReadIndex(ServerContext context)
 {

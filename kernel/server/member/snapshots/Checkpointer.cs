@@ -18,7 +18,7 @@ internal sealed class Checkpointer(ServerContext context, Lifecycle lifecycle, O
     /// </summary>
     private const int PinnedSnapshots = 2;
 
-    /// <summary>The number of short segments after which a snapshot is due (docs/design.md#bounded-disk-use).</summary>
+    /// <summary>The number of short segments after which a snapshot is due (docs/design/storage.md#bounded-disk-use).</summary>
     private const int ShortSegmentsMax = 32;
 
     /// <summary>The bytes touched that count as a byte of the log. Ordinary entries stay below it.</summary>
@@ -40,10 +40,12 @@ internal sealed class Checkpointer(ServerContext context, Lifecycle lifecycle, O
     private long _entries, _bytes;   // of the log since the last snapshot began
     private long _entriesAtLastPart;
     private long _lastSnapshotBytes;
-    private bool _isExtra;          // the snapshot under way is written only for a backup (docs/design.md#backups)
+    private bool _isExtra;          // the snapshot under way is written only for a backup (docs/design/snapshots.md#backups)
     private ulong? _extraSnapshot;  // the last such snapshot that was finished
 
-    /// <summary>When the next part of a snapshot is due, so that it ends without writes, too (docs/design.md#moving-cursor).</summary>
+    /// <summary>
+    /// When the next part of a snapshot is due, so that it ends without writes, too (docs/design/snapshots.md#moving-cursor).
+    /// </summary>
     public Instant Deadline => context.Machine.Tree.IsInSnapshot && !_writer.IsFull ? context.Now.Instant + Pace : Instant.Never;
 
     /// <summary>Whether a snapshot was requested and has not started.</summary>
@@ -241,12 +243,12 @@ internal sealed class Checkpointer(ServerContext context, Lifecycle lifecycle, O
 
     /// <summary>
     /// Deletes old snapshots and journal segments once both slots of the superblock name the new snapshot
-    /// (docs/design.md#both-superblock-slots). Nothing is deleted during an installation: the superblock state to be written keeps no older
-    /// files, and is not durable yet.
+    /// (docs/design/storage.md#both-superblock-slots). Nothing is deleted during an installation: the superblock state to be written keeps
+    /// no older files, and is not durable yet.
     /// </summary>
     /// <param name="neededFrom">
     /// The first entry that a member needs for its catch-up. It is kept, so that the member does not need another snapshot
-    /// (docs/design.md#catching-up).
+    /// (docs/design/snapshots.md#catching-up).
     /// </param>
     /// <param name="effects">Receives the effects.</param>
     public void Trim(LogIndex neededFrom, Effects effects)

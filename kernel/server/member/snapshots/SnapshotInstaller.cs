@@ -6,8 +6,8 @@ namespace Quorate.Kernel.Members;
 
 /// <summary>
 /// Installation of a snapshot received from the leader, or from any member for a repair. The server loads it beside the current state,
-/// names it in the superblock, then replaces the state in one step (docs/design.md#installed-snapshots). If both do not fit
-/// into memory, it releases the current state when the file is durable, and loads the file (docs/design.md#one-state-at-a-time).
+/// names it in the superblock, then replaces the state in one step (docs/design/snapshots.md#installed-snapshots). If both do not fit
+/// into memory, it releases the current state when the file is durable, and loads the file (docs/design/snapshots.md#one-state-at-a-time).
 /// </summary>
 internal sealed class SnapshotInstaller(
     ServerContext context, Lifecycle lifecycle, Checkpointer checkpointer, LogWriter logWriter, ProposalForwarder forwarder,

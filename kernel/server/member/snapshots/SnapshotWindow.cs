@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Members;
 
-/// <summary>The portions of a snapshot that are in flight (docs/design.md#the-window-of-a-snapshot).</summary>
+/// <summary>The portions of a snapshot that are in flight (docs/design/snapshots.md#the-window-of-a-snapshot).</summary>
 internal sealed class SnapshotWindow(Settings settings, Limits limits)
 {
     private readonly int _least = limits.PeerFrameBytes / 8;

@@ -4,8 +4,8 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Kernel.Members;
 
 /// <summary>
-/// The end of an imported state that is not the ensemble's (docs/design.md#imports-that-differ). The member sets its files aside, and
-/// continues like one whose snapshots are lost: empty, and under repair.
+/// The end of an imported state that is not the ensemble's (docs/design/takeover.md#imports-that-differ). The member sets its files aside,
+/// and continues like one whose snapshots are lost: empty, and under repair.
 /// </summary>
 /// <remarks>After a crash before the last step, the member finds the difference again, and adds the missing copies.</remarks>
 internal sealed class ImportReset(ServerContext context, Lifecycle lifecycle, Checkpointer checkpointer, SnapshotInstaller installer)

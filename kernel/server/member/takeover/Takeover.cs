@@ -4,7 +4,7 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>Appends the transactions of a running ZooKeeper server to the log, until it has ended (docs/design.md#takeover).</summary>
+/// <summary>Appends the transactions of a running ZooKeeper server to the log, until it has ended (docs/design/takeover.md).</summary>
 /// <remarks>Until then the data folder need not survive a crash: the host imports again.</remarks>
 internal sealed class Takeover(
     ServerContext context, Applier applier, LogWriter logWriter, TermWriter termWriter, Checkpointer checkpointer)
@@ -17,7 +17,7 @@ internal sealed class Takeover(
     /// <summary>Returns the superblock of a member that follows ZooKeeper.</summary>
     /// <remarks>
     /// The members cannot talk while ZooKeeper has their ports, and a majority must suffice afterwards. So the ensemble id is provisional,
-    /// and each member knows only its own disk id (docs/design.md#identity-after-a-takeover).
+    /// and each member knows only its own disk id (docs/design/takeover.md#identity-after-a-takeover).
     /// </remarks>
     public static SuperblockState StateOf(Settings settings, Term epoch, SeededRandom random)
     {

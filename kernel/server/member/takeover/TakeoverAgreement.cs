@@ -6,7 +6,7 @@ namespace Quorate.Kernel.Members;
 
 /// <summary>
 /// What members that have taken over from ZooKeeper agree on before they serve: a random ensemble id, and the digest of the imported state.
-/// The entry of the first membership has both (docs/design.md#identity-after-a-takeover).
+/// The entry of the first membership has both (docs/design/takeover.md#identity-after-a-takeover).
 /// </summary>
 internal sealed class TakeoverAgreement(
     ServerContext context, Lifecycle lifecycle, Reconfigurer reconfigurer, Bootstrap bootstrap, LeaderHousekeeping housekeeping)

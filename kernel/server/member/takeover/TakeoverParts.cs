@@ -3,7 +3,7 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Members;
 
-/// <summary>The takeover from ZooKeeper, as the rest of the server sees it (docs/design.md#takeover).</summary>
+/// <summary>The takeover from ZooKeeper, as the rest of the server sees it (docs/design/takeover.md).</summary>
 internal sealed class TakeoverParts
 {
     private readonly Raft _raft;

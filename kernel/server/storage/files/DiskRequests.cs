@@ -3,7 +3,7 @@ namespace Quorate.Kernel.Storage;
 /// <summary>The outstanding disk requests of one component, and its first failure.</summary>
 /// <remarks>
 /// A failure is permanent. After a failed write or flush the state of the file is unknown, and a repeated flush could succeed although the
-/// write was lost (docs/design.md#failed-disk-requests).
+/// write was lost (docs/design/storage.md#failed-disk-requests).
 /// </remarks>
 internal sealed class DiskRequests(DiskTickets tickets, DiskFileKind owner)
 {

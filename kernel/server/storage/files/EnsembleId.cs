@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Storage;
 
-/// <summary>The ids of an ensemble that takes over from ZooKeeper (docs/design.md#identity-after-a-takeover).</summary>
+/// <summary>The ids of an ensemble that takes over from ZooKeeper (docs/design/takeover.md#identity-after-a-takeover).</summary>
 /// <remarks>
 /// The provisional id follows from the server ids, so many ensembles share it. The final id replaces its upper 40 bits, which are all set,
 /// by random ones. The lower bits tell a late member which ensembles can be its own.

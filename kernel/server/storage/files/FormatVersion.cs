@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Storage;
 
-/// <summary>The versions of all files and of all frames between members (docs/design.md#format-versions).</summary>
+/// <summary>The versions of all files and of all frames between members (docs/design/storage.md#format-versions).</summary>
 internal static class FormatVersion
 {
     /// <summary>The oldest version of folders and members that this program accepts. It can restore older backups.</summary>

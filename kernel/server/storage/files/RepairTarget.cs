@@ -9,7 +9,7 @@ namespace Quorate.Kernel.Storage;
 /// flushed log reaches the target, or an entry of a later term: the leader of that term had all entries that were committed before, so an
 /// entry in place of the target proves that the target was never committed.
 /// If the target is unknown, the member neither votes nor counts until a leader that other members have confirmed has sent it everything
-/// (docs/design.md#lost-targets).
+/// (docs/design/storage.md#lost-targets).
 /// </remarks>
 /// <param name="Position">The last entry that the member may have acknowledged; meaningless if <paramref name="IsUnknown"/>.</param>
 /// <param name="IsUnknown">Whether the last acknowledged entry is unknown.</param>

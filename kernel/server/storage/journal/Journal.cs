@@ -175,8 +175,8 @@ internal sealed class Journal
     /// <remarks>
     /// Before the first new entry is written, the tail mark is lowered and flushed, and a new segment begins whose header names its first
     /// index. Bytes of older segments from there on are no evidence any more, so a torn first write of the new history cannot be taken for
-    /// damage in the old one (docs/design.md#truncation). A second segment begins only after the first is flushed. If only the second
-    /// survived a crash, it would contradict the old entries, and recovery could not tell that the first had never been flushed.
+    /// damage in the old one (docs/design/storage.md#truncation). A second segment begins only after the first is flushed. If only the
+    /// second survived a crash, it would contradict the old entries, and recovery could not tell that the first had never been flushed.
     /// </remarks>
     public void TruncateAfter(in LogPosition position)
     {
@@ -199,7 +199,7 @@ internal sealed class Journal
     /// <summary>Continues after an installed snapshot. The present segments hold another history and are deleted.</summary>
     /// <remarks>
     /// Call this only when the superblock that names the snapshot, and <see cref="NextSegment"/> as the first segment of the log, is
-    /// durable (docs/design.md#replaced-journals). Nothing may have been submitted since it was written.
+    /// durable (docs/design/snapshots.md#replaced-journals). Nothing may have been submitted since it was written.
     /// </remarks>
     public void Restart(in LogPosition position)
     {
@@ -215,7 +215,7 @@ internal sealed class Journal
     /// <summary>
     /// Deletes segments that hold only entries before <paramref name="index"/>, which a snapshot contains too. Entries from
     /// <paramref name="pinned"/> on are kept for a member that needs them soon, as long as all segments together do not exceed
-    /// <paramref name="bytes"/>. A member that is slower needs another snapshot (docs/design.md#catching-up).
+    /// <paramref name="bytes"/>. A member that is slower needs another snapshot (docs/design/snapshots.md#catching-up).
     /// </summary>
     public void DropBelow(LogIndex index, LogIndex pinned, long bytes, Effects effects)
     {

@@ -17,7 +17,7 @@ internal enum JournalReadResult : byte
 
 /// <summary>
 /// Reads flushed entries from the segments of an active journal, for members that need entries which are not in memory any more
-/// (docs/design.md#catching-up).
+/// (docs/design/snapshots.md#catching-up).
 /// </summary>
 /// <remarks>
 /// One portion is read at a time, independently of writes. Only the position of the next portion is kept in memory. Several readers may

@@ -6,7 +6,7 @@ namespace Quorate.Kernel.Storage;
 /// </summary>
 /// <remarks>
 /// Records of older segments from <see cref="First"/> on are evidence of nothing, neither of entries nor of damage. They were truncated, or
-/// torn by a crash (docs/design.md#truncation).
+/// torn by a crash (docs/design/storage.md#truncation).
 /// </remarks>
 /// <param name="Number">The number of the segment, also in its file name.</param>
 /// <param name="DiskId">The disk id of the member that wrote it.</param>

@@ -5,7 +5,7 @@ namespace Quorate.Kernel.Storage;
 /// <param name="Position">The last flushed position.</param>
 /// <param name="Segment">
 /// The segment that was written last. A later segment that begins at or before the position makes the mark invalid
-/// (docs/design.md#truncation).
+/// (docs/design/storage.md#truncation).
 /// </param>
 internal readonly record struct TailMarkState(ulong Sequence, LogPosition Position, ulong Segment)
 {

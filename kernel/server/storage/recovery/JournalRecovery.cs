@@ -13,9 +13,9 @@ namespace Quorate.Kernel.Storage;
 /// flush marks after a damaged record, the rest is searched at every offset where a record may begin.
 /// <para>
 /// If a later segment supersedes a segment (its header names an index at or before), the records from there on are evidence of nothing
-/// (docs/design.md#truncation). Entries before the snapshot are not needed, so damage there is ignored. Entries after the snapshot that do
-/// not continue it are another history, which an installed snapshot has replaced. They are removed with all their flush marks
-/// (docs/design.md#replaced-journals).
+/// (docs/design/storage.md#truncation). Entries before the snapshot are not needed, so damage there is ignored. Entries after the snapshot
+/// that do not continue it are another history, which an installed snapshot has replaced. They are removed with all their flush marks
+/// (docs/design/snapshots.md#replaced-journals).
 /// </para>
 /// <para>
 /// After damage, a member of an ensemble must know up to where it may have acknowledged entries (docs/design.md#damaged-members): the end

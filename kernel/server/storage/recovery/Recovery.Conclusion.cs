@@ -164,7 +164,7 @@ internal sealed partial class Recovery
 
     // Superseded segments, segments after the end of the log, and all segments of a replaced history are leftovers. A segment that begins
     // directly at the end is kept even if it is empty: it may keep truncated entries of an older one from reappearing
-    // (docs/design.md#truncation).
+    // (docs/design/storage.md#truncation).
     private bool Counts(RecoveredSegment segment) =>
         !_journal!.IsForeign && !_snapshotIsLost && segment.First < segment.Ceiling && segment.First <= _journal.Last.Index.Next;
 

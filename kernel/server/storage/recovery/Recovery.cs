@@ -39,9 +39,9 @@ internal sealed record RecoveredFolder(
 /// fails is no damage, and always a refusal.
 /// <para>
 /// In an ensemble of one, damage is refused, since the operator may have a copy of what is missing. In a larger ensemble, a copy of the
-/// folder is set aside (docs/design.md#files-set-aside). Then the folder is reduced to its intact part and repaired from the other members.
-/// That destroys the evidence of what had been flushed. Both slots of the superblock therefore record the damage first, and the member is
-/// under repair until it is complete, however often it restarts (docs/design.md#damaged-members).
+/// folder is set aside (docs/design/storage.md#files-set-aside). Then the folder is reduced to its intact part and repaired from the other
+/// members. That destroys the evidence of what had been flushed. Both slots of the superblock therefore record the damage first, and the
+/// member is under repair until it is complete, however often it restarts (docs/design.md#damaged-members).
 /// </para>
 /// </remarks>
 internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, uint newestFormat = FormatVersion.Newest)

@@ -2,7 +2,7 @@ namespace Quorate.Kernel.Storage;
 
 /// <summary>
 /// The copies that recovery has made of a damaged folder. They are deleted only when the member durably holds a state of the same history
-/// that contains all they held (docs/design.md#files-set-aside).
+/// that contains all they held (docs/design/storage.md#files-set-aside).
 /// </summary>
 /// <remarks>The manifest names the member and the last entry of the copies. It is written before them, and deleted after them.</remarks>
 internal sealed class SetAsideFiles(DiskTickets tickets)

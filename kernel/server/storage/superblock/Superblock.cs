@@ -10,13 +10,13 @@ internal sealed record SuperblockState
 {
     /// <summary>
     /// The ensemble id, computed at bootstrap. 0 if the member belongs to no ensemble yet. Its disk id is durable before it reports an
-    /// empty disk to others (docs/design.md#starting-an-ensemble).
+    /// empty disk to others (docs/design/membership.md#starting-an-ensemble).
     /// </summary>
     public ulong Ensemble { get; init; }
 
     /// <summary>
-    /// The disk id of this member. Together with <see cref="Starts"/> it is the incarnation (docs/design.md#disk-ids). Clients never see
-    /// it.
+    /// The disk id of this member. Together with <see cref="Starts"/> it is the incarnation (docs/design/membership.md#disk-ids). Clients
+    /// never see it.
     /// </summary>
     public ulong DiskId { get; init; }
 
@@ -44,7 +44,7 @@ internal sealed record SuperblockState
 
     /// <summary>
     /// The first journal segment of the log. Older ones hold a history that an installed snapshot has replaced
-    /// (docs/design.md#replaced-journals).
+    /// (docs/design/snapshots.md#replaced-journals).
     /// </summary>
     public ulong FirstSegment { get; init; }
 
@@ -64,9 +64,9 @@ internal sealed record SuperblockState
     }
 
     /// <summary>
-    /// Returns this state with another member's snapshot in place of all local data (docs/design.md#installed-snapshots). The older
-    /// snapshots are removed, since they belong to another history. The member gets a new incarnation, since its outstanding proposals are
-    /// forgotten.
+    /// Returns this state with another member's snapshot in place of all local data (docs/design/snapshots.md#installed-snapshots). The
+    /// older snapshots are removed, since they belong to another history. The member gets a new incarnation, since its outstanding
+    /// proposals are forgotten.
     /// </summary>
     /// <param name="snapshot">The snapshot, which must be complete and durable.</param>
     /// <param name="firstSegment">The number of the next segment. No earlier one belongs to the log.</param>
@@ -201,10 +201,10 @@ internal sealed record SuperblockImage(int Slot, ulong Generation, SuperblockSta
 /// <summary>The superblock file: term, vote, identity and snapshot pointers in two slots.</summary>
 /// <remarks>
 /// If the slots were written alternately, a single damaged slot would bring back the vote of the previous generation, and possibly a second
-/// leader in one term (docs/design.md#both-superblock-slots). Each generation is therefore written to both slots, to the second after the
-/// first has been flushed. Only then is it durable, and either slot alone holds everything that others rely on. The first write always goes
-/// to the slot without the newest complete generation, so that a torn write only hits a slot that is not needed. Requests during a write
-/// are merged into the next generation.
+/// leader in one term (docs/design/storage.md#both-superblock-slots). Each generation is therefore written to both slots, to the second
+/// after the first has been flushed. Only then is it durable, and either slot alone holds everything that others rely on. The first write
+/// always goes to the slot without the newest complete generation, so that a torn write only hits a slot that is not needed. Requests
+/// during a write are merged into the next generation.
 /// </remarks>
 internal sealed class Superblock
 {

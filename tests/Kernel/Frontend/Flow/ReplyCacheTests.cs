@@ -4,7 +4,7 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Frontend;
 
-/// <summary>Large replies (kernel/docs/design.md#large-replies).</summary>
+/// <summary>Large replies (kernel/docs/design/flow.md#large-replies).</summary>
 public class ReplyCacheTests
 {
     private static readonly OpCode[] Gets = [OpCode.GetData, OpCode.GetChildren, OpCode.GetChildren2];

@@ -4,7 +4,7 @@ using Quorate.Tests.StateMachine;
 
 namespace Quorate.Tests.Frontend;
 
-/// <summary>The order of the checks in a handshake: closed, refused or attached (kernel/docs/design.md#handshake-order).</summary>
+/// <summary>The order of the checks in a handshake: closed, refused or attached (kernel/docs/design/requests.md#handshake-order).</summary>
 public class HandshakeOrderTests
 {
     [Fact]

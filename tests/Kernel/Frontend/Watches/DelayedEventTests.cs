@@ -4,7 +4,9 @@ using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Frontend;
 
-/// <summary>The events of one-shot child watches on large, much watched directories (kernel/docs/design.md#held-events).</summary>
+/// <summary>
+/// The events of one-shot child watches on large, much watched directories (kernel/docs/design/watches.md#delayed-events).
+/// </summary>
 public class DelayedEventTests
 {
     private const string Changed = "NodeChildrenChanged /d";

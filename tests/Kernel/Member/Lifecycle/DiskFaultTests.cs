@@ -6,7 +6,7 @@ using Quorate.Tests.Kits;
 namespace Quorate.Tests.Members;
 
 /// <summary>
-/// A complete server with a disk that fails, is full, returns damaged data or loses power (kernel/docs/design.md#fault-model).
+/// A complete server with a disk that fails, is full, returns damaged data or loses power (kernel/docs/design/storage.md#fault-model).
 /// </summary>
 public class DiskFaultTests
 {

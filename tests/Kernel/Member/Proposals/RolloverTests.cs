@@ -4,7 +4,7 @@ using Quorate.Tests.Kits;
 namespace Quorate.Tests.Members;
 
 /// <summary>
-/// A term ends when its zxids are used up. Clients notice that only from the zxids (kernel/docs/design.md#counter-rollover).
+/// A term ends when its zxids are used up. Clients notice that only from the zxids (kernel/docs/design/proposals.md#counter-rollover).
 /// </summary>
 public class RolloverTests
 {

@@ -5,7 +5,7 @@ using static Quorate.Tests.Members.TakeoverWorld;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Members whose ZooKeeper servers have different data at one zxid (kernel/docs/design.md#imports-that-differ).</summary>
+/// <summary>Members whose ZooKeeper servers have different data at one zxid (kernel/docs/design/takeover.md#imports-that-differ).</summary>
 public class DifferingImportTests
 {
     private static readonly Limits Small = new() { FrameBytes = 16 << 10, LogRingBytes = 256 << 10, LogRingEntries = 256 };

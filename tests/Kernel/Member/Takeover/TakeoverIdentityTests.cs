@@ -6,7 +6,9 @@ using static Quorate.Tests.Members.TakeoverWorld;
 
 namespace Quorate.Tests.Members;
 
-/// <summary>Two ensembles, A and B, that took over with the same configuration (kernel/docs/design.md#identity-after-a-takeover).</summary>
+/// <summary>
+/// Two ensembles, A and B, that took over with the same configuration (kernel/docs/design/takeover.md#identity-after-a-takeover).
+/// </summary>
 public class TakeoverIdentityTests
 {
     private static readonly Limits Small = new() { FrameBytes = 16 << 10, LogRingBytes = 256 << 10, LogRingEntries = 256 };

@@ -6,7 +6,7 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Tests.Storage;
 
-/// <summary>Reading entries from a journal that keeps growing (kernel/docs/design.md#catching-up).</summary>
+/// <summary>Reading entries from a journal that keeps growing (kernel/docs/design/snapshots.md#catching-up).</summary>
 public class JournalReaderTests
 {
     /// <summary>Reads as a leader does for a follower, which continues after the last accepted entry.</summary>

@@ -4,7 +4,7 @@ using static Quorate.Tests.Storage.RepairTargetTests;
 
 namespace Quorate.Tests.Storage;
 
-/// <summary>A member never deletes the last copy of its data (kernel/docs/design.md#failed-reads, #files-set-aside).</summary>
+/// <summary>A member never deletes the last copy of its data (kernel/docs/design/storage.md#files-set-aside).</summary>
 public class SetAsideTests
 {
     /// <summary>Returns a folder with a snapshot of ten entries, and two more entries in segments of their own.</summary>

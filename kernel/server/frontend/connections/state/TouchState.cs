@@ -8,7 +8,7 @@ internal struct TouchState()
 
     /// <summary>
     /// Whether nothing has been received since the attach was granted. Until then the client may not know its timeout
-    /// (docs/design.md#shorter-timeouts).
+    /// (docs/design/sessions.md#shorter-timeouts).
     /// </summary>
     public bool AwaitsFirstRequest { get; private set; }
 
