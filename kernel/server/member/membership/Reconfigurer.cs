@@ -169,14 +169,15 @@ internal sealed class Reconfigurer(
             pending.End();
             return;
         }
-        if (!proposer.MayAppend)
-            return;
         var command = CommandCodec.Read(bytes);
         _refusal = null;
+        // A late or repeated reconfig is out of sequence. The machine refuses it whatever the decision is.
+        var isInSequence = context.Machine.IsNextWrite(command);
+        if (!proposer.MayAppend)
+            return;
         ErrorCode? error = null;
         Membership? next = null;
-        // A late or repeated reconfig is out of sequence. The machine refuses it whatever the decision is.
-        if (context.Machine.IsNextWrite(command))
+        if (isInSequence)
         {
             error = AdvanceDecision(command, out next);
             if (error is null)
