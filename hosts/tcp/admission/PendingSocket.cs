@@ -34,18 +34,18 @@ internal sealed class PendingSocket(SocketGate gate, Socket socket, IPAddress ad
         return access.Gate.TryOpen(this);
     }
 
-    /// <inheritdoc cref="AdmissionGate.Asked"/>
-    public void Asked()
+    /// <inheritdoc cref="AdmissionGate.RecordRequest"/>
+    public void RecordRequest()
     {
         using var access = gate.Lock();
-        access.Gate.Asked(this, access.Now);
+        access.Gate.RecordRequest(this, access.Now);
     }
 
-    /// <inheritdoc cref="AdmissionGate.Answered"/>
-    public void Answered()
+    /// <inheritdoc cref="AdmissionGate.RecordAnswer"/>
+    public void RecordAnswer()
     {
         using var access = gate.Lock();
-        access.Gate.Answered(this, access.Now);
+        access.Gate.RecordAnswer(this, access.Now);
     }
 
     /// <summary>Leaves the gate, in any state.</summary>

@@ -154,7 +154,7 @@ internal sealed class ClientListener(
         if (connection is not var (transport, verifiedIdentities) || !pending.TryOpen())
             return null;
         if (kind == FrameKind.Frame)
-            pending.Asked();   // in this step, or the gate would open all others before the first is read
+            pending.RecordRequest();   // in this step, or the gate would open all others before the first is read
         return new(transport, remote, verifiedIdentities, services)
         {
             PendingConnection = pending,

@@ -138,7 +138,7 @@ internal sealed class ClientSocket : ScheduledConnection
     /// <summary>Tells the gate of the first reply. Kernel thread only.</summary>
     public void EndAdmission()
     {
-        PendingConnection?.Answered();
+        PendingConnection?.RecordAnswer();
         PendingConnection = null;
     }
 
@@ -260,7 +260,7 @@ internal sealed class ClientSocket : ScheduledConnection
                     var isWord = kind == FrameKind.FourLetterWord;
                     _hasAskedWord |= isWord;
                     if (!isWord)
-                        PendingConnection?.Asked();
+                        PendingConnection?.RecordRequest();
                     var length = whole;
                     if (isWord && buffer.AsSpan(0, whole).SequenceEqual("mntr"u8))
                     {

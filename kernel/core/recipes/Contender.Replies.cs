@@ -2,28 +2,31 @@ using Quorate.Kernel.Clients;
 
 namespace Quorate.Kernel.Recipes;
 
-/// <summary>The handling of replies and events. They only update the state; <see cref="Advance"/> sends the next requests.</summary>
+/// <summary>
+/// The handling of replies and events. The handlers update the state, and <see cref="Advance"/> sends the next requests. The exceptions
+/// are that a handler may create missing parents, end the lease, or finish the contender.
+/// </summary>
 internal sealed partial class Contender
 {
     private void HandleReply(in RecipeInput input, RecipeEffects effects)
     {
         var ticket = input.Ticket;
         if (ticket == _creating)
-            Created(input, effects);
+            CreateCompleted(input, effects);
         else if (ticket == _syncing)
-            _needsSync = TryPrepareRetry(input);
+            _needsSync = TryScheduleRetry(input);   // neither a success nor a final error needs another sync
         else if (ticket == _searching)
             SearchCompleted(input, effects);
         else if (ticket == _deleting)
-            Deleted(input, effects);
+            DeleteCompleted(input, effects);
         else if (ticket >= _parentsFrom && ticket <= _parentsTo)
-            ParentCreated(input);
+            ParentCreateCompleted(input);
         else if (_phase is Phase.Releasing)
             return;   // replies about the queue are no longer needed
         else if (ticket == _verifying)
-            Verified(input, effects);
+            VerifyCompleted(input, effects);
         else if (ticket == _listing)
-            Listed(input, effects);
+            ListCompleted(input, effects);
         else
             HandlePredecessorReply(input, effects);
     }
@@ -55,31 +58,31 @@ internal sealed partial class Contender
 
     private void PredecessorChanged(ref Predecessors.Predecessor predecessor, bool isGone)
     {
-        // The watch shows that both znodes existed together. So their numbers come from the same counter.
-        var wasNearest = predecessor.IsWatched && _predecessors.IsOrderKnown && _settings.LockMode.Permits == 1;
+        // The watch shows that the contender's znode and its predecessor existed together, so their numbers come from the same counter.
+        var wasOnlyBlocker = predecessor.IsWatched && _predecessors.IsOrderKnown && _settings.LockMode.Permits == 1;
         var awaitsList = _isQueueStale || _listing != 0;
         predecessor.IsWatched = false;
         if (!isGone)
             return;
-        if (awaitsList || !wasNearest || !LocalQueue.HasHeld(predecessor.Name))
+        if (awaitsList || !wasOnlyBlocker || !LocalQueue.HasHeld(predecessor.Name))
         {
             _isQueueStale = true;
             return;
         }
-        // Nobody is ahead. A list would also show that the contender's own znode still exists, so a new read has to show that.
+        // Nobody is ahead. The list is skipped, so the contender must read its own znode again to prove that it still exists.
         _predecessors.Clear();
         _isWatched = false;
         _verifying = 0;
     }
 
-    private void Created(in RecipeInput input, RecipeEffects effects)
+    private void CreateCompleted(in RecipeInput input, RecipeEffects effects)
     {
         _creating = 0;
         if (input.Outcome == RequestOutcome.Unknown)
             _isCreateUnknown = _needsSync = true;
         else if (input is { Outcome: RequestOutcome.Answered, Error: ErrorCode.Ok })
             ReadCreatedName(input.Bytes, effects);
-        else if (!TryPrepareRetry(input) && _phase == Phase.Joining)
+        else if (!TryScheduleRetry(input) && _phase == Phase.Joining)
             CreateRefused(input, effects);
     }
 
@@ -88,18 +91,18 @@ internal sealed partial class Contender
         var reader = new JuteReader(body);
         var name = NameIn(CreateReply.Read(ref reader, OpCode.Create).Path);
         if (name.StartsWith(_prefix))
-            SetOwnName(name);
+            EnterQueueAs(name);
         else if (_phase == Phase.Joining)
             End(LeaseEndReason.Refused, effects, ErrorCode.MarshallingError);
     }
 
-    private void SetOwnName(ReadOnlySpan<byte> name)
+    private void EnterQueueAs(ReadOnlySpan<byte> name)
     {
         _ownName = name.ToArray();
         if (_phase != Phase.Joining)
             return;
         _phase = Phase.Waiting;
-        if (!_settings.LockMode.IsExclusive || LocalQueue.Joined(_ownName) is not { } ahead)
+        if (!_settings.LockMode.IsExclusive || LocalQueue.AddAndGetAdjacent(_ownName) is not { } ahead)
             return;
         _predecessors.Follow(ahead);
         _isListed = true;
@@ -115,10 +118,10 @@ internal sealed partial class Contender
             End(LeaseEndReason.Refused, effects, isParentMissing ? _parentError : input.Error);
     }
 
-    private void ParentCreated(in RecipeInput input)
+    private void ParentCreateCompleted(in RecipeInput input)
     {
         var level = input.Ticket - _parentsFrom;
-        if (TryPrepareRetry(input))
+        if (TryScheduleRetry(input))
         {
             _retriedParent = Math.Min(_retriedParent ?? level, level);
             return;
@@ -136,7 +139,7 @@ internal sealed partial class Contender
     private void SearchCompleted(in RecipeInput input, RecipeEffects effects)
     {
         _searching = 0;
-        if (TryPrepareRetry(input) || _needsSync)
+        if (TryScheduleRetry(input) || _needsSync)
             return;
         if (input.Error is not (ErrorCode.Ok or ErrorCode.NoNode))
         {
@@ -148,13 +151,13 @@ internal sealed partial class Contender
         if (input.Error == ErrorCode.Ok)
             foreach (var name in ChildrenReply.Read(ref reader, OpCode.GetChildren).Children)
                 if (name.StartsWith(_prefix))
-                    SetOwnName(name);
+                    EnterQueueAs(name);
     }
 
-    private void Verified(in RecipeInput input, RecipeEffects effects)
+    private void VerifyCompleted(in RecipeInput input, RecipeEffects effects)
     {
         _verifying = 0;
-        if (TryPrepareRetry(input))
+        if (TryScheduleRetry(input))
             return;
         if (input.Error is not (ErrorCode.Ok or ErrorCode.NoNode))
         {
@@ -173,10 +176,10 @@ internal sealed partial class Contender
             Token = stat.Czxid;
     }
 
-    private void Listed(in RecipeInput input, RecipeEffects effects)
+    private void ListCompleted(in RecipeInput input, RecipeEffects effects)
     {
         _listing = 0;
-        if (TryPrepareRetry(input))
+        if (TryScheduleRetry(input))
         {
             _isQueueStale = true;
             return;
@@ -201,7 +204,7 @@ internal sealed partial class Contender
             _isQueueStale = true;
         else if (input.Error == ErrorCode.Ok)
             PredecessorFound(ref predecessor, input.Bytes);
-        else if (!TryPrepareRetry(input))
+        else if (!TryScheduleRetry(input))
             End(LeaseEndReason.Refused, effects, input.Error);
     }
 
@@ -210,16 +213,17 @@ internal sealed partial class Contender
         var reader = new JuteReader(body);
         predecessor.IsWatched = true;
         HasSeenQueue = true;
+        // A znode that was created after the contender's own znode is no predecessor, whatever its number.
         if (DataReply.Read(ref reader).Stat.Czxid > Token && _predecessors.RuleOut(predecessor.Name))
             _isQueueStale |= _listing == 0;   // an outstanding list will leave this znode out anyway
     }
 
-    private void Deleted(in RecipeInput input, RecipeEffects effects)
+    private void DeleteCompleted(in RecipeInput input, RecipeEffects effects)
     {
         _deleting = 0;
-        if (input.Outcome == RequestOutcome.Answered && input.Error is ErrorCode.Ok or ErrorCode.NoNode)
+        if (input.Outcome == RequestOutcome.Answered && input.Error is (ErrorCode.Ok or ErrorCode.NoNode))
             _ownName = null;
-        else if (!TryPrepareRetry(input))
+        else if (!TryScheduleRetry(input))
             Finish(input.Error, effects);
     }
 
@@ -235,7 +239,7 @@ internal sealed partial class Contender
     /// Returns whether a request can be repeated, because the connection was lost or because a server or the client was overloaded. After
     /// an overload it starts a pause. The contender keeps its position in the queue, or its lock until the fence is reached.
     /// </summary>
-    private bool TryPrepareRetry(in RecipeInput input)
+    private bool TryScheduleRetry(in RecipeInput input)
     {
         if (input.Error != ErrorCode.ThrottledOp)
             return input.Outcome != RequestOutcome.Answered && input.Error == ErrorCode.ConnectionLoss;

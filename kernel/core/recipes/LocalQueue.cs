@@ -14,7 +14,7 @@ internal sealed class LocalQueue
     /// <summary>
     /// Records a new znode. Returns the name of the previous local znode, if no other znode can be between the two; otherwise null.
     /// </summary>
-    public byte[]? Joined(byte[] name)
+    public byte[]? AddAndGetAdjacent(byte[] name)
     {
         var previous = _newest;
         _newest = name;

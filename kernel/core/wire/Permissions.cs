@@ -6,7 +6,7 @@ public enum Permissions
 {
     /// <summary>No permission.</summary>
     None = 0,
-    /// <summary>Read data and list children.</summary>
+    /// <summary>Read data and the ACL, and list children.</summary>
     Read = 1,
     /// <summary>Set data.</summary>
     Write = 2,
@@ -14,7 +14,7 @@ public enum Permissions
     Create = 4,
     /// <summary>Delete children.</summary>
     Delete = 8,
-    /// <summary>Set the ACL.</summary>
+    /// <summary>Read and set the ACL.</summary>
     Admin = 16,
     /// <summary>All five permissions.</summary>
     All = 31,

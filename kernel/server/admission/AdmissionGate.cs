@@ -6,8 +6,9 @@ namespace Quorate.Kernel.Admission;
 /// </summary>
 /// <remarks>
 /// The work for a connection consists of steps: one opens a plain connection, and TLS needs one for each message of the client. A host
-/// requests a turn when the bytes for a step have arrived, so a client that sends nothing keeps nobody waiting. After any other calls,
-/// call <see cref="Advance"/>. Calls about a connection that has been dismissed do nothing.
+/// requests a turn when the bytes for a step have arrived, so a client that sends nothing keeps nobody waiting. Call
+/// <see cref="Advance"/> after each group of calls. Calls about a connection that has been dismissed do nothing. The limit
+/// <c>maxCnxns</c> is enforced later, when the server opens the connection.
 /// </remarks>
 internal sealed class AdmissionGate
 {
@@ -16,25 +17,25 @@ internal sealed class AdmissionGate
 
     public static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>The steps of a handshake that go before new connections. Otherwise a stranger would send one byte at a time.</summary>
+    /// <summary>Only this many steps of a handshake have priority, so that a client cannot keep it by sending single bytes.</summary>
     private const int PreferredSteps = 8;
 
     /// <summary>How often the gate asks whether a waiting client has left. Until then its connection counts for the limits.</summary>
     private static readonly TimeSpan LeftCheckInterval = TimeSpan.FromSeconds(2);
 
-    /// <summary>How often a connection passes a full window. Behind TLS, it may be a four-letter word that asks what is wrong.</summary>
+    /// <summary>A full window still admits one connection per interval: behind TLS, it may be an operator's four-letter word.</summary>
     private static readonly TimeSpan TrickleInterval = TimeSpan.FromSeconds(1);
 
     private readonly AdmissionLimits _limits;
     private readonly AdmissionWindow _window = new();
     private readonly AcceptPacer _pacer = new();
-    private readonly ConnectionsWaitingForAdmission _begun = new(), _plain = new(), _needingSlots = new();
-    private readonly AddressShares<PendingConnection> _unopened = new(), _room = new(), _slots = new();
+    private readonly ConnectionsWaitingForAdmission _preferredLine = new(), _ordinaryLine = new(), _needingSlots = new();
+    private readonly AddressShares<PendingConnection> _unopened = new(), _room = new(), _handshakes = new();
     private readonly List<PendingConnection> _inTlsStep = [], _inPlainStep = [];
     private readonly Queue<PendingConnection> _toCheck = new();
     private readonly Predicate<PendingConnection> _mayBegin;
     private Instant _emptyAt, _admittedAt;
-    private bool _isLineStanding, _isTurnOfPlain, _isStopped;
+    private bool _hasStandingQueue, _isTurnOfPlain, _isStopped;
     private long _abandoned, _timedOut;
 
     public AdmissionGate(AdmissionLimits limits)
@@ -44,7 +45,7 @@ internal sealed class AdmissionGate
     }
 
     /// <summary>Whether clients have been waiting without a break for longer than <see cref="TargetDelay"/>, here or in TCP.</summary>
-    public bool IsOverloaded => _isLineStanding || Backlog is not null;
+    public bool IsOverloaded => _hasStandingQueue || Backlog is not null;
 
     /// <inheritdoc cref="AcceptPacer.Backlog"/>
     public int? Backlog => _pacer.Backlog;
@@ -57,7 +58,7 @@ internal sealed class AdmissionGate
     /// <summary>Whether the host must call <see cref="Tick"/>, once in each <see cref="TickInterval"/>.</summary>
     public bool NeedsTicks => _toCheck.Count > 0 || IsOverloaded || Report != new AdmissionReport(0, TimeSpan.Zero, _abandoned, _timedOut);
 
-    private int Waiting => _plain.Count + _needingSlots.Count;
+    private int Waiting => _ordinaryLine.Count + _needingSlots.Count;
 
     /// <summary>Counts the time that the host has taken to accept a connection, and whether it had to wait for one.</summary>
     public void CountAccept(TimeSpan time, bool wasBacklogEmpty) => _pacer.CountAccept(time, wasBacklogEmpty);
@@ -123,23 +124,23 @@ internal sealed class AdmissionGate
     }
 
     /// <summary>Records that the whole ConnectRequest of an open connection has arrived.</summary>
-    public void Asked(PendingConnection connection, Instant now)
+    public void RecordRequest(PendingConnection connection, Instant now)
     {
         if (connection.State != PendingState.Open)
             return;
         connection.State = PendingState.AwaitsAnswer;
         connection.WaitsSince = now;
-        _window.Asked();
+        _window.RecordRequest();
     }
 
     /// <summary>Records the server's first reply to an open connection, which ends its admission.</summary>
-    public void Answered(PendingConnection connection, Instant now)
+    public void RecordAnswer(PendingConnection connection, Instant now)
     {
         if (connection.State == PendingState.AwaitsAnswer)
         {
             _pacer.CountAnswer();
             _window.CountCost(connection.Cost);
-            _window.Answered(now - connection.WaitsSince, othersWait: Waiting > 0);
+            _window.RecordAnswer(now - connection.WaitsSince, othersWait: Waiting > 0);
         }
         connection.State = PendingState.Outside;
     }
@@ -150,8 +151,8 @@ internal sealed class AdmissionGate
     public void Leave(PendingConnection connection, bool byClient)
     {
         if (connection.State == PendingState.AwaitsAnswer)
-            _window.Unanswered(byClient);
-        if (byClient && connection.State is PendingState.AwaitsAnswer or PendingState.AwaitsTurn)
+            _window.RecordEndWithoutAnswer(byClient);
+        if (byClient && connection.State is (PendingState.AwaitsAnswer or PendingState.AwaitsTurn))
             _abandoned++;
         Remove(connection);
     }
@@ -160,17 +161,17 @@ internal sealed class AdmissionGate
     public void Tick(Instant now)
     {
         var oldest = now;
-        for (var left = _toCheck.Count; left > 0; left--)
+        for (var remaining = _toCheck.Count; remaining > 0; remaining--)
         {
             var connection = _toCheck.Dequeue();
-            CheckTimeouts(connection, now);
+            CountTickAndDismissIfLate(connection, now);
             if (IsUnopened(connection))
                 _toCheck.Enqueue(connection);
             if (connection.State == PendingState.AwaitsTurn)
                 oldest = Instant.Earlier(oldest, connection.WaitsSince);
         }
-        _pacer.Tick(_plain.AddressCount + _needingSlots.AddressCount, queueDelay: now - oldest);
-        Report = new(Waiting + _begun.Count, now - oldest, _abandoned, _timedOut);
+        _pacer.Tick(_ordinaryLine.AddressCount + _needingSlots.AddressCount, queueDelay: now - oldest);
+        Report = new(Waiting + _preferredLine.Count, now - oldest, _abandoned, _timedOut);
     }
 
     /// <summary>Dismisses all connections that the server does not have, and all later ones.</summary>
@@ -185,43 +186,43 @@ internal sealed class AdmissionGate
     /// <summary>Gives the free workers their steps.</summary>
     public void Advance(Instant now)
     {
-        _isLineStanding = Waiting > 0 && now - _emptyAt > TargetDelay;
-        while (Choose(now) is { } connection)
+        _hasStandingQueue = Waiting > 0 && now - _emptyAt > TargetDelay;
+        while (AdvanceToNext(now) is { } connection)
             if (!DismissIfLeft(connection, now))
                 BeginStep(connection, now);
-        _isLineStanding &= Waiting > 0;
+        _hasStandingQueue &= Waiting > 0;
     }
 
     private static bool IsUnopened(PendingConnection connection) =>
         connection.State is PendingState.AwaitsClient or PendingState.AwaitsTurn;
 
     /// <summary>Returns whether the gate has waited this long for a client.</summary>
-    /// <remarks>Time is counted in ticks, so that a pause of the server does not count against the client.</remarks>
-    private static bool HasClientTaken(PendingConnection connection, TimeSpan time) =>
+    /// <remarks>Time is counted in ticks, so that a pause of the server does not count. The first tick may be partial.</remarks>
+    private static bool HasWaitedForClient(PendingConnection connection, TimeSpan time) =>
         (connection.ClientTicks - 1) * TickInterval.Ticks >= time.Ticks;
 
     private ConnectionsWaitingForAdmission LineOf(PendingConnection connection) => connection.Steps switch
     {
         0 when connection.NeedsSlot => _needingSlots,
-        > 0 and < PreferredSteps => _begun,
-        _ => _plain,
+        > 0 and < PreferredSteps => _preferredLine,
+        _ => _ordinaryLine,
     };
 
-    private PendingConnection? Choose(Instant now)
+    private PendingConnection? AdvanceToNext(Instant now)
     {
-        if (_begun.Choose(newestFirst: false, _mayBegin) is { } begun)
+        if (_preferredLine.AdvanceToNext(newestFirst: false, _mayBegin) is { } begun)
             return begun;
         if (!_window.HasRoom && now - _admittedAt < TrickleInterval)
             return null;
-        var (first, second) = _isTurnOfPlain ? (_plain, _needingSlots) : (_needingSlots, _plain);
-        return ChooseNew(first) ?? ChooseNew(second);
+        var (first, second) = _isTurnOfPlain ? (_ordinaryLine, _needingSlots) : (_needingSlots, _ordinaryLine);
+        return AdvanceToNextNew(first) ?? AdvanceToNextNew(second);
     }
 
-    /// <summary>Under overload the oldest client is the one that gives up next, and the work for it would be in vain.</summary>
-    private PendingConnection? ChooseNew(ConnectionsWaitingForAdmission line) =>
-        HasWorker(forTls: line == _needingSlots) ? line.Choose(newestFirst: IsOverloaded, _mayBegin) : null;
+    /// <summary>Picks the newest connection under overload: the oldest client gives up next, so work for it would be in vain.</summary>
+    private PendingConnection? AdvanceToNextNew(ConnectionsWaitingForAdmission line) =>
+        HasWorker(forTls: line == _needingSlots) ? line.AdvanceToNext(newestFirst: IsOverloaded, _mayBegin) : null;
 
-    /// <summary>Plain connections have a worker of their own, because a step of TLS can take long, or hang on a file.</summary>
+    /// <summary>Whether a worker is free. Plain connections have their own, since a TLS step can take long, or hang on a file.</summary>
     private bool HasWorker(bool forTls) => forTls ? _inTlsStep.Count < _limits.TlsWorkers : _inPlainStep.Count == 0;
 
     private List<PendingConnection> RunningStepsOf(PendingConnection connection) => connection.NeedsSlot ? _inTlsStep : _inPlainStep;
@@ -230,12 +231,13 @@ internal sealed class AdmissionGate
     {
         if (!HasWorker(forTls: connection.NeedsSlot) || RunningStepsOf(connection).Contains(connection) || HasItsShareOfWorkers(connection))
             return false;
-        if (LineOf(connection) != _needingSlots || _slots.Count < _limits.Handshakes)
+        if (LineOf(connection) != _needingSlots || _handshakes.Count < _limits.Handshakes)
             return true;
-        return _slots.IsBelowItsShare(connection.Address) || HasClientTaken(_slots.NextToEvict, _limits.TimeoutWhenFull);
+        return _handshakes.IsBelowItsShare(connection.Address) || HasWaitedForClient(_handshakes.NextToEvict, _limits.TimeoutWhenFull);
     }
 
-    /// <summary>A proxy brings all clients from one address. But a stranger's expensive steps must leave a worker to others.</summary>
+    /// <summary>Whether the address of a connection occupies all the workers that one address may have.</summary>
+    /// <remarks>A proxy brings all clients from one address. But a stranger's expensive steps must leave a worker to others.</remarks>
     private bool HasItsShareOfWorkers(PendingConnection connection)
     {
         var workers = 0;
@@ -251,10 +253,10 @@ internal sealed class AdmissionGate
         line.Remove(connection);
         if (line == _needingSlots)
             TakeSlot(connection);
-        if (line != _begun)
+        if (line != _preferredLine)
         {
             _admittedAt = now;
-            _isTurnOfPlain = line != _plain;
+            _isTurnOfPlain = line != _ordinaryLine;
             _pacer.CountAdmission();
         }
         connection.State = PendingState.AwaitsClient;
@@ -266,9 +268,9 @@ internal sealed class AdmissionGate
 
     private void TakeSlot(PendingConnection connection)
     {
-        if (_slots.Count >= _limits.Handshakes)
-            Dismiss(_slots.NextToEvict, Dismissal.NoSlot);
-        _slots.Add(connection, connection.Address);
+        if (_handshakes.Count >= _limits.Handshakes)
+            Dismiss(_handshakes.NextToEvict, Dismissal.NoSlot);
+        _handshakes.Add(connection, connection.Address);
     }
 
     private bool TryMakeRoom(PendingConnection connection, Instant now)
@@ -280,7 +282,7 @@ internal sealed class AdmissionGate
         return true;
     }
 
-    private void CheckTimeouts(PendingConnection connection, Instant now)
+    private void CountTickAndDismissIfLate(PendingConnection connection, Instant now)
     {
         switch (connection.State)
         {
@@ -292,16 +294,16 @@ internal sealed class AdmissionGate
                 break;
             case PendingState.AwaitsClient:
                 connection.ClientTicks++;
-                if (connection.Steps == 0 && HasClientTaken(connection, connection.SilenceMax))
+                if (connection.Steps == 0 && HasWaitedForClient(connection, connection.SilenceMax))
                     Dismiss(connection, Dismissal.Silent);
-                else if (HasClientTaken(connection, _limits.Timeout))
+                else if (HasWaitedForClient(connection, _limits.Timeout))
                     Dismiss(connection, Dismissal.Slow);
                 break;
         }
     }
 
-    /// <summary>Dismisses a connection whose client has left before the first step, and returns whether it has.</summary>
-    /// <remarks>A handshake that has begun is finished: its last message can have a request and the end right behind it.</remarks>
+    /// <summary>Dismisses a connection whose client has left before the first step, and returns true if it was dismissed.</summary>
+    /// <remarks>A handshake that has begun is finished: its last message may be followed at once by a request and the close.</remarks>
     private bool DismissIfLeft(PendingConnection connection, Instant now)
     {
         connection.SeenAt = now;
@@ -327,7 +329,7 @@ internal sealed class AdmissionGate
         LineOf(connection).Remove(connection);
         _unopened.Remove(connection);
         _room.Remove(connection);
-        _slots.Remove(connection);
+        _handshakes.Remove(connection);
         connection.State = PendingState.Outside;
     }
 }

@@ -3,7 +3,8 @@ namespace Quorate.Kernel.Admission;
 /// <summary>The number of ConnectRequests that may be unanswered. It follows the delay of the answers.</summary>
 /// <remarks>
 /// An answer passes the queues of this member and of the leader, the network and the disks. Its delay with the smallest window is the
-/// base delay, and the rest is queueing. The window grows with each timely answer, and shrinks with each late one.
+/// base delay, and the rest is queueing. The window shrinks with each answer that is late, or that comes while nobody waits. Any other
+/// answer makes it grow, if at least half of the window is in use and no client has given up recently.
 /// </remarks>
 internal sealed class AdmissionWindow
 {
@@ -15,7 +16,7 @@ internal sealed class AdmissionWindow
     /// <summary>The number of answers for which the window does not grow after a client has given up.</summary>
     private const int CautiousAnswers = 32;
 
-    /// <summary>The smallest window has the connections that the host opens in this time, so served clients keep the processor.</summary>
+    /// <summary>The floor is the number of connections that the host can open in this time, so served clients keep the processor.</summary>
     private static readonly TimeSpan FloorTime = TimeSpan.FromMilliseconds(100);
 
     private TimeSpan _cost, _baseDelay;
@@ -25,17 +26,17 @@ internal sealed class AdmissionWindow
 
     private int Floor => (int)Math.Clamp(FloorTime.Ticks / (_cost.Ticks + 1), FloorMin, FloorMax);
 
-    /// <summary>Counts the time that the steps of a connection have taken. A pause of the process counts little.</summary>
+    /// <summary>Counts the time of a connection's steps, up to <see cref="FloorTime"/>, since the process may have been paused.</summary>
     public void CountCost(TimeSpan cost) => _cost += new TimeSpan((Math.Min(cost.Ticks, FloorTime.Ticks) - _cost.Ticks) / CostSamples);
 
-    public void Asked() => _unanswered++;
+    public void RecordRequest() => _unanswered++;
 
     /// <summary>Counts an answer. The window grows only if it is needed, so each burst finds a small window.</summary>
-    public void Answered(TimeSpan delay, bool othersWait)
+    public void RecordAnswer(TimeSpan delay, bool othersWait)
     {
         if (_aboveFloor == 0 || delay < _baseDelay)
             _baseDelay = delay;
-        // A request that just misses a flush waits for two.
+        // Twice the base delay is allowed, because a request that just misses a flush also waits for the next flush.
         var isTimely = delay <= _baseDelay + _baseDelay + AdmissionGate.TargetDelay;
         var isHalfUsed = 2 * _unanswered >= Floor + _aboveFloor;
         _unanswered--;
@@ -47,7 +48,7 @@ internal sealed class AdmissionWindow
     }
 
     /// <summary>Counts a connection that ends without an answer. If its client gave up, even a timely answer may be too late.</summary>
-    public void Unanswered(bool byClient)
+    public void RecordEndWithoutAnswer(bool byClient)
     {
         _unanswered--;
         if (!byClient)

@@ -43,15 +43,16 @@ internal sealed class ConnectionsWaitingForAdmission
         _addresses.Remove(connection.Address);
     }
 
-    /// <summary>Returns the connection whose turn it is among those that may begin, or null. It stays in the line.</summary>
-    public PendingConnection? Choose(bool newestFirst, Predicate<PendingConnection> mayBegin)
+    /// <summary>Passes the turn to the next connection that may begin, and returns it, or null. It stays in the line.</summary>
+    /// <remarks>The addresses that were examined rotate even if no connection may begin.</remarks>
+    public PendingConnection? AdvanceToNext(bool newestFirst, Predicate<PendingConnection> mayBegin)
     {
         if (_isTurnOfRotation)
-            return ChooseInRotation(newestFirst, mayBegin) ?? ChooseByArrival(newestFirst, mayBegin);
-        return ChooseByArrival(newestFirst, mayBegin) ?? ChooseInRotation(newestFirst, mayBegin);
+            return AdvanceInRotation(newestFirst, mayBegin) ?? AdvanceByArrival(newestFirst, mayBegin);
+        return AdvanceByArrival(newestFirst, mayBegin) ?? AdvanceInRotation(newestFirst, mayBegin);
     }
 
-    private PendingConnection? ChooseByArrival(bool newestFirst, Predicate<PendingConnection> mayBegin)
+    private PendingConnection? AdvanceByArrival(bool newestFirst, Predicate<PendingConnection> mayBegin)
     {
         var address = newestFirst ? _byArrival.Last : _byArrival.First;
         for (var examined = 0; address is not null && examined < SearchMax; examined++)
@@ -67,7 +68,7 @@ internal sealed class ConnectionsWaitingForAdmission
         return null;
     }
 
-    private PendingConnection? ChooseInRotation(bool newestFirst, Predicate<PendingConnection> mayBegin)
+    private PendingConnection? AdvanceInRotation(bool newestFirst, Predicate<PendingConnection> mayBegin)
     {
         for (var left = Math.Min(_inRotation.Count, SearchMax); left > 0; left--)
         {

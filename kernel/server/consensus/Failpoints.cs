@@ -86,7 +86,8 @@ internal sealed class Failpoints
     /// <summary>The branches that were taken and the moments that were passed, until you clear the set.</summary>
     public uint Fired { get; set; }
 
-    public bool Takes(Failpoint branch)
+    /// <summary>Returns whether a branch is enabled, and records it as fired. A single-shot branch is then disabled.</summary>
+    public bool TryConsume(Failpoint branch)
     {
         var taken = Enabled & (1u << (int)branch);
         Fired |= taken;

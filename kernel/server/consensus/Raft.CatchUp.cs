@@ -75,7 +75,7 @@ internal sealed partial class Raft
     /// Handles the offer of a snapshot that ends at a position, and returns whether this member needs it. If the log holds the position
     /// already, this member commits the entries up to it instead.
     /// </summary>
-    public bool ConsiderSnapshot(in LogPosition position)
+    public bool HandleSnapshotOffer(in LogPosition position)
     {
         if (position.Index <= Committed || IsImportRejected)
             return false;

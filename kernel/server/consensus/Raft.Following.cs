@@ -120,7 +120,7 @@ internal sealed partial class Raft
 
     private bool TryAppend(in Entry entry, ClockReading now)
     {
-        if (!Log.MakeRoom(entry.Body.Length, Droppable) || (_flushed < Log.Last && Takes(Failpoint.FollowerFull)))
+        if (!Log.MakeRoom(entry.Body.Length, Droppable) || (_flushed < Log.Last && TryConsume(Failpoint.FollowerFull)))
         {
             _responseFlags = ResponseFlags.Full;
             return false;

@@ -34,8 +34,11 @@ internal sealed partial class Raft
         return Identity.Ensemble == EnsembleId.ProvisionalOf(sender.Ensemble) && _peers.Links.ListsSelf(from);
     }
 
-    /// <summary>Checks that a frame is from this ensemble. Returns false for a stranger, with one warning for each link.</summary>
-    public bool CheckEnsemble(ServerId from, in PeerMessage message)
+    /// <summary>
+    /// Returns whether a frame may be processed. A stranger's frames are refused, with one warning for each link. Once the ensemble has its
+    /// final id, a member that still has the provisional id may neither ask for votes nor bring data.
+    /// </summary>
+    public bool AdmitOrWarnOfStranger(ServerId from, in PeerMessage message)
     {
         if (message.Sender.Ensemble == Identity.Ensemble)
             return true;

@@ -216,7 +216,7 @@ internal sealed partial class Raft
             if (made.Previous == previous)
                 return (made.Last, made.EntryBytes, made.Bytes);
         var writer = new AppendWriter(effects, PeerKind.Append, Identity, Term, previous, _limits.PeerFrameBytes);
-        var last = next < Log.Last && Takes(Failpoint.SplitAppend) ? new((next.Value + Log.Last.Value) / 2) : Log.Last;
+        var last = next < Log.Last && TryConsume(Failpoint.SplitAppend) ? new((next.Value + Log.Last.Value) / 2) : Log.Last;
         for (var index = next; index <= last && writer.TryAdd(Log[index]); index = index.Next) ;
         var frame = writer.Seal(Committed, _rounds.Current);
         _framedBytes += writer.EntryBytes;

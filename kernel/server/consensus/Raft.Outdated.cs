@@ -32,7 +32,7 @@ internal sealed partial class Raft
     /// </summary>
     public void OnHello(ServerId from, in PeerMessage message, LogIndex end, Effects effects)
     {
-        if (Failure is not null || !CheckEnsemble(from, message) || _peers.Find(from, message.Sender.DiskId) is not { } peer)
+        if (Failure is not null || !AdmitOrWarnOfStranger(from, message) || _peers.Find(from, message.Sender.DiskId) is not { } peer)
             return;
         UpdateAcknowledgedEntries();
         if (!_outdatedDisks.CheckPeer(peer, end))

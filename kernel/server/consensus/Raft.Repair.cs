@@ -34,7 +34,7 @@ internal sealed partial class Raft
     /// Accepts a snapshot from the leader, or from any member while this member needs a repair; returns false for all others. This member
     /// enters a newer term of the sender, since its log must not be ahead of its term.
     /// </summary>
-    public bool AcceptSnapshotFrom(ServerId from, Term term, ClockReading now)
+    public bool TryAdmitSnapshotSender(ServerId from, Term term, ClockReading now)
     {
         if (!NeedsRepair)
             return from == Leader && term == Term;

@@ -53,7 +53,7 @@ internal sealed partial class Raft
         Log.MakeRoom(length + HousekeepingEntries * EntryLog.SmallBytes + ReservedBytes, Droppable, HousekeepingEntries + NoOpEntries);
 
     /// <summary>Returns whether the simulator makes the log full. As with a real limit, applied entries make room again.</summary>
-    private bool SeemsFull(Failpoint branch) => Applied < Log.Last && Takes(branch);
+    private bool SeemsFull(Failpoint branch) => Applied < Log.Last && TryConsume(branch);
 
     /// <summary>
     /// Returns whether there is room for the no-op entries of this leader's term. If not, committed entries have to be applied first.
@@ -93,7 +93,7 @@ internal sealed partial class Raft
         Applied = index;
         ApplyMemberships();
         // Without followers only the journal needs them: a member under repair applies entries before it has written them.
-        if (_peers.IsAlone || Takes(Failpoint.EvictEntries))
+        if (_peers.IsAlone || TryConsume(Failpoint.EvictEntries))
             Log.DropThrough(Droppable);
     }
 

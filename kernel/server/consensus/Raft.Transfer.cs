@@ -36,7 +36,7 @@ internal sealed partial class Raft
 
     private Instant TransferDeadline => _transfer?.Deadline ?? Instant.Never;
 
-    private bool IsTimeoutNowDue => _isTimeoutNowPending && !HasMembershipToApply;
+    private bool HasPendingTimeoutNow => _isTimeoutNowPending && !HasMembershipToApply;
 
     /// <summary>Begins to transfer leadership to a successor, unless a transfer is under way. Returns false if there is none.</summary>
     /// <param name="now">The time.</param>

@@ -12,13 +12,13 @@ namespace Quorate.Kernel.Consensus;
 /// is durable, commits what it has flushed, and confirms its own rounds, by the same arithmetic and without messages.
 /// <para>
 /// Pre-vote and check-quorum are always on. There are no leases: a leader that has not asked a quorum does not know that it still leads.
-/// Nothing here depends on equal clock rates, and a member may vote directly after its start (docs/design.md#no-leases).
+/// Nothing here depends on equal clock rates, and a member may vote immediately after a restart (docs/design.md#no-leases).
 /// </para>
 /// <para>
-/// <see cref="EndBatch"/> sends everything that a batch has produced at its end; only elections do not wait for it. The server calls, in
-/// this order: <see cref="Late"/> when its host was paused, <see cref="Tick"/> when time has passed, then the method for the event
-/// (<see cref="Receive"/>, <see cref="Linked"/>, <see cref="Flushed"/>, <see cref="HardStateDurable"/>, …). It writes term and vote
-/// whenever <see cref="HardStateChanged"/> is set.
+/// <see cref="EndBatch"/> sends the frames of replication. Elections and some direct responses, such as those to a stale term, are sent
+/// at once. The server calls, in this order: <see cref="RecordHostPause"/> when its host was paused, <see cref="Tick"/> when time has
+/// passed, then the method for the event (<see cref="Receive"/>, <see cref="Linked"/>, <see cref="Flushed"/>,
+/// <see cref="HardStateDurable"/>, …). It writes term and vote whenever <see cref="HardStateChanged"/> is set.
 /// </para>
 /// </remarks>
 internal sealed partial class Raft
@@ -48,7 +48,7 @@ internal sealed partial class Raft
         _limits = limits;
         _trace = trace;
         _replica = replica;
-        Log = new(limits, more: NoOpEntries + HousekeepingEntries);
+        Log = new(limits, extraSmallEntries: NoOpEntries + HousekeepingEntries);
         IsImporting = settings.FollowsZooKeeper;
         _peers = new(settings.Id, limits, trace);
         _timeout = new(settings);
@@ -98,10 +98,10 @@ internal sealed partial class Raft
     /// </summary>
     public bool CannotApply { get; set; }
 
-    /// <summary>The silence of the leader, or of a majority, after which another leader is needed.</summary>
+    /// <summary>How long the leader (for a leader: a majority) may be silent before another leader is needed.</summary>
     public TimeSpan ElectionTimeout => Role == Role.Leader ? _timeout.Value : _electionTimer.FollowerTimeout;
 
-    /// <summary>Why this member must stop, as a text for operators; null if it need not.</summary>
+    /// <summary>Why this member must stop, as a text for operators; null while it may run.</summary>
     public string? Failure { get; private set; }
 
     /// <summary>The time at which <see cref="Tick"/> and <see cref="EndBatch"/> must be called even without another input.</summary>
@@ -113,7 +113,7 @@ internal sealed partial class Raft
                 return Instant.Never;
             if (Role == Role.Leader)
                 return _peers.IsAlone ? Instant.Never : LeaderDeadline;
-            if (IsTimeoutNowDue)
+            if (HasPendingTimeoutNow)
                 return Instant.Origin;
             // The only voter waits for its disk or for entries to apply, not for time.
             if (IsSoleVoter && (Role == Role.Candidate || !MayCampaign))
@@ -125,8 +125,8 @@ internal sealed partial class Raft
     /// <summary>The failpoints of the whole server; null outside of the simulator.</summary>
     public Failpoints? Failpoints { get; set; }
 
-    /// <summary>Takes a rare branch if the simulator has enabled it, and returns whether it did.</summary>
-    public bool Takes(Failpoint branch) => Failpoints is not null && Failpoints.Takes(branch);
+    /// <summary>Returns whether the caller must take a rare branch. Records it as fired, and disables it if it is single-shot.</summary>
+    public bool TryConsume(Failpoint branch) => Failpoints is not null && Failpoints.TryConsume(branch);
 
     /// <summary>Sends all further frames in a format version.</summary>
     public void UseFormat(uint format) => _peers.Identity = Identity with { Format = format };
@@ -159,7 +159,7 @@ internal sealed partial class Raft
     }
 
     /// <summary>Records a delay of the host, and the last time that it is known to have run. Call this before <see cref="Tick"/>.</summary>
-    public void Late(TimeSpan lateness, Instant ranAt, ClockReading now)
+    public void RecordHostPause(TimeSpan lateness, Instant ranAt, ClockReading now)
     {
         _electionTimer.RecordDelay(lateness, ranAt, now.Instant);
         _pauses.RecordRun(ranAt, now.Instant);
@@ -172,40 +172,41 @@ internal sealed partial class Raft
     {
         if (Failure is not null)
             return;
-        var isLateAgain = _pauses.EndWindowIfDue(now.Instant);
-        if (IsTimeoutNowDue)
+        var pausesTooOften = _pauses.EndWindowIfDue(now.Instant);
+        if (HasPendingTimeoutNow)
             OnTimeoutNow(now);
         else if (IsSoleVoter)
         {
             // A single voter waits for no other member, so the election timeout does not apply, unless a leader that is being removed still
             // leads.
-            var hasNoLeader = Leader == default || _electionTimer.HasElapsed(now.Instant);
-            if (Role == Role.Follower && hasNoLeader && MayCampaign)
+            var isLeaderUnknownOrSilent = Leader == default || _electionTimer.HasElapsed(now.Instant);
+            if (Role == Role.Follower && isLeaderUnknownOrSilent && MayCampaign)
                 Campaign(now, forced: false);
         }
         else if (Role == Role.Leader)
         {
             TickAsLeader(now);
-            if (Role == Role.Leader && (isLateAgain || Takes(Failpoint.LateAgain)))
+            if (Role == Role.Leader && (pausesTooOften || TryConsume(Failpoint.LateAgain)))
                 TransferForPauses(now);
-            if (Role == Role.Leader && Takes(Failpoint.TransferNow))
+            if (Role == Role.Leader && TryConsume(Failpoint.TransferNow))
                 Transfer(now);
         }
-        else if (Role == Role.Follower && Takes(Failpoint.CampaignNow))
+        else if (Role == Role.Follower && TryConsume(Failpoint.CampaignNow))
             OnTimeoutNow(now);
         else if (_electionTimer.Advance(now.Instant))
             StartPreVote(now, effects);
     }
 
-    /// <summary>
-    /// The newest term with which an ensemble begins (<c>BootstrapTerm</c>), and the largest number of terms by which a frame may be ahead.
-    /// </summary>
-    private const uint NewestBootstrapTerm = 0x6000_0000, ElectionsMissed = 1 << 24;
+    /// <summary>The newest term with which an ensemble begins (<c>BootstrapTerm</c>).</summary>
+    private const uint NewestBootstrapTerm = 0x6000_0000;
+
+    /// <summary>The largest number of terms by which a frame may be ahead.</summary>
+    private const uint TermJumpMax = 1 << 24;
 
     /// <summary>Processes a frame of another member, of any kind that belongs to consensus.</summary>
     public void Receive(ServerId from, in PeerMessage message, ClockReading now, Effects effects)
     {
-        if (Failure is not null || from == Self || !CheckEnsemble(from, message) || !IsPlausible(message.Term))
+        if (Failure is not null || from == Self || !AdmitOrWarnOfStranger(from, message) || !IsPlausible(message.Term))
             return;
         switch (message.Kind)
         {
@@ -225,7 +226,7 @@ internal sealed partial class Raft
                 Respond(from, PeerKind.VoteResponse, new VoteResponse(message.Term, Granted: false), effects);
                 return;
             case PeerKind.PreVoteResponse when VoteResponse.Read(message.Body).Granted:
-                break;   // the voter may be in the term of the election already, which is no reason to enter it
+                break;   // a granted pre-vote must not raise this member's term
             default:
                 if (message.Term > Term)
                     BecomeFollower(message.Term, default, now);
@@ -242,7 +243,7 @@ internal sealed partial class Raft
     /// Returns whether a term is plausible. Terms never go back, so a single frame must not use them up: then no leader could be elected
     /// any more.
     /// </summary>
-    private bool IsPlausible(Term term) => term.Value <= (ulong)Math.Max(Term.Value, NewestBootstrapTerm) + ElectionsMissed;
+    private bool IsPlausible(Term term) => term.Value <= (ulong)Math.Max(Term.Value, NewestBootstrapTerm) + TermJumpMax;
 
     private void HandleFrame(ServerId from, in PeerMessage message, ClockReading now, Effects effects)
     {
@@ -287,7 +288,7 @@ internal sealed partial class Raft
     private void RespondToStaleTerm(ServerId from, in PeerMessage message, Effects effects)
     {
         if (message.Kind is PeerKind.Append or PeerKind.Heartbeat)
-            Respond(from, PeerKind.HeartbeatResponse, new AppendResponse(), effects);
+            Respond(from, PeerKind.HeartbeatResponse, new AppendResponse(), effects);   // only the term in the header matters
         else if (message.Kind is PeerKind.Vote)
             Respond(from, PeerKind.VoteResponse, new VoteResponse(message.Term, Granted: false), effects);
     }

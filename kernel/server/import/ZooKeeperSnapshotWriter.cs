@@ -102,7 +102,7 @@ internal sealed class ZooKeeperSnapshotWriter(Machine machine)
         writer.Long(stat.Ctime);
         writer.Long(stat.Mtime);
         writer.Int(stat.Version);
-        writer.Int(tree.CversionOf(slot));
+        writer.Int(tree.ChildrenCreatedOf(slot));
         writer.Int(stat.Aversion);
         writer.Long(tree.OwnerOf(slot));
         writer.Long(stat.Pzxid.Value);

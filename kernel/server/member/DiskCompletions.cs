@@ -58,7 +58,7 @@ internal sealed class DiskCompletions(
     {
         bootstrap.SuperblockDurable(effects);
         proposals.TermWriter.SuperblockDurable(effects);
-        snapshots.Installer.SuperblockDurable(effects);
+        snapshots.Installer.FinishInstallIfDurable(effects);
         snapshots.Checkpointer.Trim(snapshots.CatchUp.NeededFrom, effects);
     }
 }

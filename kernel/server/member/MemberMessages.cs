@@ -61,7 +61,7 @@ internal sealed class MemberMessages(
             case < PeerKind.SnapshotChunk:   // the kinds that consensus reads
                 raft.Receive(from, message, context.Now, effects);
                 break;
-            case var _ when !raft.CheckEnsemble(from, message):
+            case var _ when !raft.AdmitOrWarnOfStranger(from, message):
                 break;
             case PeerKind.Forward:
                 proposals.Proposer.ForwardReceived(from, message, effects);

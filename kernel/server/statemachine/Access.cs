@@ -30,7 +30,7 @@ internal sealed class Access
     /// <summary>The number of list entries that were compared with identities.</summary>
     public long EntriesRead { get; private set; }
 
-    /// <summary>Whether a list grants any of the requested permissions.</summary>
+    /// <summary>Whether a list grants any of the requested permissions. Adds to <see cref="Work"/> and <see cref="EntriesRead"/>.</summary>
     /// <param name="lists">The lists of the tree.</param>
     /// <param name="list">The znode's list. A null or empty list permits everything.</param>
     /// <param name="any">The requested permissions, of which a single one suffices: getACL requests READ or ADMIN.</param>
@@ -43,7 +43,7 @@ internal sealed class Access
         return IsSuper(lists, identities) || (PermissionsOf(lists, list) & any) != 0;
     }
 
-    /// <summary>Whether the identities include the super user.</summary>
+    /// <summary>Whether the identities include the super user. Caches them as the requester, which counts as work.</summary>
     public bool IsSuper(AclTable lists, ReadOnlySpan<byte> identities)
     {
         if (_knowsRequester)

@@ -102,7 +102,7 @@ internal sealed partial class Machine
             return ErrorCode.NoNode;
         if (!IsAllowed(requester, parent, Permissions.Create))
             return ErrorCode.NoAuth;
-        var path = mode.Sequential ? AppendSequenceNumber(request.Path, Tree.CversionOf(parent)) : request.Path;
+        var path = mode.Sequential ? AppendSequenceNumber(request.Path, Tree.ChildrenCreatedOf(parent)) : request.Path;
         if (!Paths.IsValid(path))
             return ErrorCode.BadArguments;
         if (Tree.Find(path) != Tree.None)

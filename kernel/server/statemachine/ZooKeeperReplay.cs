@@ -177,8 +177,8 @@ internal struct ZooKeeperReplay(Machine? machine, Func<Tree, int, uint>? contrib
             SetAcl(slot, txn.Acl, _tree.AversionOf(slot));
 
         // If the znode was deleted before the snapshot reached its parent, the parent is newer than this transaction.
-        var cversion = txn.ParentCversion == -1 ? _tree.CversionOf(parent) + 1 : txn.ParentCversion;
-        if (cversion > _tree.CversionOf(parent))
+        var cversion = txn.ParentCversion == -1 ? _tree.ChildrenCreatedOf(parent) + 1 : txn.ParentCversion;
+        if (cversion > _tree.ChildrenCreatedOf(parent))
             SetStat(parent, _tree.ZnodeOf(parent) with { Cversion = cversion, Pzxid = header.Zxid });
         _tree.Quotas.RecountAbove(txn.Path);
         return true;

@@ -43,7 +43,7 @@ internal static class ContainerRules
         return owner == EphemeralType.Container || (EphemeralType.IsTtl(owner) && Age(tree, slot, now) > EphemeralType.TtlOf(owner));
     }
 
-    private static bool WasUsed(Tree tree, int slot) => tree.CversionOf(slot) > tree.FirstSequenceNumber;
+    private static bool WasUsed(Tree tree, int slot) => tree.ChildrenCreatedOf(slot) > tree.FirstSequenceNumber;
 
     private static bool IsOlder(Tree tree, int slot, WallTime now, TimeSpan span) =>
         span > TimeSpan.Zero && Age(tree, slot, now) > (long)span.TotalMilliseconds;

@@ -3,24 +3,26 @@ using System.Numerics;
 namespace Quorate.Kernel.Trees;
 
 /// <summary>A set of slot numbers: one bit each, in chunks, enumerated in ascending order.</summary>
+/// <remarks>A shift of a <c>ulong</c> uses only the low six bits of its count, so a shift by a slot selects its bit in a word.</remarks>
 internal sealed class SlotSet
 {
-    private const int Shift = 16, ChunkWords = (1 << Shift) / 64, Mask = (1 << Shift) - 1;
+    private const int ChunkShift = 16, ChunkWords = (1 << ChunkShift) / 64, InChunkMask = (1 << ChunkShift) - 1;
 
     private ulong[]?[] _chunks = [];
 
     public int Count { get; private set; }
 
     public bool Contains(int slot) =>
-        slot >> Shift < _chunks.Length && _chunks[slot >> Shift] is { } words && (words[(slot & Mask) >> 6] >> slot & 1) != 0;
+        slot >> ChunkShift < _chunks.Length && _chunks[slot >> ChunkShift] is { } words
+        && (words[(slot & InChunkMask) >> 6] >> slot & 1) != 0;
 
     /// <summary>Adds a slot; returns false if it is already in the set.</summary>
     public bool Add(int slot)
     {
-        var chunk = slot >> Shift;
+        var chunk = slot >> ChunkShift;
         if (chunk >= _chunks.Length)
             Array.Resize(ref _chunks, Math.Max(chunk + 1, _chunks.Length * 2));
-        ref var word = ref (_chunks[chunk] ??= new ulong[ChunkWords])[(slot & Mask) >> 6];
+        ref var word = ref (_chunks[chunk] ??= new ulong[ChunkWords])[(slot & InChunkMask) >> 6];
         var bit = 1ul << slot;
         if ((word & bit) != 0)
             return false;
@@ -47,10 +49,11 @@ internal sealed class SlotSet
         }
     }
 
+    /// <summary>Removes a slot, which must be in the set.</summary>
     public void Remove(int slot)
     {
         Invariant.Holds(Contains(slot));
-        _chunks[slot >> Shift]![(slot & Mask) >> 6] &= ~(1ul << slot);
+        _chunks[slot >> ChunkShift]![(slot & InChunkMask) >> 6] &= ~(1ul << slot);
         Count--;
     }
 
@@ -60,16 +63,16 @@ internal sealed class SlotSet
         if (Count == 0)
             return Tree.None;
         var from = after + 1;
-        for (var chunk = from >> Shift; chunk < _chunks.Length; chunk++, from = chunk << Shift)
+        for (var chunk = from >> ChunkShift; chunk < _chunks.Length; chunk++, from = chunk << ChunkShift)
         {
             if (_chunks[chunk] is not { } words)
                 continue;
-            var at = (from & Mask) >> 6;
+            var at = (from & InChunkMask) >> 6;
             var word = words[at] & (ulong.MaxValue << from);
             while (word == 0 && ++at < ChunkWords)
                 word = words[at];
             if (word != 0)
-                return (chunk << Shift) + (at << 6) + BitOperations.TrailingZeroCount(word);
+                return (chunk << ChunkShift) + (at << 6) + BitOperations.TrailingZeroCount(word);
         }
         return Tree.None;
     }

@@ -2,7 +2,8 @@ namespace Quorate.Kernel.Trees;
 
 /// <summary>The tree of znodes: slots in chunked arrays, with an index by full path, and children in the order of their creation.</summary>
 /// <remarks>
-/// Every change calls <see cref="BeforeChange"/> and <see cref="AfterChange"/>. There the snapshot in progress writes the old state, the
+/// A change calls <see cref="BeforeChange"/> for the znodes that exist before it, and <see cref="AfterChange"/> for those that exist
+/// afterwards. There the snapshot in progress writes the old state, the
 /// transaction records how to undo the change, and the digest is updated. The tree checks no permissions or limits; its caller does. Reads
 /// change nothing. Spans refer to the tree's own memory and are valid until the next change.
 /// </remarks>
@@ -58,7 +59,7 @@ internal sealed partial class Tree : IBlobOwners
     public Quotas Quotas { get; }
 
     /// <summary>Finds the slot of a path, or <see cref="None"/>; "" and "/" are the root.</summary>
-    public int Find(ReadOnlySpan<byte> path) => path.IsEmpty || path.Length == 1 && path[0] == '/' ? Root : _index.Find(path);
+    public int Find(ReadOnlySpan<byte> path) => path.IsEmpty || (path.Length == 1 && path[0] == '/') ? Root : _index.Find(path);
 
     /// <summary>Finds a child by its path and the hash of that path under the tree's hash key. Compares only the name.</summary>
     internal int FindChild(int parent, ReadOnlySpan<byte> path, uint hash) => _index.FindChild(parent, path, hash);
@@ -82,7 +83,8 @@ internal sealed partial class Tree : IBlobOwners
         return _blobs[znode.Data];
     }
 
-    /// <summary>Returns the Stat that clients see: cversion counts creates and deletes, and container and TTL znodes lack owners.</summary>
+    /// <summary>Returns the Stat that clients see. Container and TTL znodes report an ephemeralOwner of 0.</summary>
+    /// <remarks>Its cversion counts creates and deletes, which is twice the creates less the remaining children.</remarks>
     public Stat StatOf(int slot)
     {
         ref readonly var znode = ref _slots[slot];
@@ -123,12 +125,12 @@ internal sealed partial class Tree : IBlobOwners
     public int AversionOf(int slot) => _slots[slot].Aversion;
 
     /// <summary>Returns the stored cversion: the number of children ever created, which is the next sequential suffix.</summary>
-    public int CversionOf(int slot) => _slots[slot].Cversion;
+    public int ChildrenCreatedOf(int slot) => _slots[slot].Cversion;
 
     /// <summary>Returns the stored owner; see <see cref="EphemeralType"/>.</summary>
     public long OwnerOf(int slot) => _slots[slot].Owner;
 
-    /// <summary>Whether a znode is ephemeral and sequential, as that of a contender for a lock is.</summary>
+    /// <summary>Whether a znode is ephemeral and has a sequence suffix, like the znodes in a lock's queue.</summary>
     public bool IsContender(int slot) => _slots[slot].IsEphemeral && Paths.HasSuffix(PathOf(slot));
 
     public Zxid CzxidOf(int slot) => _slots[slot].Czxid;
@@ -170,7 +172,8 @@ internal sealed partial class Tree : IBlobOwners
 
     /// <summary>
     /// Frees the paths, data and ACLs that changes have left unused, and compacts the rest. Until then, watch events and the snapshot in
-    /// progress read them without a copy (docs/design/limits.md#memory). Must not be called inside a transaction.
+    /// progress read them without a copy (docs/design/limits.md#memory). So the sweep first writes what that snapshot has postponed.
+    /// It must not be called inside a transaction.
     /// </summary>
     public void Sweep()
     {

@@ -149,7 +149,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     {
         if (!_open[1])
             return;
-        _pending?.Answered();
+        _pending?.RecordAnswer();
         _pending = null;
         CountReplies(frames);
         if (_pendingToClient == 0)
@@ -400,7 +400,7 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
             if (isHandshake)
                 world.Cutovers.TranslatePassword(_unread.Bytes.Slice(done + start, length));
             if (isHandshake && kind == FrameKind.Frame)
-                _pending!.Asked();
+                _pending!.RecordRequest();
             AskedAt = TrueTime.Earlier(AskedAt, world.Now);
             var frame = _unread.Bytes.Slice(done + start, length);
             // The protocol ends a connection after a closeSession or an unknown type, however long the requests before it take.

@@ -40,11 +40,11 @@ internal sealed class PendingLink : PendingConnection, IEventTarget
         _gate.Advance();
     }
 
-    public void Asked() => _gate.Rules.Asked(this, _gate.Now);
+    public void RecordRequest() => _gate.Rules.RecordRequest(this, _gate.Now);
 
-    public void Answered()
+    public void RecordAnswer()
     {
-        _gate.Rules.Answered(this, _gate.Now);
+        _gate.Rules.RecordAnswer(this, _gate.Now);
         _gate.Advance();
     }
 

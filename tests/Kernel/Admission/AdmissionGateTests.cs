@@ -138,7 +138,7 @@ public sealed class AdmissionGateTests
             }
             Assert.InRange(freeAt - _now, -latency, 6 * latency + TimeSpan.FromMilliseconds(1500));
             (var caller, _now) = answers.Dequeue();
-            _gate.Answered(caller, _now);
+            _gate.RecordAnswer(caller, _now);
             _gate.Advance(_now);
         }
         Assert.InRange(_now - Instant.Origin, Clients * work, 1.3 * Clients * work + 6 * latency);
@@ -292,7 +292,7 @@ public sealed class AdmissionGateTests
         {
             if (_gate.TryOpen(caller))
                 opened.Add(caller);
-            _gate.Asked(caller, _now);
+            _gate.RecordRequest(caller, _now);
         }
         return opened;
     }

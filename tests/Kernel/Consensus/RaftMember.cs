@@ -186,7 +186,7 @@ internal sealed class RaftMember : IReplica, ITrace
         var wanted = false;
         Step(() =>
         {
-            wanted = snapshot.Position.Term <= Raft.Term && Raft.ConsiderSnapshot(snapshot.Position);
+            wanted = snapshot.Position.Term <= Raft.Term && Raft.HandleSnapshotOffer(snapshot.Position);
             if (!wanted)
                 return;
             (Saved.Term, Saved.Vote) = (Raft.Term, Raft.VotedFor);   // a single superblock holds all of it

@@ -112,7 +112,7 @@ internal sealed class TreeModel
             Assert.Equal(node.Data is null, isNull);
             Assert.Equal(node.Acl, tree.Acls[tree.AclOf(slot)].Bytes.ToArray());
             Assert.Equal(node.Owner, tree.OwnerOf(slot));
-            Assert.Equal(node.Cversion, tree.CversionOf(slot));
+            Assert.Equal(node.Cversion, tree.ChildrenCreatedOf(slot));
             var below = path == "/" ? "/" : path + "/";
             var children = Children(path);
             var stat = tree.StatOf(slot);

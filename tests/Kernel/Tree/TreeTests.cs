@@ -46,7 +46,7 @@ public class TreeTests
         _tree.Create("/p/b", zxid: 4, time: 40);
         Assert.Equal((2, 4, 2, 0), (_tree.StatOf(p).Cversion, _tree.PzxidOf(p).Value, _tree.MzxidOf(p).Value, _tree.VersionOf(p)));
         _tree.Delete("/p/a", zxid: 5);
-        Assert.Equal((3, 2, 1, 5), (_tree.StatOf(p).Cversion, _tree.CversionOf(p), _tree.ChildCountOf(p), _tree.PzxidOf(p).Value));
+        Assert.Equal((3, 2, 1, 5), (_tree.StatOf(p).Cversion, _tree.ChildrenCreatedOf(p), _tree.ChildCountOf(p), _tree.PzxidOf(p).Value));
         _tree.SetData("/p", "yy", zxid: 7, time: 70);
         Assert.Equal((7, 70, 1, 5), (_tree.MzxidOf(p).Value, _tree.MtimeOf(p), _tree.VersionOf(p), _tree.PzxidOf(p).Value));
         Assert.Equal(2, _tree.StatOf(p).DataLength);
@@ -87,7 +87,7 @@ public class TreeTests
         tree.FinishLoad();
 
         var full = tree.Create("/full/child", zxid: 9) is var child ? tree.ParentOf(child) : Tree.None;
-        Assert.Equal((int.MaxValue, 9), (tree.CversionOf(full), tree.PzxidOf(full).Value));
+        Assert.Equal((int.MaxValue, 9), (tree.ChildrenCreatedOf(full), tree.PzxidOf(full).Value));
         Assert.Equal(unchecked(2 * int.MaxValue - 1), tree.StatOf(full).Cversion);
         tree.SetData("/full", "x");
         tree.SetAcl(full, AclTable.OpenToAll);

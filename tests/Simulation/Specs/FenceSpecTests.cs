@@ -98,7 +98,7 @@ public class FenceSpecTests(ITestOutputHelper output)
 
         private bool Record()
         {
-            _expiry.SilenceEnded(_row);
+            _expiry.ClearSilence(_row);
             return _expiry.Touch(_row, Id, At(_leader));
         }
 

@@ -3,12 +3,12 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Kernel.Consensus;
 
 /// <summary>
-/// The recent log: the newest entries in memory. Bodies are in one ring of bytes, headers in another, both bounded. The oldest entries are
-/// dropped once they are applied. If the ring is full of entries that are not applied, proposals wait
+/// The recent log: the newest entries in memory. Bodies are in one ring of bytes, headers in another, both bounded. The oldest entries may
+/// be dropped once they are applied. If the ring is full of entries that are not applied, proposals wait
 /// (docs/design/proposals.md#room-in-the-log).
 /// </summary>
 /// <remarks>
-/// A body is contiguous: if it does not fit before the end of the ring, it begins at the start. When the last entry is dropped, the ring
+/// A body is contiguous: if it does not fit before the end of the ring, it begins at the start. When the log becomes empty, the ring
 /// begins again at its start, so a server that is never far behind uses only the first part of it. The arrays start small and grow on
 /// demand, which never changes what fits. An entry larger than the whole ring, from a leader with larger limits, fits alone.
 /// <para>
@@ -17,8 +17,8 @@ namespace Quorate.Kernel.Consensus;
 /// </para>
 /// </remarks>
 /// <param name="limits">The sizes of the rings.</param>
-/// <param name="more">The number of small entries that fit beyond these sizes.</param>
-internal sealed class EntryLog(Limits limits, int more = 0)
+/// <param name="extraSmallEntries">The number of small entries that fit beyond these sizes.</param>
+internal sealed class EntryLog(Limits limits, int extraSmallEntries = 0)
 {
     /// <summary>The largest size of a small entry in bytes.</summary>
     public const int SmallBytes = 256;
@@ -29,14 +29,14 @@ internal sealed class EntryLog(Limits limits, int more = 0)
     private const int InitialHeaders = 64, InitialBytes = 8 << 10;
 
     /// <summary>Beyond this size the ring of bytes gets its whole array at once, so that little is copied when it grows.</summary>
-    private const int CopiedBytes = 1 << 20;
+    private const int DoublingBytesMax = 1 << 20;
 
-    private readonly int _entriesMax = limits.LogRingEntries + more;
-    private int _bytesMax = limits.LogRingBytes + more * SmallBytes;
+    private readonly int _entriesMax = limits.LogRingEntries + extraSmallEntries;
+    private int _bytesMax = limits.LogRingBytes + extraSmallEntries * SmallBytes;
     private EntryHeader[] _headers = new EntryHeader[InitialHeaders];   // the length is a power of two
     private byte[] _bytes = new byte[InitialBytes];
     private EntryHeader _base;         // header of the entry at Base
-    private int _begin, _end;   // used bytes: from _begin to _end, past the ring's end if _end <= _begin and there are entries
+    private int _begin, _end;   // used bytes: from _begin to _end, wrapping around if _end <= _begin and there are entries
 
     private struct EntryHeader
     {
@@ -44,7 +44,7 @@ internal sealed class EntryLog(Limits limits, int more = 0)
         public WallTime Time;
         public ulong Chain;
         public int Offset, Length;
-        public long Through;   // total size of all bodies up to and including this one
+        public long CumulativeBytes;   // total size of all bodies up to and including this one
     }
 
     /// <summary>The index before the oldest entry in memory.</summary>
@@ -72,7 +72,7 @@ internal sealed class EntryLog(Limits limits, int more = 0)
         get
         {
             Invariant.Holds(index > Base && index <= Last);
-            ref var head = ref HeaderOf(index);
+            ref var head = ref HeaderInRing(index);
             return new()
             {
                 Index = index,
@@ -91,15 +91,15 @@ internal sealed class EntryLog(Limits limits, int more = 0)
     public bool Knows(LogIndex index) => index >= Base && index <= Last;
 
     /// <summary>Returns the chain value after an entry that is in memory or at <see cref="Base"/>.</summary>
-    public ulong ChainAt(LogIndex index) => At(index).Chain;
+    public ulong ChainAt(LogIndex index) => HeaderOrBase(index).Chain;
 
     /// <summary>Returns the term of an entry that is in memory or at <see cref="Base"/>.</summary>
-    public Term TermAt(LogIndex index) => At(index).Term;
+    public Term TermAt(LogIndex index) => HeaderOrBase(index).Term;
 
     /// <summary>Returns the position of an entry that is in memory or at <see cref="Base"/>.</summary>
     public LogPosition PositionAt(LogIndex index)
     {
-        ref var head = ref At(index);
+        ref var head = ref HeaderOrBase(index);
         return new(index, head.Term, head.Chain);
     }
 
@@ -112,15 +112,16 @@ internal sealed class EntryLog(Limits limits, int more = 0)
     }
 
     /// <summary>Returns whether an entry of <paramref name="length"/> bytes fits now.</summary>
-    public bool Fits(int length) => Count < _entriesMax && Place(length) >= 0;
+    public bool Fits(int length) => Count < _entriesMax && FindOffsetFor(length) >= 0;
 
     /// <summary>
-    /// Makes room for an entry of <paramref name="length"/> bytes and <paramref name="entriesLeft"/> more entries. Drops the oldest entries
-    /// if necessary, up to <paramref name="droppable"/>. Returns false if that is not enough.
+    /// Makes room for an entry of <paramref name="length"/> bytes, and keeps <paramref name="headersToKeepFree"/> further headers free,
+    /// but no bytes for them. Drops the oldest entries if necessary, up to <paramref name="droppable"/>.
+    /// Returns false if that is not enough.
     /// </summary>
-    public bool MakeRoom(int length, LogIndex droppable, int entriesLeft = 0)
+    public bool MakeRoom(int length, LogIndex droppable, int headersToKeepFree = 0)
     {
-        while (!Fits(length) || _entriesMax - Count <= entriesLeft)
+        while (!Fits(length) || _entriesMax - Count <= headersToKeepFree)
         {
             if (Base >= droppable)
                 return false;
@@ -133,20 +134,20 @@ internal sealed class EntryLog(Limits limits, int more = 0)
     public Span<byte> Append(Term term, WallTime time, int length)
     {
         Invariant.Holds(term >= LastTerm);
-        var offset = Place(length);
+        var offset = FindOffsetFor(length);
         Invariant.Holds(offset >= 0 && Count < _entriesMax);
         if (Count == _headers.Length)
             GrowHeaders();
         if (offset + length > _bytes.Length)
             GrowBytes(offset + length);
         Last = Last.Next;
-        HeaderOf(Last) = new()
+        HeaderInRing(Last) = new()
         {
             Term = term,
             Time = time,
             Offset = offset,
             Length = length,
-            Through = BytesThrough(Last.Previous) + length,
+            CumulativeBytes = BytesThrough(Last.Previous) + length,
         };
         _end = offset + length;
         return _bytes.AsSpan(offset, length);
@@ -156,7 +157,7 @@ internal sealed class EntryLog(Limits limits, int more = 0)
     public void Seal()
     {
         Invariant.Holds(Count > 0);
-        ref var head = ref HeaderOf(Last);
+        ref var head = ref HeaderInRing(Last);
         head.Chain = Chain.Next(LastChain, Last, head.Term, head.Time, _bytes.AsSpan(head.Offset, head.Length));
         (LastTerm, LastTime, LastChain) = (head.Term, head.Time, head.Chain);
     }
@@ -167,19 +168,19 @@ internal sealed class EntryLog(Limits limits, int more = 0)
         Invariant.Holds(index <= Last);
         if (index <= Base)
             return;
-        _base = HeaderOf(index);
+        _base = HeaderInRing(index);
         Base = index;
         if (Base == Last)
             _begin = _end = 0;
         else
-            _begin = HeaderOf(Base.Next).Offset;
+            _begin = HeaderInRing(Base.Next).Offset;
     }
 
     /// <summary>Truncates the log after <paramref name="index"/>, where another leader's log differs.</summary>
     public void TruncateAfter(LogIndex index)
     {
         Invariant.Holds(Knows(index));
-        ref var head = ref At(index);
+        ref var head = ref HeaderOrBase(index);
         (Last, LastTerm, LastChain, LastTime) = (index, head.Term, head.Chain, head.Time);
         if (Base == Last)
             _begin = _end = 0;
@@ -192,18 +193,18 @@ internal sealed class EntryLog(Limits limits, int more = 0)
     /// How much fits depends on where the end of the ring divides the free space. Recovery needs this: it must be able to hold whatever the
     /// ring held before.
     /// </remarks>
-    /// <param name="larger">
+    /// <param name="oversizedBytes">
     /// The length of an entry that exceeds this member's limits. The ring grows to hold it too. 0 if there is none.
     /// </param>
-    public void Repack(int larger = 0)
+    public void Repack(int oversizedBytes = 0)
     {
-        if (larger > 0)
-            _bytesMax = Math.Max(_bytesMax, checked((int)BytesAfter(Base) + larger));
+        if (oversizedBytes > 0)
+            _bytesMax = Math.Max(_bytesMax, checked((int)BytesAfter(Base) + oversizedBytes));
         var bodies = new byte[BytesAfter(Base)];
         var at = 0;
         for (var index = Base.Next; index <= Last; index = index.Next)
         {
-            ref var head = ref HeaderOf(index);
+            ref var head = ref HeaderInRing(index);
             _bytes.AsSpan(head.Offset, head.Length).CopyTo(bodies.AsSpan(at));
             head.Offset = at;
             at += head.Length;
@@ -217,7 +218,7 @@ internal sealed class EntryLog(Limits limits, int more = 0)
         Invariant.Holds(int.IsPow2(_headers.Length));
         var larger = new EntryHeader[_headers.Length * 2];
         for (var index = Base.Next; index <= Last; index = index.Next)
-            larger[(int)(index.Value & (ulong)(larger.Length - 1))] = HeaderOf(index);
+            larger[(int)(index.Value & (ulong)(larger.Length - 1))] = HeaderInRing(index);
         _headers = larger;
     }
 
@@ -225,20 +226,21 @@ internal sealed class EntryLog(Limits limits, int more = 0)
     {
         var wanted = Math.Max((long)needed, 2L * _bytes.Length);
         var most = Math.Max(_bytesMax, needed);
-        Array.Resize(ref _bytes, wanted > CopiedBytes ? most : (int)Math.Min(wanted, most));
+        Array.Resize(ref _bytes, wanted > DoublingBytesMax ? most : (int)Math.Min(wanted, most));
     }
 
-    private long BytesThrough(LogIndex index) => index == Base ? _base.Through : HeaderOf(index).Through;
+    private long BytesThrough(LogIndex index) => index == Base ? _base.CumulativeBytes : HeaderInRing(index).CumulativeBytes;
 
-    private ref EntryHeader At(LogIndex index)
+    private ref EntryHeader HeaderOrBase(LogIndex index)
     {
         Invariant.Holds(Knows(index));
         if (index == Base)
             return ref _base;
-        return ref HeaderOf(index);
+        return ref HeaderInRing(index);
     }
 
-    private ref EntryHeader HeaderOf(LogIndex index)
+    /// <summary>Returns the header of an entry in memory. The access counts as work.</summary>
+    private ref EntryHeader HeaderInRing(LogIndex index)
     {
         Visits++;
         return ref _headers[(int)(index.Value & (ulong)(_headers.Length - 1))];
@@ -247,7 +249,7 @@ internal sealed class EntryLog(Limits limits, int more = 0)
     /// <summary>
     /// Returns the offset for a body, or −1 if there is no room. One byte always stays free, so that a full ring differs from an empty one.
     /// </summary>
-    private int Place(int length)
+    private int FindOffsetFor(int length)
     {
         if (Count == 0)
             return 0;

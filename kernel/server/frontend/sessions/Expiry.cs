@@ -6,7 +6,7 @@ namespace Quorate.Kernel.Frontend;
 /// <remarks>
 /// A session never expires early: its whole timeout must have passed since its last touch, by the leader's monotonic clock. A touch only
 /// records the time. When the timer fires, it is set again for the remaining time. So a request costs two array accesses, and a session
-/// costs one heap operation per timeout, however many requests it sends.
+/// costs about two timer firings per timeout, however many requests it sends.
 /// <para>
 /// Touches that wait in the sockets and queues of a paused or busy leader were sent in time. So sessions are checked only up to the instant
 /// for which all touches have been read from the sockets (<see cref="ReadHorizon"/>) and delivered (docs/design/sessions.md#late-hosts).
@@ -25,7 +25,7 @@ internal sealed class Expiry
         public bool IsClosing;
         /// <summary>The log says that the session is silent. When it no longer is, the log must say so too.</summary>
         public bool IsLogged;
-        /// <summary>How often the expiry was postponed during the silence that is in the log, also by earlier leaders.</summary>
+        /// <summary>How many times the expiry was postponed during the silence that is in the log, also by earlier leaders.</summary>
         public byte Postponements;
         /// <summary>The end of the last postponement. A postponement by an earlier leader has ended with its leadership.</summary>
         public Instant PostponedUntil;
@@ -36,28 +36,28 @@ internal sealed class Expiry
 
         public readonly TimeSpan Timeout => new(TimeoutMilliseconds * TimeSpan.TicksPerMillisecond);
 
-        public readonly Instant Due => Touched + Timeout;
+        public readonly Instant ExpiresAt => Touched + Timeout;
 
         /// <summary>When the silence must be logged, or the session expires.</summary>
-        public readonly Instant Next =>
-            IsLogged ? Due : Touched + new TimeSpan((TimeoutMilliseconds + 1L) / 2 * TimeSpan.TicksPerMillisecond);
+        public readonly Instant NextCheckAt =>
+            IsLogged ? ExpiresAt : Touched + new TimeSpan((TimeoutMilliseconds + 1L) / 2 * TimeSpan.TicksPerMillisecond);
     }
 
-    /// <summary>How often the expiry of a silent session can be postponed, by up to its timeout each time.</summary>
+    /// <summary>How many times the expiry of a silent session can be postponed, by up to its timeout each time.</summary>
     public const int PostponementsMax = 3;
 
     /// <summary>
     /// The minimum time that a host runs after a pause before sessions can expire: touches that other members report take two round trips.
     /// </summary>
-    public static readonly TimeSpan ReadingMin = TimeSpan.FromMilliseconds(100);
+    public static readonly TimeSpan DrainTimeMin = TimeSpan.FromMilliseconds(100);
 
     /// <summary>The maximum of this time, however long the pause was.</summary>
-    public static readonly TimeSpan ReadingMax = TimeSpan.FromSeconds(1);
+    public static readonly TimeSpan DrainTimeMax = TimeSpan.FromSeconds(1);
 
     private readonly Deadlines _deadlines = new();
     private Timer[] _timers = [];
     private Instant _clientsWaitUntil = Instant.Origin;
-    private Instant _delivered = Instant.Never;   // the horizon of the last complete pass through queued inputs; never without any
+    private Instant _delivered = Instant.Never;   // the horizon of the last complete pass through queued inputs; Never if none wait
     private Instant _passHorizon;                 // the horizon at the beginning of the current pass
     private LogIndex _applied;
     private Sessions? _sessions;
@@ -67,8 +67,8 @@ internal sealed class Expiry
     public Instant NextDeadline => _horizon.EffectiveDeadline(_deadlines.Earliest);
 
     /// <summary>
-    /// Starts when this member is elected. Touches known to earlier leaders are unknown here, so every timer starts anew, less the silence
-    /// that is in the log (docs/design.md#silence-in-the-log).
+    /// Starts when this leader has applied its no-op entry. Touches known to earlier leaders are unknown here, so every timer starts anew,
+    /// less the silence that is in the log (docs/design.md#silence-in-the-log).
     /// </summary>
     public void Begin(Sessions sessions, ClockReading now)
     {
@@ -104,14 +104,14 @@ internal sealed class Expiry
             TimeoutMilliseconds = Math.Max(session.OwnerTimeoutMilliseconds, session.TimeoutMilliseconds),
             GrantedMilliseconds = session.TimeoutMilliseconds,
         };
-        _deadlines.Set(row, _timers[row].Next);
+        _deadlines.Set(row, _timers[row].NextCheckAt);
     }
 
     /// <summary>Whether the log says that a session is silent. Then a touch counts only with an entry that ends the silence.</summary>
     public bool IsLogged(int row) => (uint)row < (uint)_timers.Length && _timers[row].IsLogged;
 
     /// <summary>Records that an entry that ends a session's silence was appended.</summary>
-    public void SilenceEnded(int row)
+    public void ClearSilence(int row)
     {
         ref var timer = ref _timers[row];
         timer.IsLogged = false;
@@ -131,7 +131,7 @@ internal sealed class Expiry
     public void SetSilenceEnd(int row, LogIndex entry) => _timers[row].SilenceEnd = entry;
 
     /// <summary>Keeps a session alive until an entry that attaches it is applied (docs/design.md#touches-at-append).</summary>
-    public void AwaitAttach(int row, LogIndex entry) => _timers[row].LastAttach = entry;
+    public void KeepAliveUntilAttached(int row, LogIndex entry) => _timers[row].LastAttach = entry;
 
     /// <summary>Records the last applied entry, before sessions are checked.</summary>
     public void AppliedThrough(LogIndex entry) => _applied = entry;
@@ -154,7 +154,7 @@ internal sealed class Expiry
 
     /// <summary>
     /// Applies the timeout of a new attachment, and touches the session if it is not closing. A longer timeout applies at once. A shorter
-    /// one applies from <see cref="FirstRequest"/>, because until then the client may not know it and may rely on the longer one
+    /// one applies from <see cref="TryApplyGrantedTimeout"/>, because until then the client may not know it and may rely on the longer one
     /// (docs/design/sessions.md#shorter-timeouts).
     /// </summary>
     public void Attached(int row, SessionId id, int oldTimeoutMilliseconds, int newTimeoutMilliseconds, ClockReading now)
@@ -167,26 +167,27 @@ internal sealed class Expiry
     }
 
     /// <summary>Handles the first request of a session's newest attachment: the client knows its timeout. Touches the session.</summary>
-    public bool FirstRequest(int row, SessionId id, ClockReading now)
+    /// <returns>False if the session has ended or is being closed.</returns>
+    public bool TryApplyGrantedTimeout(int row, SessionId id, ClockReading now)
     {
         if (!Touch(row, id, now))
             return false;
         ref var timer = ref _timers[row];
         Invariant.Holds(timer.GrantedMilliseconds <= timer.TimeoutMilliseconds);
         timer.TimeoutMilliseconds = timer.GrantedMilliseconds;
-        _deadlines.Set(row, timer.Next);
+        _deadlines.Set(row, timer.NextCheckAt);
         return true;
     }
 
     /// <summary>Expires a session at an operator's request: its whole timeout counts as silent, and later touches are refused.</summary>
-    public void Expire(int row, ClockReading now)
+    public void ExpireByOperator(int row, ClockReading now)
     {
         ref var timer = ref _timers[row];
         timer.IsClosing = true;
         // No touch that waits in a late host could save the session, so it is due before all such touches.
         var clock = Instant.Earlier(_horizon.Advance(now.Instant), _delivered);
         timer.Touched = clock + -timer.Timeout;
-        _deadlines.Set(row, timer.Due);
+        _deadlines.Set(row, timer.ExpiresAt);
     }
 
     /// <summary>Removes the timer of a session whose end was applied.</summary>
@@ -202,16 +203,16 @@ internal sealed class Expiry
     public bool IsClosing(int row) => (uint)row < (uint)_timers.Length && _timers[row].IsClosing;
 
     /// <summary>Returns the time at which a session expires if it stays silent.</summary>
-    public Instant DeadlineOf(int row) => _timers[row].Due;
+    public Instant DeadlineOf(int row) => _timers[row].ExpiresAt;
 
     /// <summary>Records a pause of the host. Its inbox may be as late, and is processed before sessions can expire.</summary>
     /// <param name="lateness">The length of the pause.</param>
     /// <param name="ranAt">The last time at which the host is known to have run.</param>
     /// <param name="now">The current time.</param>
-    public void Late(TimeSpan lateness, Instant ranAt, ClockReading now)
+    public void RecordHostPause(TimeSpan lateness, Instant ranAt, ClockReading now)
     {
-        var readingTime = new TimeSpan(Math.Clamp(lateness.Ticks, ReadingMin.Ticks, ReadingMax.Ticks));
-        _horizon.Late(lateness, readingTime, ranAt, now.Instant);
+        var drainTime = new TimeSpan(Math.Clamp(lateness.Ticks, DrainTimeMin.Ticks, DrainTimeMax.Ticks));
+        _horizon.Late(lateness, drainTime, ranAt, now.Instant);
     }
 
     /// <summary>Records what still waits in the host after the inputs of a batch.</summary>
@@ -240,12 +241,12 @@ internal sealed class Expiry
             Invariant.Holds(timer.Id != SessionId.None);
             if (timer.LastAttach > _applied && !timer.IsClosing)
                 timer.Touched = now.Instant;
-            if (timer.Next > clock)
+            if (timer.NextCheckAt > clock)
             {
-                _deadlines.Set(row, timer.Next);
+                _deadlines.Set(row, timer.NextCheckAt);
                 continue;
             }
-            var mayPostpone = timer.Due <= clock && clock < _clientsWaitUntil && !timer.IsClosing;
+            var mayPostpone = timer.ExpiresAt <= clock && clock < _clientsWaitUntil && !timer.IsClosing;
             if (mayPostpone && clock < timer.PostponedUntil)
             {
                 _deadlines.Set(row, Instant.Earlier(timer.PostponedUntil, _clientsWaitUntil));
@@ -258,7 +259,7 @@ internal sealed class Expiry
                 return true;
             }
             id = timer.Id;
-            if (timer.Due <= clock)
+            if (timer.ExpiresAt <= clock)
             {
                 timer.IsClosing = true;
                 return true;
@@ -266,7 +267,7 @@ internal sealed class Expiry
             timer.IsLogged = true;
             silence = clock - timer.Touched;
             Invariant.Holds(silence > TimeSpan.Zero && clock <= now.Instant);
-            _deadlines.Set(row, timer.Due);
+            _deadlines.Set(row, timer.ExpiresAt);
             return true;
         }
         return false;
@@ -277,7 +278,7 @@ internal sealed class Expiry
         ref var timer = ref _timers[row];
         timer.IsLogged = true;
         timer.Postponements++;
-        timer.PostponedUntil = Instant.Later(timer.Due, timer.PostponedUntil) + timer.Timeout;
+        timer.PostponedUntil = Instant.Later(timer.ExpiresAt, timer.PostponedUntil) + timer.Timeout;
         _deadlines.Set(row, Instant.Earlier(timer.PostponedUntil, _clientsWaitUntil));
     }
 }

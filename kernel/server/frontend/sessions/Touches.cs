@@ -60,16 +60,16 @@ internal sealed class Touches(IProposer proposer, Machine machine, Expiry expiry
         var row = machine.Sessions.Find(command.Session);
         var endsSilence = expiry.IsLogged(row) && !expiry.IsClosing(row);
         if (endsSilence)
-            expiry.SilenceEnded(row);
+            expiry.ClearSilence(row);
         expiry.Touch(row, command.Session, now);
         return endsSilence;
     }
 
     /// <summary>Keeps the session of an appended attach alive until its entry is applied, if the password is right.</summary>
-    public void AwaitAttach(in Command attach, LogIndex entry)
+    public void KeepAliveUntilAttached(in Command attach, LogIndex entry)
     {
         if (IsOwner(attach.Session, PasswordOf(attach)))
-            expiry.AwaitAttach(machine.Sessions.Find(attach.Session), entry);
+            expiry.KeepAliveUntilAttached(machine.Sessions.Find(attach.Session), entry);
     }
 
     /// <summary>Handles a touch that another member reports for a session attached to it.</summary>
@@ -261,9 +261,9 @@ internal sealed class Touches(IProposer proposer, Machine machine, Expiry expiry
                 expiry.Touch(row, session, now);   // nothing is confirmed, but this leader knows that the client is alive
                 return false;
             }
-            expiry.SilenceEnded(row);
+            expiry.ClearSilence(row);
         }
-        return first ? expiry.FirstRequest(row, session, now) : expiry.Touch(row, session, now);
+        return first ? expiry.TryApplyGrantedTimeout(row, session, now) : expiry.Touch(row, session, now);
     }
 
     /// <summary>Whether the last touch of a connection counts: it is recorded, or will be in the next report.</summary>

@@ -4,8 +4,9 @@ using Quorate.Kernel.Trees;
 namespace Quorate.Kernel.Frontend;
 
 /// <summary>
-/// The firing of watches for the changes of an applied entry. Their events are appended to the output when the entry is applied, so before
-/// any reply that could reveal the change. Clients rely on this order. It also holds for the events that <see cref="EventPacer"/> delays.
+/// The firing of watches for the changes of an applied entry. Their events are appended to the output when the entry is applied, and
+/// therefore precede any reply that could reveal the change. Clients rely on this order. It also holds for the events that
+/// <see cref="EventPacer"/> delays.
 /// </summary>
 /// <remarks>
 /// As in ZooKeeper 3.9 (docs/protocol.md#watch-events), kinds of watches on one path coexist, and the header has the zxid of the change. A
@@ -20,17 +21,18 @@ internal sealed class WatchTrigger(WatchTable table, Connections connections, Ma
 
 
     /// <summary>
-    /// The work for the watches of one transaction. It limits what sends no notification: watches of other kinds, several watches of a
-    /// connection for one event, and clients that may not read the znode. Beyond it, the connections of further watches are closed.
+    /// The work for the watches of one transaction. It bounds the work on watches that produce no notification: watches of other kinds,
+    /// several watches of a connection for one event, and those of clients that may not read the znode. Beyond it, the connections of
+    /// further watches are closed.
     /// </summary>
     internal const long WorkMax = 128 << 20;
 
     private readonly record struct TriggeredEvent(WatchEvent What, Blob Path, int Acl, Instant? DelayedUntil = null);
 
     private readonly EventPacer _pacer = new(limits);
-    private readonly List<int> _delayingDirectories = [];   // whose first contender may have a delayed event after the present transaction
-    private ulong _event;
-    private long _aclEntriesUntil, _workUntil;
+    private readonly List<int> _delayingDirectories = [];   // parents whose next lock owner may be waiting for a delayed event
+    private ulong _eventNumber;
+    private long _aclEntriesLimit, _workLimit;
     private int _notifications;   // of the present transaction
     private long _notificationBytes;
     private Slice _frame;
@@ -41,10 +43,10 @@ internal sealed class WatchTrigger(WatchTable table, Connections connections, Ma
     /// <summary>Sends the notifications for all changes of an entry.</summary>
     public void Fire(Changes changes, Effects effects)
     {
-        _aclEntriesUntil = machine.Access.EntriesRead + limits.AclEntriesPerTransaction;
+        _aclEntriesLimit = machine.Access.EntriesRead + limits.AclEntriesPerTransaction;
         _notifications = 0;
         _notificationBytes = 0;
-        _workUntil = Work + WorkMax;
+        _workLimit = Work + WorkMax;
         for (var i = 0; i < changes.Count && (table.Count > 0 || connections.Now.Instant < _pacer.BusyUntil); i++)
         {
             ref readonly var change = ref changes[i];
@@ -84,7 +86,7 @@ internal sealed class WatchTrigger(WatchTable table, Connections connections, Ma
         _delayingDirectories.Clear();
     }
 
-    /// <summary>Returns the connection that owns the oldest ephemeral sequential child, if this member has it.</summary>
+    /// <summary>Returns the connection that owns the oldest ephemeral sequential child, if this member has it. Counts as work.</summary>
     private Connection? FirstContenderIn(int directory)
     {
         var tree = machine.Tree;
@@ -117,18 +119,18 @@ internal sealed class WatchTrigger(WatchTable table, Connections connections, Ma
 
     private void Notify(in TriggeredEvent triggered, WatchKinds kinds, Changes changes, Effects effects)
     {
-        _event++;
+        _eventNumber++;
         _frame = default;
         _delayedFrame = null;
         var path = machine.Tree.PathAt(triggered.Path);
-        var first = table.FirstFor(path, kinds, out var onlyLasting);
-        Notify(triggered, first, onlyLasting, kinds, changes, effects);
+        var first = table.BeginFiring(path, kinds, out var onlyLasting);
+        NotifyList(triggered, first, onlyLasting, kinds, changes, effects);
         if ((kinds & WatchKinds.Recursive) == 0)
             return;
         // From the root down, so that each level hashes only its own name.
         var hash = table.PathHash;
         for (var end = 1; end < path.Length && table.RecursiveCount > 0; end = NextLevel(path, end))
-            Notify(triggered, table.FirstAbove(path[..end], ref hash), onlyLasting: true, WatchKinds.Recursive, changes, effects);
+            NotifyList(triggered, table.FirstAbove(path[..end], ref hash), onlyLasting: true, WatchKinds.Recursive, changes, effects);
     }
 
     private static int NextLevel(ReadOnlySpan<byte> path, int end)
@@ -137,7 +139,7 @@ internal sealed class WatchTrigger(WatchTable table, Connections connections, Ma
         return slash >= 0 ? end + 1 + slash : path.Length;
     }
 
-    private void Notify(in TriggeredEvent triggered, int first, bool onlyLasting, WatchKinds kinds, Changes changes, Effects effects)
+    private void NotifyList(in TriggeredEvent triggered, int first, bool onlyLasting, WatchKinds kinds, Changes changes, Effects effects)
     {
         for (int watch = first, next; watch != WatchTable.None; watch = next)
         {
@@ -145,7 +147,7 @@ internal sealed class WatchTrigger(WatchTable table, Connections connections, Ma
             if (onlyLasting && (table[watch].Kinds & WatchKinds.Lasting) == 0)
                 return;
             var connection = connections[table[watch].Connection];   // null if it is closed and its watches are not removed yet
-            if (connection is null || Work > _workUntil)
+            if (connection is null || Work > _workLimit)
             {
                 table.RemoveKinds(watch, WatchKinds.All);
                 if (connection is not null)
@@ -160,9 +162,9 @@ internal sealed class WatchTrigger(WatchTable table, Connections connections, Ma
                 continue;
             }
             table.RemoveKinds(watch, matching & WatchKinds.OneShot);
-            if (!connection.Watches.TryClaimEvent(_event))
+            if (!connection.Watches.TryClaimEvent(_eventNumber))
                 continue;
-            if (TryAuthorize(connection, triggered.Acl, effects))
+            if (AuthorizeOrClose(connection, triggered.Acl, effects))
                 Send(connection, triggered, matching, changes, effects);
         }
     }
@@ -203,7 +205,7 @@ internal sealed class WatchTrigger(WatchTable table, Connections connections, Ma
     }
 
     /// <summary>Checks that a client may read a znode. Closes its connection if the transaction has read too many ACL entries.</summary>
-    private bool TryAuthorize(Connection connection, int acl, Effects effects)
+    private bool AuthorizeOrClose(Connection connection, int acl, Effects effects)
     {
         if (acl == AclTable.OpenToAll)
             return true;
@@ -212,7 +214,7 @@ internal sealed class WatchTrigger(WatchTable table, Connections connections, Ma
         var serial = lists.SerialOf(acl);
         if (connection.Login.CachedAcl != serial)
         {
-            if (lists.IsLong(acl) && access.EntriesRead >= _aclEntriesUntil)
+            if (lists.IsLong(acl) && access.EntriesRead >= _aclEntriesLimit)
             {
                 connections.Refuse(
                     connection,

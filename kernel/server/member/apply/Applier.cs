@@ -27,7 +27,7 @@ internal sealed class Applier(
     public bool HasMore => (IsBatchFull || _waitsForSnapshot) && _raft.Applied < _raft.Committed && !context.Machine.Tree.IsSnapshotBehind;
 
     private bool IsBatchFull => _entriesInBatch >= _limits.EntriesPerBatch || _workInBatch / WorkMeter.ItemBytes >= _limits.WorkPerBatch
-        || (_entriesInBatch > 0 && _raft.Takes(Failpoint.SlowApply));
+        || (_entriesInBatch > 0 && _raft.TryConsume(Failpoint.SlowApply));
 
     public void BeginBatch()
     {

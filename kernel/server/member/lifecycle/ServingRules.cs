@@ -5,8 +5,8 @@ namespace Quorate.Kernel.Members;
 /// <summary>When a member begins and ceases to serve clients.</summary>
 /// <remarks>
 /// A leader serves once it has applied its no-op entry. A follower serves while it is a member, knows a leader, has applied that leader's
-/// no-op entry, and has caught up. So a rolling restart that waits for readiness stops no member while another member is far behind. No
-/// member serves before a takeover has ended.
+/// no-op entry, and has caught up. A lagging member is therefore not ready, and a rolling restart waits for it before it stops the next
+/// member. No member serves before a takeover has ended. A member that is alone does not suspend serving for lack of a leader.
 /// </remarks>
 internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle)
 {
@@ -16,7 +16,7 @@ internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle)
     public bool FollowsEstablishedLeader =>
         _raft.Role == Role.Follower && _raft.Leader != default && context.Machine.AppliedTerm == _raft.Term && !lifecycle.IsTakingOver;
 
-    private bool IsCurrentFollower => FollowsEstablishedLeader && _raft.IsMember && _raft.Applied >= _raft.CatchUpTarget;
+    private bool IsCaughtUpFollower => FollowsEstablishedLeader && _raft.IsMember && _raft.Applied >= _raft.CatchUpTarget;
 
     /// <summary>Begins to serve as the leader, whose no-op entry was applied.</summary>
     public void BeginAsLeader()
@@ -34,7 +34,7 @@ internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle)
         UpdateMembership(effects);
         if (lifecycle.IsTakingOver)
             return;
-        var mayServe = _raft.IsEstablishedLeader || IsCurrentFollower;
+        var mayServe = _raft.IsEstablishedLeader || IsCaughtUpFollower;
         if (lifecycle.IsServing && !mayServe && !_raft.IsAlone)
             lifecycle.SuspendServing();
         else if (lifecycle.State is ServerState.Looking && mayServe)

@@ -93,7 +93,7 @@ internal sealed class Reconfigurer(
 
     private void LeaveJoint()
     {
-        if (_raft.MustLeaveJoint && !_raft.Takes(Failpoint.StayJoint))
+        if (_raft.MustLeaveJoint && !_raft.TryConsume(Failpoint.StayJoint))
             ProposeMembership(_raft.Membership.LeaveJoint(), publishes: false);
     }
 

@@ -51,7 +51,7 @@ internal sealed class LeaderHousekeeping(ServerContext context, Lifecycle lifecy
         var row = context.Machine.Sessions.Find(session);
         if (row < 0 || context.Front.Expiry.IsClosing(row))
             return;
-        context.Front.Expiry.Expire(row, context.Now);
+        context.Front.Expiry.ExpireByOperator(row, context.Now);
         context.Trace.Log(LogSeverity.Information, 0, $"An operator closes session {session}.");
     }
 

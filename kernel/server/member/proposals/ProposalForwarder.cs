@@ -72,7 +72,7 @@ internal sealed class ProposalForwarder(ServerContext context, Lifecycle lifecyc
         // The leader sends no entries to a member whose disk is stuck. So missing entries show no loss, and copies would fill the log.
         if (IsOverdue && _raft.IsDiskStuck(context.Now))
             _proposals.WaitAgain(now);
-        if (!_proposals.HasUnsent && _proposals.IsUnderWay && (IsOverdue || _raft.Takes(Failpoint.ResendNow)))
+        if (!_proposals.HasUnsent && _proposals.IsUnderWay && (IsOverdue || _raft.TryConsume(Failpoint.ResendNow)))
             _proposals.ResendUnlogged(now);
         while (_proposals.HasUnsent && now >= _sendAt)
         {

@@ -1,6 +1,6 @@
 namespace Quorate.Kernel.Members;
 
-/// <summary>The parts that bring commands into the log, and the log onto the disk.</summary>
+/// <summary>The parts that bring commands into the log, and the log, the term and the vote onto the disk.</summary>
 internal sealed class ProposalParts
 {
     public ProposalParts(ServerContext context, Lifecycle lifecycle, ServingParts serving, ReadIndex readIndex)

@@ -150,7 +150,7 @@ internal sealed class Proposer(
     private void RecordTouch(in Command command)
     {
         if (command.Kind == CommandKind.Attach)
-            context.Front.Touches.AwaitAttach(command, _raft.Log.Last);
+            context.Front.Touches.KeepAliveUntilAttached(command, _raft.Log.Last);
         if (context.Front.Touches.Appended(command, context.Now))
             RecordSilenceEnd(command.Session);
     }
@@ -220,7 +220,7 @@ internal sealed class Proposer(
                 return;
             if (!IsForwardable(rest[..length], from, message.Sender.DiskId))
                 warnings.UnreadableFrame(from);
-            else if (_raft.Takes(Failpoint.ForwardRefused)
+            else if (_raft.TryConsume(Failpoint.ForwardRefused)
                 || !_queue.TryEnqueue(from, CommandCodec.Read(rest[..length]).Ticket, rest[..length]))
             {
                 context.Links.Send(from, PeerKind.Refused, [], effects);

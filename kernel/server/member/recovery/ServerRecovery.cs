@@ -96,7 +96,7 @@ internal sealed class ServerRecovery : IRecoverySink
     {
         var log = _raft.Log;
         if (!log.Fits(body.Length))
-            log.Repack(larger: body.Length > _proposer.LargestEntry ? body.Length : 0);
+            log.Repack(oversizedBytes: body.Length > _proposer.LargestEntry ? body.Length : 0);
         _ringIsTooSmall |= !log.Fits(body.Length);
         if (_ringIsTooSmall)
             return;

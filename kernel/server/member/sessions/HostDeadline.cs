@@ -41,8 +41,8 @@ internal sealed class HostDeadline(ServerContext context)
         var lateness = Next == Instant.Never ? TimeSpan.Zero : context.Now.Instant - Next;
         if (lateness <= Tolerance)
             return;
-        context.Raft.Late(lateness, _publishedAt, context.Now);
-        context.Front.Expiry.Late(lateness, _publishedAt, context.Now);
+        context.Raft.RecordHostPause(lateness, _publishedAt, context.Now);
+        context.Front.Expiry.RecordHostPause(lateness, _publishedAt, context.Now);
         Next = Instant.Never;   // recorded once, however many inputs the batch holds
     }
 }

@@ -192,7 +192,7 @@ internal sealed class ReadIndex(ServerContext context)
         if (!context.Leader.IsAnother)
             return;
         var now = context.Now.Instant;
-        if (reports.Number != 0 && _raft.Takes(Failpoint.ReportLost))
+        if (reports.Number != 0 && _raft.TryConsume(Failpoint.ReportLost))
         {
             reports.GiveUp();
             Reported = Confirmed;

@@ -157,7 +157,7 @@ internal sealed class Checkpointer(ServerContext context, Lifecycle lifecycle, O
         Invariant.Holds(_entries >= _entriesAtLastPart);
         var entries = _entries - _entriesAtLastPart;
         _entriesAtLastPart = _entries;
-        var visits = _raft.Takes(Failpoint.SlowSnapshot) ? 2 : (int)Math.Min(VisitsPerBatch + entries * VisitsPerEntry, VisitsMax);
+        var visits = _raft.TryConsume(Failpoint.SlowSnapshot) ? 2 : (int)Math.Min(VisitsPerBatch + entries * VisitsPerEntry, VisitsMax);
         if (!context.Machine.Tree.Advance(visits))
             return;
         Span<byte> trailer = stackalloc byte[SnapshotFraming.TrailerLength];

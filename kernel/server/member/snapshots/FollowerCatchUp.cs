@@ -254,7 +254,7 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
         }
         else if (offset >= source.Bytes || catchUp.Window.IsFull)
             return;
-        if (!source.Read(offset, _raft.Takes(Failpoint.SmallPortions) ? 256 : catchUp.Window.PortionBytes, effects))
+        if (!source.Read(offset, _raft.TryConsume(Failpoint.SmallPortions) ? 256 : catchUp.Window.PortionBytes, effects))
             GiveSnapshotUp(catchUp, problem: null, effects);
     }
 

@@ -6,8 +6,9 @@ namespace Quorate.Kernel.Members;
 
 /// <summary>
 /// Installation of a snapshot received from the leader, or from any member for a repair. The server loads it beside the current state,
-/// names it in the superblock, then replaces the state in one step (docs/design/snapshots.md#installed-snapshots). If both do not fit
-/// into memory, it releases the current state when the file is durable, and loads the file (docs/design/snapshots.md#one-state-at-a-time).
+/// points the superblock at it, then replaces the state in one step (docs/design/snapshots.md#installed-snapshots). If the two states do
+/// not fit into memory together, it releases the current state when the file is durable, and loads the file
+/// (docs/design/snapshots.md#one-state-at-a-time).
 /// </summary>
 internal sealed class SnapshotInstaller(
     ServerContext context, Lifecycle lifecycle, Checkpointer checkpointer, LogWriter logWriter, ProposalForwarder forwarder,
@@ -21,26 +22,26 @@ internal sealed class SnapshotInstaller(
     private Instant _sourceHeardAt;
 
     /// <summary>
-    /// Whether the superblock is about to name a received snapshot. Until then no entries are accepted: they would be in segments that the
-    /// new superblock no longer counts.
+    /// Whether a superblock that names a received snapshot is being written. No entries are accepted meanwhile: they would be in segments
+    /// that the new superblock no longer counts.
     /// </summary>
     public bool IsInstalling => context.HardState.IsWritten(HardStateChange.ReceivedSnapshot);
 
-    /// <summary>The most entries of this member that the snapshot can replace. After a restart, any entry may be this member's.</summary>
-    private long Unaudited => context.Incarnation.Starts == 1 ? forwarder.Count
+    /// <summary>The most requests of this member's clients that the snapshot may skip. After a restart, any entry may be one.</summary>
+    private long MissingAuditLinesMax => context.Incarnation.Starts == 1 ? forwarder.Count
         : Math.Max(forwarder.Count, (long)_receiver!.Pointer.Position.Index.Value - (long)_raft.Applied.Value);
 
     /// <summary>Writes and loads the next portion of a snapshot, and tells the sender how to continue.</summary>
     public void PortionReceived(ServerId from, in PeerMessage message, Effects effects)
     {
-        if (message.Body.Length < SnapshotPortion.HeaderBytes || !_raft.AcceptSnapshotFrom(from, message.Term, context.Now))
+        if (message.Body.Length < SnapshotPortion.HeaderBytes || !_raft.TryAdmitSnapshotSender(from, message.Term, context.Now))
             return;
         var portion = SnapshotPortion.Read(message.Body);
         if (portion.Position.Term > message.Term)
             return;   // no member has entries of a term that it does not know
         if (IsInstalling || IsReceivingFromAnother(from))
             return;   // the member will send the portion again
-        if (!_raft.ConsiderSnapshot(portion.Position))
+        if (!_raft.HandleSnapshotOffer(portion.Position))
         {
             Respond(from, portion.Snapshot, 0, PortionResponse.Done, effects);
             return;
@@ -49,7 +50,7 @@ internal sealed class SnapshotInstaller(
         if (!isUnderWay && !TryBegin(from, portion, effects))
             return;
         _sourceHeardAt = context.Now.Instant;
-        if (_raft.Takes(Failpoint.TwoSnapshots))
+        if (_raft.TryConsume(Failpoint.TwoSnapshots))
             checkpointer.Request();
         var result = _receiver!.Take(portion.Offset, message.Body[SnapshotPortion.HeaderBytes..], effects);
         if (result == SnapshotReceiveResult.Abandoned)
@@ -64,7 +65,7 @@ internal sealed class SnapshotInstaller(
         DiscardIfTooLarge(_loading!);
     }
 
-    /// <summary>Stops loading the received state if it does not fit beside the current one. Its file is still written.</summary>
+    /// <summary>Stops loading the received state if only one state is allowed, or if two do not fit. Its file is still written.</summary>
     private void DiscardIfTooLarge(LoadingMachine loading)
     {
         if (loading.IsDiscarded)
@@ -120,7 +121,7 @@ internal sealed class SnapshotInstaller(
         var wasFull = _receiver.IsFull;
         _receiver.Completed(ticket, outcome, effects);
         if (_receiver.Progress == SnapshotProgress.Finished && !IsInstalling)
-            Install(effects);
+            BeginInstall(effects);
         else if (wasFull && !_receiver.IsFull && _receiver.Progress == SnapshotProgress.Writing)
             Respond(_source.From, _source.Number, _receiver.Wanted, PortionResponse.Continue, effects);
     }
@@ -129,11 +130,11 @@ internal sealed class SnapshotInstaller(
     /// Begins to install the received snapshot, which is complete on disk. If the log has grown past the snapshot, the log is kept, and the
     /// file is deleted after the next snapshot.
     /// </summary>
-    private void Install(Effects effects)
+    private void BeginInstall(Effects effects)
     {
         Invariant.Holds(_receiver is { Progress: SnapshotProgress.Finished } && !IsInstalling);
         var pointer = _receiver!.Pointer;
-        if (!_raft.ConsiderSnapshot(pointer.Position))
+        if (!_raft.HandleSnapshotOffer(pointer.Position))
         {
             context.SnapshotFiles.Add(pointer.Number, _receiver.Bytes);
             Respond(_source.From, _source.Number, 0, PortionResponse.Done, effects);
@@ -157,7 +158,7 @@ internal sealed class SnapshotInstaller(
         _loader.Begin(effects);
     }
 
-    /// <summary>Processes a read of the received snapshot. A failure ends the server, since only a start recovers its own state.</summary>
+    /// <summary>Processes a read of the received snapshot. A failure ends the server: only a restart reloads the released state.</summary>
     public void ReadCompleted(DiskTicket ticket, DiskOutcome outcome, ReadOnlySpan<byte> bytes, Effects effects)
     {
         Invariant.Holds(_loader is not null);
@@ -184,7 +185,7 @@ internal sealed class SnapshotInstaller(
     /// Replaces the state after the superblock names the snapshot. All client connections are closed first: this member has not seen the
     /// events and results in between, so it cannot trigger watches or answer requests.
     /// </summary>
-    public void SuperblockDurable(Effects effects)
+    public void FinishInstallIfDurable(Effects effects)
     {
         if (!IsInstalling || !context.HardState.IsDurable(HardStateChange.ReceivedSnapshot))
             return;
@@ -209,9 +210,10 @@ internal sealed class SnapshotInstaller(
     private void LogWhatIsReplaced()
     {
         if (context.Trace.SeesRequests && (forwarder.Count > 0 || context.Incarnation.Starts > 1))
-            context.Trace.Log(LogSeverity.Error, 0, $"The audit log lacks up to {Unaudited} requests, which this member has not answered "
+            context.Trace.Log(LogSeverity.Error, 0,
+                $"The audit log lacks up to {MissingAuditLinesMax} requests, which this member has not answered "
                 + "since or before its start: a snapshot of another member has replaced their entries.");
-        // Only the entry with the final id has the digest of the import, and a snapshot passes over that entry.
+        // Only the entry that sets the ensemble's final id has the digest of the import, and a snapshot skips that entry.
         if (_raft.IsProvisional && _raft.Applied != LogIndex.Zero)
             context.Trace.Log(LogSeverity.Warning, 0,
                 $"A snapshot of member {_source.From} replaces the data that this member has imported from ZooKeeper, "

@@ -191,5 +191,5 @@ public class SlowMemberTests
     }
 
     private static void Late(RaftMember member, TimeSpan lateness) =>
-        member.Raft.Late(lateness, member.Now.Instant + -(lateness + Settings.HeartbeatInterval), member.Now);
+        member.Raft.RecordHostPause(lateness, member.Now.Instant + -(lateness + Settings.HeartbeatInterval), member.Now);
 }

@@ -118,7 +118,7 @@ public class WatchTableTests
                     model.Remove(key);
                 break;
             case Do.TakeOneShots:
-                for (int watch = table.FirstFor(Paths[path], WatchKinds.None, out _), next; watch != WatchTable.None; watch = next)
+                for (int watch = table.BeginFiring(Paths[path], WatchKinds.None, out _), next; watch != WatchTable.None; watch = next)
                 {
                     next = table[watch].NextOfPath;
                     table.RemoveKinds(watch, WatchKinds.OneShot);
@@ -162,7 +162,7 @@ public class WatchTableTests
     private static List<int> ConnectionsOn(WatchTable table, ReadOnlySpan<byte> path)
     {
         var connections = new List<int>();
-        for (var watch = table.FirstFor(path, WatchKinds.None, out _); watch != WatchTable.None; watch = table[watch].NextOfPath)
+        for (var watch = table.BeginFiring(path, WatchKinds.None, out _); watch != WatchTable.None; watch = table[watch].NextOfPath)
         {
             Assert.True(table.PathOf(watch).SequenceEqual(path));
             connections.Add(table[watch].Connection);

@@ -60,12 +60,12 @@ public class ExpiryTests
         {
             var ranAt = Now.Instant;
             Milliseconds += awaited + late;
-            Expiry.Late(TimeSpan.FromMilliseconds(late), ranAt, Now);
+            Expiry.RecordHostPause(TimeSpan.FromMilliseconds(late), ranAt, Now);
         }
 
         public bool Touch(int row) => Expiry.Touch(row, Sessions[row].Id, Now);
 
-        public bool FirstRequest(int row) => Expiry.FirstRequest(row, Sessions[row].Id, Now);
+        public bool FirstRequest(int row) => Expiry.TryApplyGrantedTimeout(row, Sessions[row].Id, Now);
     }
 
     [Theory]
@@ -85,7 +85,7 @@ public class ExpiryTests
         var world = new World();
         var row = world.Open(7, 4000);
         world.Sleep(awaited: 100, late: 500);
-        world.Expiry.Expire(row, world.Now);
+        world.Expiry.ExpireByOperator(row, world.Now);
         Assert.True(world.Expiry.NextDeadline <= world.Now.Instant);
         Assert.Equal([7], world.Expired());
     }
@@ -112,7 +112,7 @@ public class ExpiryTests
         Assert.Equal((7, TimeSpan.FromSeconds(2)), (session.Value, silence));
         Assert.True(world.Expiry.IsLogged(row));
         Assert.False(world.Expiry.TryTake(world.Now, out _, out _));
-        world.Expiry.SilenceEnded(row);
+        world.Expiry.ClearSilence(row);
         Assert.True(world.Touch(row));
         Assert.Empty(world.ExpiredAfter(3999));
     }
@@ -159,7 +159,7 @@ public class ExpiryTests
     {
         var world = new World();
         var row = world.Open(7, 4000);
-        world.Expiry.Expire(row, world.Now);
+        world.Expiry.ExpireByOperator(row, world.Now);
         Assert.False(world.Touch(row));
         Assert.Equal([7], world.ExpiredAfter(0));
     }
@@ -254,7 +254,7 @@ public class ExpiryTests
         world.Open(3, 30_000);
         world.Sleep(awaited: 4000, late: 20_000);       // the pings of the first client wait in the inbox
         Assert.Empty(world.Expired());
-        Assert.Equal(world.Now.Instant + Expiry.ReadingMax, world.Expiry.NextDeadline);
+        Assert.Equal(world.Now.Instant + Expiry.DrainTimeMax, world.Expiry.NextDeadline);
         Assert.True(world.Touch(row));
         Assert.Equal([2], world.ExpiredAfter(1000));
         Assert.Equal([1], world.ExpiredAfter(3000));
@@ -431,7 +431,7 @@ public class ExpiryTests
                     var (row, registrations) = truths[id];
                     var due = registrations.Heard + registrations.Believed.Max();
                     Assert.True(world.Milliseconds >= due, "early");
-                    Assert.True(Ran(due, world.Milliseconds) <= 2 * Expiry.ReadingMax.TotalMilliseconds, "late");
+                    Assert.True(Ran(due, world.Milliseconds) <= 2 * Expiry.DrainTimeMax.TotalMilliseconds, "late");
                     foreach (var (ranAt, from, to) in delays)
                         Assert.True(
                             due <= ranAt || due > to || Ran(to, world.Milliseconds) + Worked(to) >= Reading(from, to),

@@ -129,14 +129,16 @@ internal sealed class WatchTable
         return count;
     }
 
-    /// <summary>Finds the first watch on a path, for an event that removes all one-shot watches of some kinds there.</summary>
+    /// <summary>
+    /// Returns the first watch on a path, and records that the path has no more one-shot watches of some kinds. The caller removes them.
+    /// </summary>
     /// <param name="path">The path.</param>
     /// <param name="kinds">The kinds that the event matches.</param>
     /// <param name="onlyLasting">
     /// Whether no one-shot watch can match. Then only the persistent watches, which come first, need to be visited. So the cost of an event
     /// depends on the watches that it triggers, not on other watches of the path.
     /// </param>
-    public int FirstFor(ReadOnlySpan<byte> path, WatchKinds kinds, out bool onlyLasting)
+    public int BeginFiring(ReadOnlySpan<byte> path, WatchKinds kinds, out bool onlyLasting)
     {
         var number = _paths.Find(path);
         onlyLasting = true;
