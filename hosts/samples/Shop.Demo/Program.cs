@@ -2,7 +2,7 @@
 using System.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Quorate.Hosts.Tcp;
+using Quorate.Hosts.Embedded;
 
 var folder = Directory.CreateTempSubdirectory("shop-");
 var builder = Host.CreateEmptyApplicationBuilder(new());
