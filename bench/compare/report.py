@@ -1,9 +1,11 @@
 """Turns measurements into a table in Markdown and a chart in SVG. The first name is Quorate's, and the others are its rivals'."""
 import math
+import re
 from dataclasses import dataclass, field
 from statistics import median
 
-FLOOR = 'floor'
+FLOOR, BASELINE = 'floor', 'baseline'
+COLORS = ['#3b75af', '#e8a33d', '#888']
 
 
 @dataclass
@@ -15,7 +17,8 @@ class Row:
 
     def printed(self, name):
         """Returns the median of a server, as the table has it."""
-        return rounded(median(self.values[name]), 3)
+        value = median(self.values[name])
+        return f'{value:,}' if isinstance(value, int) else rounded(value, 3)
 
     def quotient(self, ours, rival):
         """Returns how many times better our server is by the printed values, so that a reader can check it. None if one is missing."""
@@ -64,15 +67,63 @@ def table(title, names, rows):
     return '\n'.join([header, '|---|' + '---:|' * (len(lines[0]) - 1), *body])
 
 
-def chart(names, rows):
-    """Draws a bar from 1 to each ratio of the table on a logarithmic axis, and a line from the worst round to the best."""
-    ours, *rivals = (name for name in names if name != FLOOR)
-    rows = [row for row in rows if any(row.quotient(ours, rival) for rival in rivals)]
+def cells_of(line):
+    return [cell.strip() for cell in line.strip().strip('|').split('|')]
+
+
+def columns_of(header):
+    """Returns a key for each column after the labels: the name of a server, or a pair of that name and the heading of its ratio."""
+    _, *headings = cells_of(header)
+    return [(headings[index - 1], heading) if heading.startswith('times ') else heading for index, heading in enumerate(headings)]
+
+
+def is_header(line):
+    return line.startswith('|') and any(cell.startswith('times ') for cell in cells_of(line))
+
+
+def read_rows(markdown):
+    """Returns the cells of all tables of results in a text, by label and column."""
+    rows, columns = {}, None
+    for line in markdown.splitlines():
+        if is_header(line):
+            columns = columns_of(line)
+        elif not line.startswith('|'):
+            columns = None
+        elif columns and not line.startswith('|---'):
+            label, *cells = cells_of(line)
+            rows[label] = dict(zip(columns, cells))
+    return rows
+
+
+def merge(markdown, rows):
+    """Replaces the rows with the same labels in the tables of a text. The tables keep their columns."""
+    lines, columns = [], None
+    for line in markdown.splitlines():
+        if is_header(line):
+            columns = columns_of(line)
+        elif not line.startswith('|'):
+            columns = None
+        elif columns and (label := cells_of(line)[0]) in rows:
+            line = f'| {label} | {" | ".join(rows[label].get(column, "–") for column in columns)} |'
+        lines.append(line)
+    return '\n'.join([*lines, ''])
+
+
+def ratios_of(cells):
+    """Returns the numbers under "times better" by rival: the quotient, and the worst and the best round if there were several."""
+    numbers = {column[0]: [float(number) for number in re.findall(r'[\d.]+', cell.replace(',', ''))]
+               for column, cell in cells.items() if column[1:] == ('times better',)}
+    return {rival: ratios for rival, ratios in numbers.items() if ratios}
+
+
+def chart(rows):
+    """Draws a bar from 1 to each ratio of a table on a logarithmic axis, and a line from the worst round to the best."""
+    rows = {label: ratios for label, cells in rows.items() if (ratios := ratios_of(cells))}
+    rivals = list(dict.fromkeys(rival for row in rows.values() for rival in row))
     width, left, right, top, bar, gap = 1000, 530, 950, 64, 14, 12
-    colors = ['#3b75af', '#e8a33d', '#888']
     pitch = bar * len(rivals) + gap
     bottom = top + pitch * len(rows)
-    exponents = [math.log2(ratio) for row in rows for rival in rivals for ratio in row.advantages(ours, rival)]
+    exponents = [math.log2(ratio) for row in rows.values() for ratios in row.values() for ratio in ratios]
     low, high = math.floor(min([0, *exponents])), math.ceil(max([1, *exponents]))
 
     def x(ratio):
@@ -81,21 +132,21 @@ def chart(names, rows):
     parts = [
         f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {width} {bottom + 30}" font-family="sans-serif" font-size="12">',
         '<rect width="100%" height="100%" fill="white"/>',
-        f'<text x="16" y="26" font-size="16" font-weight="bold">How many times better is {ours}?</text>',
+        '<text x="16" y="26" font-size="16" font-weight="bold">How many times better is Quorate?</text>',
         '<text x="16" y="46" fill="#555">Ratios, with the worst and the best round. Below 1, the other server is better.</text>']
     for ratio in (2 ** exponent for exponent in range(low, high + 1)):
         parts.append(f'<path d="M{x(ratio)} {top}V{bottom}" stroke="{"#333" if ratio == 1 else "#ddd"}"/>')
         parts.append(f'<text x="{x(ratio)}" y="{bottom + 18}" text-anchor="middle" fill="#555">{ratio:g}</text>')
     for index, rival in enumerate(rivals):
-        parts.append(f'<rect x="{490 + 170 * index}" y="16" width="12" height="12" fill="{colors[index]}"/>')
+        parts.append(f'<rect x="{490 + 170 * index}" y="16" width="12" height="12" fill="{COLORS[index]}"/>')
         parts.append(f'<text x="{508 + 170 * index}" y="26">than {rival}</text>')
-    for line, row in enumerate(rows):
-        parts.append(f'<text x="{left - 12}" y="{top + pitch * (line + 0.5) + 4}" text-anchor="end">{row.label}</text>')
+    for line, (label, row) in enumerate(rows.items()):
+        parts.append(f'<text x="{left - 12}" y="{top + pitch * (line + 0.5) + 4}" text-anchor="end">{label}</text>')
         for index, rival in enumerate(rivals):
-            if quotient := row.quotient(ours, rival):
-                ratios = row.advantages(ours, rival)
+            if ratios := row.get(rival):
+                quotient = ratios[0]
                 y = top + pitch * line + gap / 2 + bar * (index + 0.5)
-                parts.append(f'<path d="M{x(1)} {y}H{x(quotient)}" stroke="{colors[index]}" stroke-width="{bar - 2}"/>')
+                parts.append(f'<path d="M{x(1)} {y}H{x(quotient)}" stroke="{COLORS[index]}" stroke-width="{bar - 2}"/>')
                 parts.append(f'<path d="M{x(min(ratios))} {y}H{x(max(ratios))}" stroke="black"/>')
                 parts.append(f'<text x="{x(max(1, *ratios)) + 6:.1f}" y="{y + 4}">{rounded(quotient, 2)}</text>')
     return '\n'.join([*parts, '</svg>', ''])
@@ -104,7 +155,6 @@ def chart(names, rows):
 def timeline(title, lines):
     """Draws a line for each name through its points of seconds and a count."""
     left, right, top, bottom = 70, 770, 70, 330
-    colors = ['#3b75af', '#e8a33d', '#888']
     seconds_max = 5 * math.ceil(max(points[-1][0] for points in lines.values()) / 5)
     count_max = max(1, *(count for points in lines.values() for _, count in points))
     parts = [
@@ -119,7 +169,53 @@ def timeline(title, lines):
     for index, (name, points) in enumerate(lines.items()):
         places = ' '.join(f'{left + (right - left) * seconds / seconds_max:.0f},{bottom - (bottom - top) * count / count_max:.0f}'
                           for seconds, count in points)
-        parts.append(f'<polyline points="{places}" fill="none" stroke="{colors[index]}" stroke-width="2"/>')
-        parts.append(f'<rect x="{left + 200 * index}" y="40" width="12" height="12" fill="{colors[index]}"/>')
+        parts.append(f'<polyline points="{places}" fill="none" stroke="{COLORS[index]}" stroke-width="2"/>')
+        parts.append(f'<rect x="{left + 200 * index}" y="40" width="12" height="12" fill="{COLORS[index]}"/>')
         parts.append(f'<text x="{left + 18 + 200 * index}" y="50">{name}</text>')
+    return '\n'.join([*parts, '</svg>', ''])
+
+
+@dataclass
+class Trace:
+    """The latencies of a server over time. Times are seconds since the start, and latencies are milliseconds."""
+    medians: list  # pairs of a time and a latency
+    highest: list
+    snapshot: tuple  # the times of its start and its end
+
+
+def latency_plot(panels, seconds):
+    """Draws a panel for each title, with the traces of the servers by name on a logarithmic axis."""
+    left, right, first_top, height, pitch = 80, 970, 104, 230, 330
+    latencies = [ms for traces in panels.values() for trace in traces.values() for _, ms in trace.medians + trace.highest]
+    low, high = math.floor(math.log10(min(latencies))), math.floor(math.log10(max(latencies))) + 1
+
+    def x(time):
+        return round(left + (right - left) * min(time, seconds) / seconds)
+
+    def y(top, ms):
+        return round(top + height * (high - math.log10(ms)) / (high - low))
+
+    parts = [
+        f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 1000 {70 + pitch * len(panels)}" font-family="sans-serif" font-size="12">',
+        '<rect width="100%" height="100%" fill="white"/>',
+        '<text x="16" y="26" font-size="16" font-weight="bold">Latency at a fixed rate</text>',
+        '<text x="16" y="46" fill="#555">The highest latency (solid) and the median of reads (dashed) in each quarter of a second. '
+        'A bar shows the snapshot of the leader.</text>']
+    for index, name in enumerate(dict.fromkeys(name for traces in panels.values() for name in traces)):
+        parts.append(f'<rect x="{690 + 120 * index}" y="16" width="12" height="12" fill="{COLORS[index]}"/>')
+        parts.append(f'<text x="{708 + 120 * index}" y="26">{name}</text>')
+    for panel, (title, traces) in enumerate(panels.items()):
+        top = first_top + pitch * panel
+        parts.append(f'<text x="{left}" y="{top - 14}" font-weight="bold">{title}</text>')
+        for ms in (10 ** exponent for exponent in range(low, high + 1)):
+            parts.append(f'<path d="M{left} {y(top, ms)}H{right}" stroke="#ddd"/>')
+            parts.append(f'<text x="{left - 8}" y="{y(top, ms) + 4}" text-anchor="end" fill="#555">{ms:,g} ms</text>')
+        for time in (seconds * fifth / 5 for fifth in range(6)):
+            parts.append(f'<text x="{x(time)}" y="{top + height + 42}" text-anchor="middle" fill="#555">{time:g} s</text>')
+        for index, trace in enumerate(traces.values()):
+            for points, style in ((trace.highest, 'stroke-width="1.5"'), (trace.medians, 'stroke-dasharray="4 2"')):
+                places = ' '.join(f'{x(time)},{y(top, ms)}' for time, ms in points)
+                parts.append(f'<polyline points="{places}" fill="none" stroke="{COLORS[index]}" {style}/>')
+            begin, end = trace.snapshot
+            parts.append(f'<path d="M{x(begin)} {top + height + 10 + 9 * index}H{x(end)}" stroke="{COLORS[index]}" stroke-width="6"/>')
     return '\n'.join([*parts, '</svg>', ''])

@@ -1,12 +1,14 @@
-"""The rows of the comparison, in groups that share their servers. docs/zookeeper.md describes each of them."""
+"""The rows on one server, in groups that share their servers. docs/zookeeper.md describes each of them."""
+import datetime
 import os
 import subprocess
 import threading
 import time
 from typing import NamedTuple
 
+import report
 from report import FLOOR, Row
-from servers import FAILURES, KEYS, Floor, leader_last, load, load_command, load_until_served, say, started
+from servers import FAILURES, KEYS, Floor, load, load_command, load_until_served, say, started
 
 SMALL = {'keys': KEYS}
 LIST_500 = {'first': KEYS, 'keys': 500}
@@ -45,6 +47,7 @@ class Comparison:
     def __init__(self, products, options):
         self.products, self.options, self.rows, self.failures = products, options, [], []
         self.services = [product for product in products if not isinstance(product, Floor)]
+        self.start = time.monotonic()
 
     def wants(self, *names):
         return any(name in self.options.rows for name in names)
@@ -59,6 +62,26 @@ class Comparison:
     def fail(self, what, problem):
         self.failures.append(f'{what}: {problem}')
         say(f'Failed: {self.failures[-1]}')
+
+    def attempt(self, names, measure, *arguments):
+        """Measures some rows if one of them is wanted. A failure does not end the run."""
+        try:
+            if self.wants(*names):
+                measure(self, *arguments)
+        except FAILURES as problem:
+            self.fail(', '.join(filter(self.wants, names)), problem)
+
+    def table(self):
+        title = f'on one machine with {len(os.sched_getaffinity(0))} cores, {datetime.date.today()}'
+        return report.table(title, [product.name for product in self.products], self.rows)
+
+    def record(self, rows):
+        """Logs finished rows, and writes all results so far, so that a run that ends early loses nothing."""
+        for row in rows:
+            say(f'{time.monotonic() - self.start:4.0f} s  {row.label}: {row.values}')
+        table = self.table()
+        (self.options.out / 'table.md').write_text(table + '\n', encoding='utf-8')
+        (self.options.out / 'chart.svg').write_text(report.chart(report.read_rows(table)), encoding='utf-8')
 
     def alternate(self, rows, products, rounds, measure):
         """Measures each product once in a round, with a value for each row. A product that fails keeps no value.
@@ -79,7 +102,7 @@ class Comparison:
         for row in rows:
             for product in failed:
                 row.values.pop(product.name, None)
-            say(f'{row.label}: {row.values}')
+        self.record(rows)
 
     def add_memory(self, label, products, measure):
         """Adds a row of resident memory. The servers start anew for it, because a tight heap would slow the other rows down."""
@@ -95,15 +118,11 @@ class Comparison:
 
 
 def create(members, **keys):
-    load('create', members, **members[0].product.filling, **keys)
-    members[0].product.settle(members[0])
+    load('create', members, connections=4, outstanding=64, **keys)
 
 
 def measure_rate(members, rate, seconds):
-    result = load(rate.scenario, members, **rate.keys, connections=rate.connections, outstanding=rate.outstanding, seconds=seconds)
-    if rate.scenario == 'set':
-        members[0].product.settle(members[0])
-    return result
+    return load(rate.scenario, members, **rate.keys, connections=rate.connections, outstanding=rate.outstanding, seconds=seconds)
 
 
 def one_server(comparison):
@@ -132,7 +151,7 @@ def one_server(comparison):
 
         if comparison.wants('storm'):
             row = comparison.add('bytes for each of 20 consumers while 100 providers start in 5 s', 'lists')
-            row.values[FLOOR] = [1]
+            row.values[FLOOR] = [1.0]
             comparison.alternate(
                 [row], comparison.services, 1, lambda product: load('storm', servers[product], **PROVIDERS, connections=20, seconds=5))
 
@@ -197,6 +216,16 @@ def seconds_to_read(folder):
     return time.monotonic() - start
 
 
+def seconds_to_restart(member, znodes):
+    """Kills a member. Returns the time from its start until its last znode can be read."""
+    member.kill()
+    start = time.monotonic()
+    member.start()
+    member.wait_until_serving()
+    load_until_served('read', [member], first=znodes - 1)
+    return time.monotonic() - start
+
+
 def large_tree(comparison):
     znodes = max(2, comparison.scaled(3_000_000))
     waits = comparison.add(f'longest wait of a writer while the tree grows to {znodes:,} znodes', 'ms')
@@ -213,44 +242,10 @@ def large_tree(comparison):
             if writer.returncode != 0:
                 raise subprocess.CalledProcessError(writer.returncode, writer.args)
 
-            server.kill()
-            start = time.monotonic()
-            server.start()
-            server.wait_until_serving()
-            load_until_served('read', members, first=znodes - 1)
-            restart = time.monotonic() - start
+            restart = seconds_to_restart(server, znodes)
             if product is comparison.products[0]:
                 server.kill()
                 waits.values[FLOOR], restarts.values[FLOOR] = [disk.longest_ms], [seconds_to_read(server.folder / 'data')]
             return float(longest), restart
 
     comparison.alternate([waits, restarts], comparison.services, 1, grow)
-
-
-def three_members(comparison):
-    options = comparison.options
-    products = [product for product in comparison.services if product.protocol == 'zookeeper']
-    with started(comparison.products if comparison.wants('set-three') else products, 3, options) as ensembles:
-        for members in ensembles.values():
-            create(members, **SMALL)
-
-        if comparison.wants('set-three'):
-            rate = RATES['set']._replace(connections=200, outstanding=16)
-            for product, members in ensembles.items():
-                say(f'Warming three members of {product.name} up.')
-                measure_rate(members, rate, 2 * options.seconds * product.warm_up_factor)
-            comparison.alternate(
-                [comparison.add('writes per second, three members, 200 connections with 16 requests each')], comparison.products,
-                options.rounds, lambda product: measure_rate(ensembles[product], rate, options.seconds))
-
-        def pause(product):
-            *_, leader = members = leader_last(ensembles[product])
-            result = load('failover', members)
-            leader.kill()
-            leader.start()
-            leader.wait_until_serving()
-            return result
-
-        if comparison.wants('failover'):
-            row = comparison.add('pause between writes when the leader of three servers is killed', 'ms')
-            comparison.alternate([row], products, min(3, options.rounds), pause)

@@ -1,7 +1,7 @@
-"""Starts Quorate, ZooKeeper, etcd and the floor on 127.0.0.1. The first three have their default settings, and flush each write."""
+"""Starts Quorate, ZooKeeper and the floor on 127.0.0.1. The first two get the same zoo.cfg, and flush each write."""
 import contextlib
 import copy
-import http.client
+import functools
 import os
 import platform
 import re
@@ -19,8 +19,13 @@ HERE = Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 OUT = ROOT / 'artifacts' / 'compare'
 START_SECONDS_MAX = 120
+PORTS_PER_ENSEMBLE = 20
 HEAP_STEP_MIB, HEAP_MIB_MAX = 100, 2000
 KEYS = 10_000  # KEYS_PER_PARENT of load/load.h
+# A heap that never has to grow, short pauses of the collector, and no file of statistics whose writes could prolong these pauses.
+# Without a limit on the size of a log file, a restart would read all writes since the last periodic snapshot.
+TUNING = ['-Xms2g', '-Xmx2g', '-XX:+UseG1GC', '-XX:MaxGCPauseMillis=50', '-XX:+UseTransparentHugePages', '-XX:+PerfDisableSharedMem',
+          '-Dzookeeper.txnLogSizeLimitInKb=131072']
 FAILURES = (subprocess.CalledProcessError, OSError)
 
 
@@ -50,15 +55,23 @@ def prepare(options):
     options.data.mkdir(parents=True, exist_ok=True)
     if not shutil.which('cc'):
         sys.exit('The load generator needs a C compiler and OpenSSL. On Debian: apt-get install gcc libc6-dev libssl-dev')
-    for name, *sources in (('load', *(HERE / 'load').glob('*.c'), '-lssl', '-lcrypto'), ('floor', HERE / 'floor.c', '-lssl'),
+    for name, *sources in (('load', *(HERE / 'load').glob('*.c'), '-lssl', '-lcrypto', '-lm'), ('floor', HERE / 'floor.c', '-lssl'),
+                           ('replicated-floor', HERE / 'replicated-floor.c', '-pthread'),
                            ('redirect.so', '-shared', '-fPIC', HERE / 'redirect.c')):
         subprocess.run(['cc', '-O2', '-Wall', '-Wextra', '-o', OUT / name, *sources], check=True)
 
 
+@functools.cache
+def compile_java(class_path, name):
+    """Compiles a class of this folder. Returns a class path that includes it."""
+    subprocess.run(['javac', '-proc:none', '-nowarn', '-cp', class_path, '-d', OUT / 'classes', HERE / f'{name}.java'], check=True)
+    return f'{class_path}:{OUT / "classes"}'
+
+
 def load_command(scenario, members, **options):
-    """Returns the command line of the load generator. It watches the last of the members."""
+    """Returns the command line of the load generator. It counts the CPU time of all members."""
     ports = [member.secure_port if 'tls' in options else member.port for member in members]
-    return [str(OUT / 'load'), scenario, f'--protocol={members[0].product.protocol}', f'--pid={members[-1].process.pid}',
+    return [str(OUT / 'load'), scenario, *(f'--pid={member.process.pid}' for member in members),
             *(f'--port={port}' for port in ports), *(f'--{name}={value}' for name, value in options.items())]
 
 
@@ -82,7 +95,7 @@ def started(products, size, options, adjust=lambda members: None, **settings):
     with tempfile.TemporaryDirectory(dir=options.data) as folder, contextlib.ExitStack() as running:
         ensembles = {}
         for index, product in enumerate(products):
-            ensembles[product] = product.members(Path(folder, str(index)), options.port + 10 * index, size, **settings)
+            ensembles[product] = product.members(Path(folder, str(index)), options.port + PORTS_PER_ENSEMBLE * index, size, **settings)
             adjust(ensembles[product])
             for member in ensembles[product]:
                 running.callback(member.kill)
@@ -94,8 +107,8 @@ def started(products, size, options, adjust=lambda members: None, **settings):
 
 
 def cpu_seconds(process):
-    user, system = Path(f'/proc/{process.pid}/stat').read_text().rpartition(')')[2].split()[11:13]
-    return (int(user) + int(system)) / os.sysconf('SC_CLK_TCK')
+    """Reads the clock that clock_getcpuclockid returns on Linux. The ticks in /proc are too coarse for an idle server."""
+    return time.clock_gettime(~process.pid << 3 | 2)
 
 
 def make_certificates():
@@ -105,7 +118,7 @@ def make_certificates():
     subprocess.run([*request, '-subj', '/CN=authority', '-keyout', authority_key, '-out', authority], capture_output=True, check=True)
     key_store.write_bytes(subprocess.run(
         [*request, '-subj', '/CN=localhost', '-CA', authority, '-CAkey', authority_key, '-addext', 'basicConstraints=CA:FALSE',
-         '-keyout', '-'], capture_output=True, check=True).stdout)
+         '-addext', 'subjectAltName=IP:127.0.0.1', '-keyout', '-'], capture_output=True, check=True).stdout)
     return authority, key_store
 
 
@@ -133,6 +146,13 @@ class Member:
             self.process.kill()
             self.process.wait()
 
+    def restart(self):
+        """Stops the process as a service manager does, starts it again, and waits until it serves."""
+        self.process.terminate()
+        self.process.wait()
+        self.start()
+        self.wait_until_serving()
+
     def wait_until_serving(self):
         """Returns the mode: leader, follower, observer or standalone."""
         deadline = time.monotonic() + START_SECONDS_MAX
@@ -159,12 +179,11 @@ class Member:
 
 
 class Product:
-    protocol = 'zookeeper'
-    warm_up_factor = 2
-    filling = {'connections': 4, 'outstanding': 64}  # the fastest way to create keys
+    warm_up_factor, ensemble_warm_up_factor = 2, 4
 
-    def settle(self, member):
-        """Nothing is left to do after writes."""
+    def tuned(self):
+        """Returns the product as it runs in the rows on three members. Only ZooKeeper needs other settings than its defaults."""
+        return self
 
     def smallest_heap(self, measure):
         """Returns the result of a measurement of memory, and the setting of the heap that it needed. Only a JVM has such a setting."""
@@ -174,10 +193,15 @@ class Product:
 class Floor(Product):
     name = 'floor'
 
-    def members(self, folder, port, size):
-        """Prepares one process for any size."""
-        folder.mkdir()
-        return [Member(self, folder, port, [OUT / 'floor', str(port)])]
+    def members(self, folder, port, size, lines=()):
+        """Prepares the floor of one server, or the floor of three members. It has no zoo.cfg for the lines."""
+        homes = [folder / f'member-{i + 1}' for i in range(size)]
+        for home in homes:
+            home.mkdir(parents=True)
+        if size == 1:
+            return [Member(self, homes[0], port, [OUT / 'floor', str(port)])]
+        return [Member(self, home, port + i, [OUT / 'replicated-floor', str(i), str(port), home / 'journal'])
+                for i, home in enumerate(homes)]
 
     @staticmethod
     def add_tls(members, trust_store, key_store):
@@ -220,6 +244,14 @@ class ZooCfgProduct(Product):
                       f'ssl.trustStore.location={trust_store}', 'serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory',
                       sep='\n', file=config)
 
+    @staticmethod
+    def add_member_tls(members, trust_store, key_store):
+        """Makes the members use mutual TLS among each other."""
+        for member in members:
+            with (member.folder / 'zoo.cfg').open('a') as config:
+                print('sslQuorum=true', f'ssl.quorum.keyStore.location={key_store}', f'ssl.quorum.trustStore.location={trust_store}',
+                      sep='\n', file=config)
+
     def mode(self, member):
         # ZooKeeper may never answer a connection that arrives during its start.
         found = re.search(r'Mode: (leader|follower|observer|standalone)', member.ask('srvr', timeout=0.5))
@@ -230,13 +262,38 @@ class Quorate(ZooCfgProduct):
     def __init__(self, binary, name='Quorate'):
         self.name, self.command = name, [binary.resolve(), 'serve']
 
+    def write_snapshot(self, member):
+        """Asks for the snapshot of a backup, as quorate snapshot does, and waits for its end. Nothing is copied."""
+        with socket.socket(socket.AF_UNIX) as control:
+            control.settimeout(START_SECONDS_MAX)
+            control.connect(str(member.folder / 'data' / 'quorate.sock'))
+            control.sendall(b'backup\n')
+            outcome = next((line for line in control.makefile() if line.startswith(('ready', 'failed'))), 'no reply')
+        if not outcome.startswith('ready'):
+            raise OSError(f'{self.name} writes no snapshot: {outcome}')
+
 
 class ZooKeeper(ZooCfgProduct):
-    warm_up_factor = 12  # A JVM needs about 25 s of load to reach its speed.
+    # A JVM needs about 25 s of load to reach its speed. Three JVMs on two cores need about twice as long.
+    warm_up_factor, ensemble_warm_up_factor = 12, 100
 
     def __init__(self, class_path, java_options=()):
         self.name = 'ZooKeeper ' + Path(class_path).parent.name.removeprefix('zookeeper-')
         self.command = ['java', *java_options, '-cp', class_path, 'org.apache.zookeeper.server.quorum.QuorumPeerMain']
+        self.class_path = class_path
+
+    def tuned(self):
+        tuned = copy.copy(self)
+        tuned.command = ['java', *TUNING, '-cp', compile_java(self.class_path, 'SnapshotOnRequest'), 'SnapshotOnRequest']
+        return tuned
+
+    def write_snapshot(self, member):
+        """Asks SnapshotOnRequest.java for a snapshot, and waits for its end. Only a tuned ZooKeeper has that class."""
+        with socket.socket(socket.AF_UNIX) as control:
+            control.settimeout(START_SECONDS_MAX)
+            control.connect(str(member.folder / 'snapshot.sock'))
+            if not control.recv(1):
+                raise OSError(f'{self.name} writes no snapshot. Its log ends with:\n{member.log.read_text()[-2000:]}')
 
     def smallest_heap(self, measure):
         """Tries growing heaps. Without a limit, a JVM keeps garbage for as long as the machine has memory to spare."""
@@ -248,42 +305,3 @@ class ZooKeeper(ZooCfgProduct):
             except subprocess.CalledProcessError:
                 say(f'{self.name} does not complete the row with {setting}.')
         raise OSError(f'no heap of up to {HEAP_MIB_MAX} MiB is enough')
-
-
-class Etcd(Product):
-    protocol = 'etcd'
-    filling = {'connections': 4, 'batch': 100}
-
-    def __init__(self):
-        self.name = 'etcd ' + re.search(r'Version: (\S+)', subprocess.check_output(['etcd', '--version'], text=True))[1]
-
-    def members(self, folder, port, size):
-        peers = [f'http://127.0.0.1:{port + size + i}' for i in range(size)]
-        cluster = ','.join(f'{i}={peer}' for i, peer in enumerate(peers))
-        members = []
-        for i, peer in enumerate(peers):
-            home, clients = folder / f'member-{i + 1}', f'http://127.0.0.1:{port + i}'
-            home.mkdir(parents=True)
-            members.append(Member(self, home, port + i, [
-                'etcd', f'--name={i}', f'--data-dir={home / "data"}', '--logger=zap', '--log-level=error',
-                f'--listen-client-urls={clients}', f'--advertise-client-urls={clients}', f'--listen-peer-urls={peer}',
-                f'--initial-advertise-peer-urls={peer}', f'--initial-cluster={cluster}']))
-        return members
-
-    def mode(self, member):
-        return 'standalone' if self._succeeds(member, 'GET', '/health') else None
-
-    def settle(self, member):
-        """After many puts, etcd 3.4 reads at a third of its rate until it commits something else. A lease is such a commit."""
-        time.sleep(0.2)
-        if not self._succeeds(member, 'POST', '/v3/lease/grant', '{"TTL": 3600}'):
-            raise OSError(f'etcd grants no lease on port {member.port}')
-
-    @staticmethod
-    def _succeeds(member, *request):
-        connection = http.client.HTTPConnection('127.0.0.1', member.port, timeout=30)
-        try:
-            connection.request(*request)
-            return connection.getresponse().status == 200
-        finally:
-            connection.close()

@@ -87,6 +87,8 @@ def zones(comparison):
             load_until_served('write', near[:1], bytes=SNAPSHOT['bytes'])
             follower, leader = leader_last(near)
             yield from load('sync', [follower])
+            if not comparison.wants('zones'):
+                return
 
             create([leader], first=1, **SNAPSHOT)
             start = time.monotonic()
@@ -100,9 +102,9 @@ def zones(comparison):
             if isinstance(product, Quorate):  # ZooKeeper elects by id
                 yield sum(far_stays_leader(far, near) for _ in range(ELECTIONS))
 
-    rows = [comparison.add(f'sync at a follower, {NEAR_MS} ms from the leader', 'ms'),
-            comparison.add(f'start of a member that lacks 25 MB, {FAR_MS} ms from the leader', 's'),
-            comparison.add('elections after which that member stays leader', f'of {ELECTIONS}')]
-    rows[0].values[FLOOR] = [2 * NEAR_MS]
-    products = [product for product in comparison.services if product.protocol == 'zookeeper']
-    comparison.alternate(rows, products, 1, lambda product: list(measure(product)))
+    rows = [comparison.add(f'sync at a follower, {NEAR_MS} ms from the leader', 'ms')]
+    rows[0].values[FLOOR] = [float(NEAR_MS)]
+    if comparison.wants('zones'):
+        rows += [comparison.add(f'start of a member that lacks 25 MB, {FAR_MS} ms from the leader', 's'),
+                 comparison.add('elections after which that member stays leader', f'of {ELECTIONS}')]
+    comparison.alternate(rows, comparison.services, 1, lambda product: list(measure(product)))

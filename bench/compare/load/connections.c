@@ -95,7 +95,7 @@ bool receive_frames(Connection *connection)
         return false;
     Buffer *input = &connection->input;
     size_t at = 0, frame;
-    while ((frame = options.protocol->read_frame(connection, input->bytes + at, input->length - at)) > 0)
+    while ((frame = read_frame(connection, input->bytes + at, input->length - at)) > 0)
         at += frame;
     if (at > 0)
         memmove(input->bytes, input->bytes + at, input->length -= at);
@@ -153,7 +153,7 @@ Pool open_pool(int count)
         Connection *connection = &pool.connections[i];
         connect_to(connection, options.ports[i % options.port_count]);
         epoll_ctl(pool.epoll, EPOLL_CTL_ADD, connection->socket, &(struct epoll_event){.events = EPOLLIN, .data.ptr = connection});
-        options.protocol->open(connection);
+        append_open(connection);
         flush_in_group(&pool, i);
         if (options.tls && seconds_now() - pinged_at > PING_SECONDS) // Many handshakes can outlast a session.
         {
@@ -168,20 +168,20 @@ void close_pool(Pool *pool)
 {
     for (int i = 0; i < pool->count; i++)
     {
-        options.protocol->close(&pool->connections[i]);
+        append_close(&pool->connections[i]);
         flush_in_group(pool, i);
     }
 }
 
 void send_request(Connection *connection, Request request)
 {
-    options.protocol->request(connection, request);
+    append_request(connection, request);
     flush(connection);
 }
 
 void call(Connection *connection, Request request)
 {
-    options.protocol->request(connection, request);
+    append_request(connection, request);
     await_replies(connection);
 }
 
@@ -189,15 +189,14 @@ void call_on_each(Pool *pool, Request request)
 {
     for (int i = 0; i < pool->count; i++)
     {
-        options.protocol->request(&pool->connections[i], request);
+        append_request(&pool->connections[i], request);
         flush_in_group(pool, i);
     }
 }
 
 void create_parent(Connection *connection, int key)
 {
-    if (options.protocol->create_parent)
-        options.protocol->create_parent(connection, key);
+    append_create_parent(connection, key);
     await_replies(connection);
 }
 
@@ -208,10 +207,7 @@ int receive_ready(Pool *pool, int timeout_ms, Connection *ready[EVENTS_MAX])
     if (count == 0 && timeout_ms >= SILENCE_SECONDS_MAX * 1000)
         fail("the server is silent for %d s", SILENCE_SECONDS_MAX);
     for (int i = 0; i < count; i++)
-    {
         if (!receive_frames(ready[i] = events[i].data.ptr))
             fail("the server has closed a connection");
-        flush(ready[i]); // HTTP/2 answers some frames
-    }
     return count < 0 ? 0 : count;
 }

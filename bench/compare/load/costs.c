@@ -41,10 +41,10 @@ static double server_resident_mib(void)
 {
     char path[32];
     long pages;
-    snprintf(path, sizeof path, "/proc/%d/statm", options.pid);
+    snprintf(path, sizeof path, "/proc/%d/statm", last_pid());
     FILE *file = fopen(path, "r");
     if (!file || fscanf(file, "%*d %ld", &pages) != 1)
-        fail("cannot read %s. Name the server with --pid.", path);
+        fail("cannot read %s", path);
     fclose(file);
     return (double)pages * (double)sysconf(_SC_PAGESIZE) / (1 << 20);
 }
@@ -67,7 +67,6 @@ static void ping_for(Pool *pool, double seconds, long *pings)
 void measure_idling(void)
 {
     Pool pool = open_pool(options.connections);
-    call_on_each(&pool, (Request){.operation = LEASE});
     call_on_each(&pool, (Request){.operation = PING});
     long pings = 0;
     ping_for(&pool, options.seconds / 3, &pings); // the warm-up
@@ -86,7 +85,7 @@ void measure_reconnects(void)
     for (int i = 0; i < options.connections; i++)
     {
         connect_to(&connection, options.ports[0]);
-        options.protocol->open(&connection);
+        append_open(&connection);
         if (!exchange(&connection))
             fail("connection %d gets no session", i + 1);
         tls_free(&connection);

@@ -88,14 +88,14 @@ static void proceed(Session *session)
         session->link = UP;
         due[index] = seconds_now() + PING_SECONDS * (session->phase == NEEDS_EPHEMERAL ? random_fraction() : 1);
         if (session->phase == WATCHING)
-            zookeeper.request(connection, (Request){.operation = RESTORE_WATCH, .key = WATCHED_KEY});
+            append_request(connection, (Request){.operation = RESTORE_WATCH, .key = WATCHED_KEY});
     }
     if (session->link == UP && connection->answered == connection->sent)
     {
         if (session->awaits_next_phase)
             enter(session, session->phase + 1);
         if ((session->awaits_next_phase = session->phase < WATCHING))
-            zookeeper.request(connection, session->phase == NEEDS_EPHEMERAL
+            append_request(connection, session->phase == NEEDS_EPHEMERAL
                 ? (Request){.operation = CREATE_EPHEMERAL, .key = options.first + index}
                 : (Request){.operation = WATCH, .key = WATCHED_KEY});
     }
@@ -109,7 +109,7 @@ static void proceed(Session *session)
 static void attach(Session *session)
 {
     session->link = ATTACHING;
-    zookeeper.open(&session->connection);
+    append_open(&session->connection);
     proceed(session);
 }
 
@@ -145,7 +145,7 @@ static void on_due(Session *session)
     else
     {
         due[session - sessions] += PING_SECONDS;
-        zookeeper.request(&session->connection, (Request){.operation = PING});
+        append_request(&session->connection, (Request){.operation = PING});
         proceed(session);
     }
 }

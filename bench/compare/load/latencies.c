@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
-#include "zookeeper.h"
 
 enum { PAUSE_MS = 5, SAMPLES = 9 };
 
@@ -97,7 +96,7 @@ static void attach_to_any(Connection *connection)
     for (double start = seconds_now(); seconds_now() - start < SESSION_SECONDS; usleep(20000))
         for (int i = 0; i < options.port_count; i++)
         {
-            if (dial(connection, options.ports[i], 2) && (zookeeper.open(connection), exchange(connection)))
+            if (dial(connection, options.ports[i], 2) && (append_open(connection), exchange(connection)))
                 return;
             close(connection->socket);
         }
@@ -112,7 +111,7 @@ void measure_failover(void)
     double longest = 0, last = 0;
     for (int acknowledged = 0, version = 0; acknowledged < WRITES_BEFORE + WRITES_AFTER;)
     {
-        zookeeper.request(&connection, (Request){.operation = SET, .key = options.first});
+        append_request(&connection, (Request){.operation = SET, .key = options.first});
         if (!exchange(&connection))
         {
             close(connection.socket);
@@ -127,8 +126,8 @@ void measure_failover(void)
         if (++acknowledged > WRITES_BEFORE && now - last > longest)
             longest = now - last;
         last = now;
-        if (acknowledged == WRITES_BEFORE && (options.pid == 0 || kill(options.pid, SIGKILL) != 0))
-            fail("cannot kill the leader, process %d", options.pid);
+        if (acknowledged == WRITES_BEFORE && kill(last_pid(), SIGKILL) != 0)
+            fail("cannot kill the leader, process %d", last_pid());
         usleep(1000 * PAUSE_MS);
     }
     printf("%.1f\n", 1000 * longest);

@@ -10,14 +10,15 @@
 
 static const struct { const char *name; void (*run)(void); const char *description; } scenarios[] = {
     {"parents", create_parents, "creates each parent whose first key is among the keys"},
-    {"create", create_keys, "creates these parents and the keys, for etcd a batch in each request"},
+    {"create", create_keys, "creates these parents and the keys, a batch of them in each request"},
     {"get", measure_gets, "prints replies per second, and the server's microseconds of CPU time for each"},
     {"set", measure_sets, "the same"},
     {"list", measure_lists, "the same, for the parent of the keys"},
+    {"pace", measure_open_loop, "reads and writes at a fixed rate; prints each latency: see pace.c"},
     {"read", read_once, "reads the first key"},
     {"write", write_once, "writes the first key"},
     {"waits", measure_waits, "writes every 5 ms until standard input ends; prints the longest wait in ms"},
-    {"failover", measure_failover, "kills the process; prints the longest pause between writes in ms"},
+    {"failover", measure_failover, "kills the last process; prints the longest pause between writes in ms"},
     {"sync", measure_syncs, "prints the median time of a sync in ms"},
     {"notify", measure_notifications, "prints the median time from a write to its last notification in ms"},
     {"storm", measure_storm, "creates the keys with long names; prints what each watcher receives, in final lists"},
@@ -26,7 +27,7 @@ static const struct { const char *name; void (*run)(void); const char *descripti
     {"fleet", run_fleet, "holds sessions with an ephemeral and a watch each: see fleet.c"},
 };
 
-Options options = {.protocol = &zookeeper, .connections = 1, .outstanding = 1, .keys = 1, .batch = 1, .value_bytes = 100, .seconds = 1};
+Options options = {.connections = 1, .outstanding = 1, .keys = 1, .batch = 1, .value_bytes = 100, .rate = 1000, .seconds = 1};
 uint8_t value[VALUE_BYTES_MAX];
 
 void fail(const char *format, ...)
@@ -43,7 +44,7 @@ static double read_clock(clockid_t clock)
 {
     struct timespec time;
     if (clock_gettime(clock, &time) != 0)
-        fail("the process %d has ended", options.pid);
+        fail("a server has ended");
     return (double)time.tv_sec + (double)time.tv_nsec / 1e9;
 }
 
@@ -54,12 +55,22 @@ double seconds_now(void)
 
 double server_cpu_seconds(void)
 {
-    clockid_t clock;
-    if (options.pid == 0)
-        return 0;
-    if (clock_getcpuclockid(options.pid, &clock) != 0)
-        fail("there is no process %d", options.pid);
-    return read_clock(clock);
+    double seconds = 0;
+    for (int i = 0; i < options.pid_count; i++)
+    {
+        clockid_t clock;
+        if (clock_getcpuclockid(options.pids[i], &clock) != 0)
+            fail("there is no process %d", options.pids[i]);
+        seconds += read_clock(clock);
+    }
+    return seconds;
+}
+
+int last_pid(void)
+{
+    if (options.pid_count == 0)
+        fail("name the server with --pid");
+    return options.pids[options.pid_count - 1];
 }
 
 // Writes a slash and the number with leading zeros. snprintf would take more time than the rest of a request.
@@ -82,25 +93,27 @@ static _Noreturn void print_usage(void)
 {
     for (size_t i = 0; i < sizeof scenarios / sizeof *scenarios; i++)
         fprintf(stderr, "  %-10s%s\n", scenarios[i].name, scenarios[i].description);
-    fail("name one of these scenarios, and --port (once for each member). Further options: --protocol zookeeper|etcd --pid SERVER\n"
-         "  --connections N --outstanding 1..%d --seconds S --first KEY --keys N --batch N --bytes 0..%d --tls PEM",
+    fail("name one of these scenarios, and --port (once for each member). Further options: --pid SERVER (once for each member)\n"
+         "  --connections N --outstanding 1..%d --seconds S --first KEY --keys N --batch N --bytes 0..%d --tls PEM\n"
+         "  --rate N --reads PERCENT",
          OUTSTANDING_MAX, VALUE_BYTES_MAX);
 }
 
 static void parse_options(int count, char **arguments)
 {
-    enum { PROTOCOL, PORT, SECONDS, TLS, NUMBERS };
+    enum { PID, PORT, SECONDS, TLS, NUMBERS };
     int *numbers[] = {
-        &options.pid, &options.connections, &options.outstanding, &options.first, &options.keys, &options.batch, &options.value_bytes};
+        &options.connections, &options.outstanding, &options.first, &options.keys, &options.batch, &options.value_bytes, &options.rate,
+        &options.read_percent};
     static const struct option names[] = {
-        {"protocol", 1, NULL, 0}, {"port", 1, NULL, 0}, {"seconds", 1, NULL, 0}, {"tls", 1, NULL, 0},
-        {"pid", 1, NULL, 0}, {"connections", 1, NULL, 0},
-        {"outstanding", 1, NULL, 0}, {"first", 1, NULL, 0}, {"keys", 1, NULL, 0}, {"batch", 1, NULL, 0}, {"bytes", 1, NULL, 0}, {0}};
+        {"pid", 1, NULL, 0}, {"port", 1, NULL, 0}, {"seconds", 1, NULL, 0}, {"tls", 1, NULL, 0},
+        {"connections", 1, NULL, 0}, {"outstanding", 1, NULL, 0}, {"first", 1, NULL, 0}, {"keys", 1, NULL, 0}, {"batch", 1, NULL, 0},
+        {"bytes", 1, NULL, 0}, {"rate", 1, NULL, 0}, {"reads", 1, NULL, 0}, {0}};
     for (int index, result; (result = getopt_long(count, arguments, "", names, &index)) != -1;)
-        if (result != 0 || options.port_count == PORTS_MAX)
+        if (result != 0 || options.port_count == PORTS_MAX || options.pid_count == PORTS_MAX)
             print_usage();
-        else if (index == PROTOCOL)
-            options.protocol = strcmp(optarg, "etcd") == 0 ? &etcd : &zookeeper;
+        else if (index == PID)
+            options.pids[options.pid_count++] = atoi(optarg);
         else if (index == PORT)
             options.ports[options.port_count++] = atoi(optarg);
         else if (index == SECONDS)
@@ -110,7 +123,7 @@ static void parse_options(int count, char **arguments)
         else if ((*numbers[index - NUMBERS] = atoi(optarg)) < 0)
             print_usage();
     if (optind != count - 1 || !options.port_count || !options.connections || !options.outstanding || !options.keys || !options.batch
-        || options.outstanding > OUTSTANDING_MAX || options.value_bytes > VALUE_BYTES_MAX)
+        || !options.rate || options.outstanding > OUTSTANDING_MAX || options.value_bytes > VALUE_BYTES_MAX)
         print_usage();
 }
 

@@ -1,4 +1,4 @@
-// What the scenarios and the two protocols share.
+// What the scenarios share.
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -8,7 +8,7 @@ enum
 {
     KEYS_PER_PARENT = 10000,
     VALUE_BYTES_MAX = 1000000,
-    // So few requests always fit into the send buffer of a socket, and into the initial window of HTTP/2.
+    // So few requests always fit into the send buffer of a socket.
     OUTSTANDING_MAX = 64,
     SESSION_SECONDS = 30,
     PING_SECONDS = SESSION_SECONDS / 3,
@@ -25,9 +25,8 @@ typedef enum
     LIST,
     WATCH,        // asks for an event at the next change of a key
     WATCH_LIST,   // does what a client needs to know the children of a parent, now and after each event
-    LEASE,        // makes sure that the connection has something that expires without pings
     PING,
-    // Only ZooKeeper's protocol has these.
+    CREATE_BATCH, // creates consecutive keys in one multi
     CREATE_EPHEMERAL,
     RESTORE_WATCH,
     SYNC,
@@ -40,7 +39,7 @@ typedef struct
 {
     Operation operation;
     int key;
-    int keys;       // the length of a LIST; the keys that one CREATE of etcd writes
+    int keys;       // the length of a LIST; the keys that a CREATE_BATCH creates
     int name_bytes; // 0 for NAME_BYTES
 } Request;
 
@@ -61,41 +60,27 @@ typedef struct
     size_t listed_bytes;     // how much the client knows of the list that it watches
     bool has_expired;        // the server has refused to attach its session; the next open asks for a new session
     struct ssl_st *tls;      // null for a plain connection
-    void *state;             // belongs to the protocol
+    struct Session *session; // belongs to zookeeper.c
 } Connection;
 
 typedef struct
 {
-    // The first three append to the output.
-    // Opens a session, or attaches the one that the connection had before.
-    void (*open)(Connection *);
-    void (*request)(Connection *, Request);
-    // Ends the session, so that it does not expire during a later measurement.
-    void (*close)(Connection *);
-    // Creates the parent of a key. Null if keys need none.
-    void (*create_parent)(Connection *, int key);
-    // Checks the first frame, and counts it in the connection. Returns its length, or 0 if it is incomplete.
-    size_t (*read_frame)(Connection *, const uint8_t *bytes, size_t length);
-} Protocol;
-
-typedef struct
-{
-    const Protocol *protocol;
     int ports[PORTS_MAX], port_count;
-    int pid, connections, outstanding, first, keys, batch, value_bytes;
+    int pids[PORTS_MAX], pid_count;
+    int connections, outstanding, first, keys, batch, value_bytes, rate, read_percent;
     double seconds;
     bool replaces_sessions; // whether an expired session is replaced; otherwise it ends the program
     const char *tls;        // the PEM file with the certificate and the key of the clients; null without TLS
 } Options;
 
-extern const Protocol zookeeper, etcd;
 extern Options options;
 extern uint8_t value[VALUE_BYTES_MAX];
 
 _Noreturn void fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
 double seconds_now(void);
-// The CPU time of all threads of the process options.pid; 0 without it.
+// The CPU time of all threads of the processes options.pids.
 double server_cpu_seconds(void);
+int last_pid(void);
 // Writes the path of a key, and returns its length.
 size_t format_path(char path[PATH_BYTES_MAX], int key, int name_bytes);
 
@@ -103,6 +88,17 @@ void append(Buffer *, const void *bytes, size_t length);
 void append_int(Buffer *, int32_t);
 void write_int(uint8_t *bytes, int32_t);
 int32_t read_int(const uint8_t *bytes);
+
+// The first four append to the output. append_open opens a session, or attaches the session that the connection had before.
+void append_open(Connection *);
+void append_request(Connection *, Request);
+void append_create_parent(Connection *, int key);
+// Ends the session, so that it does not expire during a later measurement.
+void append_close(Connection *);
+// Checks the first frame, and counts it in the connection. Returns its length, or 0 if it is incomplete.
+size_t read_frame(Connection *, const uint8_t *bytes, size_t length);
+// The version that the reply to the last SET has named.
+int last_written_version(const Connection *);
 
 // These return false if the server refuses or closes the connection, or is silent for the time given to dial. With 0, nothing blocks.
 bool dial(Connection *, int port, int timeout_seconds);
@@ -137,6 +133,6 @@ void create_parent(Connection *, int key);
 int receive_ready(Pool *, int timeout_ms, Connection *ready[EVENTS_MAX]);
 
 // The scenarios: see the usage in load.c.
-void create_parents(void), create_keys(void), measure_gets(void), measure_sets(void), measure_lists(void);
+void create_parents(void), create_keys(void), measure_gets(void), measure_sets(void), measure_lists(void), measure_open_loop(void);
 void measure_waits(void), measure_failover(void), measure_syncs(void), read_once(void), write_once(void);
 void measure_notifications(void), measure_storm(void), measure_idling(void), measure_reconnects(void), run_fleet(void);

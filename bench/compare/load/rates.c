@@ -20,13 +20,14 @@ static Request next_request(const Loop *loop)
     if (loop->operation != CREATE)
         return (Request){.operation = loop->operation, .key = options.first + (int)(random() % options.keys), .keys = options.keys};
     int created = (int)loop->sent * options.batch, left = options.keys - created;
-    return (Request){.operation = CREATE, .key = options.first + created, .keys = left < options.batch ? left : options.batch};
+    Operation operation = options.batch > 1 ? CREATE_BATCH : CREATE;
+    return (Request){.operation = operation, .key = options.first + created, .keys = left < options.batch ? left : options.batch};
 }
 
 static void send_requests(Loop *loop, Connection *connection)
 {
     for (; connection->sent - connection->answered < (uint32_t)options.outstanding && loop->sent < loop->requests_max; loop->sent++)
-        options.protocol->request(connection, next_request(loop));
+        append_request(connection, next_request(loop));
     if (!send_output(connection))
         fail("cannot send to the server: %s", strerror(errno));
 }

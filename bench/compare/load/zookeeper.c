@@ -1,19 +1,19 @@
 // ZooKeeper's protocol (kernel/docs/protocol.md). Each reply must have the next xid, no error, and the expected length.
-#include "zookeeper.h"
+#include "load.h"
 #include <stdlib.h>
 #include <string.h>
 
 enum { OP_CREATE = 1, OP_GET_DATA = 4, OP_SET_DATA = 5, OP_SYNC = 9, OP_PING = 11, OP_GET_CHILDREN2 = 12, OP_SET_WATCHES = 101 };
-enum { OP_CLOSE_SESSION = -11, NOTIFICATION_XID = -1, PING_XID = -2, NODE_EXISTS = -110 };
+enum { OP_MULTI = 14, OP_CLOSE_SESSION = -11, END_OF_MULTI = -1, NOTIFICATION_XID = -1, PING_XID = -2, NODE_EXISTS = -110 };
 enum { PASSWORD_BYTES = 16, ALL_PERMISSIONS = 31, ANY_VERSION = -1, PERSISTENT = 0, EPHEMERAL = 1 };
 
 // Offsets in frames, which begin with their length.
 enum { REPLY_XID = 4, REPLY_ZXID = 8, REPLY_ERROR = 16, REPLY_BODY = 20, CONNECT_TIMEOUT = 8, CONNECT_ID = 12, CONNECT_PASSWORD = 24 };
-enum { STAT_VERSION = 32, STAT_BYTES = 68 };
+enum { STAT_VERSION = 32, STAT_BYTES = 68, MULTI_HEADER_BYTES = 9 };
 
 #define ANY_LENGTH SIZE_MAX
 
-typedef struct
+typedef struct Session
 {
     uint8_t zxid[8], id[8], password[PASSWORD_BYTES]; // all zeros ask for a new session
     uint8_t watched_zxid[8];
@@ -90,21 +90,49 @@ static void request_path(Connection *connection, Request request, const char *pa
     static const int opcodes[] = {
         [CREATE] = OP_CREATE, [CREATE_EPHEMERAL] = OP_CREATE, [GET] = OP_GET_DATA, [WATCH] = OP_GET_DATA, [SET] = OP_SET_DATA,
         [LIST] = OP_GET_CHILDREN2, [WATCH_LIST] = OP_GET_CHILDREN2, [RESTORE_WATCH] = OP_SET_WATCHES, [SYNC] = OP_SYNC};
-    Session *session = connection->state;
+    Session *session = connection->session;
     size_t start = begin_request(connection, opcodes[request.operation]);
     session->operation = request.operation;
     session->body_bytes = append_body(&connection->output, session, request, path, path_bytes);
     end_frame(&connection->output, start);
 }
 
-static void request(Connection *connection, Request request)
+static void append_multi_header(Buffer *output, int opcode)
+{
+    append_int(output, opcode);
+    append(output, &(bool){opcode == END_OF_MULTI}, 1);
+    append_int(output, -1); // the error, which only replies use
+}
+
+// A multi that fails has no error in the header of its reply. Its reply has another length, however.
+static void request_batch(Connection *connection, Request request)
+{
+    Session *session = connection->session;
+    size_t start = begin_request(connection, OP_MULTI);
+    session->operation = CREATE_BATCH;
+    session->body_bytes = MULTI_HEADER_BYTES;
+    for (int key = request.key; key < request.key + request.keys; key++)
+    {
+        char path[PATH_BYTES_MAX];
+        size_t path_bytes = format_path(path, key, 0);
+        append_multi_header(&connection->output, OP_CREATE);
+        size_t result_bytes = append_body(&connection->output, session, (Request){.operation = CREATE}, path, path_bytes);
+        session->body_bytes += MULTI_HEADER_BYTES + result_bytes;
+    }
+    append_multi_header(&connection->output, END_OF_MULTI);
+    end_frame(&connection->output, start);
+}
+
+void append_request(Connection *connection, Request request)
 {
     if (request.operation == PING)
     {
         connection->pings++;
         end_frame(&connection->output, begin_request(connection, OP_PING));
     }
-    else if (request.operation != LEASE)
+    else if (request.operation == CREATE_BATCH)
+        request_batch(connection, request);
+    else
     {
         char path[PATH_BYTES_MAX];
         size_t path_bytes = format_path(path, request.key, request.name_bytes);
@@ -112,18 +140,18 @@ static void request(Connection *connection, Request request)
     }
 }
 
-static void create_parent_of(Connection *connection, int key)
+void append_create_parent(Connection *connection, int key)
 {
     char path[PATH_BYTES_MAX];
     format_path(path, key, 0);
     request_path(connection, (Request){.operation = CREATE}, path, PARENT_BYTES);
 }
 
-static void open_session(Connection *connection)
+void append_open(Connection *connection)
 {
-    if (!connection->state)
-        connection->state = calloc(1, sizeof(Session));
-    Session *session = connection->state;
+    if (!connection->session)
+        connection->session = calloc(1, sizeof(Session));
+    Session *session = connection->session;
     Buffer *output = &connection->output;
     append_int(output, 0);
     append_int(output, 0); // the version of the protocol
@@ -136,15 +164,15 @@ static void open_session(Connection *connection)
     connection->sent++;
 }
 
-static void close_session(Connection *connection)
+void append_close(Connection *connection)
 {
-    ((Session *)connection->state)->body_bytes = 0;
+    connection->session->body_bytes = 0;
     end_frame(&connection->output, begin_request(connection, OP_CLOSE_SESSION));
 }
 
 static void read_session(Connection *connection, const uint8_t *frame, size_t length)
 {
-    Session *session = connection->state;
+    Session *session = connection->session;
     connection->has_expired = length < CONNECT_PASSWORD + PASSWORD_BYTES || read_int(frame + CONNECT_TIMEOUT) <= 0;
     if (connection->has_expired && !options.replaces_sessions)
         fail("the server refuses a session, or it has expired");
@@ -159,7 +187,7 @@ static void read_session(Connection *connection, const uint8_t *frame, size_t le
 
 static void read_reply(Connection *connection, const uint8_t *frame, size_t body_bytes)
 {
-    Session *session = connection->state;
+    Session *session = connection->session;
     int error = read_int(frame + REPLY_ERROR);
     if (read_int(frame + REPLY_XID) != (int32_t)++connection->answered)
         fail("a frame with xid %d is not the next reply", read_int(frame + REPLY_XID));
@@ -178,7 +206,7 @@ static void read_reply(Connection *connection, const uint8_t *frame, size_t body
         session->version = read_int(frame + REPLY_BODY + STAT_VERSION);
 }
 
-static size_t read_frame(Connection *connection, const uint8_t *bytes, size_t available)
+size_t read_frame(Connection *connection, const uint8_t *bytes, size_t available)
 {
     if (available < 4 || available - 4 < (uint32_t)read_int(bytes))
         return 0;
@@ -201,7 +229,5 @@ static size_t read_frame(Connection *connection, const uint8_t *bytes, size_t av
 
 int last_written_version(const Connection *connection)
 {
-    return ((const Session *)connection->state)->version;
+    return connection->session->version;
 }
-
-const Protocol zookeeper = {open_session, request, close_session, create_parent_of, read_frame};
