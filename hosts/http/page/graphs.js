@@ -13,8 +13,9 @@ export const traffic = { counters: null, refusal: null };
 
 const samples = [];
 const graphs = [
-  { id: 'rate', title: 'Requests', aside: 'per second, at this member', unit: '/s' },
-  { id: 'latency', title: 'Latency', aside: 'average in ms, at this member', unit: ' ms' },
+  { id: 'rate', title: 'Requests', aside: 'per second, at this member', unit: '/s', kinds },
+  // Reads have no line: the kernel's clock stands still during a batch, and most reads are answered in the batch in which they arrive.
+  { id: 'latency', title: 'Latency', aside: 'average in ms, at this member', unit: ' ms', kinds: ['writes'] },
 ];
 
 /** Takes a sample every second, and calls back after each. */
@@ -25,7 +26,8 @@ export async function follow(sampled) {
   if (!traffic.refusal)
     traffic.counters = answer;
   const time = Date.now() / 1000;
-  samples.push({ time, values: kinds.map(kind => last && !traffic.refusal ? between(last, answer, kind) : {}) });
+  const values = kinds.map(kind => [kind, last && !traffic.refusal ? between(last, answer, kind) : {}]);
+  samples.push({ time, values: Object.fromEntries(values) });
   while (samples[0].time < time - secondsMax)
     samples.shift();
   setTimeout(follow, sampleEvery, sampled);
@@ -51,11 +53,11 @@ export function drawGraphs() {
     if (!place)
       continue;
     const size = { width: place.clientWidth, height: 150 };
-    graph.plot ??= new uPlot({ ...size, ...optionsOf(graph) }, [[], [], []], place);
+    graph.plot ??= new uPlot({ ...size, ...optionsOf(graph) }, [[], ...graph.kinds.map(() => [])], place);
     if (graph.plot.root.parentNode !== place)
       place.append(graph.plot.root);
     graph.plot.setSize(size);
-    const lines = kinds.map((_, at) => samples.map(sample => sample.values[at][graph.id] ?? null));
+    const lines = graph.kinds.map(kind => samples.map(sample => sample.values[kind][graph.id] ?? null));
     graph.plot.setData([samples.map(sample => sample.time), ...lines]);
   }
 }
@@ -82,7 +84,7 @@ function optionsOf(graph) {
       { ...axis, size: 26, space: 80, grid: { show: false }, values: (_, times) => times.map(clock) },
       { ...axis, size: 48, space: 24, grid: { stroke: color('line'), width: 1 }, values: (_, values) => values.map(compact) },
     ],
-    series: [{}, ...kinds.map(kind => ({
+    series: [{}, ...graph.kinds.map(kind => ({
       label: kind, stroke: color(kind), fill: color(kind, '1a'), width: 2, value: legend,
       points: { show: false, filter: isolated, fill: color(kind) },
     }))],

@@ -35,7 +35,8 @@ internal static class Top
         output.Table(
             [
                 ["", "PER SECOND", "AVERAGE", "99% SINCE START"],
-                ["reads", Rate(sample, sample.Reads.Count), Time(sample.Reads.Average), Time(sample.Reads.P99)],
+                // The kernel's clock stands still during a batch, so it measures a latency of 0 for most reads.
+                ["reads", Rate(sample, sample.Reads.Count), "-", "-"],
                 ["writes", Rate(sample, sample.Writes.Count), Time(sample.Writes.Average), Time(sample.Writes.P99)],
             ]);
         foreach (var (title, counts) in new[] { ("CLIENT", sample.Clients), ("ZNODE", sample.Paths) })

@@ -134,7 +134,7 @@ public sealed class OperatorCommandTests
         using var sample = JsonDocument.Parse(await TopWithWriter("--json"));
         Assert.True(sample.RootElement.GetProperty("writes").GetProperty("count").GetInt64() > 0);
         Assert.Equal(ConstantWriter.Path, sample.RootElement.GetProperty("paths")[0].GetProperty("name").GetString());
-        await TopWithWriter();
+        Assert.Matches(@"reads +\d+ +- +-\s+writes +\d+ +[\d.]+ ms", await TopWithWriter());
         await stop.CancelAsync();
         await writing;
 

@@ -84,6 +84,20 @@ public sealed partial class BrowserTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
+    public async Task The_graphs_show_the_rate_of_reads_and_no_latency_of_reads()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var browser = await Browser.Open($"http://localhost:{_port}/", Path.Combine(_server.Folder, "browser"), cancel);
+        await browser.Until("document.querySelector('#latency .u-legend') !== null", cancel);
+        Assert.Equal("reads writes", await LinesOf("rate"));
+        Assert.Equal("writes", await LinesOf("latency"));
+
+        // The first entry of a legend is the time.
+        Task<string> LinesOf(string graph) => browser.Evaluate(
+            $"[...document.querySelectorAll('#{graph} .u-label')].slice(1).map(label => label.textContent).join(' ')", cancel);
+    }
+
+    [Fact(Timeout = 300_000)]
     public async Task The_page_shows_the_leaders_of_other_programs_and_not_their_members()
     {
         var cancel = TestContext.Current.CancellationToken;

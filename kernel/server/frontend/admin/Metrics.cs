@@ -129,7 +129,7 @@ internal static class Metrics
             all => ref all.ForwardedResumes),
         Sizes("proposal_size", "quorate.log.proposals.size", "Size of a proposed entry.", all => ref all.ProposalSize, onlyLeader: true),
 
-        Summary("readlatency", "quorate.reads", "Reads, from arrival to reply.", all => all.Reads),
+        Summary("readlatency", "quorate.reads", "Reads, from arrival to reply; 0 if a read does not have to wait.", all => all.Reads),
         Summary("updatelatency", "quorate.updates", "Writes, from arrival to reply.", all => all.Updates),
         Summary("fsynctime", "quorate.flushes", "Flushes of the journal, from request to completion.", all => all.Flushes),
         Summary("snapshottime", "quorate.snapshots", "Snapshots, from first to last byte.", all => all.SnapshotTimes),
