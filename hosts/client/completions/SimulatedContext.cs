@@ -16,4 +16,7 @@ internal abstract class SimulatedContext : SynchronizationContext
     /// </summary>
     [field: ThreadStatic]
     public static ClientTransport? SimulatedTransport { get; set; }
+
+    /// <summary>The simulated process that runs the code. A simulated application gets both values from the environment.</summary>
+    public abstract (string MachineName, int Id) Process { get; }
 }

@@ -22,7 +22,7 @@ internal static class JobCommands
 
     public static Command Lock() => Command(
         "lock", "Runs a program while holding a lock, in request order.",
-        static _ => async (client, path, timeout, cancel) => await client.Lock(path, Contender(null)).TryAcquireAsync(timeout, cancel));
+        static _ => async (client, path, timeout, cancel) => await client.Lock(path).TryAcquireAsync(timeout, cancel));
 
     public static Command Elect()
     {
@@ -38,9 +38,7 @@ internal static class JobCommands
         return command;
     }
 
-    /// <summary>The data tell operators where the program runs: the page and quorate history show them.</summary>
-    private static LeaseOptions Contender(string? url) =>
-        new() { Data = Encoding.UTF8.GetBytes(url ?? $"{Environment.MachineName}, process {Environment.ProcessId}") };
+    private static LeaseOptions? Contender(string? url) => url is null ? null : new() { Data = Encoding.UTF8.GetBytes(url) };
 
     private static Command Command(string name, string description, Func<ParseResult, Acquire> acquire)
     {

@@ -29,6 +29,8 @@ internal class ProgramRun(ProgramComputer computer) : RunQueue(computer.Name, co
         }
     }
 
+    protected override int ProcessId { get; } = (int)computer.ProcessNumber + 1;
+
     /// <summary>Creates a timer, which captures the current execution context.</summary>
     public ITimer NewTimer(TimerCallback callback, object? state, TimeSpan due, TimeSpan period)
     {

@@ -16,6 +16,9 @@ internal class RunQueue(string name, WorldThread stage)
 
     public WorldThread WorldThread { get; } = stage;
 
+    /// <summary>The id of the simulated process that runs the code.</summary>
+    protected virtual int ProcessId => 0;
+
     private Scheduler OwnScheduler => field ??= new(this);
 
     /// <summary>Whether a continuation is ready to run.</summary>
@@ -104,6 +107,8 @@ internal class RunQueue(string name, WorldThread stage)
     /// </summary>
     private sealed class TurnContext(RunQueue queue) : SimulatedContext
     {
+        public override (string MachineName, int Id) Process => (queue.Name, queue.ProcessId);
+
         public override SynchronizationContext CreateCopy() => this;
 
         public override void Post(SendOrPostCallback d, object? state) => queue.Post(d, state);

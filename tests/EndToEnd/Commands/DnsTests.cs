@@ -151,6 +151,20 @@ public sealed partial class DnsTests : IAsyncLifetime
     }
 
     [Fact(Timeout = 300_000)]
+    public async Task The_default_data_of_a_leader_are_no_address()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var named = _connection.Election("/named", new() { Data = "10.0.0.9"u8.ToArray() });
+        await using var unnamed = _connection.Election("/unnamed");
+        await named.AcquireLeadershipAsync(cancel);
+        await unnamed.AcquireLeadershipAsync(cancel);
+        using var dns = Start("--leader", "named=/named", "--leader", "unnamed=/unnamed");
+        await Becomes("10.0.0.9", "named.leader.quorate", "A");
+        await Becomes("NOERROR", "unnamed.leader.quorate", "A");
+        await Becomes("NOERROR", "unnamed.leader.quorate", "SRV");
+    }
+
+    [Fact(Timeout = 300_000)]
     public async Task An_elected_program_is_found_with_the_identity_that_may_read_its_election()
     {
         var cancel = TestContext.Current.CancellationToken;

@@ -38,6 +38,21 @@ public sealed class WhoLeadsTests : IDisposable
     }
 
     [Fact]
+    public async Task Locks_and_elections_name_their_process_unless_they_have_data_of_their_own()
+    {
+        await using var connection = Connect(TimeSpan.FromSeconds(40));
+        await using var held = await connection.Lock("/lock").AcquireAsync(cancellationToken: Cancel);
+        await using var silent = await connection.Lock("/silent", new() { Data = default }).AcquireAsync(cancellationToken: Cancel);
+        await using var election = connection.Election("/leader", new() { Layout = LeaseLayout.Kazoo });
+        await election.AcquireLeadershipAsync(Cancel);
+        var process = $"{Environment.MachineName}, process {Environment.ProcessId}";
+        Assert.Equal([process, process, ""], [await HolderOf("/lock"), await HolderOf("/leader"), await HolderOf("/silent")]);
+
+        async Task<string> HolderOf(string path) =>
+            Encoding.UTF8.GetString((await connection.Election(path).GetLeaderAsync(Cancel))!.Data.Span);
+    }
+
+    [Fact]
     public async Task Without_a_majority_the_query_fails_and_the_watch_is_unconfirmed()
     {
         await using var candidates = Connect(TimeSpan.FromSeconds(40));

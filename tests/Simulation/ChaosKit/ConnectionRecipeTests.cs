@@ -1,3 +1,4 @@
+using System.Text;
 using Quorate.Simulation;
 
 namespace Quorate.Tests.Simulation.ChaosKit;
@@ -60,6 +61,24 @@ public class ConnectionRecipeTests
             await Task.Delay(TimeSpan.FromSeconds(40), connection.Time);
             Assert.True(Assert.Single(leaderships).MayAct);
         });
+
+    [Fact]
+    public void The_default_data_of_a_lock_name_the_simulated_computer_and_its_process()
+    {
+        var holders = new List<string>();
+        Chaos.Replay("seed 1\nmembers 1\nclient 1 program=app\nat 5s crash c1 for 1s keep", async world =>
+        {
+            var ensemble = world.Ensemble();
+            world.Computer("app").Run(async computer =>
+            {
+                var connection = new QuorateConnection(computer.Options(ensemble));
+                var lease = await connection.Lock("/lock").AcquireAsync();
+                holders.Add(Encoding.UTF8.GetString((await connection.GetDataAsync(lease.Path)).Data));
+            });
+            await world.StormAsync(Faults.All, TimeSpan.FromMinutes(1));
+        });
+        Assert.Equal(["app, process 1", "app, process 2"], holders);
+    }
 
     private static async Task<Exception?> Failure<T>(ValueTask<T> wait)
     {
