@@ -71,6 +71,11 @@ internal sealed class ChaosRun : IEventTarget
     /// <summary>The true time in the world.</summary>
     public TrueTime Now => _world?.Now ?? TrueTime.Start;
 
+    /// <inheritdoc cref="ChaosEnsemble.EarliestTime"/>
+    public WallTime EarliestMemberTime => _world is null
+        ? World.UsualWallStart
+        : new(_world.Computers.OfType<MemberComputer>().Min(member => member.Clock.Read(Now).Wall.Milliseconds));
+
     /// <summary>The number of events processed. Other threads read it.</summary>
     public long Progress => Volatile.Read(ref _world)?.Events.ProcessedCount ?? 0;
 
@@ -140,7 +145,7 @@ internal sealed class ChaosRun : IEventTarget
         RequireNotStarted("Ensemble must be called");
         if (_ensemble is not null)
             throw new InvalidOperationException("A world can have only one ensemble.");
-        return _ensemble = new(_given?.Members ?? members, settings);
+        return _ensemble = new(this, _given?.Members ?? members, settings);
     }
 
     public ChaosComputer ComputerOf(string name)
@@ -431,7 +436,7 @@ internal sealed class ChaosRun : IEventTarget
             throw new InvalidOperationException(
                 "No program runs in this world. Give a computer a program, as in world.Computer(\"job\").Run(async computer => ...).");
         var chance = new RandomStream(Seed, "chaos world");
-        var ensemble = _ensemble ?? new(3, new());
+        var ensemble = _ensemble ?? new(this, 3, new());
         return new()
         {
             Seed = Seed,

@@ -6,6 +6,9 @@ namespace Quorate.Simulation;
 /// </summary>
 internal sealed class World : IEventTarget
 {
+    /// <summary>What the wall clocks show at the start of a world without cutovers, give or take a second.</summary>
+    public static readonly WallTime UsualWallStart = new(1_700_000_000_000);
+
     private static readonly TimeSpan InspectionInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan CalmCheckInterval = TimeSpan.FromMilliseconds(250);
 
@@ -50,7 +53,7 @@ internal sealed class World : IEventTarget
         TakeoverRule = ZooKeeper is null || checkers is not null ? null : new(this, ZooKeeper, _treeAgreement);
         OtherEnsemble = scenario.HasStrangers ? new(this) : null;
         // A cutover needs a clock that gives terms, which it does since July 2026 (kernel/docs/design/tools.md#cutover).
-        _wallStart = new(scenario.HasCutovers ? 1_800_000_000_000 : 1_700_000_000_000);
+        _wallStart = scenario.HasCutovers ? new(1_800_000_000_000) : UsualWallStart;
         diagramData?.Begin(this);
         (Checkers, QuorumHealth, Liveness) = (new(Events), new(this), new(this));
         HistoryCheckers = new(

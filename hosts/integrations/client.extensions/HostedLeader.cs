@@ -4,8 +4,8 @@ namespace Quorate;
 
 /// <summary>The hosted service that runs an <see cref="ILeaderService"/>, in a new scope for each leadership, and its health.</summary>
 internal sealed partial class HostedLeader(
-    Type service, LeaderElection election, HealthProbe? probe, TimeSpan probePeriod, TimeProvider time, IServiceProvider services,
-    ILogger<LeaderElection> logger) : BackgroundService, IHealthCheck
+    string service, Func<IServiceProvider, ILeaderService> resolve, LeaderElection election, HealthProbe? probe, TimeSpan probePeriod,
+    TimeProvider time, IServiceProvider services, ILogger<LeaderElection> logger) : BackgroundService, IHealthCheck
 {
     private const int FailuresOfALoop = 3;
 
@@ -27,16 +27,16 @@ internal sealed partial class HostedLeader(
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
         Task.FromResult(
             _running is { Resignation: { } reason }
-                ? HealthCheckResult.Unhealthy($"{service.Name} has resigned from {election.Path}, and still runs. {reason.Message}", reason)
+                ? HealthCheckResult.Unhealthy($"{service} has resigned from {election.Path}, and still runs. {reason.Message}", reason)
             : RecentFailure is { } last
                 ? new(last.Count < FailuresOfALoop ? HealthStatus.Degraded : HealthStatus.Unhealthy,
-                    $"{service.Name} failed as the leader of {election.Path} ({last.Count} in a row): {last.Problem.Message}", last.Problem)
-            : HealthCheckResult.Healthy($"{service.Name} leads {election.Path}, or is a candidate."));
+                    $"{service} failed as the leader of {election.Path} ({last.Count} in a row): {last.Problem.Message}", last.Problem)
+            : HealthCheckResult.Healthy($"{service} leads {election.Path}, or is a candidate."));
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         await using var withdrawing = election.ConfigureAwait(false);
-        Waits(service.Name, election.Path);
+        Waits(service, election.Path);
         while (!stoppingToken.IsCancellationRequested)
         {
             try
@@ -53,7 +53,7 @@ internal sealed partial class HostedLeader(
             {
                 var failure = _failure = new(problem, (RecentFailure?.Count ?? 0) + 1, time.GetTimestamp());
                 var pausing = Task.Delay(failure.Pause, time, stoppingToken);
-                Failed(service.Name, election.Path, failure.Pause.TotalSeconds, problem);
+                Failed(service, election.Path, failure.Pause.TotalSeconds, problem);
                 await pausing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
@@ -67,7 +67,7 @@ internal sealed partial class HostedLeader(
                 throw new InvalidOperationException(fault);
             _ = ResignWhenUnhealthy(probe, leadership, ending);
         }
-        Leads(service.Name, election.Path, leadership.FencingToken);
+        Leads(service, election.Path, leadership.FencingToken);
         try
         {
             await RunService(leadership, ending).ConfigureAwait(false);
@@ -78,9 +78,9 @@ internal sealed partial class HostedLeader(
         {
             _running = null;
             if (stopping.IsCancellationRequested)
-                Stops(service.Name, election.Path);
+                Stops(service, election.Path);
             else if (leadership.Resignation is null && (ending.IsCancellationRequested || !leadership.MayAct))
-                Lost(service.Name, election.Path, Describe(leadership.EndReason));
+                Lost(service, election.Path, Describe(leadership.EndReason));
         }
     }
 
@@ -99,13 +99,13 @@ internal sealed partial class HostedLeader(
         using var overrun = leadership.CancellationToken.Register(() =>
         {
             if (leadership.Resignation is { } reason)
-                Hangs(service.Name, election.Path, reason.Message);
+                Hangs(service, election.Path, reason.Message);
             else if (leadership.EndReason == LeaseEndReason.Fenced)
-                Overran(service.Name, election.Path);
+                Overran(service, election.Path);
         });
         var scope = services.CreateAsyncScope();
         await using var disposingScope = scope.ConfigureAwait(false);
-        await ((ILeaderService)scope.ServiceProvider.GetRequiredService(service)).LeadAsync(leadership, ending).ConfigureAwait(false);
+        await resolve(scope.ServiceProvider).LeadAsync(leadership, ending).ConfigureAwait(false);
     }
 
     private static string Describe(LeaseEndReason ending) => ending switch

@@ -43,25 +43,44 @@ public static class QuorateClientServices
         ArgumentNullException.ThrowIfNull(services);
         ArgumentException.ThrowIfNullOrEmpty(path);
         services.TryAddScoped<TService>();
-        var key = new object();
-        var registration = new ConnectionRegistration(connectionKey);
-        services.AddKeyedSingleton(key, (provider, _) =>
-        {
-            var connection = registration.Connection(provider);
-            return new HostedLeader(
-                typeof(TService), connection.Election(path, options),
-                healthCheck is null ? null : HealthProbe.Named(healthCheck, provider, connection.Time),
-                registration.Options(provider).HealthCheckPeriod, connection.Time, provider,
-                provider.GetRequiredService<ILogger<LeaderElection>>());
-        });
-        services.AddOptions<HealthCheckServiceOptions>().Configure<IServiceProvider>((health, provider) =>
-        {
-            var name = $"quorate_leader:{connectionKey}{path}";
-            if (!registration.Options(provider).DisableHealthChecks && health.Registrations.All(check => check.Name != name))
-                health.Registrations.Add(
-                    new(name, scope => scope.GetRequiredKeyedService<HostedLeader>(key), null, [HealthProbe.QuorateTag]));
-        });
-        return services.AddSingleton<IHostedService>(provider => provider.GetRequiredKeyedService<HostedLeader>(key));
+        return services.AddCandidate(
+            typeof(TService).Name, static scope => scope.GetRequiredService<TService>(), path, connectionKey, options, healthCheck);
+    }
+
+    /// <summary>
+    /// Adds a job that runs on a schedule, on one instance of the application at a time. A run that is interrupted or fails is repeated,
+    /// and the latest missed run is made up. The first start runs nothing from the past.
+    /// </summary>
+    /// <typeparam name="TJob">The job. Each attempt resolves it from a new scope.</typeparam>
+    /// <param name="services">The services of the application.</param>
+    /// <param name="path">The znode below which the job keeps its election and its record, the same for all instances.</param>
+    /// <param name="schedule">
+    /// A cron expression such as <c>0 2 * * *</c>: minute, hour, day of the month, month and day of the week. Six fields begin with the
+    /// second. The time zone is UTC by default.
+    /// </param>
+    /// <param name="configure">Changes the options. It is called at once.</param>
+    /// <exception cref="ArgumentException">The path, the schedule or an option is invalid, or another job has the path.</exception>
+    public static IServiceCollection AddScheduledJob<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TJob>(
+        this IServiceCollection services, string path, string schedule, Action<ScheduledJobOptions>? configure = null)
+        where TJob : class, IScheduledJob
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        ArgumentNullException.ThrowIfNull(schedule);
+        var options = new ScheduledJobOptions();
+        configure?.Invoke(options);
+        var job = new JobDefinition(typeof(TJob), path, schedule, options);
+        var name = $"quorate_job:{options.ConnectionKey}{path}";
+        if (services.Any(service => service.ServiceType == typeof(JobMonitor) && name.Equals(service.ServiceKey)))
+            throw new ArgumentException($"Another job has the path {path}. Give {job.Name} a path of its own.", nameof(path));
+
+        var registration = new ConnectionRegistration(options.ConnectionKey);
+        services.TryAddScoped<TJob>();
+        services.AddKeyedSingleton(name, (provider, _) => new JobMonitor(job, registration.Connection(provider)));
+        services.AddHostedCheck<JobMonitor>(name, key: name, registration);
+        return services.AddCandidate(job.Name, Lead, job.ElectionPath, options.ConnectionKey, options.Lease, options.HealthCheck);
+
+        JobLeader Lead(IServiceProvider scope) =>
+            new(job, registration.Connection(scope).Time, scope, scope.GetRequiredService<ILogger<IScheduledJob>>());
     }
 
     /// <summary>
@@ -159,6 +178,37 @@ public static class QuorateClientServices
                     client.HandlerLifetime = Timeout.InfiniteTimeSpan;
             });
         return builder.AddServiceDiscovery();
+    }
+
+    private static IServiceCollection AddCandidate(
+        this IServiceCollection services, string name, Func<IServiceProvider, ILeaderService> resolve, string path, string? connectionKey,
+        LeaseOptions? options, string? healthCheck)
+    {
+        var key = new object();
+        var registration = new ConnectionRegistration(connectionKey);
+        services.AddKeyedSingleton(key, (provider, _) =>
+        {
+            var connection = registration.Connection(provider);
+            return new HostedLeader(
+                name, resolve, connection.Election(path, options),
+                healthCheck is null ? null : HealthProbe.Named(healthCheck, provider, connection.Time),
+                registration.Options(provider).HealthCheckPeriod, connection.Time, provider,
+                provider.GetRequiredService<ILogger<LeaderElection>>());
+        });
+        return services.AddHostedCheck<HostedLeader>($"quorate_leader:{connectionKey}{path}", key, registration);
+    }
+
+    /// <summary>Adds a keyed singleton as a hosted service and as a health check.</summary>
+    private static IServiceCollection AddHostedCheck<TService>(
+        this IServiceCollection services, string name, object key, ConnectionRegistration registration)
+        where TService : IHostedService, IHealthCheck
+    {
+        services.AddOptions<HealthCheckServiceOptions>().Configure<IServiceProvider>((health, provider) =>
+        {
+            if (!registration.Options(provider).DisableHealthChecks && health.Registrations.All(check => check.Name != name))
+                health.Registrations.Add(new(name, scope => scope.GetRequiredKeyedService<TService>(key), null, [HealthProbe.QuorateTag]));
+        });
+        return services.AddSingleton<IHostedService>(provider => provider.GetRequiredKeyedService<TService>(key));
     }
 
     private static IServiceCollection AddRegisteredInstance(

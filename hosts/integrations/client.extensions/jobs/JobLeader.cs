@@ -1,0 +1,188 @@
+namespace Quorate;
+
+/// <summary>One leadership of a scheduled job. It carries out the steps that <see cref="JobRules"/> decides.</summary>
+internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IServiceProvider services, ILogger<IScheduledJob> logger)
+    : ILeaderService
+{
+    /// <summary>How long an attempt may go on after its timeout, before its instance resigns. A host waits as long at its stop.</summary>
+    private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(30);
+
+    private JobStep.Wait? _loggedWait;
+
+    public async ValueTask LeadAsync(Leadership leadership, CancellationToken cancellationToken)
+    {
+        var store = new JobStore(job, leadership);
+        while (leadership.MayAct)
+        {
+            var record = await store.Read(cancellationToken).ConfigureAwait(false);
+            var clocks = await store.ReadClocks(cancellationToken).ConfigureAwait(false);
+            switch (job.Rules.Decide(record, clocks))
+            {
+                case JobStep.StartSchedule start:
+                    if (await store.TrySave(start.Record, cancellationToken).ConfigureAwait(false))
+                        ScheduleStarts(job.Name, start.Record.Schedule, start.Record.Through);
+                    break;
+                case JobStep.EndSchedule end:
+                    if (await store.TrySave(end.Record, cancellationToken).ConfigureAwait(false))
+                        ScheduleEnds(job.Name, end.Record.Schedule);
+                    break;
+                case JobStep.GiveUp giveUp:
+                    if (await store.TrySave(giveUp.Record, cancellationToken).ConfigureAwait(false))
+                        ReportGivenUp(giveUp.Run);
+                    break;
+                case JobStep.Attempt attempt:
+                    if (await store.TrySave(attempt.Record, cancellationToken).ConfigureAwait(false))
+                        await Attempt(attempt, clocks.Now, store, leadership, cancellationToken).ConfigureAwait(false);
+                    break;
+                case JobStep.Wait wait:
+                    await Wait(wait, clocks, leadership, cancellationToken).ConfigureAwait(false);
+                    break;
+            }
+        }
+    }
+
+    private async Task Wait(JobStep.Wait wait, JobClocks clocks, Leadership leadership, CancellationToken ending)
+    {
+        var pausing = Task.Delay(wait.Pause, time, ending);
+        if (wait.Until != _loggedWait?.Until || wait.Lagging != _loggedWait?.Lagging)
+            ReportWait(wait, clocks);
+        _loggedWait = wait;
+        await pausing.ConfigureAwait(false);
+        // Another instance may have the right time. The pause comes first, because the only instance leads again at once.
+        if (wait.Lagging == LaggingClock.Instance)
+            await leadership.DisposeAsync().ConfigureAwait(false);
+    }
+
+    private async Task Attempt(JobStep.Attempt step, DateTimeOffset begun, JobStore store, Leadership leadership, CancellationToken ending)
+    {
+        if (step.Skipped is { } skipped)
+            ReportSkipped(skipped);
+        var run = new ScheduledRun(step.Record.Pending!.Due, leadership, step.Record.Pending.Attempts);
+        using var measured = new JobTelemetry.Attempt(job, run, time);
+        using var late = new CancellationTokenSource(job.Options.Timeout ?? Timeout.InfiniteTimeSpan, time);
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(ending, late.Token);
+        Begins(job.Name, run.DueTime, run.Attempt);
+
+        // A job may block its thread, and must time out all the same.
+        var token = cancellation.Token;
+        var running = Task.Run(() => RunJob(run, token), CancellationToken.None);
+        await ((Task)running).WaitAsync(late.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var problem = running.IsCompleted ? await running.ConfigureAwait(false) : new OperationCanceledException(token);
+        var now = begun + measured.Elapsed;
+        try
+        {
+            // An outcome is saved also while the host stops, so only the end of the lease cancels these writes.
+            if (problem is null)
+            {
+                measured.Complete();
+                Completed(job.Name, run.DueTime, measured.Elapsed.TotalSeconds);
+                await store.TrySave(job.Rules.Complete(step.Record, now), leadership.CancellationToken).ConfigureAwait(false);
+                return;
+            }
+            if (ending.IsCancellationRequested || !leadership.MayAct)
+            {
+                Interrupted(job.Name, run.DueTime, problem is OperationCanceledException ? null : problem);
+                return;
+            }
+            if (late.IsCancellationRequested)
+                problem = new TimeoutException($"The attempt took longer than its timeout of {job.Options.Timeout}.", problem);
+            measured.Fail(problem);
+            Failed(job.Name, run.DueTime, run.Attempt, problem);
+            await store.TrySave(job.Rules.Fail(step.Record, now), leadership.CancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            await AwaitEnd(running, leadership).ConfigureAwait(false);
+        }
+        // The cause of the failure may be on this computer, so the next instance makes the next attempt.
+        await leadership.DisposeAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>Runs the job in a new scope. Returns why the run is not complete; null if it is.</summary>
+    private async Task<Exception?> RunJob(ScheduledRun run, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var scope = services.CreateAsyncScope();
+            await using var disposingScope = scope.ConfigureAwait(false);
+            var service = (IScheduledJob)scope.ServiceProvider.GetRequiredService(job.Service);
+            // After a pause of this process, another instance may have completed the run.
+            if (cancellationToken.IsCancellationRequested || !run.Leadership.MayAct)
+                return new OperationCanceledException(cancellationToken);
+            await service.RunAsync(run, cancellationToken).ConfigureAwait(false);
+            // Many loops just end at a cancellation, with their work half done.
+            return cancellationToken.IsCancellationRequested ? new OperationCanceledException(cancellationToken) : null;
+        }
+        catch (Exception problem)
+        {
+            return problem;
+        }
+        finally
+        {
+            run.Leadership.ResignAfter(Timeout.InfiniteTimeSpan);   // the job's deadline for progress must not outlast its attempt
+        }
+    }
+
+    /// <summary>Waits for an attempt that has timed out, so that the attempts of this instance never overlap.</summary>
+    private async Task AwaitEnd(Task running, Leadership leadership)
+    {
+        await running.WaitAsync(GracePeriod, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!running.IsCompleted)
+            leadership.Resign(new TimeoutException($"{job.Name} still runs {GracePeriod.TotalSeconds} s after its timeout."));
+        await running.ConfigureAwait(false);
+    }
+
+    private void ReportWait(JobStep.Wait wait, JobClocks clocks)
+    {
+        if (wait.Until is not { } until)
+            return;
+        if (wait.Lagging == LaggingClock.None)
+            Waits(job.Name, until);
+        else
+            ClocksDisagree(job.Name, until, clocks.Instance, clocks.Ensemble);
+    }
+
+    private void ReportSkipped(SkippedRuns skipped)
+    {
+        JobTelemetry.CountSkipped(job, skipped.Count);
+        Skips(job.Name, skipped.First, skipped.Last, job.Options.CatchUpLimit);
+    }
+
+    private void ReportGivenUp(PendingRun run)
+    {
+        JobTelemetry.CountGivenUp(job);
+        GivesUp(job.Name, run.Due, run.Failures);
+    }
+
+    [LoggerMessage(61, LogLevel.Information, "{Job} follows the schedule {Schedule} from {Time:u} on.")]
+    private partial void ScheduleStarts(string job, ScheduleText schedule, DateTimeOffset time);
+
+    [LoggerMessage(62, LogLevel.Information, "{Job} has a new schedule. It first makes up what it has missed of {Schedule}.")]
+    private partial void ScheduleEnds(string job, ScheduleText schedule);
+
+    [LoggerMessage(63, LogLevel.Information, "{Job} waits until {Time:u}.")]
+    private partial void Waits(string job, DateTimeOffset time);
+
+    [LoggerMessage(64, LogLevel.Warning,
+        "{Job} waits until both clocks show {Time:u}. This computer has {InstanceTime:u}, and the ensemble has {EnsembleTime:u}. " +
+        "Correct the clock that is wrong.")]
+    private partial void ClocksDisagree(string job, DateTimeOffset time, DateTimeOffset instanceTime, DateTimeOffset ensembleTime);
+
+    [LoggerMessage(65, LogLevel.Information, "{Job} begins the run of {DueTime:u}, attempt {Attempt}.")]
+    private partial void Begins(string job, DateTimeOffset dueTime, int attempt);
+
+    [LoggerMessage(66, LogLevel.Information, "{Job} has completed the run of {DueTime:u} in {Seconds:0.###} s.")]
+    private partial void Completed(string job, DateTimeOffset dueTime, double seconds);
+
+    [LoggerMessage(67, LogLevel.Warning, "{Job} was interrupted in the run of {DueTime:u}. The next leader repeats the run.")]
+    private partial void Interrupted(string job, DateTimeOffset dueTime, Exception? problem);
+
+    [LoggerMessage(68, LogLevel.Error, "{Job} has failed in the run of {DueTime:u}, attempt {Attempt}.")]
+    private partial void Failed(string job, DateTimeOffset dueTime, int attempt, Exception problem);
+
+    [LoggerMessage(69, LogLevel.Error, "{Job} gives up the run of {DueTime:u}, which has failed ({Failures} in a row).")]
+    private partial void GivesUp(string job, DateTimeOffset dueTime, int failures);
+
+    [LoggerMessage(70, LogLevel.Warning, "{Job} skips the missed runs from {First:u} to {Last:u}, because its CatchUpLimit is {Limit}.")]
+    private partial void Skips(string job, DateTimeOffset first, DateTimeOffset last, int limit);
+}

@@ -1,0 +1,67 @@
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+
+namespace Quorate;
+
+/// <summary>The health check and the last success of a scheduled job. Each instance reads the record, whether it leads or not.</summary>
+internal sealed class JobMonitor(JobDefinition job, QuorateConnection connection) : BackgroundService, IHealthCheck
+{
+    private static readonly TimeSpan Period = TimeSpan.FromSeconds(10);
+
+    private volatile Reading _last = new(Record: null, Problem: null);
+
+    /// <summary>The last record that was read, and why the record could not be read since.</summary>
+    private sealed record Reading(JobRecord? Record, Exception? Problem);
+
+    // The check is never unhealthy: all instances report the same, and a load balancer would remove them all.
+    public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
+    {
+        var (record, unreadable) = _last;
+        var problem = unreadable is null ? FindProblem(record) : $"Its record cannot be read. {unreadable.Message}";
+        var success = record?.LastSuccess is { } last
+            ? $"{job.Name} last succeeded at {last.Completed:u}, in the run of {last.Due:u}."
+            : $"No success of {job.Name} is known.";
+        return Task.FromResult(problem is null
+            ? HealthCheckResult.Healthy(success, DataOf(record))
+            : HealthCheckResult.Degraded($"{success} {problem}", unreadable, DataOf(record)));
+    }
+
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        while (!stoppingToken.IsCancellationRequested)
+        {
+            _last = await Read(stoppingToken).ConfigureAwait(false);
+            if (_last.Record?.LastSuccess is { } success)
+                JobTelemetry.SetLastSuccess(job, success);
+            await Task.Delay(Period, connection.Time, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task<Reading> Read(CancellationToken stopping)
+    {
+        try
+        {
+            var (data, _) = await connection.GetDataAsync(job.RecordPath, stopping).ConfigureAwait(false);
+            return new(JobRecord.Parse(data, job.RecordPath), Problem: null);
+        }
+        catch (NoNodeException)
+        {
+            return new(Record: null, Problem: null);
+        }
+        catch (Exception problem)
+        {
+            return _last with { Problem = problem };
+        }
+    }
+
+    private string? FindProblem(JobRecord? record) => record is null ? null : job.Rules.FindProblem(record, connection.Time.GetUtcNow());
+
+    private Dictionary<string, object> DataOf(JobRecord? record)
+    {
+        var data = new Dictionary<string, object>();
+        if (record?.LastSuccess is { } last)
+            data["lastSuccess"] = last.Completed;
+        if (record is not null && job.Rules.NextDue(record) is { } next)
+            data["nextDue"] = next;
+        return data;
+    }
+}

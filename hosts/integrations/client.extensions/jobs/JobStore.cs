@@ -1,0 +1,90 @@
+namespace Quorate;
+
+/// <summary>The znodes of a scheduled job during one leadership. The servers carry out its writes only while that lasts.</summary>
+internal sealed class JobStore(JobDefinition job, Leadership leadership)
+{
+    private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>The version of the record that was read or saved last; null if there is no record.</summary>
+    private int? _version;
+
+    /// <summary>The session of the leadership. It has seen the end of the previous leadership, and so all writes under it.</summary>
+    private ZooClient Client => leadership.Handle.Client;
+
+    /// <summary>Returns the record; null before the first start of the job.</summary>
+    public async Task<JobRecord?> Read(CancellationToken cancellationToken)
+    {
+        try
+        {
+            var (data, stat) = await Retry(() => Client.GetDataAsync(job.RecordPath, cancellationToken), cancellationToken)
+                .ConfigureAwait(false);
+            _version = stat.Version;
+            return JobRecord.Parse(data, job.RecordPath);
+        }
+        catch (NoNodeException)
+        {
+            _version = null;
+            return null;
+        }
+    }
+
+    /// <summary>Replaces the record. Returns false if someone else has changed or deleted it since it was read.</summary>
+    public async Task<bool> TrySave(JobRecord record, CancellationToken cancellationToken)
+    {
+        if (await TryCommit(write => Replace(write, record), cancellationToken).ConfigureAwait(false) is { } saved)
+        {
+            _version = saved.Stat?.Version ?? 0;
+            return true;
+        }
+        // If an answer was lost, the repeated write conflicts with the first write.
+        return await Read(cancellationToken).ConfigureAwait(false) == record;
+    }
+
+    /// <summary>Reads both clocks. The protocol tells the ensemble's time only as the time of a write.</summary>
+    public async Task<JobClocks> ReadClocks(CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            var touched = await TryCommit(write => write.SetData(job.ClockPath, default), cancellationToken).ConfigureAwait(false);
+            if (touched?.Stat is { } stat)
+                return new(Client.Time.GetUtcNow(), DateTimeOffset.FromUnixTimeMilliseconds(stat.Mtime));
+            await TryCommit(write => write.Create(job.ClockPath, acl: job.Options.Lease?.Acl), cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    private ZooTransaction Replace(ZooTransaction write, JobRecord record) => _version is { } version
+        ? write.SetData(job.RecordPath, record.ToBytes(), version)
+        : write.Create(job.RecordPath, record.ToBytes(), acl: job.Options.Lease?.Acl);
+
+    /// <summary>Carries out a single write. Returns null after a conflict.</summary>
+    private async Task<TransactionResult?> TryCommit(Func<ZooTransaction, ZooTransaction> add, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var results = await Retry(() => add(leadership.Transaction()).CommitAsync(cancellationToken), cancellationToken)
+                .ConfigureAwait(false);
+            return results[^1];
+        }
+        catch (TransactionFailedException conflict) when (IsConflict(conflict))
+        {
+            return null;
+        }
+    }
+
+    private async Task<T> Retry<T>(Func<ValueTask<T>> request, CancellationToken cancellationToken)
+    {
+        while (true)
+            try
+            {
+                return await request().ConfigureAwait(false);
+            }
+            catch (ZooException lost) when (lost is UnknownOutcomeException or { IsTransient: true } && leadership.MayAct)
+            {
+                await Task.Delay(RetryPause, Client.Time, cancellationToken).ConfigureAwait(false);
+            }
+    }
+
+    /// <summary>The first operation of each transaction is the check of the leadership.</summary>
+    private static bool IsConflict(TransactionFailedException failure) =>
+        failure is { FailedIndex: > 0, Code: ErrorCode.BadVersion or ErrorCode.NodeExists or ErrorCode.NoNode };
+}

@@ -1,0 +1,178 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json.Nodes;
+
+namespace Quorate.Tests.Hosting;
+
+/// <summary>A scheduled job on three computers, under faults and with wrong clocks.</summary>
+[NeedsDotnet10]
+public class JobChaosTests
+{
+    private const int PeriodSeconds = 10;
+
+    private const string Computers = """
+        members 1
+        client 1 program=job-1
+        client 2 program=job-2
+        client 3 program=job-3
+        """;
+
+    private static readonly string[] Names = ["job-1", "job-2", "job-3"];
+
+    /// <summary>The variable QUORATE_JOB_SEEDS sets the number of seeds.</summary>
+    [Fact]
+    public void Under_all_faults_no_run_is_skipped_or_repeated_after_its_completion_or_shared()
+    {
+        var seeds = int.Parse(Environment.GetEnvironmentVariable("QUORATE_JOB_SEEDS") ?? "20", CultureInfo.InvariantCulture);
+        var runs = 0;
+        var repeats = 0;
+        Chaos.Check(seeds, async world =>
+        {
+            var ensemble = world.Ensemble(members: 3);
+            var ledger = Start<SlowJob>(world, ensemble);
+            await world.StormAsync(Faults.All, Seconds(180));
+            await world.CalmAsync(Seconds(120));
+
+            // The wall clocks have jumped. Whoever leads, the runs before the slowest clock are due.
+            var slowest = Names.Select(name => world.Computer(name).Time.GetUtcNow()).Append(ensemble.EarliestTime).Min();
+            world.Require(Requirement.That("KeepsRunning", () => ledger.FindMissingRun(slowest - Seconds(PeriodSeconds))));
+            runs += ledger.Runs.Count;
+            repeats += ledger.Repeats;
+        });
+        TestContext.Current.TestOutputHelper!.WriteLine($"{runs} runs, {repeats} attempts after an interruption");
+        Assert.NotEqual(0, repeats);
+    }
+
+    /// <summary>The job starts for the first time at 10 s.</summary>
+    [Theory]
+    [InlineData("c1", 5)]
+    [InlineData("c1", 30)]
+    [InlineData("1", 5)]
+    [InlineData("1", 30)]
+    public void A_clock_that_is_far_ahead_neither_runs_future_periods_nor_blocks_later_ones(string computer, int second) =>
+        RunOnTime($"at {second}s jump {computer} by 2000000s\nat 100s jump {computer} by -2000000s", delayMax: Seconds(5));
+
+    [Fact]
+    public void A_leader_whose_clock_is_far_behind_hands_the_job_over() => RunOnTime("at 30s jump c1 by -2000000s", delayMax: Seconds(70));
+
+    [Fact]
+    public void Runs_that_wait_for_the_clock_of_the_ensemble_are_made_up_when_it_is_right_again() =>
+        RunOnTime("at 30s jump 1 by -2000000s\nat 100s jump 1 by 2000000s", delayMax: Seconds(130));
+
+    [Fact]
+    public void The_default_data_of_a_lock_name_the_simulated_process() => RunAlone(static async () =>
+    {
+        await using var connection = new QuorateConnection("member-1");
+        await using var lease = await connection.Lock("/lock").AcquireAsync();
+        Assert.Equal($"app, process {Environment.ProcessId}", Encoding.UTF8.GetString((await connection.GetDataAsync(lease.Path)).Data));
+    });
+
+    /// <summary>Compares the runs with the clock of the third computer, which is right. The first computer leads first.</summary>
+    private static void RunOnTime(string faults, TimeSpan delayMax) => Chaos.Replay($"{Computers}\n{faults}", async world =>
+    {
+        var ledger = Start<QuickJob>(world, world.Ensemble(members: 1), delay: Seconds(PeriodSeconds));
+        var clock = world.Computer("job-3");
+        world.RequireAlways(
+            Requirement.That("NotEarly", () => ledger.FindRunAfter(clock.Time.GetUtcNow() + Seconds(3))),
+            Requirement.That("NotLate", () => ledger.FindMissingRun(clock.Time.GetUtcNow() - delayMax)));
+        await world.StormAsync(Faults.All, Seconds(200));
+    });
+
+    private static Ledger Start<TJob>(ChaosWorld world, ChaosEnsemble ensemble, TimeSpan delay = default)
+        where TJob : class, IScheduledJob
+    {
+        var ledger = new Ledger(world.Database("ledger"), ensemble.EarliestTime + delay);
+        foreach (var (index, name) in Names.Index())
+            world.Computer(name).RunApplication(async _ =>
+            {
+                await Task.Delay(delay + Seconds(index / 2.0));
+                var builder = Host.CreateEmptyApplicationBuilder(new());
+                builder.AddQuorateClient("quorate", options => options.ConnectionString = ensemble.ConnectionString);
+                builder.Services.AddSingleton(ledger);
+                builder.Services.AddScheduledJob<TJob>("/job", $"5/{PeriodSeconds} * * * * *", static job => job.CatchUpLimit = 100);
+                await builder.Build().RunAsync();
+            });
+        world.RequireAlways(ledger.Database.NeverTwoActors, Requirement.That("EachRunOnce", () => ledger.Violation));
+        return ledger;
+    }
+
+    private sealed class QuickJob(Ledger ledger) : IScheduledJob
+    {
+        public ValueTask RunAsync(ScheduledRun run, CancellationToken cancellationToken)
+        {
+            ledger.Begin(run);
+            ledger.Finish(run);
+            return ValueTask.CompletedTask;
+        }
+    }
+
+    private sealed class SlowJob(Ledger ledger, QuorateConnection connection) : IScheduledJob
+    {
+        public async ValueTask RunAsync(ScheduledRun run, CancellationToken cancellationToken)
+        {
+            ledger.Begin(run);
+            // The record shows whether an earlier attempt counts as complete.
+            var record = await ReadRecord(cancellationToken);
+            if (run.Leadership.MayAct && (DateTimeOffset?)record["lastSuccess"]?["due"] >= run.DueTime)
+                ledger.Violation ??= $"The run of {run.DueTime:u} began after its completion.";
+            await Task.Delay(Seconds(1), cancellationToken);
+            await ledger.Database.TransactAsync(
+                run.Leadership.FencingToken, $"finish {run.DueTime:u}", () => ledger.Finish(run), cancellationToken);
+        }
+
+        /// <summary>Retries, because this job must not fail.</summary>
+        private async Task<JsonNode> ReadRecord(CancellationToken cancellationToken)
+        {
+            while (true)
+                try
+                {
+                    return JsonNode.Parse((await connection.GetDataAsync("/job/record", cancellationToken)).Data)!;
+                }
+                catch (ZooException problem) when (problem.IsTransient)
+                {
+                    await Task.Delay(Seconds(0.1), cancellationToken);
+                }
+        }
+    }
+
+    /// <summary>What the job has done on all computers.</summary>
+    private sealed class Ledger(ChaosDatabase database, DateTimeOffset start)
+    {
+        /// <summary>The job starts within a second of a full period, and runs are due in the middle of a period.</summary>
+        private readonly DateTimeOffset _first = start + Seconds(PeriodSeconds / 2);
+        private ScheduledRun? _lastBegun;
+
+        public ChaosDatabase Database => database;
+
+        /// <summary>The due times of the runs whose work is done.</summary>
+        public SortedSet<DateTimeOffset> Runs { get; } = [];
+
+        public int Repeats { get; private set; }
+
+        public string? Violation { get; set; }
+
+        public void Begin(ScheduledRun run)
+        {
+            database.Act(run.Leadership, $"begin {run.DueTime:u}");
+            if (run.DueTime < (_lastBegun?.DueTime ?? _first))
+                Violation ??= $"The run of {run.DueTime:u} began after a later run, or is from the past.";
+            Violation ??= FindMissingRun(run.DueTime - Seconds(PeriodSeconds));
+            if (run.DueTime == _lastBegun?.DueTime)
+                Repeats++;
+            _lastBegun = run;
+        }
+
+        public void Finish(ScheduledRun run) => Runs.Add(run.DueTime);
+
+        public string? FindMissingRun(DateTimeOffset through)
+        {
+            for (var due = _first; due <= through; due += Seconds(PeriodSeconds))
+                if (!Runs.Contains(due))
+                    return $"The run of {due:u} is missing.";
+            return null;
+        }
+
+        public string? FindRunAfter(DateTimeOffset now) =>
+            _lastBegun?.DueTime > now ? $"The run of {_lastBegun.DueTime:u} is early." : null;
+    }
+}
