@@ -136,7 +136,8 @@ def chart(rows):
         '<text x="16" y="46" fill="#555">Ratios, with the worst and the best round. Below 1, the other server is better.</text>']
     for ratio in (2 ** exponent for exponent in range(low, high + 1)):
         parts.append(f'<path d="M{x(ratio)} {top}V{bottom}" stroke="{"#333" if ratio == 1 else "#ddd"}"/>')
-        parts.append(f'<text x="{x(ratio)}" y="{bottom + 18}" text-anchor="middle" fill="#555">{ratio:g}</text>')
+        tick = f'{ratio}' if ratio >= 1 else f'1/{round(1 / ratio)}'
+        parts.append(f'<text x="{x(ratio)}" y="{bottom + 18}" text-anchor="middle" fill="#555">{tick}</text>')
     for index, rival in enumerate(rivals):
         parts.append(f'<rect x="{490 + 170 * index}" y="16" width="12" height="12" fill="{COLORS[index]}"/>')
         parts.append(f'<text x="{508 + 170 * index}" y="26">than {rival}</text>')
