@@ -28,7 +28,7 @@ internal static class ShopSpeed
 
     private static void PrintRow(ChaosWorld world, int seeds)
     {
-        var acts = string.Join('\n', world.Database("shop").Acts.Select(static act => $"{act.At.Ticks} {act}"));
+        var acts = string.Join('\n', world.SqlDatabase("shop").Acts.Select(static act => $"{act.At.Ticks} {act}"));
         var history = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(acts)))[..12];
         var cpu = Environment.CpuUsage.TotalTime.TotalSeconds;
         Console.WriteLine(

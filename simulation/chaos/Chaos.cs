@@ -42,8 +42,12 @@ public static class Chaos
         ArgumentNullException.ThrowIfNull(world);
         ArgumentOutOfRangeException.ThrowIfLessThan(seeds, 1);
         var (first, count) = OnlySeed() is { } only ? (only, 1) : (1UL, (ulong)seeds);
+        var progress = new ProgressLines(name);
         for (var seed = first; seed - first < count; seed++)
-            Check(seed, world, name, twice: (seed - first) % TwiceEvery == 0, reads: seed == first);
+        {
+            var passed = Check(seed, world, name, twice: (seed - first) % TwiceEvery == 0, reads: seed == first);
+            progress.Report(passed, $"{seed - first + 1} of {count} seeds have passed.");
+        }
     }
 
     /// <summary>Runs the world with a single seed.</summary>
@@ -71,19 +75,20 @@ public static class Chaos
             throw new ChaosReport(world, name, run, outcome).ToException(shrinks: false);
     }
 
-    private static void Check(ulong seed, Func<ChaosWorld, Task> world, string name, bool twice, bool reads)
+    private static ChaosRun Check(ulong seed, Func<ChaosWorld, Task> world, string name, bool twice, bool reads)
     {
         var first = Run(reads);
         if (first.Outcome.Violation is not null)
             throw new ChaosReport(world, name, first.Run, first.Outcome).ToException(shrinks: true);
         if (!twice)
-            return;
+            return first.Run;
         var second = Run(readsCode: false);
         // The libraries of an application do some things only once in a process, and its author cannot change that.
         if (second.Outcome.Digest != first.Outcome.Digest && first.Run.HasApplications && second.Outcome.Violation is null)
             first = Run(readsCode: false);
         if (second.Outcome.Digest != first.Outcome.Digest || second.Outcome.Violation is not null)
             throw ChaosReport.NotRepeatable(seed, first.Run, second.Run, second.Outcome.Violation);
+        return first.Run;
 
         (ChaosRun Run, Outcome Outcome) Run(bool readsCode)
         {

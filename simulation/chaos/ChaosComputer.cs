@@ -31,6 +31,8 @@ public sealed class ChaosComputer
 
     internal ProgramComputer? Simulated { get; set; }
 
+    internal ChaosRun ChaosRun => _run;
+
     private ProgramComputer Started => Simulated
         ?? throw new InvalidOperationException($"{Name} has not started. Use this only in the program that it runs.");
 
@@ -57,7 +59,7 @@ public sealed class ChaosComputer
         if (NewApplication is not null || _programs.Count > 0)
             throw new InvalidOperationException($"{Name} already runs something. Give the application a computer of its own.");
         NewApplication = newApplication;
-        _run.HasApplications = true;
+        _run.WorldThread.HasApplications = true;
     }
 
     /// <summary>Opens a session, as <see cref="ZooClient.ConnectAsync(ZooClientOptions, CancellationToken)"/> does.</summary>

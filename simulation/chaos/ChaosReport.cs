@@ -64,7 +64,9 @@ internal sealed class ChaosReport(Func<ChaosWorld, Task> world, string name, Cha
     private (Scenario Scenario, Violation Violation, int Runs) Shrink()
     {
         var events = 0L;
-        var trials = new Trials(failed.HasApplications ? ApplicationRunsMax : RunsMax, () => events >= EventsMax);
+        var runsMax = failed.HasApplications ? ApplicationRunsMax : RunsMax;
+        var trials = new Trials(runsMax, () => events >= EventsMax);
+        var progress = new ProgressLines(name);
         var shrinker = new Shrinker(outcome.Scenario, _violation, trials, static _ => { }, candidate => Run(candidate).Violation);
         if (Run(outcome.Scenario).Violation is null)
             return (outcome.Scenario, _violation, 0);
@@ -73,6 +75,8 @@ internal sealed class ChaosReport(Func<ChaosWorld, Task> world, string name, Cha
 
         Outcome Run(Scenario candidate)
         {
+            progress.Report(
+                failed, $"seed {failed.Seed} fails with {_violation.Checker}. Shrinking: {trials.Runs} of at most {runsMax} runs.");
             var run = Watchdog.Run(() => new(world, candidate, failed.Broken));
             events += run.Events;
             return run;

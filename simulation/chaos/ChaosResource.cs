@@ -67,7 +67,7 @@ public class ChaosResource
     {
         var act = Begin(token, mayAct, what, isDelayed: false);
         Arrive(act);
-        _run.Require(_run.Invariants, act);
+        _run.CheckInvariants(act);
         return act.IsAccepted;
     }
 
@@ -122,7 +122,39 @@ public class ChaosResource
     /// <inheritdoc cref="SendAsync(Lease, string, TimeSpan?)"/>
     public void Send(Lease lease, string what = "", TimeSpan? delay = null) => _ = SendAsync(lease, what, delay).AsTask();
 
-    /// <summary>Sends a request, and returns its answer. The lease that the calling program has for the token says if it may act.</summary>
+    /// <summary>Returns whether an invariant has failed only because the applications have yet to set up this resource.</summary>
+    internal virtual bool IsPremature(Exception problem) => false;
+
+    /// <summary>Frees what the garbage collector cannot, such as files. It is called when the world has ended.</summary>
+    internal virtual void Release() { }
+
+    /// <summary>Records that the calling program sends a request now. The lease that it has for the token says if it may act.</summary>
+    internal TimedAct Begin(long? token, string what) => Begin(token, MayAct(token), what, isDelayed: true);
+
+    /// <summary>Checks that the sender of an action is the only one who acts.</summary>
+    internal void CheckSender(TimedAct act)
+    {
+        if (act.Token is { } token)
+            Fenced.Sent(act.Who, new(token), act.MayAct, act.What);
+        if (RecordViolations(act))
+            _run.CheckInvariants(act);
+    }
+
+    /// <summary>Records the arrival of an action, and compares its token.</summary>
+    internal void Arrive(TimedAct act)
+    {
+        act.Arrived = _run.Now;
+        if (act.Token is not { } token)
+        {
+            act.IsAccepted = true;
+            _run.Acted(act.Who, token: 0, act.What, $"{act.Who} acts on {Name} without a token ({act.What})");
+            return;
+        }
+        act.IsAccepted = Fenced.Act(act.Who, new(token), act.MayAct, act.What, act.IsDelayed);
+        RecordViolations(act);
+    }
+
+    /// <summary>Sends a request, and returns its answer.</summary>
     private protected Task<T> Call<T>(long? token, string what, Func<bool, T> respond, CancellationToken cancellationToken)
     {
         if (cancellationToken.IsCancellationRequested)
@@ -131,8 +163,7 @@ public class ChaosResource
         var reply = ReplyToCaller();
         var cancelling = cancellationToken.Register(
             () => _run.Deliver(TimeSpan.Zero, () => reply(() => answer.TrySetCanceled(cancellationToken))));
-        var mayAct = _run.WorldThread.Current?.Leases.FindLast(lease => lease.Token == token)?.MayAct ?? true;
-        Dispatch(token, mayAct, what, delay: null, accepted =>
+        Dispatch(token, MayAct(token), what, delay: null, accepted =>
         {
             cancelling.Dispose();
             try
@@ -164,15 +195,12 @@ public class ChaosResource
     private void Dispatch(long? token, bool mayAct, string what, TimeSpan? delay, Action<bool> arrived)
     {
         var act = Begin(token, mayAct, what, isDelayed: true);
-        if (token is { } given)
-            Fenced.Sent(act.Who, new(given), mayAct, what);
-        if (RecordViolations(act))
-            _run.Require(_run.Invariants, act);
+        CheckSender(act);
         _run.Deliver(delay ?? DrawDelay(act.Who), () =>
         {
             Arrive(act);
             arrived(act.IsAccepted);
-            _run.Require(_run.Invariants, act);
+            _run.CheckInvariants(act);
         });
     }
 
@@ -184,18 +212,7 @@ public class ChaosResource
         return History[^1];
     }
 
-    private void Arrive(TimedAct act)
-    {
-        act.Arrived = _run.Now;
-        if (act.Token is not { } token)
-        {
-            act.IsAccepted = true;
-            _run.Acted(act.Who, token: 0, act.What, $"{act.Who} acts on {Name} without a token ({act.What})");
-            return;
-        }
-        act.IsAccepted = Fenced.Act(act.Who, new(token), act.MayAct, act.What, act.IsDelayed);
-        RecordViolations(act);
-    }
+    private bool MayAct(long? token) => _run.WorldThread.Current?.Leases.FindLast(lease => lease.Token == token)?.MayAct ?? true;
 
     private void Record(Act act)
     {
@@ -225,7 +242,10 @@ public class ChaosResource
         var number = _sent[who] = _sent.GetValueOrDefault(who) + 1;
         var chance = new RandomStream(_run.Seed, string.Create(CultureInfo.InvariantCulture, $"{who} to {Name}, {number}"));
         var isSlow = chance.Below(8) == 0 && MayBeSlow;
-        return isSlow ? chance.Between(TimeSpan.Zero, LongestDelay) : chance.Exponential(UsualDelay);
+        if (!isSlow)
+            return chance.Exponential(UsualDelay);
+        _run.CallDisturbed();
+        return chance.Between(TimeSpan.Zero, LongestDelay);
     }
 
     private string? FindIdleCalm()

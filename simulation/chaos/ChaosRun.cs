@@ -14,6 +14,9 @@ internal sealed class ChaosRun : IEventTarget
     private static readonly TimeSpan InspectionInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan InvariantInterval = TimeSpan.FromSeconds(1);
 
+    /// <summary>How long after the end of the test an application may still need to start its host.</summary>
+    private static readonly TimeSpan StartPatience = TimeSpan.FromMinutes(1);
+
     private const int Ends = 0, Inspects = 1, Arrives = 2, ChecksInvariants = 3;
 
     private readonly Func<ChaosWorld, Task> _description;
@@ -31,6 +34,7 @@ internal sealed class ChaosRun : IEventTarget
     private UnobservedExceptions? _faults;
     private Period? _period;
     private int _periods, _faultsUsed;
+    private bool _hasDisturbedCall;
 
     /// <summary>A period of virtual time that the code describing the world waits for.</summary>
     private sealed record Period(Faults Faults, TimeSpan Duration)
@@ -76,6 +80,9 @@ internal sealed class ChaosRun : IEventTarget
         ? World.UsualWallStart
         : new(_world.Computers.OfType<MemberComputer>().Min(member => member.Clock.Read(Now).Wall.Milliseconds));
 
+    /// <summary>The time of a wall clock that neither drifts nor jumps, in milliseconds since 1970.</summary>
+    public long WallMilliseconds => World.UsualWallStart.Milliseconds + Now.Ticks / TimeSpan.TicksPerMillisecond;
+
     /// <summary>The number of events processed. Other threads read it.</summary>
     public long Progress => Volatile.Read(ref _world)?.Events.ProcessedCount ?? 0;
 
@@ -86,8 +93,20 @@ internal sealed class ChaosRun : IEventTarget
 
     public IEnumerable<ChaosResource> Resources => _resources.Values;
 
-    /// <summary>Whether a computer runs an application. Other threads read it.</summary>
-    public bool HasApplications { get; set; }
+    /// <inheritdoc cref="WorldThread.HasApplications"/>
+    public bool HasApplications => WorldThread.HasApplications;
+
+    /// <summary>The assembly of the code that describes the world.</summary>
+    public Assembly TestAssembly => _description.Method.Module.Assembly;
+
+    /// <summary>Whether a fault has begun, or a call of a resource was late or lost.</summary>
+    public bool HasHadFault => _hasDisturbedCall || _world is { HasHadFault: true };
+
+    /// <summary>The last time at which an application called an instance that was not up yet, or null.</summary>
+    public TrueTime? LastEarlyCall { get; set; }
+
+    /// <summary>The classes of faults of the storm that has begun; none at other times.</summary>
+    public Faults StormFaults => _period is { HasBegun: true } period ? period.Faults : Faults.None;
 
     public List<Requirement> Invariants { get; } = [];
 
@@ -103,11 +122,14 @@ internal sealed class ChaosRun : IEventTarget
     /// <summary>The calm periods so far, including the current one.</summary>
     public IReadOnlyList<(TrueTime From, TrueTime To)> Calms => _calms;
 
+    private IEnumerable<ProgramComputer> Computers =>
+        _computers.Values.Select(static computer => computer.Simulated).OfType<ProgramComputer>();
+
     /// <summary>Runs the world to its end, or to the first violation.</summary>
     public Outcome Run()
     {
-        // As in production, an application and its libraries may leave failed tasks behind.
-        using var faults = new UnobservedExceptions(() => WorldThread.Current is { RunsApplication: true } ? null : (CurrentProgram, Now));
+        // An application watches its own tasks. That includes those that end with the exception of a resource.
+        using var faults = new UnobservedExceptions(() => HasApplications && !SimulatedContext.IsSimulated ? null : (CurrentProgram, Now));
         _faults = faults;
         Task? test = null;
         try
@@ -135,8 +157,10 @@ internal sealed class ChaosRun : IEventTarget
         {
             WorldThread.IsOver = true;
             _queue.End();
-            foreach (var computer in _computers.Values)
-                computer.Simulated?.Release();
+            foreach (var computer in Computers)
+                computer.Release();
+            foreach (var resource in Resources)
+                resource.Release();
         }
     }
 
@@ -200,18 +224,29 @@ internal sealed class ChaosRun : IEventTarget
     }
 
     /// <summary>Reports the first requirement that does not hold.</summary>
-    /// <param name="requirements">The requirements.</param>
-    /// <param name="after">The action before which they held, or null.</param>
-    public void Require(IReadOnlyList<Requirement> requirements, TimedAct? after = null)
+    public void Require(IReadOnlyList<Requirement> requirements)
     {
         foreach (var requirement in requirements)
-        {
-            if (_world is not { Checkers.Violation: null } || requirement.Find() is not { } found)
-                continue;
-            (Broken, BreakingAct) = (requirement, after);
-            _world.Checkers.Report(requirement.Name, found.Text, found.At);
-        }
+            Require(requirement, after: null);
     }
+
+    /// <summary>Reports the first invariant that does not hold, in the middle of a storm or a calm.</summary>
+    /// <param name="after">The action before which they held, or null.</param>
+    public void CheckInvariants(TimedAct? after)
+    {
+        foreach (var invariant in Invariants)
+            try
+            {
+                Require(invariant, after);
+            }
+            catch (Exception problem) when (Resources.Any(resource => resource.IsPremature(problem)))
+            {
+                // If the invariant still cannot be checked at the end of the period, the test fails there.
+            }
+    }
+
+    /// <summary>Records that a call of a resource is late or lost, which is a fault too.</summary>
+    public void CallDisturbed() => _hasDisturbedCall = true;
 
     /// <summary>Schedules an action that arrives later, whatever happens to its sender.</summary>
     public void Deliver(TimeSpan delay, Action arrival)
@@ -251,7 +286,7 @@ internal sealed class ChaosRun : IEventTarget
             // An invariant may be about state that changes without an action. It need not hold once the computers are switched off.
             if (_period is null)
                 return;
-            Require(Invariants);
+            CheckInvariants(after: null);
             _world!.Events.Add(Now + InvariantInterval, this, ChecksInvariants);
             return;
         }
@@ -271,6 +306,17 @@ internal sealed class ChaosRun : IEventTarget
             _world.Enter(Phase.Calm);
         }
         _queue.Enter(period.Completion.SetResult);
+    }
+
+    private void Require(Requirement requirement, TimedAct? after)
+    {
+        if (_world is not { Checkers.Violation: null })
+            return;
+        var finding = WorldThread.Current?.Running is { } caller ? caller.Outside(requirement.Find) : requirement.Find();
+        if (finding is not { } found)
+            return;
+        (Broken, BreakingAct) = (requirement, after);
+        _world.Checkers.Report(requirement.Name, found.Text, found.At);
     }
 
     private void RunDescription(Task test)
@@ -312,12 +358,50 @@ internal sealed class ChaosRun : IEventTarget
             world.Calm();
             world.Enter(Phase.Calm);
         }
+        AwaitStarts();
+        AwaitFailedTasks();
         InspectPrograms();
         ReportEscape();
         StopPrograms();
         world.AwaitRest();
         world.RunUntil(world.Now + 4 * world.Scenario.Settings.MaxSessionTimeout + FinalCalm);
     }
+
+    /// <summary>Lets the world go on until each application has started its host. One that never starts would break no invariant.</summary>
+    private void AwaitStarts()
+    {
+        var starting = Computers.Where(static computer => computer.IsStarting).ToList();
+        if (starting.Count == 0)
+            return;
+        RunUntil(Now + StartPatience, HaveStarted);
+        if (starting is [var first, ..])
+            _world!.Checkers.Report(
+                "NeverStarts",
+                $"{first.Name} has not started its host, even after another minute without faults. Find what its Main, or the StartAsync "
+                + "of a hosted service, waits for.");
+
+        bool HaveStarted()
+        {
+            starting.RemoveAll(static computer => !computer.IsStarting);
+            return starting.Count == 0;
+        }
+    }
+
+    /// <summary>Lets the world go on until the applications have awaited the tasks that have failed so far, or have had time to.</summary>
+    private void AwaitFailedTasks()
+    {
+        var end = Now;
+        while (UnawaitedFailures().Any(failure => failure.At <= end) && RunUntil(Now + InspectionInterval))
+            ReportFailedTask();
+    }
+
+    private void ReportFailedTask()
+    {
+        if (UnawaitedFailures().FirstOrDefault(failure => Now - failure.At >= TaskFailure.Patience) is { } overdue)
+            _world!.Checkers.Report("Exception", overdue.Describe(), overdue.At);
+    }
+
+    private IEnumerable<TaskFailure> UnawaitedFailures() => Computers.SelectMany(static computer => computer.UnawaitedFailures());
 
     /// <summary>Reports code that has left the simulation. This replaces any other violation, which would be unreliable.</summary>
     private void ReportEscape()
@@ -331,8 +415,8 @@ internal sealed class ChaosRun : IEventTarget
 
     private void StopPrograms()
     {
-        foreach (var computer in _computers.Values)
-            computer.Simulated?.StopPrograms();
+        foreach (var computer in Computers)
+            computer.StopPrograms();
     }
 
     /// <summary>Processes events until a time or a condition. Returns false if a violation was found.</summary>
@@ -363,8 +447,8 @@ internal sealed class ChaosRun : IEventTarget
     /// <summary>Checks that user code waits only for tasks of the simulation.</summary>
     private void InspectPrograms()
     {
-        foreach (var computer in _computers.Values)
-            if (computer.Simulated?.FindEscape() is { } escape)
+        foreach (var computer in Computers)
+            if (computer.FindEscape() is { } escape)
                 _world!.Checkers.Report(nameof(Escape), escape.Describe());
     }
 
@@ -377,13 +461,10 @@ internal sealed class ChaosRun : IEventTarget
     /// </param>
     private void LookForFaults(TrueTime before)
     {
-        var held = _computers.Values.SelectMany(static computer => computer.Simulated?.Unobserved() ?? []);
+        ReportFailedTask();
+        var held = Computers.SelectMany(static computer => computer.Unobserved());
         if (_world!.Checkers.Violation is null && _faults!.Find(held, before) is { } fault)
-            _world.Checkers.Report(
-                "Exception",
-                $"{fault.Program} failed in a task that it does not await: {ProgramComputer.Describe(fault.Problem)}. "
-                + "Await the task, or catch the exception in it.",
-                fault.At);
+            _world.Checkers.Report("Exception", fault.Describe(), fault.At);
     }
 
     private Escape Locate(Escape escape) =>

@@ -10,6 +10,8 @@ public sealed class ChaosWorld
 
     internal ChaosWorld(ChaosRun run) => _run = run;
 
+    internal ChaosRun ChaosRun => _run;
+
     /// <summary>The seed of all random numbers in this world.</summary>
     public ulong Seed => _run.Seed;
 

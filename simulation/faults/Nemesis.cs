@@ -17,6 +17,9 @@ internal sealed class Nemesis(World world) : IEventTarget
     /// <summary>The last time at which a fault was active.</summary>
     public TrueTime LastFault { get => _active.Exists(static fault => fault is not null) ? world.Now : field; private set; }
 
+    /// <summary>Whether any fault has begun.</summary>
+    public bool HasBegun { get; private set; }
+
     /// <summary>Schedules the faults of the scenario, or adds faults after them.</summary>
     public void Add(IReadOnlyList<Fault> faults)
     {
@@ -78,6 +81,7 @@ internal sealed class Nemesis(World world) : IEventTarget
             return;
         world.Checkers.Write(FaultText.Print(fault));
         LastFault = world.Now;
+        HasBegun = true;
         _countsBefore[number] = CountOf(fault.Kind);
         var lasting = new ActiveFault(fault, [.. targets.SelectMany(world.ComputersAt)], Directions(fault, targets), []);
         world.DiagramData?.FaultBegan(number, fault, targets, lasting.Directions);

@@ -125,6 +125,9 @@ internal sealed class World : IEventTarget
     /// <summary>The last time at which a fault was active.</summary>
     public TrueTime LastFault => _nemesis.LastFault;
 
+    /// <summary>Whether any fault has begun.</summary>
+    public bool HasHadFault => _nemesis.HasBegun;
+
     /// <summary>The number of inputs that the servers have got, by <see cref="InputKind"/>.</summary>
     public long[] Inputs { get; } = new long[Enum.GetValues<InputKind>().Length];
 

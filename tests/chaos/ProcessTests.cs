@@ -60,7 +60,8 @@ public class ProcessTests
         RunPair("", world =>
         {
             world.Computer("a").RunApplication(_ => EndWith(() => Environment.Exit(1)));
-            world.Computer("b").RunApplication(_ => EndWith(() => throw new StaleFencingTokenException("ledger", 1, 2)));
+            world.Computer("b").RunApplication(_ => EndWith(() => throw new StaleFencingTokenException("ledger", 1, 2)))
+                .ExpectException<StaleFencingTokenException>();
         });
         Assert.Equal("aaabbb", string.Concat(starts.Order()));
 

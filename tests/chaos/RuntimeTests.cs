@@ -26,6 +26,7 @@ public class RuntimeTests
         ["CancelAfter"] = () => Task.WhenAny(Task.Delay(Timeout.Infinite, new CancellationTokenSource(Wait).Token)),
         ["Sleep at the start"] = () => Task.Run(() => Thread.Sleep(Wait)),
         ["Wait at the start"] = () => Task.Run(() => Assert.False(Task.Delay(Timeout.Infinite).Wait(Wait))),
+        ["LongRunning"] = () => StartLongRunning(() => Task.Delay(Wait)).Unwrap(),
         ["Polly"] = () => Assert.ThrowsAsync<IOException>(async () => await new ResiliencePipelineBuilder()
             .AddRetry(new() { MaxRetryAttempts = 2, Delay = Wait / 2 }).Build().ExecuteAsync(_ => throw new IOException())),
         ["Channel"] = async () =>
@@ -69,6 +70,28 @@ public class RuntimeTests
         Assert.Equal("Escape", found.Verdict);
         Assert.Matches($"(?s)app left the simulation: it {what}.*RuntimeTests.cs:line", found.Message);
     }
+
+    [Fact]
+    public void A_long_running_task_that_blocks_is_reported()
+    {
+        var found = Assert.Throws<ChaosException>(() => RunAlone(() => HostOf(async stopping =>
+        {
+            await Task.Delay(100, stopping);
+            await StartLongRunning(() => Task.Delay(Wait).Wait(Wait));
+        }).RunAsync()));
+        Assert.Equal("Escape", found.Verdict);
+    }
+
+    [Fact]
+    public void The_test_itself_may_leave_work_to_the_thread_pool() => Chaos.Replay(seed: 1, async world =>
+    {
+        Task.Run(() => { }).Wait();
+        world.Computer("app").RunApplication(_ => Task.CompletedTask);
+        await world.CalmAsync(Seconds(1));
+        using var done = new ManualResetEventSlim();
+        _ = Task.Run(done.Set);
+        done.Wait();
+    });
 
     [Fact]
     public void A_wait_for_a_handle_is_allowed_if_it_does_not_block() => RunAlone(() =>
@@ -140,6 +163,9 @@ public class RuntimeTests
         var failure = Assert.IsType<PlatformNotSupportedException>(RuntimeHooks.Test(new MissingHook()));
         Assert.Matches(@"cannot be simulated on \.NET .*Environment.CpuUsage.*ChaosComputer.Run", failure.Message);
     }
+
+    private static Task<T> StartLongRunning<T>(Func<T> function) =>
+        Task.Factory.StartNew(function, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
     private sealed class MissingHook : HookGroup
     {

@@ -33,22 +33,22 @@ public class ShopTests
         async Task World(ChaosWorld world)
         {
             await ShopWorld.RunAsync(world);
-            histories.Add(string.Concat(world.Database("shop").Acts.Select(static act => $"{act.At.Ticks} {act}")));
-            databases.Add(new(world.Database("shop")));
+            histories.Add(string.Concat(world.SqlDatabase("shop").Acts.Select(static act => $"{act.At.Ticks} {act}")));
+            databases.Add(new(world.SqlDatabase("shop")));
         }
     }
 
     [Theory]
     [InlineData(Bug.IgnoresCancellation, "worker-1", "at 20s kill 1 for 90s", "StaleMaster",
-        "lease of worker-1 ended.*ignores its cancellation token.*add bill.*after its lease had ended$")]
+        "lease of worker-1 ended.*ignores its cancellation token.*guard bills.*after its lease had ended$")]
     [InlineData(Bug.CheckpointFirst, "worker-1", Crashes, "BilledOnce",
         @"worker-1 crashed.*logged: Billing continues with bill \S+.*Bill \S+ was left out.$")]
     [InlineData(Bug.BillsTwice, "worker-1", Crashes, "BilledOnce",
-        @"add bill ([\d-]+).*worker-1 crashed.*logged: Billing continues with bill \1.*Bill \1 exists twice.$")]
+        @"INTO bills.*worker-1 crashed.*logged: Billing continues with bill ([\d-]+).*INTO bills.*COMMIT.*Bill \1 exists twice.$")]
     [InlineData(Bug.NeverRetakes, "worker-1", "at 20s pause c1 for 15s", "KeepsAdvancing",
         "worker-1 was paused.*lease of worker-1 ended.*warned: Lost partition-0.*No act on shop/partition-0")]
     [InlineData(Bug.RetryPaysTwice, "orders-1 checkout-1 checkout-2", "", "PaidOnce",
-        @"logged: Sending payment (\w+).*logged: Added payment \1.*accepted .add payment \1.*Payment \1 is stored twice.$")]
+        @"logged: Sending payment (\w+).*logged: Added payment \1.*accepted .REPLACE INTO orders[^\n]*\1.*Payment \1 is stored twice.$")]
     public void The_story_of_a_planted_bug_shows_its_cause(Bug bug, string computers, string faults, string verdict, string story)
     {
         Planted.Active.Value = bug;
@@ -99,13 +99,11 @@ public class ShopTests
 
     private static async Task Storm(ChaosWorld world)
     {
-        var store = new SimulatedStore(world.Database("shop"));
-        ShopWorld.Start(world, store, "orders", "orders-1");
-        ShopWorld.Start(world, store, "checkout", "checkout-1", "checkout-2");
-        ShopWorld.Start(world, store, "worker", "worker-1");
-        world.RequireAlways(
-            world.Database("shop").NeverTwoActors, Requirement.That("PaidOnce", store.FindDoublePayment),
-            Requirement.That("BilledOnce", store.FindWrongBill));
+        var database = world.SqlDatabase("shop");
+        ShopWorld.Start(world, database, "orders", "orders-1");
+        ShopWorld.Start(world, database, "checkout", "checkout-1", "checkout-2");
+        ShopWorld.Start(world, database, "worker", "worker-1");
+        world.RequireAlways(ShopWorld.Invariants(database));
         await world.StormAsync(Faults.All, Seconds(120));
     }
 }

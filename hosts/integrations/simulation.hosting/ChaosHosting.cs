@@ -10,7 +10,7 @@ public static class ChaosHosting
 {
     /// <summary>
     /// Installs an application. Its <c>Main</c> runs when the computer starts, after each crash, and a second after it has returned or has
-    /// failed for a lost session, lease or connection to Quorate. Other exceptions that end the process fail the run.
+    /// failed for a lost session, lease or connection to Quorate or a database. Other exceptions that end the process fail the run.
     /// The connection string <c>quorate</c> leads to the ensemble, and other applications reach this one at <c>http://COMPUTER</c>.
     /// </summary>
     /// <typeparam name="TProgram">Any type in the assembly of the application, usually <c>Program</c>.</typeparam>
@@ -26,7 +26,9 @@ public static class ChaosHosting
         var name = typeof(TProgram).Assembly.GetName().Name!;
         var main = typeof(TProgram).Assembly.EntryPoint
             ?? throw new ArgumentException($"The assembly {name} has no Main. Name a type of your application, not {typeof(TProgram)}.");
-        return computer.RunApplication(RunMain)
+        var application = computer.RunApplication(RunMain);
+        application.Assembly = typeof(TProgram).Assembly;
+        return application
             .UseSetting($"DOTNET_{HostDefaults.ApplicationKey}", name)
             .UseSetting($"DOTNET_{HostDefaults.ContentRootKey}", ProjectFolderOf(name) ?? AppContext.BaseDirectory);
 
@@ -52,11 +54,22 @@ public static class ChaosHosting
     {
         ArgumentNullException.ThrowIfNull(computer);
         ArgumentNullException.ThrowIfNull(main);
-        var application = new ChaosApplication(() => main(computer));
+        var application = new ChaosApplication(computer.ChaosRun, () => main(computer));
         computer.Install(simulated => new ApplicationProcess(simulated, application));
         RuntimeHooks.Require();
         HostInterceptor.Subscribe();
         return application;
+    }
+
+    /// <summary>Returns the SQL database with this name, and adds an empty one if there is none.</summary>
+    /// <param name="world">The world.</param>
+    /// <param name="name">The name of the database in stories, and by default of its connection string.</param>
+    /// <exception cref="PlatformNotSupportedException">This runtime or platform cannot be simulated.</exception>
+    public static ChaosSqlDatabase SqlDatabase(this ChaosWorld world, string name)
+    {
+        ArgumentNullException.ThrowIfNull(world);
+        RuntimeHooks.Require();
+        return world.ChaosRun.ResourceOf(name, () => new ChaosSqlDatabase(world.ChaosRun, name));
     }
 
     /// <summary>Finds a project among those that the test refers to. The targets of this package list them.</summary>

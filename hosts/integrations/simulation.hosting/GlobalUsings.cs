@@ -7,3 +7,4 @@ global using Microsoft.Extensions.DependencyInjection;
 global using Quorate.Simulation.Applications;
 global using Quorate.Simulation.Hooks;
 global using Quorate.Simulation.Programs;
+global using Quorate.Simulation.Sql;

@@ -1,7 +1,7 @@
 namespace Shop;
 
 /// <summary>The caller of the order service. Discovery chooses an instance for each attempt, and the resilience handler retries.</summary>
-public sealed class Checkout(IHttpClientFactory clients, IStore store, ILogger<Checkout> log) : BackgroundService
+public sealed class Checkout(IHttpClientFactory clients, Store store, ILogger<Checkout> log) : BackgroundService
 {
     private const int Tills = 2, OpenOrders = 8;
 

@@ -4,7 +4,7 @@ using Quorate;
 namespace Shop;
 
 /// <summary>The job that bills each customer once in each period. A new leader continues at the checkpoint of the previous one.</summary>
-public sealed class NightlyBilling(QuorateConnection quorate, IStore store, IConfiguration settings, ILogger<NightlyBilling> log)
+public sealed class NightlyBilling(QuorateConnection quorate, Store store, IConfiguration settings, ILogger<NightlyBilling> log)
     : ILeaderService
 {
     public const int Customers = 10;

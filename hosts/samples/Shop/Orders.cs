@@ -3,7 +3,7 @@ using Quorate;
 namespace Shop;
 
 /// <summary>The order service. Any instance can change any order, while it holds the lock of that order.</summary>
-public sealed class Orders(QuorateConnection quorate, IStore store, ILogger<Orders> log)
+public sealed class Orders(QuorateConnection quorate, Store store, ILogger<Orders> log)
 {
     public Task<string[]> ListAsync(int order, CancellationToken aborted) => store.ReadPaymentsAsync(order, token: null, aborted);
 

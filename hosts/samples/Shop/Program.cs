@@ -4,7 +4,7 @@ using Shop;
 var builder = WebApplication.CreateBuilder(args);
 builder.Configuration.AddQuorate("/shop/settings", optional: true);
 builder.AddQuorateClient("quorate");
-builder.Services.AddSingleton<IStore, SqliteStore>();
+builder.Services.AddSingleton<Store>();
 
 var role = builder.Configuration["Role"];
 switch (role)
@@ -26,6 +26,7 @@ switch (role)
 }
 
 var app = builder.Build();
+await app.Services.GetRequiredService<Store>().CreateSchemaAsync();
 app.MapHealthChecks("/health");
 if (role == "orders")
 {

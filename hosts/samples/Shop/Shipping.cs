@@ -5,7 +5,7 @@ using Quorate;
 namespace Shop;
 
 /// <summary>A worker that ships its share of the partitions. The group says who should own a partition, and its lock who does.</summary>
-public sealed class Shipping(QuorateConnection quorate, IStore store, ILogger<Shipping> log) : BackgroundService
+public sealed class Shipping(QuorateConnection quorate, Store store, ILogger<Shipping> log) : BackgroundService
 {
     public static IReadOnlyList<string> Partitions { get; } = [.. Enumerable.Range(0, 8).Select(number => $"partition-{number}")];
 

@@ -53,6 +53,9 @@ internal sealed class ProgramComputer(
     /// <summary>The programs since the last start, or null while the computer is off.</summary>
     public ProgramRun? Running { get; private set; }
 
+    /// <summary>Whether the application has yet to start its host. Between two processes, the last process counts.</summary>
+    public bool IsStarting => (Running ?? _pastRuns.LastOrDefault()) is { IsStarting: true };
+
     /// <summary>The locks and leaderships that the programs have acquired, also before crashes.</summary>
     public List<ProgramLease> Leases { get; } = [];
 
@@ -146,6 +149,10 @@ internal sealed class ProgramComputer(
 
     /// <summary>Returns unobserved exceptions of tasks that the programs still reference.</summary>
     public IEnumerable<Exception> Unobserved() => RunsApplication ? [] : Running?.Roots.SelectMany(SuspendedCode.Unobserved) ?? [];
+
+    /// <summary>Returns the exceptions of the application's tasks that nobody has awaited so far, also before crashes.</summary>
+    public IEnumerable<TaskFailure> UnawaitedFailures() =>
+        _pastRuns.Append(Running).SelectMany(static run => run?.UnawaitedFailures() ?? []);
 
     /// <summary>Completes an escape without a known method with the methods in which the programs wait.</summary>
     public Escape Locate(Escape escape) => escape.Method is not null
@@ -267,10 +274,12 @@ internal sealed class ProgramComputer(
         problem is ConnectionLossException or UnknownOutcomeException or SessionExpiredException or StaleFencingTokenException;
 
     /// <summary>Fails the run.</summary>
-    public void Fail(Exception problem)
+    /// <param name="problem">The exception of the program.</param>
+    /// <param name="advice">Lines that follow the exception in the report.</param>
+    public void Fail(Exception problem, string advice = "")
     {
         World.Checkers.Write($"{Name} failed: {problem}");
-        World.Checkers.Report("Exception", $"{Name} failed: {Describe(problem)}");
+        World.Checkers.Report("Exception", $"{Name} failed: {Describe(problem)}{advice}");
     }
 
     /// <summary>Describes an exception and where it was thrown.</summary>

@@ -14,6 +14,9 @@ internal class ProgramRun(ProgramComputer computer) : RunQueue(computer.Name, co
     /// <summary>The tasks that the programs returned.</summary>
     public List<Task> Roots { get; } = [];
 
+    /// <summary>Whether this is an application that has yet to start its host.</summary>
+    public virtual bool IsStarting => false;
+
     /// <summary>When the first timer is due.</summary>
     public Instant NextDeadline
     {
@@ -44,6 +47,12 @@ internal class ProgramRun(ProgramComputer computer) : RunQueue(computer.Name, co
         while (!IsOver && NextDeadline <= now)
             _timers.Dequeue().Timer.Fire();
     }
+
+    /// <summary>Returns the exceptions of an application's tasks that nobody has awaited so far, the oldest first.</summary>
+    public virtual IEnumerable<TaskFailure> UnawaitedFailures() => [];
+
+    /// <summary>Calls a function of the test or the simulator in the middle of a step. It does not count as code of the program.</summary>
+    public virtual T Outside<T>(Func<T> function) => function();
 
     /// <summary>Resets the connections to other programs.</summary>
     public virtual void ResetConnections() { }

@@ -27,7 +27,7 @@ internal class RunQueue(string name, WorldThread stage)
     public bool IsOver { get; private set; }
 
     /// <summary>Ends the queue. No queued or later continuation runs.</summary>
-    public void End() => IsOver = true;
+    public virtual void End() => IsOver = true;
 
     /// <summary>Adds a continuation. An urgent one passes those that are not.</summary>
     public void Post(SendOrPostCallback callback, object? state, bool isUrgent = false)
@@ -96,9 +96,12 @@ internal class RunQueue(string name, WorldThread stage)
 
     private static void Moved(AsyncLocalValueChangedArgs<RunQueue?> change)
     {
-        if (change is { ThreadContextChanged: true, CurrentValue: { } queue }
-            && queue.WorldThread is { IsOver: false, IsElsewhere: true } stage)
+        if (change is not { ThreadContextChanged: true, CurrentValue: { WorldThread: { IsOver: false, IsElsewhere: true } stage } queue })
+            return;
+        if (queue is ProgramRun)
             stage.Escaped(Escape.Here(queue.Name));
+        else
+            stage.DescriptionEscaped(Escape.Here(queue.Name));
     }
 
     /// <summary>

@@ -140,7 +140,7 @@ internal static class SuspendedCode
     }
 
     /// <summary>Returns the unobserved exceptions of a task. Reading them from the task itself would mark them as observed.</summary>
-    private static IEnumerable<Exception> UnobservedOf(Task task)
+    public static IEnumerable<Exception> UnobservedOf(Task task)
     {
         var holder = ValueOf(ValueOf(task, typeof(Task), "m_contingentProperties"), null, "m_exceptionsHolder");
         return ValueOf(holder, null, "m_isHandled") is false

@@ -19,7 +19,7 @@ internal sealed class UnobservedExceptions : IDisposable
     private int _asked;
 
     /// <summary>An exception and where it was first thrown.</summary>
-    public sealed record Observation(int Number, string Program, TrueTime At, Exception Problem);
+    private sealed record Observation(int Number, string Program, TrueTime At, Exception Problem);
 
     /// <summary>Records exceptions until it is disposed. It must be created on the thread of the world.</summary>
     /// <param name="here">Returns the current program and the true time, or null if its exceptions do not count.</param>
@@ -33,7 +33,7 @@ internal sealed class UnobservedExceptions : IDisposable
     /// <summary>Returns the first unobserved exception, or null.</summary>
     /// <param name="held">Exceptions of tasks that can still be awaited, but are not.</param>
     /// <param name="before">Of these, only exceptions thrown before this time count.</param>
-    public Observation? Find(IEnumerable<Exception> held, TrueTime before)
+    public TaskFailure? Find(IEnumerable<Exception> held, TrueTime before)
     {
         if (_asked < _thrown.Count)
         {
@@ -46,7 +46,7 @@ internal sealed class UnobservedExceptions : IDisposable
             foreach (var problem in held)
                 if (_thrown.TryGetValue(problem, out var fault) && fault.At < before)
                     Consider(fault);
-            return _first;
+            return _first is null ? null : new(_first.Program, _first.At, _first.Problem);
         }
     }
 

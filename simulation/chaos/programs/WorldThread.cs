@@ -7,7 +7,7 @@ internal sealed class WorldThread
 
     private static readonly TimeSpan NameTimeout = TimeSpan.FromMilliseconds(200);
 
-    private Escape? _escape;
+    private Escape? _escape, _escapeOfDescription;
 
     /// <summary>The managed id of the thread. It is another one while the world waits for a thread that it has lent its turn.</summary>
     public int Id { get; set; } = Environment.CurrentManagedThreadId;
@@ -18,8 +18,12 @@ internal sealed class WorldThread
     /// <summary>The computer whose program runs now, or null.</summary>
     public ProgramComputer? Current { get; set; }
 
+    /// <summary>Whether a computer runs an application. Other threads read it.</summary>
+    public bool HasApplications { get; set; }
+
     /// <summary>The first escape detected in this world.</summary>
-    public Escape? Escape => Volatile.Read(ref _escape);
+    /// <remarks>A test of applications uses their libraries too, such as EF Core, which clean up on the thread pool.</remarks>
+    public Escape? Escape => Volatile.Read(ref _escape) ?? (HasApplications ? null : Volatile.Read(ref _escapeOfDescription));
 
     /// <summary>Whether the run has ended, so that later escapes are ignored.</summary>
     public bool IsOver { get; set; }
@@ -28,12 +32,10 @@ internal sealed class WorldThread
     public List<ProgramTurn>? Turns { get; init; }
 
     /// <summary>Records code that runs on another thread or returns from one. It can be called on any thread.</summary>
-    public void Escaped(Escape escape)
-    {
-        // The first escape counts. A later one replaces it only if it adds the missing name of the method.
-        if (!IsOver && Interlocked.CompareExchange(ref _escape, escape, null) is { Method: null } unnamed && escape.Method is not null)
-            Interlocked.CompareExchange(ref _escape, escape, unnamed);
-    }
+    public void Escaped(Escape escape) => Record(ref _escape, escape);
+
+    /// <summary>Records work that the code describing the world has left to another thread. It can be called on any thread.</summary>
+    public void DescriptionEscaped(Escape escape) => Record(ref _escapeOfDescription, escape);
 
     /// <summary>Waits a short time until code on another thread does something that reveals its method.</summary>
     public void AwaitName() => SpinWait.SpinUntil(() => Escape is not { Method: null }, NameTimeout);
@@ -62,6 +64,13 @@ internal sealed class WorldThread
         throw new InvalidOperationException(
             $"{program} runs on another thread than the simulation. Do not use ConfigureAwait(false) or "
             + "Task.Run, and take every delay from computer.Time.");
+    }
+
+    private void Record(ref Escape? first, Escape escape)
+    {
+        // The first escape counts. A later one replaces it only if it adds the missing name of the method.
+        if (!IsOver && Interlocked.CompareExchange(ref first, escape, null) is { Method: null } unnamed && escape.Method is not null)
+            Interlocked.CompareExchange(ref first, escape, unnamed);
     }
 }
 

@@ -22,7 +22,8 @@ internal sealed class FailureSummary
         var stale = StaleCause();
         if (stale is not null)
             Moment = stale.At;
-        List<TimelineEvent> events = [.. Choose(stale).Distinct().Where(IsKnown).OrderBy(static told => told.At)];
+        var mentions = Mentions().Select(Timeline.Describe);
+        List<TimelineEvent> events = [.. Choose(stale).Where(IsKnown).Union(mentions).OrderBy(static told => told.At)];
         if (stale?.Name != violation.Checker)
             events.Add(new(violation.At, "", violation.Text));
         Events = events;
@@ -67,10 +68,31 @@ internal sealed class FailureSummary
             var last = Timeline.Acts.Last(act => act.Resource == final.Resource && act.Token == final.Token.Value);
             return LeadingTo(last, Timeline.LeaseOf(last)?.End.At ?? last.Sent, earlierMax: 0);
         }
-        if (Timeline.Broken is not null && Timeline.Acts.LastOrDefault(act => act.IsAccepted && _subject.IsIn(act.What)) is { } named)
-            return LeadingTo(named, named.Arrived, EarlierActsMax);
-        return Recent();
+        if (Timeline.Broken is null)
+            return Recent();
+        var naming = Timeline.Acts.Where(act => _subject.IsIn(act.What)).ToList();
+        if ((naming.FindLast(static act => act.IsAccepted) ?? naming.LastOrDefault()) is { } named)
+            return LeadingTo(named, TrueTime.Earlier(named.Arrived, Moment), EarlierActsMax);
+        return Mentions() is [.., var line] ? Near(line) : Recent();
     }
+
+    /// <summary>Returns the first and the last log lines that name the subject of a requirement of the user.</summary>
+    private List<LoggedLine> Mentions()
+    {
+        if (Timeline.Broken is not { Resource: null })
+            return [];
+        var lines = Timeline.Log.Where(line => line.At <= Violation.At && _subject.IsIn(line.Text)).ToList();
+        return [.. lines.Take(LinesMax).Union(lines.TakeLast(LinesMax))];
+    }
+
+    /// <summary>Returns the faults and log lines around the last trace of something that is lost.</summary>
+    private IEnumerable<TimelineEvent> Near(LoggedLine last) =>
+        FaultsAround([last.Who], since: last.At, until: last.At + Aftermath).Concat(Lines([last.Who], since: last.At, near: last.At));
+
+    /// <summary>Returns the faults that can have caused something in a period, preferably those of some computers.</summary>
+    private IEnumerable<TimelineEvent> FaultsAround(IReadOnlyList<string> computers, TrueTime since, TrueTime until) => Timeline.Faults
+        .Where(fault => fault.Begun <= until && fault.Ended >= since + -Aftermath)
+        .OrderBy(fault => Timeline.LanesOf(fault).Intersect(computers).Any()).TakeLast(FaultsMax).Select(Timeline.Describe);
 
     /// <summary>Returns an action, those before it on its resource or with its subject, and their leases, faults and log lines.</summary>
     /// <param name="last">The action.</param>
@@ -78,24 +100,33 @@ internal sealed class FailureSummary
     /// <param name="earlierMax">The number of earlier actions of each of the two kinds.</param>
     private IEnumerable<TimelineEvent> LeadingTo(TimedAct last, TrueTime until, int earlierMax)
     {
-        var others = Timeline.Acts.Where(act => act != last).OrderBy(static act => act.Arrived).ToList();
+        var others = Timeline.Acts.Where(act => act != last && !act.IsRoutine).OrderBy(static act => act.Arrived).ToList();
         var acts = others.Where(act => act.Resource == last.Resource && act.Arrived <= last.Arrived).TakeLast(earlierMax)
             .Union(others.Where(act => _subject.IsIn(act.What)).TakeLast(earlierMax)).Append(last).ToList();
         var mentions = Timeline.Log.Where(line => line.At <= Moment && _subject.IsIn(line.Text)).TakeLast(LinesMax).ToList();
         var since = acts.Select(static act => act.Sent).Concat(mentions.Select(static line => line.At)).Min();
         var computers = acts.Select(static act => act.Who).Union(mentions.Select(static line => line.Who)).ToList();
         var leases = acts.Select(Timeline.LeaseOf).OfType<Programs.ProgramLease>().Select(Timeline.Describe).ToList();
-        var faults = Timeline.Faults.Where(fault => fault.Begun <= until && fault.Ended >= since + -Aftermath)
-            .OrderBy(fault => Timeline.LanesOf(fault).Intersect(computers).Any()).TakeLast(FaultsMax);
         // Events of the same time keep this order, so a lease encloses what was done under it.
         return
         [
-            .. faults.Select(Timeline.Describe),
+            .. FaultsAround(computers, since, until),
             .. leases.Select(static told => told.First()),
             .. acts.SelectMany(act => Timeline.Describe(act).TakeLast(act.Arrived - act.Sent < NotableDelay ? 1 : 2)),
+            .. FirstLinesUnderLease(last),
             .. Lines(computers, since, until),
             .. leases.SelectMany(static told => told.Skip(1)),
         ];
+    }
+
+    /// <summary>Returns what the holder of an action's lease logged before its first action. That often says where it continues.</summary>
+    private IEnumerable<TimelineEvent> FirstLinesUnderLease(TimedAct act)
+    {
+        if (Timeline.LeaseOf(act) is not { } lease)
+            return [];
+        var first = Timeline.Acts.First(any => any.Token == act.Token);
+        return Timeline.Log.Where(line => line.Who == act.Who && line.At >= lease.Begun && line.At <= first.Sent).TakeLast(LinesMax)
+            .Select(Timeline.Describe);
     }
 
     /// <summary>Returns the last log lines about the subject, and the lines and warnings of some computers near a time.</summary>

@@ -19,5 +19,6 @@ internal sealed class Subject
     public bool IsIn(string text) => Words(text).Contains(_word);
 
     private static IEnumerable<string> Words(string text) =>
-        text.Split([' ', ',', ';', ':', '/', '(', ')', '"', '\'', '=']).Select(static word => word.TrimEnd('.'));
+        text.Split([' ', ',', ';', ':', '/', '(', ')', '"', '\'', '=', '[', ']', '{', '}', '#', '!', '?'])
+            .Select(static word => word.TrimEnd('.'));
 }

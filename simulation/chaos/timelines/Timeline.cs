@@ -83,9 +83,15 @@ internal sealed class Timeline
         yield return new(act.Sent, act.Who, act.IsDelayed
             ? $"{act.Who} sent {what} to {act.Resource} with {token}{late}"
             : $"{act.Who} did {what} on {act.Resource} with {token}{late}{(act.IsAccepted ? "" : ", and was refused")}");
-        if (act.IsDelayed && act.Arrived != TrueTime.Never)
-            yield return new(
-                act.Arrived, act.Resource, $"{act.Resource} {(act.IsAccepted ? "accepted" : "refused")} {what} of {act.Who} with {token}");
+        if (!act.IsDelayed || act.Arrived == TrueTime.Never)
+            yield break;
+        var verb = act switch
+        {
+            { IsLost: true } => "never got",
+            { IsAccepted: true } => "accepted",
+            _ => "refused",
+        };
+        yield return new(act.Arrived, act.Resource, $"{act.Resource} {verb} {what} of {act.Who} with {token}{act.Remark}");
     }
 
     public TimelineEvent Describe(LoggedLine line) => new(line.At, line.Who, $"{line.Who} {line.Text}");

@@ -19,6 +19,9 @@ internal abstract class HookGroup
 
     protected static Type PrivateType(string name) => Type.GetType(name, throwOnError: true)!;
 
+    /// <summary>Returns a type of a library that the test may not have, or null.</summary>
+    protected static Type? OptionalType(string name) => Type.GetType(name, throwOnError: false);
+
     /// <summary>Returns the overload with the given parameters, or all overloads if none are given.</summary>
     protected static MethodBase[] Methods(Type type, string name, params Type[] parameters)
     {

@@ -1,3 +1,5 @@
+using Microsoft.Extensions.Logging;
+
 namespace Quorate.Simulation.Hooks;
 
 /// <summary>A simulated process. This is all that the hooks know of the simulator.</summary>
@@ -33,6 +35,18 @@ internal interface IProcess
     void Block(Task until);
 
     void Exit(int code);
+
+    /// <summary>Notes that the process has begun to build a generic host.</summary>
+    void BuildsHost();
+
+    /// <summary>Notes a task that has ended with an exception.</summary>
+    void TaskFailed(Task task);
+
+    /// <summary>Notes a line of any log.</summary>
+    /// <param name="level">The level of the line.</param>
+    /// <param name="exception">The exception of the line, or null.</param>
+    /// <param name="text">Formats the line. Few runs need the text.</param>
+    void Logged(LogLevel level, Exception? exception, Func<string> text);
 
     /// <summary>Fails the run for something that cannot be simulated, and returns the exception for the caller.</summary>
     /// <param name="what">What the process does and what would help, as the rest of a sentence that begins with "it".</param>

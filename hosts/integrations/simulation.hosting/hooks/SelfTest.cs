@@ -1,3 +1,5 @@
+using Microsoft.Extensions.Logging;
+
 namespace Quorate.Simulation.Hooks;
 
 /// <summary>A process that only records what the hooks ask of it. It shows that calls of .NET's public API reach the simulation.</summary>
@@ -72,6 +74,12 @@ internal sealed class SelfTest : TimeProvider, IProcess
     void IProcess.Block(Task until) => Use(until);
 
     void IProcess.Exit(int code) => Use(code);
+
+    void IProcess.BuildsHost() => Use(true);
+
+    void IProcess.TaskFailed(Task task) => Use(task);
+
+    void IProcess.Logged(LogLevel level, Exception? exception, Func<string> text) => Use(text());
 
     Exception IProcess.Refuse(string what) => Use(new NotSupportedException(what));
 

@@ -1,12 +1,16 @@
+using Microsoft.Extensions.Caching.Memory;
+
 namespace Quorate.Simulation.Hooks;
 
-/// <summary>The hooks that put work for the thread pool into the queue of the process, and refuse threads.</summary>
+/// <summary>The hooks that put work for the thread pool into the queue of the process, watch tasks, and refuse threads.</summary>
 internal sealed class ThreadPoolHooks : HookGroup
 {
     public override void Install()
     {
         Before(Methods(PrivateType("System.Threading.ThreadPoolWorkQueue"), "Enqueue"), Enqueue);
+        Before(Methods(PrivateType("System.Threading.Tasks.ThreadPoolTaskScheduler"), "QueueTask"), QueueTask);
         Before(Methods(typeof(Thread), "StartCore"), StartThread);
+        After(Methods(PrivateType("System.Threading.Tasks.TaskExceptionHolder"), "AddFaultException"), TaskFailed);
     }
 
     public override void Test(SelfTest test)
@@ -17,7 +21,8 @@ internal sealed class ThreadPoolHooks : HookGroup
         test.Expect(Queue, () => Task.Run(() => IProcess.Current?.Id));
         test.Expect(nameof(IProcess.Id), () => test.Work?.Invoke(), "the function of Task.Run");
         test.Expect(nameof(IProcess.Refuse), () => new Thread(() => { }).Start());
-        test.Expect(nameof(IProcess.Refuse), () => new Task(() => { }, TaskCreationOptions.LongRunning).Start(TaskScheduler.Default));
+        test.Expect(Queue, () => new Task(() => { }, TaskCreationOptions.LongRunning).Start(TaskScheduler.Default));
+        test.Expect(nameof(IProcess.TaskFailed), () => _ = Task.FromException(new IOException()).Exception);
     }
 
     private static bool Enqueue(object __0)
@@ -27,6 +32,22 @@ internal sealed class ThreadPoolHooks : HookGroup
         process.Queue(ToAction(__0));
         return SkipOriginal;
     }
+
+    private static bool QueueTask(Task __0)
+    {
+        if (IProcess.Current is null)
+            return RunOriginal;
+        // Whether a cache looks for expired entries depends on earlier runs if it is static, as in EF Core. So that must not be a step.
+        if (__0.AsyncState is MemoryCache)
+        {
+            ExecuteFromThreadPool(__0, null);
+            return SkipOriginal;
+        }
+        // A task with the hint LongRunning needs no thread, unless it blocks.
+        return Enqueue(__0);
+    }
+
+    private static void TaskFailed(Task ___m_task) => IProcess.Current?.TaskFailed(___m_task);
 
     // The closure is in a method of its own, so that the real thread pool allocates nothing more.
     private static Action ToAction(object work) =>

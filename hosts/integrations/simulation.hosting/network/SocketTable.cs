@@ -34,6 +34,8 @@ internal sealed class SocketTable(ApplicationProcess process) : IConnectionListe
         toServer.Send(() =>
         {
             var socket = (computer.Running as ApplicationProcess)?.Sockets.Accept(server.Port, process, toServer, toClient);
+            if (socket is null && computer.Running is not ApplicationProcess { Host.HasStarted: true })
+                process.Errors.CalledTooEarly();
             toClient.Send(() => process.Queue(() =>
             {
                 if (!answer.TrySetResult(socket))
@@ -58,12 +60,15 @@ internal sealed class SocketTable(ApplicationProcess process) : IConnectionListe
     {
         if (host is "localhost" or "127.0.0.1" or "[::1]")
             return process.Computer;
-        if (process.Computer.World.Computers.OfType<ProgramComputer>().FirstOrDefault(IsHost) is { } found)
+        var computers = process.Computer.World.Computers.OfType<ProgramComputer>().ToList();
+        if (computers.Find(IsHost) is { } found)
             return found;
         // Discovery asks DNS for "service" or "_endpoint.service" while it knows no instance.
-        if (!host.Contains('.', StringComparison.Ordinal) || host.StartsWith('_'))
-            throw new SocketException((int)SocketError.HostNotFound);
-        throw process.Refuse($"calls the host {host}. Add a computer with this name to the world, or replace the caller");
+        if (host.Contains('.', StringComparison.Ordinal) && !host.StartsWith('_'))
+            throw process.Refuse($"calls the host {host}. Add a computer with this name to the world, or replace the caller");
+        if (computers.Any(static computer => computer.IsStarting || computer.Running is ApplicationProcess { IsYoung: true }))
+            process.Errors.CalledTooEarly();
+        throw new SocketException((int)SocketError.HostNotFound);
 
         bool IsHost(ProgramComputer computer) =>
             host.Equals(computer.Name, StringComparison.OrdinalIgnoreCase) || host == computer.Address.ToString();

@@ -1,3 +1,5 @@
+using Microsoft.Extensions.Logging;
+
 namespace Quorate.Simulation.Applications;
 
 /// <summary>An application from its start to its crash or exit. It gives the hooks what a real process gets from the runtime.</summary>
@@ -12,12 +14,16 @@ internal sealed class ApplicationProcess : ProgramRun, IProcess
 
     private static readonly TimeSpan ShortLife = TimeSpan.FromSeconds(5);
 
+    /// <summary>How long after its own start, or that of its host, an instance may still be unknown to discovery.</summary>
+    private static readonly TimeSpan Youth = TimeSpan.FromSeconds(30);
+
     private readonly ChaosApplication _application;
     private readonly Times.TrueTime _started;
     private readonly ExecutionContext _cleanContext = ExecutionContext.Capture()!;
     private readonly List<Coroutine> _coroutines = [];
     private readonly ProgramTransport _transport;
     private RandomStream _random;
+    private bool _needsHost, _isInFirstStepOfMain;
 
     public ApplicationProcess(ProgramComputer computer, ChaosApplication application)
         : base(computer)
@@ -27,7 +33,9 @@ internal sealed class ApplicationProcess : ProgramRun, IProcess
         _transport = new(computer, this);
         _random = new(computer.Draw(), "process");
         Id = 1 + _random.Below(4_000_000);
+        _needsHost = application.NeedsHost;
         Sockets = new(this);
+        Errors = new(this, application);
         Host = new(this, application.Overrides);
         Variables = new(StringComparer.OrdinalIgnoreCase)
         {
@@ -66,6 +74,15 @@ internal sealed class ApplicationProcess : ProgramRun, IProcess
 
     public HostInterceptor Host { get; }
 
+    public ErrorWatch Errors { get; }
+
+    public override bool IsStarting => _needsHost && !Host.HasStarted;
+
+    public bool IsYoung => Computer.World.Now - (Host.StartedAt ?? _started) < Youth;
+
+    /// <summary>Whether a synchronous statement may wait for its answer, as one that adds the first data at the start does.</summary>
+    public bool MayWaitForDatabase => !Host.HasStarted && (_needsHost || _isInFirstStepOfMain);
+
     public ulong NextRandom() => _random.Next();
 
     public void Queue(Action work) => Post(static work => ((Action)work!)(), work);
@@ -95,13 +112,60 @@ internal sealed class ApplicationProcess : ProgramRun, IProcess
 
     public void Exit(int code) => Exit($"it called Environment.Exit({code})", hasFailed: code != 0);
 
+    public void BuildsHost() => _needsHost = true;
+
+    public void TaskFailed(Task task) => Errors.TaskFailed(task);
+
+    public void Logged(LogLevel level, Exception? exception, Func<string> text)
+    {
+        if (IsOver)
+            return;
+        if (level >= LogLevel.Error && exception is not null)
+            Errors.Logged(exception);
+        if (!Computer.KeepsLog || exception is ErrorWatch.Probe)
+            return;
+        var isWarning = level >= LogLevel.Warning;
+        var verb = isWarning ? "warned" : "logged";
+        var cause = exception is null ? "" : $" ({exception.GetType().Name}: {exception.Message})";
+        Computer.AddToStory($"{verb}: {text()}{cause}".ReplaceLineEndings(" "), isWarning);
+    }
+
     public void MainReturned(int code)
     {
         Host.ThrowIfServiceFailed();
+        // A Main that ends without building a host is a tool. One that has caught the failure of its start is still starting.
+        if (code == 0 && !Host.IsConfigured)
+            _needsHost = false;
         Exit($"Main has returned {code}", hasFailed: code != 0 || Host is { IsConfigured: true, HasStarted: false });
     }
 
     public override void ResetConnections() => Sockets.ResetAll();
+
+    public override IEnumerable<TaskFailure> UnawaitedFailures() => Errors.UnawaitedFailures();
+
+    public override void End()
+    {
+        if (IsOver)
+            return;
+        base.End();
+        Errors.ProcessEnded();
+        foreach (var client in Substitutes.Values.OfType<SqlClient>())
+            client.Dispose();
+    }
+
+    public override T Outside<T>(Func<T> function)
+    {
+        var before = Current;
+        Current = null;
+        try
+        {
+            return function();
+        }
+        finally
+        {
+            Current = before;
+        }
+    }
 
     public override void Enter(Action what)
     {
@@ -141,6 +205,10 @@ internal sealed class ApplicationProcess : ProgramRun, IProcess
     {
         if (IsOver)
             return;
+        if (!hasFailed)
+            Errors.ReportUnawaitedFailure();
+        // Callers meet a closed connection until the process is back.
+        Errors.CalledTooEarly();
         Computer.Exit(reason);
         // An application that never gets to work would break no invariant.
         var world = Computer.World;
@@ -162,8 +230,13 @@ internal sealed class ApplicationProcess : ProgramRun, IProcess
     {
         try
         {
-            await main();
+            _isInFirstStepOfMain = true;
+            var running = main();
+            _isInFirstStepOfMain = false;
+            await running;
             Host.ThrowIfServiceFailed();
+            if (!IsOver)
+                _needsHost = false;
         }
         catch (Exception problem) when (IsOver || IsCausedByFault(problem))
         {
@@ -179,6 +252,7 @@ internal sealed class ApplicationProcess : ProgramRun, IProcess
     {
         null => false,
         TimeoutException or HttpRequestException when !Host.HasStarted => true,   // a start may need settings or another service
+        TransientSqlException => _application.Run.HasHadFault,
         _ => ProgramComputer.IsCausedByFault(problem) || IsCausedByFault(problem.InnerException),
     };
 

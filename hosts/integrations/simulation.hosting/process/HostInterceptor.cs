@@ -4,6 +4,7 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Http;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Quorate.Simulation.Applications;
 
@@ -18,7 +19,9 @@ internal sealed class HostInterceptor(ApplicationProcess process, Action<IServic
 
     public bool IsConfigured { get; private set; }
 
-    public bool HasStarted { get; private set; }
+    public Times.TrueTime? StartedAt { get; private set; }
+
+    public bool HasStarted => StartedAt is not null;
 
     public static void Subscribe() => _ = Subscription.Value;
 
@@ -61,20 +64,25 @@ internal sealed class HostInterceptor(ApplicationProcess process, Action<IServic
     {
         IsConfigured = true;
         services.RemoveAll<IConnectionListenerFactory>().AddSingleton<IConnectionListenerFactory>(process.Sockets);
-        services.RemoveAll<ILoggerProvider>().AddSingleton<ILoggerProvider>(new StoryLoggerProvider(process));
+        services.RemoveAll<ILoggerProvider>();
         services.RemoveAll<IHostLifetime>().AddSingleton<IHostLifetime, LifetimeWithoutSignals>();
         // The garbage collector decides when an expired handler closes its connections, and no seed could repeat that.
         services.PostConfigureAll<HttpClientFactoryOptions>(static options => options.HandlerLifetime = Timeout.InfiniteTimeSpan);
         // Keys that follow from a seed must never reach a real key ring.
         services.PostConfigure<KeyManagementOptions>(options => options.XmlRepository = KeyRing.Of(process.Computer.World));
         overrides?.Invoke(services);
+        // Libraries such as Serilog replace the factory. The hooks see the loggers of the standard one, whatever its filters say.
+        services.RemoveAll<ILoggerFactory>().RemoveAll(typeof(ILogger<>))
+            .AddLogging(static logging => logging.AddProvider(NullLoggerProvider.Instance));
     }
 
     private void Follow(IServiceProvider services)
     {
         _containers.Add(services.GetRequiredService<IServiceScopeFactory>());
+        process.Errors.RequireVisible(services.GetRequiredService<ILoggerFactory>().CreateLogger(nameof(Quorate)));
+        process.Errors.RequireVisible(services.GetRequiredService<ILogger<IHost>>());
         var lifetime = services.GetRequiredService<IHostApplicationLifetime>();
-        lifetime.ApplicationStarted.Register(() => HasStarted = true);
+        lifetime.ApplicationStarted.Register(() => StartedAt = process.Computer.World.Now);
         // The host has not cancelled its services yet. So a cancelled one has failed, for example by the timeout of an HttpClient.
         lifetime.ApplicationStopping.Register(() => _failedService = services.GetServices<IHostedService>().OfType<BackgroundService>()
             .Select(static service => service.ExecuteTask)

@@ -1,0 +1,51 @@
+using System.Data;
+using System.Data.Common;
+using Microsoft.Data.Sqlite;
+
+namespace Quorate.Simulation.Hooks;
+
+/// <summary>The hooks that refuse databases inside of the process. Their calls never wait, so code without a lock would pass.</summary>
+internal sealed class DatabaseHooks : HookGroup
+{
+    /// <summary>Types of which each user of such a database creates an instance.</summary>
+    private static readonly string[] Known =
+    [
+        "Microsoft.EntityFrameworkCore.InMemory.Storage.Internal.InMemoryDatabase, Microsoft.EntityFrameworkCore.InMemory",
+        "System.Data.SQLite.SQLiteCommand, System.Data.SQLite",
+        "SQLite.SQLiteCommand, SQLite-net",
+        "DuckDB.NET.Data.DuckDBCommand, DuckDB.NET.Data",
+        "LiteDB.LiteDatabase, LiteDB",
+    ];
+
+    /// <summary>Fails the run if a simulated process is the caller.</summary>
+    public static void RefuseDatabase(string library) => Refuse(
+        $"uses a database of {library} that is not simulated. No call of it waits, which hides races. Create a database with "
+        + "world.SqlDatabase, and give it to the application with UseDatabase, or open its ConnectionString with Microsoft.Data.Sqlite");
+
+    public override void Install()
+    {
+        foreach (var type in Known.Select(OptionalType).OfType<Type>())
+            Before(type.GetConstructors(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic), RefuseInstance);
+        // Only a driver that never waits for a server leaves its asynchronous methods to the base class.
+        Before(Methods(typeof(DbCommand), "ExecuteDbDataReaderAsync", typeof(CommandBehavior), typeof(CancellationToken)), RefuseCommand);
+        Before(Methods(typeof(DbCommand), nameof(DbCommand.ExecuteNonQueryAsync), typeof(CancellationToken)), RefuseCommand);
+        Before(Methods(typeof(DbCommand), nameof(DbCommand.ExecuteScalarAsync), typeof(CancellationToken)), RefuseCommand);
+    }
+
+    public override void Test(SelfTest test)
+    {
+        foreach (var constructor in Known.Select(OptionalType).Select(static type => type?.GetConstructors().FirstOrDefault()))
+            if (constructor is not null)
+                test.Expect(nameof(IProcess.Refuse), () => Call(constructor), $"the constructor of {constructor.DeclaringType}");
+
+        static void Call(ConstructorInfo constructor) => constructor.Invoke(new object?[constructor.GetParameters().Length]);
+    }
+
+    private static void RefuseInstance(object __instance) => RefuseDatabase(__instance.GetType().Assembly.GetName().Name!);
+
+    private static void RefuseCommand(DbCommand __instance)
+    {
+        if (__instance is not SqliteCommand)
+            RefuseInstance(__instance);
+    }
+}

@@ -1,0 +1,21 @@
+using Microsoft.Extensions.Hosting;
+
+namespace Quorate.Simulation.Hooks;
+
+/// <summary>The hooks that notice the builder of a generic host. The events of the host begin later, when it is built.</summary>
+internal sealed class HostHooks : HookGroup
+{
+    public override void Install()
+    {
+        Before(Methods(typeof(HostApplicationBuilder), ".ctor"), BuildsHost);
+        Before(Methods(typeof(HostBuilder), ".ctor"), BuildsHost);
+    }
+
+    public override void Test(SelfTest test)
+    {
+        test.Expect(nameof(IProcess.BuildsHost), () => Host.CreateEmptyApplicationBuilder(settings: null));
+        test.Expect(nameof(IProcess.BuildsHost), () => Host.CreateDefaultBuilder());
+    }
+
+    private static void BuildsHost() => IProcess.Current?.BuildsHost();
+}

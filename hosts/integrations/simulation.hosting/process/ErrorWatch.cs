@@ -1,0 +1,115 @@
+using Microsoft.Extensions.Logging;
+
+namespace Quorate.Simulation.Applications;
+
+/// <summary>The rules for exceptions that a process survives: hosts/docs/dotnet/chaos-tests.md#when-an-exception-fails-the-test.</summary>
+/// <remarks>Kestrel and leader services only log an exception, a task only keeps it, and a retry would then hide it.</remarks>
+internal sealed class ErrorWatch(ApplicationProcess process, ChaosApplication application)
+{
+    private const string Advice = "\nIf this exception is no bug, declare it with ExpectException.";
+
+    /// <summary>How long a call of an instance that was not up can make calls fail, by retries and along a chain of services.</summary>
+    private static readonly TimeSpan EarlyCallAftermath = TimeSpan.FromSeconds(30);
+
+    private static readonly ConditionalWeakTable<Assembly, UserCode> UserCodeOfTests = [];
+
+    private readonly List<(Task Task, TaskFailure Failure)> _failedTasks = [];
+
+    private ChaosRun Run => application.Run;
+
+    /// <summary>Notes that the process has called an instance that is not up, which is no bug of any caller.</summary>
+    public void CalledTooEarly() => Run.LastEarlyCall = Run.Now;
+
+    /// <summary>Fails the run unless the errors of a logger reach this class.</summary>
+    public void RequireVisible(ILogger logger)
+    {
+        var probe = new Probe();
+        logger.Log(LogLevel.Critical, default, probe.Message, probe, static (text, _) => text);
+        if (!probe.IsSeen)
+            throw process.Refuse(
+                $"logs to {logger.GetType().Name}, where the test cannot see its errors. Let its container keep the ILoggerFactory and "
+                + "the ILogger<T> of its service collection");
+    }
+
+    /// <summary>Judges an exception that is logged as an error.</summary>
+    public void Logged(Exception problem)
+    {
+        if (problem is Probe probe)
+            probe.IsSeen = true;
+        if (problem is Probe || IsExcused(problem))
+            return;
+        if (IsProgrammingError(problem))
+            process.Computer.Fail(problem, Advice);
+        else if (!Run.HasHadFault)
+            process.Computer.Fail(problem, $"\nIt has logged this error before any fault.{Advice}");
+    }
+
+    public void TaskFailed(Task task)
+    {
+        if (process.IsOver || SuspendedCode.UnobservedOf(task).LastOrDefault() is not { } problem)
+            return;
+        // Correct code leaves calls behind that a fault makes fail, for example after a timeout.
+        var isLeftCall = Run.HasHadFault && Causes(problem).Any(IsFailedCall);
+        if (!isLeftCall && !IsExcused(problem))
+            _failedTasks.Add((task, new(process.Name, Run.Now, problem)));
+    }
+
+    /// <inheritdoc cref="ProgramRun.UnawaitedFailures"/>
+    public IEnumerable<TaskFailure> UnawaitedFailures() => _failedTasks
+        .Where(failed => SuspendedCode.UnobservedOf(failed.Task).Any() && IsFromUserCode(failed.Failure.Problem))
+        .Select(static failed => failed.Failure);
+
+    /// <summary>Fails the run if a process that ends of its own accord leaves a failed task behind.</summary>
+    public void ReportUnawaitedFailure()
+    {
+        if (UnawaitedFailures().FirstOrDefault() is { } failure)
+            process.Computer.World.Checkers.Report("Exception", failure.Describe(), failure.At);
+    }
+
+    /// <summary>Forgets the failed tasks that the process might still have awaited.</summary>
+    public void ProcessEnded() => _failedTasks.RemoveAll(failed => Run.Now - failed.Failure.At < TaskFailure.Patience);
+
+    /// <summary>Returns an exception and all that it wraps.</summary>
+    private static IEnumerable<Exception> Causes(Exception problem) => problem switch
+    {
+        AggregateException all => all.InnerExceptions.SelectMany(Causes).Prepend(problem),
+        { InnerException: { } inner } => Causes(inner).Prepend(problem),
+        _ => [problem],
+    };
+
+    /// <summary>Returns whether no fault can excuse an exception.</summary>
+    private static bool IsProgrammingError(Exception problem) => problem switch
+    {
+        AggregateException all => all.InnerExceptions.Any(IsProgrammingError),
+        TargetInvocationException { InnerException: { } inner } => IsProgrammingError(inner),
+        _ => problem is NullReferenceException or IndexOutOfRangeException or KeyNotFoundException or InvalidCastException
+            or ArgumentException or ArithmeticException or NotImplementedException,
+    };
+
+    private static bool IsFailedCall(Exception problem) => ProgramComputer.IsCausedByFault(problem)
+        || problem is HttpRequestException or IOException or SocketException or TimeoutException or OperationCanceledException
+            or TransientSqlException;
+
+    private bool IsExcused(Exception problem) => Causes(problem).Any(cause => application.Expects(cause) || IsEarlyCall(cause));
+
+    private bool IsEarlyCall(Exception problem) => problem switch
+    {
+        HttpRequestException or SocketException => Run.LastEarlyCall is { } last && Run.Now - last < EarlyCallAftermath,
+        ConnectionLossException => process.Computer.World.Phase == Phase.WarmUp,   // the servers elect their first leader
+        _ => false,
+    };
+
+    // As in production, libraries may leave failed tasks behind.
+    private bool IsFromUserCode(Exception problem)
+    {
+        var userCode = UserCodeOfTests.GetValue(Run.TestAssembly, static test => new(test, trusted: []));
+        var types = new StackTrace(problem).GetFrames().Select(static frame => frame.GetMethod()?.DeclaringType).OfType<Type>();
+        return types.Any(type => type.Assembly == application.Assembly || userCode.Has(type));
+    }
+
+    /// <summary>The error with which <see cref="RequireVisible"/> tests a logger.</summary>
+    public sealed class Probe() : Exception("Quorate checks that it sees this log.")
+    {
+        public bool IsSeen { get; set; }
+    }
+}

@@ -1,0 +1,214 @@
+using System.Data;
+using Microsoft.Data.Sqlite;
+
+namespace Quorate.Simulation.Sql;
+
+/// <summary>The application's end of a connection. It sends the commands of a <see cref="SqliteConnection"/> to its session.</summary>
+/// <remarks>
+/// Statements of the schema do not travel, and neither does the rest of a transaction that has changed the schema. So instances that
+/// start together create it one after the other, and no fault leaves the lock of EF Core's migrations behind.
+/// </remarks>
+internal sealed class SqlClient : IDisposable
+{
+    private readonly ApplicationProcess _process;
+    private readonly ChaosSqlDatabase _database;
+    private readonly SqliteConnection _connection;
+    private readonly SqlSession _session;
+    private readonly UserFunctions _functions;
+    private Transaction? _transaction;
+
+    /// <summary>Whether the database has committed, and only the application's transaction object has yet to learn it.</summary>
+    private bool _isCompletingCommit;
+
+    public SqlClient(ApplicationProcess process, ChaosSqlDatabase database, SqliteConnection connection)
+    {
+        (_process, _database, _connection) = (process, database, connection);
+        _session = process.Outside(() => database.Server.Open(connection.ConnectionString));
+        _functions = new(connection, _session.Connection);
+    }
+
+    /// <summary>Runs a synchronous command, or refuses to.</summary>
+    public SqliteDataReader ExecuteReader(SqliteCommand command, CommandBehavior behavior) => ToReader(Execute(command), behavior);
+
+    public async Task<SqliteDataReader> ExecuteReaderAsync(SqliteCommand command, CommandBehavior behavior, CancellationToken cancel) =>
+        ToReader(await ExecuteAsync(command, cancel), behavior);
+
+    public async Task<int> ExecuteNonQueryAsync(SqliteCommand command, CancellationToken cancel) =>
+        (await ExecuteAsync(command, cancel)).RecordsAffected;
+
+    public async Task<object?> ExecuteScalarAsync(SqliteCommand command, CancellationToken cancel) =>
+        (await ExecuteAsync(command, cancel)).Scalar;
+
+    public async Task CommitAsync(SqliteTransaction transaction, CancellationToken cancel)
+    {
+        using var command = new SqliteCommand("COMMIT", _connection, transaction);
+        await ExecuteAsync(command, cancel);
+        _isCompletingCommit = true;
+        try
+        {
+            transaction.Commit();
+        }
+        finally
+        {
+            _isCompletingCommit = false;
+        }
+    }
+
+    /// <summary>Ends the session after the requests that are on their way, when the connection is closed or the process ends.</summary>
+    public void Dispose() => _database.Run.Deliver(TimeSpan.Zero, () =>
+    {
+        _session.Close();
+        _database.Server.Serve(_session);
+    });
+
+    private SqlAnswer Execute(SqliteCommand command)
+    {
+        if (_isCompletingCommit)
+            return SqlAnswer.Empty;
+        var statement = Prepare(command);
+        switch (statement.Kind)
+        {
+            // These return nothing, so they wait for the next request, as they do in drivers for other databases.
+            case SqlKind.Begin:
+            case SqlKind.Savepoint or SqlKind.RollbackToSavepoint when _transaction is not null:
+                (_transaction ??= new()).Prelude.Enqueue(statement);
+                return SqlAnswer.Empty;
+            case SqlKind.Rollback:
+                _ = Send(statement, command.CommandTimeout);
+                _transaction = null;
+                return SqlAnswer.Empty;
+        }
+        if (!IsImmediate(statement) && !_process.MayWaitForDatabase)
+            throw _process.Refuse(
+                $"runs a statement synchronously, which cannot wait in simulated time and would hide races: {statement.Describe()}. Use "
+                + "the asynchronous method, such as SaveChangesAsync, ToListAsync, ExecuteAsync or CommitAsync");
+        return ExecuteAsync(command, statement, CancellationToken.None).GetAwaiter().GetResult();
+    }
+
+    private async Task<SqlAnswer> ExecuteAsync(SqliteCommand command, CancellationToken cancel)
+    {
+        cancel.ThrowIfCancellationRequested();
+        return await ExecuteAsync(command, Prepare(command), cancel);
+    }
+
+    private async Task<SqlAnswer> ExecuteAsync(SqliteCommand command, SqlStatement statement, CancellationToken cancel)
+    {
+        var answering = Send(statement, command.CommandTimeout);
+        // After a commit that has failed, a transaction object stays open until it is disposed. A plain COMMIT has no such object.
+        if (statement.EndsTransaction && command.Transaction is null)
+            _transaction = null;
+        var answer = await answering.WaitAsync(cancel);
+        if (answer.Error is { } error)
+            throw error;
+        if (answer.IsInTransaction)
+            _transaction ??= new() { HasTravelled = true };
+        else if (statement.NeedsTransaction)
+            _transaction = null;
+        if (answer.HasChangedSchema)
+            _transaction?.HasChangedSchema = true;
+        return answer;
+    }
+
+    /// <summary>Copies a command.</summary>
+    /// <exception cref="InvalidOperationException">The command lacks the transaction of its connection, or has another one.</exception>
+    private SqlStatement Prepare(SqliteCommand command)
+    {
+        using var nothing = new SqliteCommand(";", _connection, command.Transaction);
+        _process.Outside(nothing.ExecuteNonQuery);
+        return SqlStatement.Of(command, needsTransaction: command.Transaction is not null || _transaction is not null);
+    }
+
+    private bool IsImmediate(SqlStatement statement) => statement.Kind switch
+    {
+        SqlKind.Schema => true,
+        SqlKind.Commit when _transaction is { HasTravelled: false } => true,
+        _ => _transaction is { HasChangedSchema: true },
+    };
+
+    private Task<SqlAnswer> Send(SqlStatement statement, int timeoutSeconds)
+    {
+        _functions.CopyNew();
+        var lockTimeout = TimeSpan.FromSeconds(timeoutSeconds);
+        return IsImmediate(statement) ? SendAtOnce(statement, lockTimeout) : SendOverNetwork(statement, lockTimeout);
+    }
+
+    private Task<SqlAnswer> SendAtOnce(SqlStatement statement, TimeSpan lockTimeout)
+    {
+        SqlAnswer? given = null;
+        TaskCompletionSource<SqlAnswer>? later = null;
+        var request = NewRequest(statement, lockTimeout, Loss.None, Reply);
+        _process.Outside(() =>
+        {
+            Arrive(request);
+            return request;
+        });
+        if (given is not null)
+            return Task.FromResult(given);
+        // The request waits for the write lock, or for an earlier request.
+        later = new();
+        return later.Task;
+
+        void Reply(SqlAnswer answer)
+        {
+            given = answer;
+            if (later is not null)
+                _process.Queue(() => later.SetResult(answer));
+        }
+    }
+
+    private Task<SqlAnswer> SendOverNetwork(SqlStatement statement, TimeSpan lockTimeout)
+    {
+        var answering = new TaskCompletionSource<SqlAnswer>();
+        var transit = _database.Server.DrawTransit(
+            _process.Name, mayBeDisturbed: statement.Kind != SqlKind.Rollback, holdsLock: _transaction is { HasTravelled: true });
+        _transaction?.HasTravelled = true;
+        var request = NewRequest(statement, lockTimeout, transit.Loss, Reply);
+        _database.Run.Deliver(transit.There, () => Arrive(request));
+        if (transit.Loss != Loss.None)
+            Reply(SqlAnswer.Of(TransientSqlException.ConnectionLost(_database.Name)));
+        return answering.Task;
+
+        void Reply(SqlAnswer answer) => _database.Run.Deliver(transit.Back, () => _process.Queue(() => answering.SetResult(answer)));
+    }
+
+    /// <summary>Records a request for the story, and gives it its place in the order of the session.</summary>
+    private SqlRequest NewRequest(SqlStatement statement, TimeSpan lockTimeout, Loss loss, Action<SqlAnswer> reply)
+    {
+        if (statement.Guard is { } sent)
+            _transaction?.Guard = sent;
+        var guard = _transaction?.Guard;
+        var resource = guard is null ? _database : _database.Key(guard.Value.Resource);
+        var act = resource.Begin(guard?.Token, statement.Describe());
+        if (statement.Guard is not null)
+            resource.CheckSender(act);
+        // A rollback must not wait for the write lock of a BEGIN that it undoes.
+        var prelude = statement.Kind == SqlKind.Rollback ? [] : new Queue<SqlStatement>(_transaction?.Prelude ?? []);
+        _transaction?.Prelude.Clear();
+        var request = new SqlRequest(statement, prelude, act, lockTimeout, loss, reply);
+        _session.Expect(request);
+        return request;
+    }
+
+    private void Arrive(SqlRequest request)
+    {
+        request.HasArrived = true;
+        _database.Server.Serve(_session);
+    }
+
+    private SqliteDataReader ToReader(SqlAnswer answer, CommandBehavior behavior) =>
+        _process.Outside(() => answer.ToReader(_connection, behavior));
+
+    /// <summary>The transaction that the application believes to be open.</summary>
+    private sealed class Transaction
+    {
+        /// <summary>The statements that wait for the next request.</summary>
+        public Queue<SqlStatement> Prelude { get; } = [];
+
+        /// <summary>The last guard of the fence. The story tells later statements with its resource and its token.</summary>
+        public (string Resource, long Token)? Guard { get; set; }
+
+        public bool HasTravelled { get; set; }
+
+        public bool HasChangedSchema { get; set; }
+    }
+}

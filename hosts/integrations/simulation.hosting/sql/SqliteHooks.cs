@@ -1,0 +1,140 @@
+using System.Data;
+using System.Data.Common;
+using Microsoft.Data.Sqlite;
+
+namespace Quorate.Simulation.Sql;
+
+/// <summary>The hooks that give the commands of Microsoft.Data.Sqlite to a <see cref="SqlClient"/>, and refuse other databases.</summary>
+/// <remarks>All synchronous methods end in ExecuteReader, also those that begin and end a transaction.</remarks>
+internal sealed class SqliteHooks : HookGroup
+{
+    public override void Install()
+    {
+        // The library starts a timer when it is first used. That must be a real timer.
+        new SqliteConnection().Dispose();
+        Before(Methods(typeof(SqliteConnection), "set_ConnectionString"), SetConnectionString);
+        Before(Methods(typeof(SqliteConnection), nameof(SqliteConnection.Open)), Open);
+        After(Methods(typeof(SqliteConnection), nameof(SqliteConnection.Close)), Closed);
+        Before(Methods(typeof(SqliteCommand), nameof(SqliteCommand.Prepare)), Prepare);
+        Before(Methods(typeof(SqliteCommand), nameof(SqliteCommand.ExecuteReader), typeof(CommandBehavior)), ExecuteReader);
+        Before(
+            Methods(typeof(SqliteCommand), nameof(SqliteCommand.ExecuteReaderAsync), typeof(CommandBehavior), typeof(CancellationToken)),
+            ExecuteReaderAsync);
+        Before(Methods(typeof(DbCommand), nameof(DbCommand.ExecuteNonQueryAsync), typeof(CancellationToken)), ExecuteNonQueryAsync);
+        Before(Methods(typeof(DbCommand), nameof(DbCommand.ExecuteScalarAsync), typeof(CancellationToken)), ExecuteScalarAsync);
+        Before(Methods(typeof(DbTransaction), nameof(DbTransaction.CommitAsync)), CommitAsync);
+        Before(Methods(typeof(SqliteDataReader), nameof(SqliteDataReader.GetSchemaTable)), GetSchemaTable);
+        Before(Methods(typeof(SqliteConnection), nameof(SqliteConnection.BackupDatabase)), RefuseDirectAccess);
+        Before(Methods(typeof(SqliteBlob), ".ctor"), RefuseDirectAccess);
+    }
+
+    public override void Test(SelfTest test)
+    {
+        using var connection = new SqliteConnection("Data Source=:memory:");
+        test.Expect(nameof(IProcess.Refuse), () => connection.Open());
+        connection.Open();
+        // An asynchronous method without its hook ends here too, and is then refused as synchronous.
+        using var command = new SqliteCommand("SELECT 1", connection);
+        test.Expect(nameof(IProcess.Refuse), () => command.ExecuteScalar());
+        test.Expect(nameof(IProcess.Refuse), () => command.ExecuteNonQuery());
+        test.Expect(nameof(IProcess.Refuse), () => command.ExecuteReader().Dispose());
+    }
+
+    /// <summary>Leaves the process, because the setter may wait for a lock that a thread of another test holds.</summary>
+    private static bool SetConnectionString(SqliteConnection __instance, string? __0)
+    {
+        if (ApplicationProcess.Current is not { } process)
+            return RunOriginal;
+        process.Outside(() => __instance.ConnectionString = __0);
+        return SkipOriginal;
+    }
+
+    private static void Open(SqliteConnection __instance)
+    {
+        var database = ChaosSqlDatabase.Of(__instance);
+        if (database is { IsDeleted: true })
+        {
+            const string Advice = "Each run begins with an empty database, so leave out EnsureDeleted";
+            Refuse($"has deleted {database.Name}. {Advice}");
+            throw new InvalidOperationException($"{database.Name} was deleted. {Advice}.");
+        }
+        if (database is null)
+            DatabaseHooks.RefuseDatabase("SQLite");
+        else if (IProcess.Current is null)
+            database.Functions.AddTo(__instance);
+    }
+
+    private static void Closed(SqliteConnection __instance)
+    {
+        // The end of a process has closed its sessions.
+        if (ApplicationProcess.Current is { IsOver: false })
+            DisposeSubstitute(__instance);
+    }
+
+    /// <summary>Skips the preparation, because only the session knows the tables of its transaction.</summary>
+    private static bool Prepare() => IProcess.Current is null;
+
+    private static bool ExecuteReader(SqliteCommand __instance, CommandBehavior __0, ref SqliteDataReader __result)
+    {
+        if (ClientOf(__instance.Connection) is { } client)
+        {
+            __result = client.ExecuteReader(__instance, __0);
+            return SkipOriginal;
+        }
+        if (__instance.Connection is { } connection && ChaosSqlDatabase.Of(connection) is { } database)
+            SqliteClock.Now = database.Run.WallMilliseconds;
+        return RunOriginal;
+    }
+
+    private static bool ExecuteReaderAsync(
+        SqliteCommand __instance, CommandBehavior __0, CancellationToken __1, ref Task<SqliteDataReader> __result) =>
+        Send(__instance.Connection, ref __result, client => client.ExecuteReaderAsync(__instance, __0, __1));
+
+    private static bool ExecuteNonQueryAsync(DbCommand __instance, CancellationToken __0, ref Task<int> __result) =>
+        __instance is not SqliteCommand command
+        || Send(command.Connection, ref __result, client => client.ExecuteNonQueryAsync(command, __0));
+
+    private static bool ExecuteScalarAsync(DbCommand __instance, CancellationToken __0, ref Task<object?> __result) =>
+        __instance is not SqliteCommand command
+        || Send(command.Connection, ref __result, client => client.ExecuteScalarAsync(command, __0));
+
+    private static bool CommitAsync(DbTransaction __instance, CancellationToken __0, ref Task __result) =>
+        __instance is not SqliteTransaction open || Send(open.Connection, ref __result, client => client.CommitAsync(open, __0));
+
+    /// <summary>Leaves the process, because the method asks about the temporary table that the reader reads.</summary>
+    private static bool GetSchemaTable(SqliteDataReader __instance, ref DataTable __result)
+    {
+        if (ApplicationProcess.Current is not { } process)
+            return RunOriginal;
+        __result = process.Outside(__instance.GetSchemaTable);
+        return SkipOriginal;
+    }
+
+    private static void RefuseDirectAccess() => Refuse("uses SQLite without a statement, which is not simulated. Use a command");
+
+    private static bool Send<T>(SqliteConnection? connection, ref T result, Func<SqlClient, T> send)
+    {
+        if (ClientOf(connection) is not { } client)
+            return RunOriginal;
+        result = send(client);
+        return SkipOriginal;
+    }
+
+    /// <summary>Returns the calling process's client for a connection. Returns null outside of a process, or if it is closed.</summary>
+    private static SqlClient? ClientOf(SqliteConnection? connection)
+    {
+        if (IProcess.Current is null || connection is not { State: ConnectionState.Open })
+            return null;
+        // The test may have opened the connection.
+        if (ChaosSqlDatabase.Of(connection) is not { } database || ApplicationProcess.Current is not { } process)
+        {
+            DatabaseHooks.RefuseDatabase("SQLite");
+            return null;
+        }
+        if (process.IsOver)
+            throw new InvalidOperationException($"The process that uses {database.Name} has ended.");
+        if (!process.Substitutes.TryGetValue(connection, out var client))
+            client = process.Substitutes[connection] = new SqlClient(process, database, connection);
+        return (SqlClient)client;
+    }
+}

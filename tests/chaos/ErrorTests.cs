@@ -1,0 +1,258 @@
+using System.Globalization;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using NLog.Extensions.Logging;
+using Serilog;
+using ILogger = Microsoft.Extensions.Logging.ILogger;
+
+namespace Quorate.Tests.Hosting;
+
+/// <summary>The exceptions that an application survives, and an application that never starts.</summary>
+[NeedsDotnet10]
+public class ErrorTests
+{
+    private static readonly Dictionary<string, Action<WebApplicationBuilder>> Setups = new()
+    {
+        ["default"] = _ => { },
+        ["AddSerilog"] = builder => builder.Services.AddSerilog(_ => { }),
+        ["UseSerilog"] = builder => builder.Host.UseSerilog((_, _) => { }),
+        ["NLog"] = builder => builder.Logging.ClearProviders().AddNLog(new NLogProviderOptions { ReplaceLoggerFactory = true }),
+        ["filter"] = builder => builder.Logging.AddFilter(_ => false),
+        ["no factory"] = builder => builder.Services.AddSingleton<ILoggerFactory>(NullLoggerFactory.Instance),
+        ["no loggers"] = builder => builder.Services.AddSingleton(typeof(ILogger<>), typeof(NullLogger<>)),
+    };
+
+    private static readonly Dictionary<string, Action<Exception>> DirectCalls = new()
+    {
+        ["static Serilog"] = problem => Log.Error(problem, "Mail {Mail} is stuck", 7),
+        ["own Serilog"] = problem => new LoggerConfiguration().CreateLogger().ForContext("Job", 1).Fatal(problem, "Mail 7 is stuck"),
+        ["own factory"] = problem => NewLogger().LogError(problem, "Mail {Mail} is stuck", 7),
+        ["NLog"] = problem =>
+        {
+            var settings = new NLog.Config.LoggingConfiguration();
+            settings.AddRuleForAllLevels(new NLog.Targets.NullTarget());
+            new NLog.LogFactory { Configuration = settings }.GetLogger("mail").Error(problem, "Mail 7 is stuck");
+        },
+        ["log4net"] = problem =>
+        {
+            var repository = log4net.LogManager.GetRepository(typeof(ErrorTests).Assembly);
+            repository.Configured = true;
+            log4net.LogManager.GetLogger(typeof(ErrorTests)).Error("Mail 7 is stuck", problem);
+        },
+    };
+
+    public static TheoryData<string> SetupNames => [.. Setups.Keys];
+
+    public static TheoryData<string> DirectCallNames => [.. DirectCalls.Keys];
+
+    [Theory, MemberData(nameof(SetupNames))]
+    public void An_endpoint_that_throws_without_a_fault_fails_the_run_however_the_host_logs(string setup)
+    {
+        var found = Assert.Throws<ChaosException>(() => RunPair("", world =>
+        {
+            world.Computer("a").RunApplication(_ => Serve(Setups[setup], (ILogger<ErrorTests> log) =>
+            {
+                log.LogInformation("Looking for a seat");
+                return Array.Empty<int>().First();
+            }));
+            world.Computer("b").RunApplication(_ => CallEachSecond("http://a", NullLogger.Instance));
+        }));
+        Assert.Matches("(?s)a logged: Looking for a seat.*a failed: System.InvalidOperationException.*before any fault", found.Story);
+    }
+
+    [Theory, MemberData(nameof(DirectCallNames))]
+    public void An_error_that_is_logged_past_the_host_fails_the_run(string call)
+    {
+        var found = Assert.Throws<ChaosException>(() => RunAlone(() => Task.Run(() => DirectCalls[call](new FormatException()))));
+        Assert.Matches("(?s)app warned: Mail 7 is stuck.*app failed: System.FormatException", found.Story);
+    }
+
+    [Fact]
+    public void A_host_whose_log_cannot_be_seen_fails_the_run()
+    {
+        var found = Assert.Throws<ChaosException>(
+            () => RunAlone(() => Serve(builder => builder.Host.UseServiceProviderFactory(new SilentContainer()), () => "")));
+        Assert.Contains("logs to NullLogger, where the test cannot see its errors", found.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("", typeof(InvalidOperationException), true)]
+    [InlineData("at 20s pause c2 for 1s", typeof(InvalidOperationException), true)]
+    [InlineData("at 5s pause c2 for 1s", typeof(InvalidOperationException), false)]
+    [InlineData("at 5s pause c2 for 1s", typeof(KeyNotFoundException), true)]
+    [InlineData("", typeof(FormatException), false)]
+    public void A_logged_exception_is_excused_by_an_earlier_fault_or_by_the_test(string fault, Type type, bool fails)
+    {
+        var found = Record.Exception(() => RunPair(fault, world =>
+        {
+            world.Computer("b");
+            world.Computer("a").RunApplication(async _ =>
+            {
+                await Task.Delay(Seconds(10));
+                NewLogger().LogError(new AggregateException((Exception)Activator.CreateInstance(type)!), "Failed");
+            }).ExpectException<FormatException>().ExpectException<InvalidOperationException>(problem => problem.Message == "Sold out.");
+        }));
+        Assert.Equal(fails ? "Exception" : null, (found as ChaosException)?.Verdict ?? found?.Message);
+    }
+
+    [Theory]
+    [InlineData("http://a", false)]
+    [InlineData("http://a:81", true)]
+    [InlineData("http://nobody", true)]
+    public void An_instance_that_is_not_up_yet_is_no_bug_of_its_caller(string address, bool fails)
+    {
+        var found = Record.Exception(() => Chaos.Replay(seed: 1, async world =>
+        {
+            world.Ensemble(members: 1);
+            world.Computer("a").RunApplication(async _ =>
+            {
+                await Task.Delay(Seconds(10));
+                await Serve(_ => { }, () => "");
+            });
+            world.Computer("b").RunApplication(_ => CallEachSecond(address, NewLogger()));
+            await world.CalmAsync(Seconds(80));
+        }));
+        Assert.Equal(fails ? "Exception" : null, (found as ChaosException)?.Verdict ?? found?.Message);
+    }
+
+    [Theory]
+    [InlineData("", false)]
+    [InlineData("", true)]
+    [InlineData("at 5s pause c2 for 1s", false)]
+    public void An_exception_in_a_task_that_nobody_awaits_fails_the_run(string fault, bool isKept)
+    {
+        var kept = new List<Task>();
+        var found = Assert.Throws<ChaosException>(() => RunPair(fault, world =>
+        {
+            world.Computer("b");
+            world.Computer("a").RunApplication(_ => HostOf(_ =>
+            {
+                var failing = FailAfter(Seconds(55), new InvalidOperationException("No seat."));
+                if (isKept)
+                    kept.Add(failing);
+                return Task.CompletedTask;
+            }).RunAsync());
+        }));
+        Assert.Contains("a failed in a task that it does not await: System.InvalidOperation", found.Story, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_task_may_be_awaited_late_or_be_left_behind_by_a_timeout() => RunPair("at 5s pause c2 for 1s", world =>
+    {
+        world.Computer("b");
+        world.Computer("a").RunApplication(async _ =>
+        {
+            await Assert.ThrowsAsync<TimeoutException>(() => FailAfter(Seconds(10), new IOException()).WaitAsync(Seconds(1)));
+            var failing = FailAfter(Seconds(50), new FormatException());
+            await Task.Delay(Seconds(80));
+            await Assert.ThrowsAsync<FormatException>(() => failing);
+        });
+    });
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void An_application_that_never_finishes_starting_fails_the_run(bool isBuilt)
+    {
+        var found = Assert.Throws<ChaosException>(() => StartAfter(Timeout.InfiniteTimeSpan, isBuilt));
+        Assert.Equal("NeverStarts", found.Verdict);
+        StartAfter(Seconds(30), isBuilt);
+
+        static void StartAfter(TimeSpan delay, bool isBuilt) => Chaos.Replay("members 1\nclient 1 program=app", async world =>
+        {
+            world.Computer("app").RunApplication(async _ =>
+            {
+                var builder = Host.CreateApplicationBuilder();
+                var host = isBuilt ? builder.Build() : null;
+                await Task.Delay(delay);
+                await (host ?? builder.Build()).RunAsync();
+            });
+            await world.CalmAsync(Seconds(5));
+        });
+    }
+
+    [Fact]
+    public void The_story_of_a_lost_item_has_the_lines_that_name_it_and_the_fault_after_them()
+    {
+        var found = Assert.Throws<ChaosException>(() => Chaos.Replay(
+            "members 1\nclient 1 program=relay\nat 4s crash c1 for 1s keep\n"
+            + string.Concat(Enumerable.Range(3, 6).Select(static tens => $"at {tens}0s pause c1 for 1s\n")),
+            async world =>
+            {
+                var accepted = 0;
+                world.Computer("relay").RunApplication(async _ =>
+                {
+                    for (var log = NewLogger(); ; await Task.Delay(Seconds(1)))
+                        log.LogWarning("Accepted [M{Mail}]", ++accepted);
+                });
+                await world.StormAsync(Faults.All, Seconds(90));
+                world.Require(Requirement.That("NoneIsLost", () => "Mail M3 has not arrived."));
+            }));
+        Assert.Matches(@"(?s)Accepted \[M3\].*relay crashed.*Mail M3 has not arrived", found.Story);
+    }
+
+    [Fact]
+    public void A_search_and_its_shrinking_print_their_progress()
+    {
+        var original = Console.Error;
+        using var printed = new StringWriter(CultureInfo.InvariantCulture);
+        Console.SetError(printed);
+        try
+        {
+            Assert.Throws<ChaosException>(() => Chaos.Check(seeds: 3, World, "search"));
+        }
+        finally
+        {
+            Console.SetError(original);
+        }
+        Assert.Matches("(?s)search: 1 of 3 seeds have passed.*search: seed 2 fails with Odd. Shrinking: 0 of", printed.ToString());
+
+        static async Task World(ChaosWorld world)
+        {
+            world.Ensemble(members: 1);
+            world.Computer("app").RunApplication(_ => Task.CompletedTask);
+            await world.CalmAsync(Seconds(1));
+            world.Require(Requirement.That("Odd", () => world.Seed == 2 ? "Even." : null));
+        }
+    }
+
+    private static ILogger NewLogger() => LoggerFactory.Create(static logging => logging.AddConsole()).CreateLogger("test");
+
+    private static Task Serve(Action<WebApplicationBuilder> setUp, Delegate endpoint)
+    {
+        var builder = WebApplication.CreateBuilder();
+        setUp(builder);
+        var app = builder.Build();
+        app.MapGet("/", endpoint);
+        return app.RunAsync();
+    }
+
+    private static async Task CallEachSecond(string address, ILogger log)
+    {
+        using var http = new HttpClient();
+        for (; ; await Task.Delay(Seconds(1)))
+            try
+            {
+                await http.GetStringAsync(address);
+            }
+            catch (HttpRequestException problem)
+            {
+                log.LogError(problem, "The call has failed");
+            }
+    }
+
+    private static async Task FailAfter(TimeSpan delay, Exception problem)
+    {
+        await Task.Delay(delay);
+        throw problem;
+    }
+
+    /// <summary>A container that has its own logging, as one of another library can.</summary>
+    private sealed class SilentContainer : IServiceProviderFactory<IServiceCollection>
+    {
+        public IServiceCollection CreateBuilder(IServiceCollection services) => services;
+
+        public IServiceProvider CreateServiceProvider(IServiceCollection containerBuilder) =>
+            containerBuilder.AddSingleton<ILoggerFactory>(NullLoggerFactory.Instance).BuildServiceProvider();
+    }
+}
