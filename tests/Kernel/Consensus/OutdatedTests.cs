@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Quorate.Kernel;
 using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Storage;
@@ -8,7 +9,7 @@ namespace Quorate.Tests.Consensus;
 public class OutdatedTests
 {
     private static AcknowledgedEntry Proved(RaftMember member, LogIndex index, Term term) =>
-        AcknowledgedEntry.Prove(index, term, member.ProofKey);
+        new AcknowledgementKey(member.ProofKey).Prove(index, term);
 
     private static void Tell(RaftMember member, AcknowledgedEntry held, ulong diskId = 0)
     {
@@ -41,6 +42,17 @@ public class OutdatedTests
         while (member.DiskWaiting > 0)
             member.FinishDisk();
         return at;
+    }
+
+    [Fact]
+    public void Each_tag_is_the_HMAC_of_its_own_entry()
+    {
+        var key = new AcknowledgementKey(7);
+        for (byte index = 1; index <= 3; index++)
+        {
+            byte[] secret = [7, .. new byte[15]], position = [index, .. new byte[7], 5, 0, 0, 0];
+            Assert.Equal(BitConverter.ToUInt64(HMACSHA256.HashData(secret, position)), key.Prove(new(index), new(5)).Tag);
+        }
     }
 
     [Fact]

@@ -27,7 +27,7 @@ internal sealed class OutdatedDiskCheck(Settings settings, EntryLog log, ITrace 
 {
     private static readonly TimeSpan UnprovedWarningInterval = TimeSpan.FromMinutes(1);
 
-    private UInt128 _proofKey;
+    private AcknowledgementKey _key = new(0);
     private AcknowledgedEntry _newestProof;   // most responses repeat it
     private LogIndex _provedSinceStart;       // the highest index that this process has acknowledged
     private Instant _nextUnprovedWarningAt;
@@ -35,7 +35,7 @@ internal sealed class OutdatedDiskCheck(Settings settings, EntryLog log, ITrace 
     /// <summary>Whether this member's disk is an older copy.</summary>
     public bool IsOutdated { get; private set; }
 
-    public void Restore(UInt128 proofKey) => _proofKey = proofKey;
+    public void Restore(UInt128 proofKey) => _key = new(proofKey);
 
     /// <summary>
     /// Proves that this member's disk holds the log up to an index. There is no proof if the entry's term is not in memory any more, or if
@@ -47,7 +47,7 @@ internal sealed class OutdatedDiskCheck(Settings settings, EntryLog log, ITrace 
             return new(index, default, 0);
         var term = log.TermAt(index);
         if (_newestProof.Index != index || _newestProof.Term != term)
-            _newestProof = AcknowledgedEntry.Prove(index, term, _proofKey);
+            _newestProof = _key.Prove(index, term);
         if (index > _provedSinceStart)
             _provedSinceStart = index;
         return _newestProof;
@@ -77,7 +77,7 @@ internal sealed class OutdatedDiskCheck(Settings settings, EntryLog log, ITrace 
         var wasTruncated = entry.Term < end.Term || entry.Index <= _provedSinceStart;
         if (wasTruncated)
             return false;
-        if (!entry.IsProvedBy(_proofKey))
+        if (!_key.HasProved(entry))
         {
             WarnOfUnprovedNotice(from, entry.Index, now);
             return false;
