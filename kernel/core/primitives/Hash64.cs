@@ -1,5 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using System.Runtime.Intrinsics.Arm;
+using System.Runtime.Intrinsics.X86;
 
 namespace Quorate.Kernel.Primitives;
 
@@ -62,9 +64,26 @@ internal static class Hash64
     }
 
     /// <summary>Returns both halves of a product, combined.</summary>
-    /// <remarks>The low half is multiplied separately, because the compiler would pass it through memory.</remarks>
+    /// <remarks>
+    /// The low half is multiplied separately, because the compiler would pass it through memory. Without an instruction for the high half,
+    /// as in the native program for x86-64, <c>Math.BigMul</c> is a call that is not inlined.
+    /// </remarks>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static ulong Fold(ulong a, ulong b) => Math.BigMul(a, b, out _) ^ (a * b);
+    public static ulong Fold(ulong a, ulong b)
+    {
+        var high = Bmi2.X64.IsSupported || ArmBase.Arm64.IsSupported ? Math.BigMul(a, b, out _) : HighHalfOfProduct(a, b);
+        return high ^ (a * b);
+    }
+
+    /// <summary>Returns the upper 64 bits of a product, by long multiplication with digits of 32 bits.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static ulong HighHalfOfProduct(ulong a, ulong b)
+    {
+        ulong aLow = (uint)a, aHigh = a >> 32, bLow = (uint)b, bHigh = b >> 32;
+        var firstMiddle = aHigh * bLow + ((aLow * bLow) >> 32);
+        var secondMiddle = aLow * bHigh + (uint)firstMiddle;
+        return aHigh * bHigh + (firstMiddle >> 32) + (secondMiddle >> 32);
+    }
 
     /// <summary>A keyed hash of growing prefixes. It reads each byte once, so all levels of a path cost as much as one.</summary>
     public struct Prefixes(ulong key)

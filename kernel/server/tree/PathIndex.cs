@@ -12,9 +12,10 @@ internal sealed class PathIndex(Slab<Znode> slots, Blobs blobs, ulong key)
     public long RetainedBytes => _chains.RetainedBytes;
 
     /// <summary>Finds the slot of a path, or <see cref="Tree.None"/>.</summary>
-    public int Find(ReadOnlySpan<byte> path)
+    public int Find(ReadOnlySpan<byte> path) => Find(path, HashOf(path));
+
+    private int Find(ReadOnlySpan<byte> path, uint hash)
     {
-        var hash = HashOf(path);
         for (var slot = _chains.First(hash); slot != Tree.None; slot = slots[slot].Next)
         {
             ref readonly var znode = ref slots[slot];
@@ -42,6 +43,18 @@ internal sealed class PathIndex(Slab<Znode> slots, Blobs blobs, ulong key)
         ref var znode = ref slots[slot];
         znode.Hash = HashOf(blobs[znode.Path]);
         _chains.Add(slot);
+    }
+
+    /// <summary>Adds a znode, unless the index has its path already. Returns whether it was added.</summary>
+    public bool TryAdd(int slot)
+    {
+        ref var znode = ref slots[slot];
+        var path = blobs[znode.Path];
+        znode.Hash = HashOf(path);
+        if (Find(path, znode.Hash) != Tree.None)
+            return false;
+        _chains.Add(slot);
+        return true;
     }
 
     public void Reserve(int count) => _chains.Reserve(count);

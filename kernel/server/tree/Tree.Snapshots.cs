@@ -97,10 +97,7 @@ internal sealed partial class Tree
         _index.Reserve(Count);   // an index that grows with the records would visit each znode several times, in random order
         for (var slot = Root + 1; slot < HighWater; slot++)
             if (IsLive(slot))
-            {
-                Invariant.Holds(_index.Find(_blobs[_slots[slot].Path]) == None);
-                _index.Add(slot);
-            }
+                Invariant.Holds(_index.TryAdd(slot));
         for (var slot = Root + 1; slot < HighWater; slot++)
             if (IsLive(slot))
                 LinkToParent(slot, _loading);
@@ -149,7 +146,8 @@ internal sealed partial class Tree
     private void LinkToParent(int slot, Loading loading)
     {
         ref var znode = ref _slots[slot];
-        var parent = Find(Paths.Parent(_blobs[znode.Path]));
+        var parent = FindParent(slot, loading.LastParent);
+        loading.LastParent = parent;
         Invariant.Holds(parent != None && !_slots[parent].IsEphemeral);
         if (znode.Ordinal < _siblings.NextOrdinal(parent))
             loading.DisorderedParents.Add(parent);
@@ -159,11 +157,21 @@ internal sealed partial class Tree
         _siblings.AddToTotalsAbove(slot, 1 + below.Znodes, znode.Data.Size + below.DataBytes);
     }
 
+    /// <summary>Finds the parent of a znode by its path. Siblings mostly follow each other, so the last parent is tried first.</summary>
+    private int FindParent(int slot, int lastParent)
+    {
+        var path = Paths.Parent(_blobs[_slots[slot].Path]);
+        return _blobs[_slots[lastParent].Path].SequenceEqual(path) ? lastParent : Find(path);
+    }
+
     /// <summary>The data that is needed until loading is complete.</summary>
     private sealed class Loading
     {
         /// <summary>The ids of the loaded ACL lists, in the order of their numbers. Each has an extra reference.</summary>
         public List<int> Lists { get; } = [];
+
+        /// <summary>The parent of the znode that was linked last.</summary>
+        public int LastParent { get; set; } = Root;
 
         /// <summary>The parents whose children were not loaded in order.</summary>
         public SortedSet<int> DisorderedParents { get; } = [];

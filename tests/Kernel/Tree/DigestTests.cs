@@ -16,6 +16,14 @@ public class DigestTests
         Gen.Select(Gen.Byte.Array[0, 100], Gen.ULong, Gen.ULong).Sample(static (bytes, first, second) =>
             Assert.Equal((Hash64.Bytes(bytes, first), Hash64.Bytes(bytes, second)), Hash64.Pair(bytes, first, second)));
 
+    [Fact]
+    public void The_product_for_older_processors_is_the_same()
+    {
+        var factors = Gen.OneOf<ulong>(Gen.ULong, Gen.ULong[0, 1], Gen.ULong[uint.MaxValue, 1ul << 32], Gen.Const(ulong.MaxValue));
+        Gen.Select(factors, factors).Sample(
+            static (a, b) => Assert.Equal((ulong)((UInt128)a * b >> 64), Hash64.HighHalfOfProduct(a, b)), iter: 1000);
+    }
+
     private static ulong Obvious(byte[] bytes, ulong key)
     {
         var state = key ^ unchecked((ulong)bytes.Length * 0x9E3779B97F4A7C15);
