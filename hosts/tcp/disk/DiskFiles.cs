@@ -36,10 +36,10 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
 
     private readonly ConcurrentDictionary<DiskFile, SafeFileHandle> _open = [];
     private readonly ConcurrentDictionary<DiskFile, long> _lengths = [];   // what each open file has at least
+    private readonly DeletedFiles _deleted = new();
     private readonly Lock _settingAside = new();   // files of different threads share the folder
     private volatile SegmentPadding? _padding;   // of the newest segment
     private volatile Exception? _failedFlush;   // the first failure that may affect other files
-    private volatile Task _closed = Task.CompletedTask;   // completes when the handles of all deleted segments are closed
     private volatile bool _hasWritten;
 
     /// <summary>The locked folders. No file is created while another folder is at their path: it would be missing after a mount.</summary>
@@ -122,7 +122,6 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
         {
             RefuseAfterFailure();
             _lengths.TryRemove(file, out _);
-            // The last handle of a deleted file frees its blocks and pages, which takes long. The journal does not wait for that.
             if (_open.TryRemove(file, out var handle) && (!_hasWritten || OperatingSystem.IsWindows()))
                 handle.Dispose();
             try
@@ -131,8 +130,8 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
             }
             finally
             {
-                if (file.Kind == DiskFileKind.Journal)
-                    _closed = _closed.ContinueWith(_ => handle?.Dispose(), TaskScheduler.Default);
+                if (file.Kind is DiskFileKind.Journal or DiskFileKind.Snapshot && handle is { IsClosed: false })
+                    _deleted.Add(handle);
                 else
                     handle?.Dispose();
             }
@@ -268,7 +267,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
     {
         if (Folders?.FindLost() is { } problem)
             throw DiskErrors.WrongPlace(problem);
-        _closed.Wait();   // the file may need the space of deleted ones
+        _deleted.CloseAll();   // the file may need the space of deleted ones
         if (file.Kind == DiskFileKind.Journal)
             ReleaseReserved();
         if (file.IsSetAside)

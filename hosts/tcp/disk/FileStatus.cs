@@ -58,6 +58,9 @@ internal readonly partial struct FileStatus
     /// <summary>Returns the status of a path; null if it does not exist, or the system does not tell it.</summary>
     public static FileStatus? Of(string path, bool followsLink = true) => At(CurrentFolder, path, followsLink ? 0 : OfLink);
 
+    /// <summary>Returns the status of an open file; null if the system does not tell it.</summary>
+    public static FileStatus? Of(SafeFileHandle file) => At((int)file.DangerousGetHandle(), "", OfDescriptor);
+
     /// <summary>Whether a path leads to another file than a descriptor; false if the system does not tell it.</summary>
     public static bool IsReplaced(string path, nint descriptor) =>
         At((int)descriptor, "", OfDescriptor) is { } open && Of(path) is { } named && open.Identity != named.Identity;
