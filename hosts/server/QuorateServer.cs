@@ -165,7 +165,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
             host.Autopilot = new(settings.MembersFile, _links, _mailbox, log);
             _ = host.Autopilot.Run(_kernel.Ended);
         }
-        _ = host.Run(_kernel.Ended);
+        host.Start(_kernel.Ended);
         var collector = new StatusCollector(Queries, _mailbox, _folder, host, options, _listeners, _links, Files);
         Operators = new(Queries, _mailbox, _folder, collector);
         host.Control = _control = ControlSocket.In(_folder.Path, _backups, Operators, services, log);

@@ -18,7 +18,7 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
     /// <summary>How long the exit waits for the last lines. They say why the server ended, so a busy machine must not lose them.</summary>
     private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(5);
 
-    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1), IdleIntervalMax = TimeSpan.FromMinutes(1);
 
     private readonly BlockingCollection<(byte[] Bytes, AuditPosition? Audited)> _lines = [];
     private readonly LogPacer _pacer = new(Math.Min(64 << 20, MemoryBudgets.Available / 32));
@@ -66,11 +66,12 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
     {
         var batch = new ArrayBufferWriter<byte>(2 * WriteBytes);
         AuditPosition? unsettled = null;   // the last line that has left the queue, while missing ones are not reported
+        var interval = RetryInterval;
         for (var isOver = false; !isOver; batch.ResetWrittenCount())
         {
             var count = 0;
             var audited = default(AuditPosition?);
-            for (var wait = RetryInterval; !isOver && batch.WrittenCount < WriteBytes && _lines.TryTake(out var line, wait); wait = default)
+            for (var wait = interval; !isOver && batch.WrittenCount < WriteBytes && _lines.TryTake(out var line, wait); wait = default)
             {
                 batch.Write(line.Bytes);
                 audited = line.Audited ?? audited;
@@ -90,6 +91,8 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
                 _audit.Written(last);
                 unsettled = null;
             }
+            var isIdle = count == 0 && Volatile.Read(ref _dropped) == 0 && _audit?.Notice is null;
+            interval = isIdle ? TimeSpan.FromTicks(Math.Min(2 * interval.Ticks, IdleIntervalMax.Ticks)) : RetryInterval;
         }
     }
 

@@ -20,6 +20,9 @@ internal sealed class HostReporter(
     private long? _free = FreeBytes(folder);   // when the folders could last be examined
     private volatile bool _cannotWrite;
     private byte[] _described = [];
+    private HostStatus _examined = new(null, null, []);   // by the last examination that has ended
+    private HostStatus? _status;   // for other members; null if there are none
+    private bool _isExamining;
 
     /// <summary>The socket for the commands of operators; null if the server has none.</summary>
     public ControlSocket? Control { get; set; }
@@ -84,34 +87,70 @@ internal sealed class HostReporter(
 
     /// <summary>Tests the disks until the kernel has ended. Gives a member's kernel a report at once, and each time it changes.</summary>
     /// <remarks>A single server sends no reports. It examines its disks only for the alarm.</remarks>
-    public async Task Run(Task kernelEnded)
+    public void Start(Task kernelEnded)
     {
-        var status = links is null ? null : Examine();
-        var examined = status ?? new(null, null, []);
-        links?.OnReached = () => Describe(status);
-        for (var round = 1; !kernelEnded.IsCompleted; round++)
+        if (links is not null)
         {
-            Describe(status);
-            await Task.Delay(Interval);
+            _status = _examined = Examine();
+            links.OnReached = Describe;
+            Describe();
+        }
+        // With timers and the thread pool, each round would wake five threads of an idle server.
+        _ = Task.Factory.StartNew(() => Run(kernelEnded), default, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+    }
+
+    private void Run(Task kernelEnded)
+    {
+        using var watchdog = new Timer(_ => ReportHang());
+        for (var round = 1; ; round++)
+        {
+            Thread.Sleep(Interval);
+            if (kernelEnded.IsCompleted)
+                return;
             if (round % RoundsPerLookup == 0)
                 _ = CheckNames();
 
             // An idle ensemble writes nothing else, and would not notice a disk that hangs.
             var writes = round % RoundsPerWrite == 0 || _cannotWrite;
-            var work = HostConnector.OnOwnThread(() => TestAndExamine(writes));
-            if (await Task.WhenAny(work, Task.Delay(DiskTimeout)) != work)
-            {
-                _cannotWrite = true;
-                if (status is not null)
-                    status = status with { CannotWrite = true };
-                Describe(status);
-                alarm.Update(examined with { CannotWrite = true });
-            }
-            examined = await work;
+            var examined = ExamineUnder(watchdog, writes);
             if (kernelEnded.IsCompleted)
                 return;   // the folder may have been released or deleted since
             alarm.Update(examined);
-            status = links is null ? null : await WithFactsOfKernel(examined);
+            if (links is null)
+                continue;
+            var status = WithFactsOfKernel(examined);
+            lock (_gate)
+                _status = status;
+            Describe();
+        }
+    }
+
+    private HostStatus ExamineUnder(Timer watchdog, bool writes)
+    {
+        lock (_gate)
+            _isExamining = true;
+        watchdog.Change(DiskTimeout, Timeout.InfiniteTimeSpan);
+        var examined = TestAndExamine(writes);
+        watchdog.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        lock (_gate)
+        {
+            _isExamining = false;
+            _examined = examined;
+        }
+        return examined;
+    }
+
+    private void ReportHang()
+    {
+        lock (_gate)
+        {
+            if (!_isExamining)
+                return;   // the examination has just ended
+            _cannotWrite = true;
+            if (_status is not null)
+                _status = _status with { CannotWrite = true };
+            Describe();
+            alarm.Update(_examined with { CannotWrite = true });
         }
     }
 
@@ -161,17 +200,20 @@ internal sealed class HostReporter(
     }
 
     /// <summary>Rounds to whole MiB, so that the report seldom changes.</summary>
-    private static long? FreeBytes(DataFolder folder) => new[] { folder.Path, folder.LogPath }.Min(FolderAccess.FreeBytes) / MiB * MiB;
+    private static long? FreeBytes(DataFolder folder) => PathsOf(folder).Min(FolderAccess.FreeBytes) / MiB * MiB;
+
+    private static string[] PathsOf(DataFolder folder) => folder.LogPath == folder.Path ? [folder.Path] : [folder.Path, folder.LogPath];
 
     /// <summary>Adds the servers that call this one and are no members. They may call no other member.</summary>
-    private async Task<HostStatus?> WithFactsOfKernel(HostStatus status)
+    private HostStatus? WithFactsOfKernel(HostStatus status)
     {
         try
         {
+            var (foreign, load) = queries.Ask(static server => (ForeignOf(server), ClientLoadOf(server))).GetAwaiter().GetResult();
             return status with
             {
-                Foreign = await queries.Ask(static server => server.ReportEnsemble().OfOtherEnsemble.Select(id => (int)id.Value).ToArray()),
-                ClientLoad = await queries.Ask(ClientLoadOf),
+                Foreign = foreign,
+                ClientLoad = load,
                 Unlisted = [.. links!.UnlistedCalls().Select(static call => call.Id.Value)],
             };
         }
@@ -179,15 +221,17 @@ internal sealed class HostReporter(
         {
             return null;
         }
+
+        static int[] ForeignOf(Server server) => [.. server.ReportEnsemble().OfOtherEnsemble.Select(static id => (int)id.Value)];
     }
 
-    private void Describe(HostStatus? status)
+    private void Describe()
     {
-        if (status is null)
-            return;
         lock (_gate)
         {
-            var report = Serialize(WithContacts(status));
+            if (_status is null)
+                return;
+            var report = Serialize(WithContacts(_status));
             if (report.AsSpan().SequenceEqual(_described))
                 return;
             _described = report;
@@ -233,7 +277,7 @@ internal sealed class HostReporter(
         if (DiskRules.CheckNextSegment(_free, options.Settings.SegmentBytes) is { } lackOfSpace)
             return lackOfSpace;
 
-        var obstacle = FolderAccess.FindObstacle(folder.Path) ?? FolderAccess.FindObstacle(folder.LogPath);
+        var obstacle = PathsOf(folder).Select(FolderAccess.FindObstacle).FirstOrDefault(static found => found is not null);
         return obstacle is null ? null : DiskRules.FolderUnusable(obstacle);
     }
 
@@ -243,8 +287,9 @@ internal sealed class HostReporter(
         try
         {
             FolderAccess.Check(folder.Path, "dataDir");
-            FolderAccess.Check(folder.LogPath, "dataLogDir");
-            foreach (var used in new[] { folder.Path, folder.LogPath }.Distinct())
+            if (folder.LogPath != folder.Path)
+                FolderAccess.Check(folder.LogPath, "dataLogDir");
+            foreach (var used in PathsOf(folder))
                 DataFolder.RefuseLinks(used);
             return null;
         }
