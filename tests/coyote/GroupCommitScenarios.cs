@@ -63,6 +63,7 @@ public class GroupCommitScenarios
             }
             for (var i = 0; i < effects.Count; i++)
                 thread.Begin(effects[i], effects.Bytes(effects[i]));
+            thread.Submit();
             effects.Clear();
         }
         await Task.WhenAll(clients);

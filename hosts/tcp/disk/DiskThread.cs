@@ -15,7 +15,8 @@ internal sealed class DiskThread
 
     private readonly IDisk _disk;
     private readonly Mailbox<QueuedInput> _mailbox;
-    private readonly Mailbox<DiskRequest> _requests = new(int.MaxValue, long.MaxValue);
+    private readonly Mailbox<DiskRequest> _requests;
+    private readonly List<DiskRequest> _unsubmitted = [];
     private readonly DiskRequest[] _batch = new DiskRequest[Batch];
     private readonly QueuedInput[] _answers = new QueuedInput[Batch];
     private readonly List<ReadOnlyMemory<byte>> _joined = new(Batch);
@@ -23,8 +24,10 @@ internal sealed class DiskThread
     private readonly Thread _thread;
     private int _answered;
 
-    public DiskThread(IDisk disk, Mailbox<QueuedInput> mailbox)
+    /// <summary>Creates the thread. It waits for requests in <paramref name="poller"/>, or without one on an event of .NET.</summary>
+    public DiskThread(IDisk disk, Mailbox<QueuedInput> mailbox, SocketPoller? poller = null)
     {
+        _requests = new(int.MaxValue, long.MaxValue, poller);
         _disk = disk;
         _mailbox = mailbox;
         _thread = new(Run) { IsBackground = true };
@@ -34,13 +37,22 @@ internal sealed class DiskThread
 
     public void Start() => _thread.Start();
 
-    /// <summary>Queues a request. Its outcome becomes an input. Kernel thread only.</summary>
+    /// <summary>Adds a request for the next <see cref="Submit"/>. Its outcome becomes an input. Kernel thread only.</summary>
     public void Begin(in Effect request, ReadOnlySpan<byte> bytes)
     {
         // A read gets its buffer here too, because only the kernel thread can report a lack of memory.
         var buffer = request.Kind is EffectKind.DiskWrite or EffectKind.DiskRead ? ArrayPool<byte>.Shared.Rent(request.Place.Length) : null;
         bytes.CopyTo(buffer);
-        _requests.PutUrgent(new DiskRequest(request.Kind, request.Ticket, request.Place, buffer));
+        _unsubmitted.Add(new(request.Kind, request.Ticket, request.Place, buffer));
+    }
+
+    /// <summary>Queues the added requests together, so that the thread wakes once for a write and its flush. Kernel thread only.</summary>
+    public void Submit()
+    {
+        if (_unsubmitted.Count == 0)
+            return;
+        _requests.PutAllUrgent(CollectionsMarshal.AsSpan(_unsubmitted));
+        _unsubmitted.Clear();
     }
 
     /// <summary>Executes the queued requests, and ends the thread.</summary>
@@ -60,6 +72,7 @@ internal sealed class DiskThread
             SendAnswers();
             Array.Clear(_batch, 0, count);
         }
+        _requests.Poller?.Finish();
     }
 
     /// <summary>Executes the first request, with the adjacent writes after it. Returns the number of requests.</summary>

@@ -7,7 +7,10 @@ namespace Quorate.Hosts.Tcp;
 /// <remarks>The superblock cannot share the journal's thread, because it lies on the disk of the snapshots.</remarks>
 internal sealed class DiskThreads(IDisk disk, Mailbox<QueuedInput> mailbox)
 {
-    private readonly DiskThread _journal = new(disk, mailbox), _snapshots = new(disk, mailbox), _others = new(disk, mailbox);
+    /// <summary>Each write wakes it. An event of .NET would often wake it while the signalling thread still holds a lock.</summary>
+    private readonly DiskThread _journal = new(disk, mailbox, OperatingSystem.IsLinux() ? new SocketPoller() : null);
+
+    private readonly DiskThread _snapshots = new(disk, mailbox), _others = new(disk, mailbox);
 
     /// <summary>The file of the last read that was requested. Recovery has one read outstanding at a time. Kernel thread only.</summary>
     public DiskFile LastRead { get; private set; }
@@ -25,6 +28,14 @@ internal sealed class DiskThreads(IDisk disk, Mailbox<QueuedInput> mailbox)
         if (request.Kind == EffectKind.DiskRead)
             LastRead = request.Place.File;
         ThreadOf(request.Place.File).Begin(request, bytes);
+    }
+
+    /// <inheritdoc cref="DiskThread.Submit"/>
+    public void Submit()
+    {
+        _journal.Submit();
+        _snapshots.Submit();
+        _others.Submit();
     }
 
     /// <summary>Executes the queued requests, ends the threads, and closes the files.</summary>

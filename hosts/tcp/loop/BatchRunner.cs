@@ -10,6 +10,7 @@ internal sealed class BatchRunner : IBatchRunner
     private readonly Server _server;
     private readonly ServerId _id;
     private readonly Driver<TcpPorts> _driver;
+    private readonly DiskThreads _disk;
     private readonly KernelMeters _meters;
     private readonly BackupRequests _backups;
     private readonly KernelQueries _queries;
@@ -45,6 +46,7 @@ internal sealed class BatchRunner : IBatchRunner
         _scheduler = new(settings, limits, new(this)) { IsListedDigest = services.IsListedDigest };
         _memory = new(settings, limits, services, connections);
         _driver = new(server, new TcpPorts(_clients, _scheduler, _unflushed, _peers, disk, services.Budget, _memory.Sockets));
+        _disk = disk;
         _meters = meters;
         _backups = backups;
         _queries = queries;
@@ -193,8 +195,10 @@ internal sealed class BatchRunner : IBatchRunner
 
     private void Flush()
     {
-        // First send to the members: a write is answered only after a majority has stored it.
+        // First send to the members: a write is answered only after a majority has stored it. A disk thread that woke earlier could take the
+        // processor from these sends.
         _peers.Flush();
+        _disk.Submit();
         _unflushed.Flush();
         foreach (var client in _unflushed.All)
             _scheduler.Replied(client);

@@ -235,6 +235,7 @@ public sealed class DiskFilesTests : IDisposable
         effects.DiskDrop(new(++ticket), Journal);
         for (var i = 0; i < effects.Count; i++)
             thread.Begin(effects[i], effects.Bytes(effects[i]));
+        thread.Submit();
         effects.Clear();
         thread.Start();   // only now, so that it joins the writes: zeros would follow a series of small ones
         thread.Stop();

@@ -18,6 +18,7 @@ public class DiskThreadsTests
         threads.Start();
         threads.Begin(effects[0], []);
         threads.Begin(effects[1], []);
+        threads.Submit();
         threads.Stop();
 
         var completions = new QueuedInput[2];
