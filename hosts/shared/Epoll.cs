@@ -1,15 +1,16 @@
+using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 
 namespace Quorate.Hosts;
 
-/// <summary>The epoll calls of Linux. Each watched descriptor has a token, which a wait returns when the descriptor is readable.</summary>
+/// <summary>The epoll calls of Linux. Each watched descriptor has a token, which a wait returns when the descriptor is ready.</summary>
 /// <remarks>A negative result is a failure. After all calls but a wait, the last error of the platform tells the cause.</remarks>
 internal static partial class Epoll
 {
     public const int CloseOnExec = 0x80000;
 
-    private const int AddOperation = 1, DeleteOperation = 2, Readable = 1, EdgeTriggered = 1 << 31;
+    private const int AddOperation = 1, DeleteOperation = 2, Readable = 1, Writable = 4, OneShot = 1 << 30, EdgeTriggered = 1 << 31;
 
     /// <summary>The length of an epoll_event in words of 32 bits. Only x86 has no padding between its flags and its data.</summary>
     public static readonly int EventLength = RuntimeInformation.ProcessArchitecture is Architecture.X64 or Architecture.X86 ? 3 : 4;
@@ -17,13 +18,25 @@ internal static partial class Epoll
     /// <summary>Creates an instance, and returns its descriptor.</summary>
     public static int Create() => EpollCreate(CloseOnExec);
 
-    /// <summary>Begins to watch a descriptor.</summary>
+    /// <summary>Begins to watch whether a descriptor is readable.</summary>
     public static int Add(SafeFileHandle epoll, int descriptor, int token, bool isEdgeTriggered = false)
     {
         var flags = isEdgeTriggered ? Readable | EdgeTriggered : Readable;
         // The data begin in the second word on x86, and in the third word elsewhere. Repeating the token fits both layouts.
         return EpollControl(epoll, AddOperation, descriptor, [flags, token, token, token]);
     }
+
+    /// <summary>Watches a socket until it is readable or writable for the first time.</summary>
+    /// <exception cref="ObjectDisposedException">The socket is closed.</exception>
+    public static int AddOnce(SafeFileHandle epoll, SafeSocketHandle socket, int token, SelectMode mode)
+    {
+        var flags = mode == SelectMode.SelectWrite ? Writable : Readable;
+        return EpollControl(epoll, AddOperation, socket, [flags | OneShot, token, token, token]);
+    }
+
+    /// <summary>Stops watching a socket.</summary>
+    /// <exception cref="ObjectDisposedException">The socket is closed.</exception>
+    public static int Delete(SafeFileHandle epoll, SafeSocketHandle socket) => EpollControl(epoll, DeleteOperation, socket, [0, 0, 0, 0]);
 
     /// <summary>Stops watching a descriptor, which must still be open.</summary>
     public static int Delete(SafeFileHandle epoll, int descriptor) => EpollControl(epoll, DeleteOperation, descriptor, [0, 0, 0, 0]);
@@ -40,6 +53,9 @@ internal static partial class Epoll
 
     [LibraryImport("libc", EntryPoint = "epoll_ctl", SetLastError = true)]
     private static partial int EpollControl(SafeFileHandle epoll, int operation, int descriptor, ReadOnlySpan<int> epollEvent);
+
+    [LibraryImport("libc", EntryPoint = "epoll_ctl", SetLastError = true)]
+    private static partial int EpollControl(SafeFileHandle epoll, int operation, SafeSocketHandle socket, ReadOnlySpan<int> epollEvent);
 
     [LibraryImport("libc", EntryPoint = "epoll_wait")]
     private static partial int EpollWait(SafeFileHandle epoll, Span<int> events, int count, int milliseconds);

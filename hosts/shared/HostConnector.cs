@@ -16,16 +16,21 @@ internal static class HostConnector
     private static readonly ConcurrentDictionary<string, IPAddress[]> Former = new(StringComparer.OrdinalIgnoreCase);
     private static readonly ConcurrentDictionary<string, CachedLookup<IPAddress[]>> Names = new(StringComparer.OrdinalIgnoreCase);
 
+    /// <summary>Connects a new socket to one endpoint.</summary>
+    public delegate ValueTask SocketConnect(Socket socket, IPEndPoint endpoint, CancellationToken cancel);
+
     /// <summary>Returns the first connection that one of the host's addresses accepts.</summary>
     /// <param name="host">A name or an IP address.</param>
     /// <param name="port">The port.</param>
     /// <param name="timeout">How long the last address may take to accept. The time to resolve the name does not count.</param>
     /// <param name="tried">When the caller last tried each endpoint, or null. The latest comes last: a frozen server still accepts.</param>
     /// <param name="cancel">Ends the attempt.</param>
+    /// <param name="connect">Replaces the <c>ConnectAsync</c> of each socket, unless it is null.</param>
     /// <exception cref="SocketException">The name has no address, or the last attempt has failed.</exception>
     /// <exception cref="OperationCanceledException">No address has answered in time, or the caller has cancelled.</exception>
     public static async Task<Socket> Connect(
-        string host, int port, TimeSpan timeout, ConcurrentDictionary<IPEndPoint, long>? tried, CancellationToken cancel)
+        string host, int port, TimeSpan timeout, ConcurrentDictionary<IPEndPoint, long>? tried, CancellationToken cancel,
+        SocketConnect? connect = null)
     {
         var untried = new Queue<IPEndPoint>((await Resolve(host, cancel).ConfigureAwait(false))
             .Select(address => new IPEndPoint(address, port)).OrderBy(endpoint => tried?.GetValueOrDefault(endpoint)));
@@ -39,7 +44,7 @@ internal static class HostConnector
                 {
                     tried?[endpoint] = TimeProvider.System.GetTimestamp();
                     race.CancelAfter(timeout);
-                    attempts.Add(Attempt(endpoint, race.Token));
+                    attempts.Add(Attempt(endpoint, connect, race.Token));
                 }
                 var first = Task.WhenAny(attempts);
                 if (untried.Count > 0 && await Task.WhenAny(first, Task.Delay(AttemptDelay, cancel)).ConfigureAwait(false) != first)
@@ -122,12 +127,13 @@ internal static class HostConnector
         }
     }
 
-    private static async Task<Socket> Attempt(IPEndPoint endpoint, CancellationToken cancel)
+    private static async Task<Socket> Attempt(IPEndPoint endpoint, SocketConnect? connect, CancellationToken cancel)
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {
-            await socket.ConnectAsync(endpoint, cancel).ConfigureAwait(false);
+            var connecting = connect is null ? socket.ConnectAsync(endpoint, cancel) : connect(socket, endpoint, cancel);
+            await connecting.ConfigureAwait(false);
             return socket;
         }
         catch

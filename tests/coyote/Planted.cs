@@ -26,6 +26,8 @@ internal enum Race
     CongestionBeforeSubtraction,
     /// <summary>A flush is reported as complete before it is.</summary>
     AnswerBeforeFlush,
+    /// <summary>The poller receives, releases the lock, and only then records that the receive has ended.</summary>
+    ReceiveEndsAfterLooking,
     /// <summary>A throttled connection misses its release.</summary>
     HoldWithoutLock,
     /// <summary>

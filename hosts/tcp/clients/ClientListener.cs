@@ -167,7 +167,7 @@ internal sealed class ClientListener(
     {
         if (tls is not null || plain is not PolledTransport)
         {
-            await HandshakeStream.Begins(pending.Socket, pending.Dismissed);
+            await pending.Socket.ReceiveAsync(new byte[1], SocketFlags.Peek, pending.Dismissed);
             return;
         }
         using var ending = pending.Dismissed.UnsafeRegister(static plain => _ = ((Transport)plain!).Shutdown().AsTask(), plain);

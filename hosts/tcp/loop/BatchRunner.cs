@@ -195,8 +195,8 @@ internal sealed class BatchRunner : IBatchRunner
 
     private void Flush()
     {
-        // First send to the members: a write is answered only after a majority has stored it. A disk thread that woke earlier could take the
-        // processor from these sends.
+        // First send to the members: a write is answered only after a majority has stored it.
+        // A disk thread that woke earlier could take the processor from these sends.
         _peers.Flush();
         _disk.Submit();
         _unflushed.Flush();

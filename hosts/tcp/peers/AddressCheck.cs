@@ -13,6 +13,7 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
     private static readonly TimeSpan WarningDelay = TimeSpan.FromSeconds(5);
 
     private ulong _foundProcess;
+    private volatile TaskCompletionSource? _lost;   // completes when a reached address has failed
 
     /// <summary>The process of the member that has answered there lately; 0 if none has. After a restart, it must answer again.</summary>
     public ulong Reached { get; private set; }
@@ -44,11 +45,14 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
                 (begun, Failure) = (SystemClock.Instant(), null);
             else if ((Failure = await FindProblemOrDuplicate()) is not { } problem)
             {
+                var lost = _lost = new(TaskCreationOptions.RunContinuationsAsynchronously);
                 Reached = _foundProcess;
                 isReported = false;
                 onReached();
-                for (begun = SystemClock.Instant() + Interval; Reached == slot.LinkedProcess && SystemClock.Instant() < begun;)
-                    await Task.WhenAny(slot.LinkEnded, Task.Delay(RetryInterval * 4));
+                begun = SystemClock.Instant() + Interval;
+                var linkEnded = slot.LinkEnded;   // first, so that it cannot be the end of a later link
+                if (Reached == slot.LinkedProcess)
+                    await Task.WhenAny(linkEnded, lost.Task, Task.Delay(Interval));
             }
             else if (!isReported && SystemClock.Instant() - begun >= WarningDelay)
             {
@@ -63,8 +67,13 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
     /// <summary>Tries a reached address at once. If that fails, <see cref="Run"/> tries until the member answers again.</summary>
     public async Task Confirm()
     {
-        if (Reached != 0 && (Failure = await FindProblem()) is not null && slot.LinkedAddress is not null)
-            Reached = 0;
+        if (Reached == 0)
+            return;
+        var problem = Failure = await FindProblem();
+        if (problem is null || slot.LinkedAddress is null)
+            return;
+        Reached = 0;
+        _lost?.TrySetResult();
     }
 
     /// <summary>Tries once, as <see cref="FindProblem"/>. Also reports a second process with this id, or a wrong secret.</summary>
@@ -100,7 +109,7 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
             var isRemote = !PeerServices.IsLocal(socket);
             using var late = new CancellationTokenSource(PeerOptions.HandshakeTimeout);
             using var cut = (accepted = late.Token).Value.Register(socket.Dispose);
-            using var transport = (await services.Dial(socket, address.Host)).Transport;
+            using var transport = (await services.Dial(socket, new PlainTransport(socket), address.Host)).Transport;
             var handshake = new PeerHandshake(services.Self, transport);
             var fault = await handshake.Probe(slot.Id);
             if (fault != PeerFault.None)

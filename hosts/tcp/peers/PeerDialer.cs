@@ -53,20 +53,21 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
 
     private async Task<PeerSocket?> Linked(PeerAddress address, CancellationToken stop)
     {
-        Socket? socket = null;
+        Transport? plain = null;
         PeerSocket? link = null;
         using var slow = CancellationTokenSource.CreateLinkedTokenSource(stop);
         try
         {
-            socket = await Open(address, stop);
+            var socket = await Open(address, stop);
+            plain = services.TransportOf(socket);
             slow.CancelAfter(PeerOptions.HandshakeTimeout);
-            using var cut = slow.Token.UnsafeRegister(static socket => ((Socket)socket!).Dispose(), socket);
-            return link = await Handshake(socket, address);
+            using var cut = slow.Token.UnsafeRegister(static plain => ((Transport)plain!).Dispose(), plain);
+            return link = await Handshake(socket, plain, address);
         }
         catch (Exception e) when (e is AuthenticationException || Transport.IsEnd(e))
         {
             if (!stop.IsCancellationRequested)
-                Fail(LinkFailure.Of(address, e, socket is not null && !slow.IsCancellationRequested), e is AuthenticationException);
+                Fail(LinkFailure.Of(address, e, plain is not null && !slow.IsCancellationRequested), e is AuthenticationException);
         }
         catch (Exception e)
         {
@@ -75,7 +76,7 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
         finally
         {
             if (link is null)
-                socket?.Dispose();
+                plain?.Dispose();
         }
         return null;
     }
@@ -85,13 +86,13 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
     {
         try
         {
-            return await HostConnector.Connect(address.Host, address.Port, ConnectTimeout, _tried, stop);
+            return await services.Connect(address.Host, address.Port, ConnectTimeout, _tried, stop);
         }
         catch (SocketException e) when (e.SocketErrorCode == SocketError.HostNotFound)
         {
             foreach (var former in HostConnector.FormerAddresses(address.Host).Shuffle())
             {
-                var attempt = HostConnector.Connect($"{former}", address.Port, ConnectTimeout, tried: null, stop);
+                var attempt = services.Connect($"{former}", address.Port, ConnectTimeout, tried: null, stop);
                 await ((Task)attempt).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 if (attempt.IsCompletedSuccessfully)
                     return await attempt;
@@ -100,13 +101,13 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
         }
     }
 
-    private async Task<PeerSocket?> Handshake(Socket socket, PeerAddress address)
+    private async Task<PeerSocket?> Handshake(Socket socket, Transport plain, PeerAddress address)
     {
         // If the port is in the ephemeral range and nothing listens, TCP can connect the socket to itself.
         if (Equals(socket.LocalEndPoint, socket.RemoteEndPoint))
             return Fail(new(address, "no server listens there", null), isRefusal: false);
         services.Prepare(socket);
-        var (transport, tls) = await services.Dial(socket, address.Host);
+        var (transport, tls) = await services.Dial(socket, plain, address.Host);
         if (tls is null && !services.AcceptsRemote && !PeerServices.IsLocal(socket))
             return Fail(new(address, PeerFaults.Describe(PeerFault.NotAuthenticated), "Then restart them."), isRefusal: true);
         // The name or TLS may have taken so long that the member has connected to this one.
@@ -117,7 +118,7 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
         if (fault != PeerFault.None)
             return Fail(greeting.FailureOf(fault, address), fault != PeerFault.Incomplete);
         var (link, _) = await slot.Link(
-            greeting.ProcessId, () => Task.FromResult(services.Link(greeting, address.ToString(), transport, tls)));
+            greeting.ProcessId, () => Task.FromResult(services.Link(greeting, address.ToString(), plain, transport, tls)));
         return link;
     }
 

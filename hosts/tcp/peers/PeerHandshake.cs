@@ -161,11 +161,7 @@ internal sealed class PeerHandshake(LocalPeer self, Transport transport)
 
     private static byte[] Nonce() => RandomNumberGenerator.GetBytes(HandshakeRecord.PayloadLength);
 
-    private async Task Send(byte[] record)
-    {
-        for (var sent = 0; sent < record.Length;)
-            sent += await transport.Send(record.AsMemory(sent));
-    }
+    private Task Send(byte[] record) => transport.SendAll(record).AsTask();
 
     /// <summary>Receives a record of the expected kind. If the peer has refused, returns its fault.</summary>
     private async Task<PeerFault> Receive(HandshakeRecordKind expected)

@@ -20,12 +20,12 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
 
     private async Task Serve(Socket socket)
     {
-        using (socket)
-            if (await Authenticated(socket) is { } link)
-                await link.Receive();
+        using var plain = services.TransportOf(socket);
+        if (await Authenticated(socket, plain) is { } link)
+            await link.Receive();
     }
 
-    private async Task<PeerSocket?> Authenticated(Socket socket)
+    private async Task<PeerSocket?> Authenticated(Socket socket, Transport plain)
     {
         var caller = "";
         PendingSocket? pending = null;
@@ -37,8 +37,8 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
             if (!pending.TryEnter(room: services.Limits.PeerHandshakes))
                 return Refuse("anyone", PeerFaults.Describe(PeerFault.TooManyHandshakes));
             caller = Unmapped(socket.RemoteEndPoint).ToString();
-            using var cut = pending.Dismissed.UnsafeRegister(static socket => ((Socket)socket!).Dispose(), socket);
-            return await Handshake(pending, caller);
+            using var cut = pending.Dismissed.UnsafeRegister(static plain => ((Transport)plain!).Dispose(), plain);
+            return await Handshake(pending, plain, caller);
         }
         catch (Exception e) when (e is AuthenticationException || Transport.IsEnd(e))
         {
@@ -55,15 +55,13 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
         }
     }
 
-    private async Task<PeerSocket?> Handshake(PendingSocket pending, string place)
+    private async Task<PeerSocket?> Handshake(PendingSocket pending, Transport plain, string place)
     {
         var socket = pending.Socket;
         services.Prepare(socket);
         var isNear = PeerServices.IsLocal(socket);
-        var (transport, tls) = services.Tls is not null
-            && (!services.AcceptsPlain || await HandshakeStream.Begins(socket, pending.Dismissed))
-            ? await services.Tls.Authenticate(pending, host: null)
-            : (new PlainTransport(socket), null);
+        var usesTls = services.Tls is not null && (!services.AcceptsPlain || await BeginsWithTls(socket, plain));
+        var (transport, tls) = usesTls ? await services.Tls!.Authenticate(pending, plain, host: null) : (plain, null);
         var greeting = new PeerHandshake(services.Self, transport);
         var fault = await greeting.Respond(
             id => tls is not null && slots(id).Addresses is [_, ..] listed && !services.Tls!.IsFor(tls.Certificate!, listed));
@@ -93,11 +91,18 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
         (var link, fault) = await slot.Link(greeting.ProcessId, async () =>
         {
             await greeting.Accept();
-            return services.Link(greeting, place, transport, tls);
+            return services.Link(greeting, place, plain, transport, tls);
         }, () => AddressCheck.Listens(slot, greeting.ProcessId, services));
         if (fault != PeerFault.None)
             Refuse(caller, $"{PeerFaults.Describe(await greeting.Refuse(fault))} (the connected one is at {slot.LinkedAddress})");
         return link;
+    }
+
+    /// <summary>Waits for the first byte of a connection, which stays unread.</summary>
+    private static async Task<bool> BeginsWithTls(Socket socket, Transport plain)
+    {
+        await plain.Receive(Memory<byte>.Empty);
+        return SocketPeek.Unread(socket, stackalloc byte[1]) is [HandshakeStream.HandshakeRecord];
     }
 
     private PeerSocket? Refuse(string caller, string why)

@@ -42,16 +42,25 @@ internal sealed record PeerServices(
     /// <summary>Whether each caller must prove that it is a member. Otherwise a further address could let strangers in.</summary>
     public bool Authenticates => Self.Secrets.HasSecret || (Tls is not null && !AcceptsPlain);
 
+    /// <summary>Connects to a host for a link.</summary>
+    public Task<Socket> Connect(
+        string host, int port, TimeSpan timeout, ConcurrentDictionary<IPEndPoint, long>? tried, CancellationToken cancel) =>
+        HostConnector.Connect(host, port, timeout, tried, cancel, Mailbox.Poller is null ? null : SocketWaiter.Connect);
+
+    /// <summary>Returns the transport for a socket that may become a link. It owns the socket from now on.</summary>
+    public Transport TransportOf(Socket socket) =>
+        Mailbox.Poller is { } poller ? new PeerTransport(socket, poller) : new PlainTransport(socket);
+
     /// <summary>Returns the transport of a connection to a member, after the TLS handshake if there is one.</summary>
-    public async Task<(Transport Transport, TlsHandshake? Tls)> Dial(Socket socket, string host)
+    public async Task<(Transport Transport, TlsHandshake? Tls)> Dial(Socket socket, Transport plain, string host)
     {
         if (Tls is null || DialsPlain)
-            return (new PlainTransport(socket), null);
+            return (plain, null);
         var pending = PendingOf(socket);
         pending.TryEnter(room: null);   // strangers cannot take its room
         try
         {
-            return await Tls.Authenticate(pending, host);
+            return await Tls.Authenticate(pending, plain, host);
         }
         finally
         {
@@ -64,8 +73,9 @@ internal sealed record PeerServices(
         new(_gate, socket, SocketListener.Unmapped(socket.RemoteEndPoint).Address, PeerOptions.HandshakeTimeout);
 
     /// <summary>Creates a link. It ends when the secret or the certificate with which it began is no longer accepted.</summary>
-    public PeerSocket Link(PeerHandshake greeting, string place, Transport transport, TlsHandshake? tls)
+    public PeerSocket Link(PeerHandshake greeting, string place, Transport plain, Transport transport, TlsHandshake? tls)
     {
+        (plain as PeerTransport)?.MoveToPoller();
         var link = new PeerSocket(greeting.Peer, greeting.ProcessId, place, transport, this);
         tls?.Recheck(() => !link.Ended.IsCompleted, link.Abort);
         _ = SecretFile?.Recheck(

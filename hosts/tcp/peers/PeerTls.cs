@@ -5,7 +5,7 @@ internal sealed class PeerTls
 {
     private static readonly TimeSpan RevocationInterval = TimeSpan.FromSeconds(15);
 
-    /// <summary>In the thread pool, a frame for a member would wait behind the replies to all clients with TLS.</summary>
+    /// <summary>In the thread pool, a large frame for a member would wait behind the replies to all clients with TLS.</summary>
     private static readonly WorkerThreads Senders = new("quorate links", Environment.ProcessorCount);
 
     private readonly CachedLookup<string> _revocation;
@@ -67,9 +67,9 @@ internal sealed class PeerTls
     /// <summary>Runs the TLS handshake on a connection: to a host, or an accepted one if that is null.</summary>
     /// <exception cref="InvalidCredentialException">This side has refused the certificate of the other.</exception>
     /// <exception cref="AuthenticationException">The handshake failed otherwise; the message says why.</exception>
-    public async Task<(Transport Transport, TlsHandshake? Tls)> Authenticate(PendingSocket pending, string? host)
+    public async Task<(Transport Transport, TlsHandshake? Tls)> Authenticate(PendingSocket pending, Transport plain, string? host)
     {
-        var below = new HandshakeStream(pending);
+        var below = new HandshakeStream(pending, plain);
         var stream = new SslStream(below);
         var handshake = new TlsHandshake(_options, Certificates);
         try

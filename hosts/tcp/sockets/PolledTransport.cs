@@ -4,7 +4,7 @@ namespace Quorate.Hosts.Tcp;
 
 /// <summary>A plain connection whose receives complete on the thread of a <see cref="SocketPoller"/>.</summary>
 /// <remarks>The descriptor is used only under the lock, so that it cannot be closed and given to another connection meanwhile.</remarks>
-internal sealed partial class PolledTransport(Socket socket, SocketPoller poller) : PlainTransport(socket), IValueTaskSource<int>
+internal partial class PolledTransport(Socket socket, SocketPoller poller) : PlainTransport(socket), IValueTaskSource<int>
 {
     private const int Closed = -1, DontWait = 0x40, NoSignal = 0x4000, WouldBlock = 11;
 
@@ -13,6 +13,9 @@ internal sealed partial class PolledTransport(Socket socket, SocketPoller poller
     private ManualResetValueTaskSourceCore<int> _receive;
     private Memory<byte> _buffer;
     private bool _isReceiving, _isWatched;
+
+    /// <summary>The number of receives in a round of the poller, as long as each fills its buffer.</summary>
+    protected virtual int ReceivesPerRound => 1;
 
     public override ValueTask<int> Receive(Memory<byte> buffer)
     {
@@ -28,23 +31,12 @@ internal sealed partial class PolledTransport(Socket socket, SocketPoller poller
         }
     }
 
-    /// <summary>Completes the pending receive; after a failure with 0. Without one, reading is paused, and so is watching.</summary>
+    /// <summary>Completes the pending receive. Without one, reading is paused, and so is watching.</summary>
     public void OnReadable()
     {
-        int received;
-        lock (_gate)
-        {
-            if (!_isReceiving)
-            {
-                Unwatch();
+        for (var i = 0; i < ReceivesPerRound; i++)
+            if (!CompleteReceive())
                 return;
-            }
-            received = (int)Receive(_descriptor, _buffer.Span, _buffer.Length, DontWait);
-            if (received < 0 && Marshal.GetLastPInvokeError() == WouldBlock)
-                return;
-            _isReceiving = false;
-        }
-        _receive.SetResult(Math.Max(received, 0));
     }
 
     public override int TrySend(ReadOnlySpan<byte> bytes)
@@ -76,12 +68,56 @@ internal sealed partial class PolledTransport(Socket socket, SocketPoller poller
         base.Dispose();
     }
 
-    int IValueTaskSource<int>.GetResult(short token) => _receive.GetResult(token);
+    int IValueTaskSource<int>.GetResult(short token) => ResultOf(_receive.GetResult(token));
 
     ValueTaskSourceStatus IValueTaskSource<int>.GetStatus(short token) => _receive.GetStatus(token);
 
     void IValueTaskSource<int>.OnCompleted(Action<object?> next, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
         _receive.OnCompleted(next, state, token, flags);
+
+    /// <summary>Receives without waiting. An empty buffer only waits for bytes, so call this when the socket is readable.</summary>
+    /// <returns>The number of bytes, or the negated error of the system; null if nothing has arrived.</returns>
+    protected int? TryReceive(Span<byte> buffer)
+    {
+        if (buffer.IsEmpty)
+            return 0;
+        lock (_gate)
+        {
+            var received = (int)Receive(_descriptor, buffer, buffer.Length, DontWait);
+            if (received >= 0)
+                return received;
+            var error = Marshal.GetLastPInvokeError();
+            return error == WouldBlock ? null : -error;
+        }
+    }
+
+    /// <summary>Turns an outcome of <see cref="TryReceive"/> into the result of a receive.</summary>
+    protected int ResultOf(int outcome) => outcome >= 0 ? outcome : ResultOfFailure(-outcome);
+
+    /// <summary>Returns 0, as at an orderly end. Thousands of clients can fail at once, and exceptions would hold up the poller.</summary>
+    protected virtual int ResultOfFailure(int error) => 0;
+
+    /// <summary>Completes the pending receive if it can. Returns whether its buffer is full, so that more bytes may wait.</summary>
+    private bool CompleteReceive()
+    {
+        int outcome;
+        bool isFull;
+        lock (_gate)
+        {
+            if (!_isReceiving)
+            {
+                Unwatch();
+                return false;
+            }
+            if (TryReceive(_buffer.Span) is not { } found)
+                return false;
+            outcome = found;
+            isFull = outcome == _buffer.Length;
+            _isReceiving = false;
+        }
+        _receive.SetResult(outcome);
+        return isFull;
+    }
 
     private void Unwatch()
     {

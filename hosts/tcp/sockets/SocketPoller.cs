@@ -1,9 +1,9 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>An epoll instance of Linux, in which the kernel thread waits for the sockets of clients and for other threads.</summary>
+/// <summary>An epoll instance of Linux, in which the kernel thread waits for clients, members and other threads.</summary>
 /// <remarks>
-/// One thread then receives a request, runs its batch and sends the reply. Sockets are level-triggered, and each gets one receive in a
-/// round. So no receive is in vain, and no client can keep the thread.
+/// One thread then receives a request, runs its batch and sends the reply. Sockets are level-triggered, and a client gets one receive in
+/// a round. So no receive is in vain, and no client can keep the thread.
 /// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "A thread may wake the poller after its end: a finalizer frees the eventfd.")]
 internal sealed partial class SocketPoller

@@ -13,6 +13,13 @@ internal abstract class Transport : IDisposable
     /// <summary>Sends at least one of <paramref name="bytes"/>; waits if the socket is full. Returns the number of bytes sent.</summary>
     public abstract ValueTask<int> Send(ReadOnlyMemory<byte> bytes);
 
+    /// <summary>Sends all of <paramref name="bytes"/>; waits while the socket is full.</summary>
+    public async ValueTask SendAll(ReadOnlyMemory<byte> bytes)
+    {
+        while (!bytes.IsEmpty)
+            bytes = bytes[await Send(bytes)..];
+    }
+
     /// <summary>Returns the memory that the transport itself holds during a <see cref="Send"/> of so many bytes.</summary>
     public virtual int MemoryToSend(int bytes) => 0;
 

@@ -2,7 +2,9 @@ namespace Quorate.Hosts.Tcp;
 
 /// <summary>The stream below TLS. During the handshake, its operations continue in a step of the admission gate.</summary>
 /// <remarks>A stranger can make a handshake expensive. It must not run on a thread that serves sockets, nor fill the thread pool.</remarks>
-internal sealed class HandshakeStream(PendingSocket pending) : NetworkStream(pending.Socket, ownsSocket: true)
+/// <param name="pending">The connection.</param>
+/// <param name="transport">The transport of the socket, which this stream then owns; null to use the socket itself.</param>
+internal sealed class HandshakeStream(PendingSocket pending, Transport? transport = null) : NetworkStream(pending.Socket, ownsSocket: true)
 {
     /// <summary>The first byte of a TLS handshake.</summary>
     public const byte HandshakeRecord = 22;
@@ -12,28 +14,33 @@ internal sealed class HandshakeStream(PendingSocket pending) : NetworkStream(pen
     private PendingSocket? _pending = pending;
     private int _received;
 
-    /// <summary>Waits for the first byte of a connection, and returns whether it begins a TLS handshake. The byte stays unread.</summary>
-    public static async Task<bool> Begins(Socket socket, CancellationToken cancel)
-    {
-        var first = new byte[1];
-        await socket.ReceiveAsync(first, SocketFlags.Peek, cancel);
-        return first[0] == HandshakeRecord;
-    }
-
     /// <summary>Lets all further operations pass.</summary>
     public void EndHandshake() => _pending = null;
 
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-        _pending is null ? base.ReadAsync(buffer, cancellationToken) : ReadInTurn(buffer, cancellationToken);
+        _pending is null ? Receive(buffer, cancellationToken) : ReadInTurn(buffer, cancellationToken);
 
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
-        _pending is null ? base.WriteAsync(buffer, cancellationToken) : WriteInTurn(buffer, cancellationToken);
+        _pending is null ? Send(buffer, cancellationToken) : WriteInTurn(buffer, cancellationToken);
+
+    protected override void Dispose(bool disposing)
+    {
+        if (disposing)
+            transport?.Dispose();   // before the socket, whose descriptor the transport may still use
+        base.Dispose(disposing);
+    }
+
+    private ValueTask<int> Receive(Memory<byte> buffer, CancellationToken cancel) =>
+        transport is null ? base.ReadAsync(buffer, cancel) : transport.Receive(buffer);
+
+    private ValueTask Send(ReadOnlyMemory<byte> buffer, CancellationToken cancel) =>
+        transport is null ? base.WriteAsync(buffer, cancel) : transport.SendAll(buffer);
 
     private async ValueTask<int> ReadInTurn(Memory<byte> buffer, CancellationToken cancel)
     {
         if (_received >= BytesMax)
             throw new AuthenticationException($"it has more than {BytesMax >> 10} KiB");
-        var count = await base.ReadAsync(buffer[..Math.Min(buffer.Length, BytesMax - _received)], cancel);
+        var count = await Receive(buffer[..Math.Min(buffer.Length, BytesMax - _received)], cancel);
         _received += count;
         ThrowIfEnded(hasTurn: await _pending!.TakeTurn());
         return count;
@@ -41,7 +48,7 @@ internal sealed class HandshakeStream(PendingSocket pending) : NetworkStream(pen
 
     private async ValueTask WriteInTurn(ReadOnlyMemory<byte> buffer, CancellationToken cancel)
     {
-        await base.WriteAsync(buffer, cancel);
+        await Send(buffer, cancel);
         ThrowIfEnded(hasTurn: await _pending!.TakeTurn());
     }
 

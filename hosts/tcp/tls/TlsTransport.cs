@@ -1,13 +1,13 @@
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>A TLS session over a TCP connection, after its handshake.</summary>
-/// <remarks>TrySend sends nothing, since a write of SslStream may wait. The kernel thread encrypts only small replies.</remarks>
+/// <remarks>TrySend sends nothing, since a write of SslStream may wait. The kernel thread encrypts only small sends.</remarks>
 /// <param name="socket">The connection.</param>
 /// <param name="stream">The session.</param>
-/// <param name="senders">The threads that encrypt; null for the thread pool.</param>
+/// <param name="senders">The threads that encrypt large sends; null for the thread pool.</param>
 internal sealed class TlsTransport(Socket socket, SslStream stream, WorkerThreads? senders = null) : Transport
 {
-    /// <summary>The bytes for a client whose encryption costs less than handing them to another thread.</summary>
+    /// <summary>The bytes whose encryption costs less than handing them to another thread.</summary>
     private const int InlineBytesMax = 4 << 10;
 
     private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(2);
@@ -21,9 +21,10 @@ internal sealed class TlsTransport(Socket socket, SslStream stream, WorkerThread
 
     public override async ValueTask<int> Send(ReadOnlyMemory<byte> bytes)
     {
-        if (senders is not null)
+        var isLarge = bytes.Length > InlineBytesMax;
+        if (isLarge && senders is not null)
             await senders;
-        else if (bytes.Length > InlineBytesMax)
+        else if (isLarge)
             await Task.Yield();
         await stream.WriteAsync(bytes);
         return bytes.Length;

@@ -19,11 +19,14 @@ public sealed class PeerLinksTests : IDisposable
             owned.Dispose();
     }
 
-    [Fact]
-    public async Task Frames_of_all_sizes_arrive_in_order_in_both_directions()
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public async Task Frames_of_all_sizes_arrive_in_order_in_both_directions(bool isPolled)
     {
         const int Rounds = 40;
-        var (one, two) = await Pair();
+        var one = Own(new TestPeer(1, isPolled: isPolled));
+        var two = Own(new TestPeer(2, isPolled: isPolled));
+        Start(one, two);
         for (var round = 0; round < Rounds; round++)
         {
             one.Send(two, Frame(1, round), Frame(1 << 20, round), Frame(round * 1000 + 1, round));

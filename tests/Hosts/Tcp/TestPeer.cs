@@ -20,10 +20,11 @@ internal sealed class TestPeer : IDisposable
     private volatile bool _isOver;
 
     public TestPeer(
-        byte id, PeerOptions? options = null, int frameBytesMax = 1 << 20, int port = 0, long mailboxBytes = 1 << 20, Limits? limits = null)
+        byte id, PeerOptions? options = null, int frameBytesMax = 1 << 20, int port = 0, long mailboxBytes = 1 << 20, Limits? limits = null,
+        bool isPolled = true)
     {
         Id = new(id);
-        _mailbox = new(64, mailboxBytes);
+        _mailbox = new(64, mailboxBytes, isPolled && OperatingSystem.IsLinux() ? new() : null);
         options ??= new() { Listen = Loopback(0) };
         options = options with { Listen = options.Listen with { Port = port } };
         _links = new(options, new Settings { Id = Id }, limits ?? new(), frameBytesMax, _mailbox, Log);
@@ -117,6 +118,7 @@ internal sealed class TestPeer : IDisposable
                 for (var i = 0; i < count; i++)
                     Receive(_batch[i]);
         }
+        _mailbox.Poller?.Finish();
     }
 
     private void Receive(QueuedInput input)

@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Quorate.Hosts.Embedded;
 using Quorate.Hosts.Tcp;
@@ -40,6 +41,24 @@ public sealed class PeerTlsTests : IDisposable
         await two.Until(InputKind.PeerFrame, one, 100, Cancel);
         await one.Until(InputKind.PeerFrame, two, 50, Cancel);
         Assert.Equal(Enumerable.Range(0, 50).Select(i => (byte)i), two.Of(one).Where(e => e.Bytes.Length == 1).Select(e => e.Bytes[0]));
+    }
+
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public async Task Small_and_large_sends_keep_their_order_behind_a_full_socket(bool isPolled)
+    {
+        var one = End(1, Options(_authority), isPolled);
+        var two = End(2, Options(_authority), isPolled);
+        Start(one, two);
+        await two.Until(InputKind.PeerConnected, one, 1, Cancel);
+        two.IsPaused = true;
+        var frames = Enumerable.Range(0, 80).Select(static i => RandomNumberGenerator.GetBytes(i % 4 == 3 ? 1 << 20 : 100)).ToArray();
+        foreach (var frame in frames)
+            one.Send(two, frame);
+        Assert.True(one.UnsentBytes(two) > 0);
+        two.IsPaused = false;
+        await two.Until(InputKind.PeerFrame, one, frames.Length, Cancel);
+        Assert.All(frames.Zip(two.Of(one)[1..]), static pair => Assert.True(pair.First.AsSpan().SequenceEqual(pair.Second.Bytes)));
     }
 
     [Theory]
@@ -249,9 +268,9 @@ public sealed class PeerTlsTests : IDisposable
         };
     }
 
-    private TestPeer End(byte id, PeerOptions? options)
+    private TestPeer End(byte id, PeerOptions? options, bool isPolled = true)
     {
-        var end = new TestPeer(id, options);
+        var end = new TestPeer(id, options, isPolled: isPolled);
         _ends.Add(end);
         return end;
     }

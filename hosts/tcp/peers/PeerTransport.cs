@@ -1,0 +1,71 @@
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>A connection with another member on Linux. After its handshake, the kernel thread receives from it.</summary>
+/// <remarks>
+/// All other waits are those of the <see cref="SocketWaiter"/>. So neither strangers nor probes take the time of the kernel thread, and a
+/// full socket is filled again during a batch. Close the socket only by disposing this transport, which ends the waits.
+/// </remarks>
+internal sealed class PeerTransport(Socket socket, SocketPoller poller) : PolledTransport(socket, poller)
+{
+    [SuppressMessage("Usage", "CA2213", Justification = "The source has no timer, and other threads may use it after the end.")]
+    private readonly CancellationTokenSource _disposed = new();
+
+    private volatile bool _isPolled;
+
+    /// <summary>
+    /// A round can be long, and a heartbeat must not wait many rounds behind entries or a snapshot. These receives take at least a
+    /// megabyte, also below TLS.
+    /// </summary>
+    protected override int ReceivesPerRound => 64;
+
+    /// <summary>Leaves all further receives to the poller. Call it after the handshake, while no receive is pending.</summary>
+    public void MoveToPoller() => _isPolled = true;
+
+    public override ValueTask<int> Receive(Memory<byte> buffer) => _isPolled ? base.Receive(buffer) : ReceiveInHandshake(buffer);
+
+    public override async ValueTask<int> Send(ReadOnlyMemory<byte> bytes)
+    {
+        while (true)
+        {
+            var sent = TrySend(bytes.Span);
+            if (sent > 0)
+                return sent;
+            await Wait(SelectMode.SelectWrite);
+        }
+    }
+
+    public override void Dispose()
+    {
+        _ = _disposed.CancelAsync();   // the caller may be in a batch, so the waits end on another thread
+        base.Dispose();
+    }
+
+    /// <summary>Throws, so that the log can say why a link has ended.</summary>
+    protected override int ResultOfFailure(int error)
+    {
+        Marshal.SetLastPInvokeError(error);
+        throw new SocketException();
+    }
+
+    private async ValueTask<int> ReceiveInHandshake(Memory<byte> buffer)
+    {
+        while (true)
+        {
+            await Wait(SelectMode.SelectRead);
+            if (TryReceive(buffer.Span) is { } outcome)
+                return ResultOf(outcome);
+        }
+    }
+
+    private async Task Wait(SelectMode mode)
+    {
+        try
+        {
+            await SocketWaiter.Wait(Socket, mode, _disposed.Token);
+        }
+        catch (OperationCanceledException)
+        {
+            throw new ObjectDisposedException(nameof(PeerTransport));
+        }
+    }
+}

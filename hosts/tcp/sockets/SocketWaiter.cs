@@ -1,0 +1,102 @@
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>The waits of sockets that must stay unknown to the epoll of .NET. One thread serves them for the process. Linux only.</summary>
+/// <remarks>
+/// A socket that has once waited in .NET wakes the thread of .NET for each later packet, whoever receives it. A wait of this class leaves
+/// nothing behind. Its caller continues on the thread of the waits, and must not block.
+/// </remarks>
+internal static class SocketWaiter
+{
+    private const int EventsMax = 64;
+
+    /// <summary>The waits by their tokens. A descriptor would not do: it may belong to another socket when its event is handled.</summary>
+    private static readonly ConcurrentDictionary<int, TaskCompletionSource> Waits = new();
+
+    private static object? _starting;
+    private static SafeFileHandle? _epoll;
+    private static int _lastToken;
+
+    /// <summary>Waits until a socket is readable or writable, or has failed. A socket can have one wait at a time.</summary>
+    /// <param name="socket">The socket.</param>
+    /// <param name="mode">Whether to wait for bytes, or for room.</param>
+    /// <param name="cancel">Ends the wait. Closing the socket does not.</param>
+    public static async Task Wait(Socket socket, SelectMode mode, CancellationToken cancel)
+    {
+        var epoll = LazyInitializer.EnsureInitialized(ref _epoll, ref _starting, Start);
+        var token = Interlocked.Increment(ref _lastToken);
+        var ready = Waits[token] = new();
+        try
+        {
+            if (Epoll.AddOnce(epoll, socket.SafeHandle, token, mode) < 0)
+                throw new SocketException();
+            await ready.Task.WaitAsync(cancel);
+        }
+        finally
+        {
+            Waits.TryRemove(token, out _);
+            Unwatch(epoll, socket);
+        }
+    }
+
+    /// <summary>Connects a socket, like its own <c>ConnectAsync</c>.</summary>
+    public static async ValueTask Connect(Socket socket, IPEndPoint endpoint, CancellationToken cancel)
+    {
+        var error = BeginConnect(socket, endpoint);
+        if (error is SocketError.WouldBlock or SocketError.InProgress)
+        {
+            await Wait(socket, SelectMode.SelectWrite, cancel);
+            error = (SocketError)(int)socket.GetSocketOption(SocketOptionLevel.Socket, SocketOptionName.Error)!;
+        }
+        if (error != SocketError.Success)
+            throw new SocketException((int)error);
+        socket.Blocking = true;   // a NetworkStream accepts no other socket
+    }
+
+    private static SocketError BeginConnect(Socket socket, IPEndPoint endpoint)
+    {
+        socket.Blocking = false;
+        try
+        {
+            socket.Connect(endpoint);
+            return SocketError.Success;
+        }
+        catch (SocketException e)
+        {
+            return e.SocketErrorCode;
+        }
+    }
+
+    private static void Unwatch(SafeFileHandle epoll, Socket socket)
+    {
+        try
+        {
+            _ = Epoll.Delete(epoll, socket.SafeHandle);
+        }
+        catch (ObjectDisposedException)
+        {
+            // Linux has removed the socket when it was closed.
+        }
+    }
+
+    private static SafeFileHandle Start()
+    {
+        var descriptor = Epoll.Create();
+        if (descriptor < 0)
+            throw new SocketException();
+        var epoll = new SafeFileHandle(descriptor, ownsHandle: true);
+        new Thread(() => Run(epoll)) { IsBackground = true, Name = "quorate waits" }.UnsafeStart();
+        return epoll;
+    }
+
+    private static void Run(SafeFileHandle epoll)
+    {
+        var events = new int[EventsMax * Epoll.EventLength];
+        while (true)
+        {
+            var count = Epoll.Wait(epoll, events, Timeout.Infinite);   // negative after a signal
+            for (var i = 0; i < count; i++)
+                if (Waits.TryGetValue(Epoll.TokenOf(events, i), out var ready))
+                    ready.TrySetResult();
+        }
+    }
+}

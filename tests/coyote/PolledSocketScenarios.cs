@@ -1,0 +1,46 @@
+using System.Net;
+using System.Net.Sockets;
+using Microsoft.Coyote.Specifications;
+using Quorate.Hosts.Tcp;
+
+namespace Quorate.Tests.Coyote;
+
+/// <summary>A round of the poller, while another thread closes the socket. The socket is real, and no call on it waits.</summary>
+[Collection("coyote")]
+[Slow]
+public class PolledSocketScenarios
+{
+    public PolledSocketScenarios() => Assert.SkipUnless(OperatingSystem.IsLinux(), "epoll needs Linux");
+
+    [Fact]
+    public void A_receive_ends_once_and_the_poller_forgets_its_socket() => Exploration.Holds(CloseDuringRound);
+
+    [Fact]
+    public void A_receive_that_ends_twice_is_found() =>
+        Exploration.Finds(Race.ReceiveEndsAfterLooking, CloseDuringRound, nameof(InvalidOperationException));
+
+    private static async Task CloseDuringRound()
+    {
+        using var listener = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        using var peer = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        listener.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        listener.Listen();
+        peer.Connect(listener.LocalEndPoint!);
+        peer.Send(new byte[2]);
+        var poller = new SocketPoller();
+        using var transport = new RepeatingTransport(listener.Accept(), poller);
+        var receiving = transport.Receive(new byte[1]);
+        poller.Wait(Timeout.Infinite);
+
+        Task[] threads = [Task.Run(poller.Receive), Task.Run(transport.Dispose)];
+        await Task.WhenAll(threads);
+        Specification.Assert(receiving.IsCompleted, "the receive has not ended");
+        poller.Finish();
+    }
+
+    /// <summary>A transport with several receives in a round, like that of a member.</summary>
+    private sealed class RepeatingTransport(Socket socket, SocketPoller poller) : PolledTransport(socket, poller)
+    {
+        protected override int ReceivesPerRound => 2;
+    }
+}
