@@ -15,7 +15,7 @@ jobs:
     container:
       image: buildpack-deps:bookworm-scm
       options: --privileged --init --volume /dev:/dev
-    timeout-minutes: 45
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
         with:

@@ -1,5 +1,6 @@
 using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
+using Quorate.Cli.Chaos;
 using Quorate.Cli.Jobs;
 
 namespace Quorate.Cli;
@@ -91,10 +92,11 @@ internal static class CommandLines
         .Replace(" (ZooClientOptions.RequestTimeout)", "", StringComparison.Ordinal)
         .Replace("(ZooClientOptions.ConnectTimeout)", "(--wait)", StringComparison.Ordinal);
 
-    /// <summary>Exit code 1 of simulate means a violated property, and that of a job is its program's. They fail with others.</summary>
+    /// <summary>Exit code 1 of simulate and chaos means a finding, and that of a job is its program's. They fail with others.</summary>
     private static int FailureOf(ParseResult parsed, int usual) => parsed.CommandResult.Command.Name switch
     {
         Simulate.Name => Simulate.Refused,
+        ChaosCommand.Name => ChaosExit.Refused,
         "lock" or "elect" or "register" => JobOptions.Failed,
         _ => usual,
     };

@@ -1,4 +1,5 @@
 using Quorate.Cli;
+using Quorate.Cli.Chaos;
 using Quorate.Cli.Jobs;
 
 // Socket callbacks then run on the threads that poll the sockets, which halves the cost of a wake-up. A few such threads with many requests
@@ -19,6 +20,8 @@ Terminal.ReserveStreams();
 // Each job waits for its guard, which needs none of the other commands.
 if (args is [JobGuard.Name, ..])
     return await CommandLines.Run(JobGuard.Command().Parse(args, CommandLines.Literal));
+if (args is [InstanceGuard.Name, _, ..])
+    return InstanceGuard.Run(args[1..]);
 // The first use of the console changes the mode of the terminal, which belongs to the program of a job: see JobOptions.Print.
 if (args is not ["lock" or "elect" or "register", ..])
 {

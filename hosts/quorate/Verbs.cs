@@ -1,4 +1,5 @@
 using System.CommandLine.Help;
+using Quorate.Cli.Chaos;
 using Quorate.Cli.Jobs;
 using Quorate.Cli.NameServer;
 using Quorate.Cli.Shell;
@@ -28,7 +29,11 @@ internal static class Verbs
                     LogLevelCommand.Command(),
                 ]),
             new("Back up and migrate", [Snapshot.Command(), Restore.Command(), ImportCommand.Command(), Export.Command()]),
-            new("Investigate", [Rankings.Sessions(), Rankings.Subtrees(), Inspect.Command(), History.Command(), Simulate.Command()]),
+            new("Investigate",
+                [
+                    Rankings.Sessions(), Rankings.Subtrees(), Inspect.Command(), History.Command(), ChaosCommand.Command(),
+                    Simulate.Command(),
+                ]),
             new("About this program", [Help.Command(root), Version(root), Completion.Command()]),
         ];
         foreach (var verb in groups.SelectMany(static group => group.Verbs))

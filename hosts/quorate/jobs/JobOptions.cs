@@ -88,7 +88,7 @@ internal sealed class JobOptions
         new(Math.Max((parsed.GetValue(SessionTimeout) ?? TimeSpan.FromSeconds(10)).Ticks, JobTimes.SessionTimeoutMin.Ticks));
 
     /// <summary>Returns whether the parser has taken a misspelled option for the program, or words of the program for options.</summary>
-    private static bool IsMixedWithOptions(string[] words, IReadOnlyList<Token> tokens) =>
+    public static bool IsMixedWithOptions(string[] words, IReadOnlyList<Token> tokens) =>
         !tokens.TakeLast(words.Length).Select(static token => token.Value).SequenceEqual(words)
         || (words[0].StartsWith('-') && tokens.All(static token => token.Type != TokenType.DoubleDash));
 }

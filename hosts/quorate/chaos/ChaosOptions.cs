@@ -1,0 +1,20 @@
+namespace Quorate.Cli.Chaos;
+
+/// <summary>The command line of quorate chaos.</summary>
+/// <param name="Program">The program and its arguments, raw, with their placeholders.</param>
+/// <param name="Instances">How many instances each run has.</param>
+/// <param name="SessionTimeout">The timeout that the relay asks for, for each session.</param>
+/// <param name="Acts">Matches a line that only the holder prints.</param>
+/// <param name="Ready">Matches a line that ends the start of an instance.</param>
+/// <param name="Only">The one plan to run; null for all.</param>
+internal sealed partial record ChaosOptions(string[] Program, int Instances, TimeSpan SessionTimeout, Regex? Acts, Regex? Ready, Plan? Only)
+{
+    public const int TimeoutSecondsMin = 1, TimeoutSecondsMax = 120, InstancesMax = 9;
+
+    /// <summary>The chroots on the command line, as in {server}/app. Most libraries need them to exist.</summary>
+    public IEnumerable<string> Chroots =>
+        Program.SelectMany(static word => ChrootSyntax().Matches(word)).Select(static match => match.Value);
+
+    [GeneratedRegex(@"(?<=\{server\})(/[A-Za-z0-9_][A-Za-z0-9_.-]*)+")]
+    private static partial Regex ChrootSyntax();
+}

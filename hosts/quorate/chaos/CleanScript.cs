@@ -1,0 +1,88 @@
+namespace Quorate.Cli.Chaos;
+
+/// <summary>The script of a run without a fault. It records what is normal, and refuses a program that cannot be judged.</summary>
+internal sealed class CleanScript(Run run)
+{
+    private static readonly TimeSpan ObservationTime = TimeSpan.FromSeconds(3), ActsLimit = TimeSpan.FromSeconds(30);
+
+    private readonly List<IReadOnlyList<Sample>> _stages = [];
+
+    private RunLog Log => run.Log;
+
+    /// <summary>Returns the record of the run; null if the run was disturbed.</summary>
+    /// <exception cref="StartRefusedException">The program or an option is not fit for a sweep.</exception>
+    public async Task<CleanRun?> Perform(CancellationToken cancel)
+    {
+        await run.Perform(Script, cancel);
+        if (Log.Disturbance is not null)
+            return null;
+        if (Log.Overlap is not null)
+            throw new StartRefusedException(
+                "Two instances acted at once, even without a fault. If that is not the program's bug, let --acts match only a line that "
+                + $"the holder prints itself while it holds.\n{ChaosReport.Format(Story.Tell(Log.Events))}");
+        return new(Log.Events, _stages);
+    }
+
+    private async Task Script()
+    {
+        foreach (var instance in run.Instances)
+            await Start(instance);
+        await Observe();
+        while (run.Remaining.Count > 1)
+        {
+            await run.Close(await run.KillHolder(Log.Now - _stages[^1][0].At));
+            await run.UntilQuiet();
+            await Observe();
+        }
+    }
+
+    private async Task Start(Instance instance)
+    {
+        instance.Start();
+        await run.Until(() => Log.Connected.Contains(instance.Number) || instance.HasExited, Run.StartLimit);
+        if (!Log.Connected.Contains(instance.Number))
+        {
+            var what = instance.HasExited ? "exited before it connected" : $"did not connect within {Run.StartLimit.TotalSeconds} s";
+            throw new StartRefusedException(
+                $"Instance {instance.Number} {what}. The program must stay in the foreground, and take its server from QUORATE_SERVER or "
+                + $"from {{server}} on its command line. {instance.Output}");
+        }
+        if (run.Options.Ready is not null && !await UntilUnlessFailed(() => instance.IsReady, Run.StartLimit))
+            throw new StartRefusedException(
+                $"--ready matched no line of instance {instance.Number} within {Run.StartLimit.TotalSeconds} s. Name a line that each "
+                + $"instance prints, also one that waits for its turn. {instance.Output}");
+        await run.UntilQuiet();
+    }
+
+    private async Task Observe()
+    {
+        var first = await run.NextSample();
+        await UntilUnlessFailed(() => Log.Now >= first.At + ObservationTime, ObservationTime);
+        bool HasActed() => Log.Events.Count(each => each is RunEvent.Acted && each.At >= first.At) >= CleanRun.ActsNeeded;
+        var lacksActs = run.Options.Acts is not null && !await UntilUnlessFailed(HasActed, ActsLimit);
+        // The last of many instances may lack a quorum by design.
+        if (lacksActs && _stages.Count <= 1)
+            throw new StartRefusedException($"{WhyNoActs()} {run.Remaining[0].Output}");
+        await run.NextSample();
+        _stages.Add([.. run.Samples.Where(sample => sample.At >= first.At)]);
+    }
+
+    private string WhyNoActs()
+    {
+        var limit = $"{ActsLimit.TotalSeconds} s";
+        if (_stages.Count > 0)
+            return $"No instance took over within {limit} after instance {Log.Stopped.Single()} had been stopped, even without a fault.";
+        return Log.Events.Any(static each => each is RunEvent.Acted)
+            ? $"--acts matched fewer than {CleanRun.ActsNeeded} lines in {limit}. Name a line that the holder prints again and again."
+            : $"--acts matched no line within {limit}. Check the pattern, and that the program flushes each line.";
+    }
+
+    private async Task<bool> UntilUnlessFailed(Func<bool> condition, TimeSpan limit)
+    {
+        var holds = await run.Until(() => Log.Failure is not null || condition(), limit);
+        if (Log.Failure is not { } exit)
+            return holds;
+        throw new StartRefusedException(
+            $"Instance {exit.Instance} exited with {exit.Code}, even without a fault. {run.Instances[exit.Instance - 1].Output}");
+    }
+}

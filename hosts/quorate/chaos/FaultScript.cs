@@ -1,0 +1,196 @@
+namespace Quorate.Cli.Chaos;
+
+/// <summary>The script of a run with one fault. After the fault, and after each handover, the program must become normal again.</summary>
+internal sealed class FaultScript(Run run, Plan plan, Baseline baseline)
+{
+    /// <summary>The length of an outage in session timeouts. Libraries give their session up after one timeout, or after 4/3.</summary>
+    private const double OutageTimeouts = 1.75;
+
+    /// <summary>ZooKeeper ends a session up to one tick late, and a tick is at most half a timeout by default.</summary>
+    private const int ExpiryTimeouts = 2;
+
+    private const int PatienceTimeouts = 5, PatienceWindows = 4;
+
+    private static readonly TimeSpan WindowMin = TimeSpan.FromSeconds(1), PatienceMin = TimeSpan.FromSeconds(15);
+
+    private IReadOnlyList<Finding> _findings = [];
+    private bool _hasFault;
+
+    private RunLog Log => run.Log;
+
+    /// <summary>A time in which the holder surely acts, and a busy queue moves.</summary>
+    private TimeSpan Window => Longest(WindowMin, baseline.LongestPause * 2);
+
+    /// <summary>How long the program may take to recover.</summary>
+    private TimeSpan Patience => Longest(PatienceMin, run.Timeout * PatienceTimeouts, Window * PatienceWindows);
+
+    public async Task<RunResult> Perform(CancellationToken cancel)
+    {
+        run.FaultAt = FaultAt;
+        await run.Perform(Script, cancel);
+        var findings = Log.Overlap is { } overlap ? [overlap] : _findings;
+        // A busy program has many events, and the relays of other runs must not wait for them.
+        var story = findings.Count > 0 ? await Task.Run(() => Story.Tell(Log.Events), cancel) : [];
+        return new(findings, story, _hasFault, Log.Disturbance);
+    }
+
+    private static TimeSpan Longest(params TimeSpan[] times) => times.Max();
+
+    private static List<int> Numbers(IEnumerable<Instance> instances) => [.. instances.Select(static instance => instance.Number)];
+
+    private FaultType? FaultAt(RequestPoint point)
+    {
+        if (_hasFault || !plan.IsAt(point))
+            return null;
+        Hit([point.Instance]);
+        return plan.Fault;
+    }
+
+    private void Hit(List<int> victims)
+    {
+        _hasFault = true;
+        Log.Victims.UnionWith(victims);
+    }
+
+    private async Task Script()
+    {
+        foreach (var instance in run.Instances)
+            await Start(instance);
+        for (var stage = 0; stage < run.Instances.Count; stage++)
+        {
+            if (stage > 0)
+                await HandOver();
+            if (stage == plan.Stage && !await PlaceFault())
+                return;
+            if (!await Recovers())
+                return;
+        }
+    }
+
+    private async Task Start(Instance instance)
+    {
+        instance.Start();
+        if (!await run.Until(() => Log.Connected.Contains(instance.Number), Run.StartLimit) && !_hasFault)
+            Log.Disturb($"instance {instance.Number} did not connect");
+        if (run.Options.Ready is not null)
+            await run.Until(() => instance.IsReady || Log.Victims.Contains(instance.Number), _hasFault ? Patience : Run.StartLimit);
+        var usual = baseline.StartPoints(instance.Number);
+        await run.UntilQuiet(() => _hasFault || Log.Points.IsSupersetOf(usual));
+    }
+
+    private async Task HandOver()
+    {
+        var sessions = await run.KillHolder(Window * 2);
+        if (plan == Plan.SilenceAtHandover && !_hasFault)
+            await Silence(run.Remaining[0], meanwhile: () => run.Close(sessions));
+        else
+            await run.Close(sessions);
+    }
+
+    /// <summary>Returns when the fault and its effects at the server are over. Returns false if its place did not come.</summary>
+    private async Task<bool> PlaceFault()
+    {
+        if (plan.Request is not null)
+            await run.Until(() => _hasFault, Patience);
+        else if (plan.Stage == 0 && await Recovers())
+            await InjectAtRest();
+        if (!_hasFault)
+            return false;
+        // The end of a session that the program has given up can still make another instance the holder.
+        await run.NextSample();
+        await run.Until(() => run.Samples[^1].Ephemerals.All(static each => each.IsConnected), run.Timeout * ExpiryTimeouts);
+        await run.Until(() => Log.Connected.IsSupersetOf(Numbers(run.Remaining)), Run.StartLimit);
+        return true;
+    }
+
+    private async Task InjectAtRest()
+    {
+        if (plan.Fault == FaultType.Outage)
+        {
+            await Outage();
+            return;
+        }
+        // Where the instances take turns, the fault should hit during a turn of the victim.
+        var since = Log.Now;
+        if (baseline.ActsAtFirst(plan.Instance))
+            await run.Until(() => Log.LastAct([plan.Instance]) > since, Patience);
+        var victim = run.Instances[plan.Instance - 1];
+        await (plan.Fault == FaultType.Restart ? Restart(victim) : Silence(victim, meanwhile: static () => Task.CompletedTask));
+    }
+
+    private async Task Silence(Instance victim, Func<Task> meanwhile)
+    {
+        Hit([victim.Number]);
+        var began = Log.Now;
+        Log.Record(victim.Number, new RunEvent.FaultBegan(FaultType.Silence));
+        victim.Relay.BeginSilence();
+        await meanwhile();
+        await Task.Delay(run.Timeout, run.Ending);
+        if (!await run.Until(() => run.Samples[^1].Ephemerals.All(each => each.Instance != victim.Number), Patience))
+            Log.Disturb("a session did not expire");
+
+        // A stale holder shows only if it has the time to act after its successor.
+        var others = Numbers(run.Remaining.Except([victim]));
+        if (run.Options.Acts is not null && others.Count > 0)
+            await run.Until(() => Log.LastAct(others) > began + run.Timeout, Patience);
+        await Task.Delay(Longest(Window, began + run.Timeout * ExpiryTimeouts - Log.Now), run.Ending);
+        Log.Record(victim.Number, new RunEvent.FaultEnded(FaultType.Silence));
+        victim.Relay.EndSilence();
+    }
+
+    /// <summary>Imitates the loss of the quorum. No session expires then, because only a leader ends sessions.</summary>
+    private async Task Outage()
+    {
+        Hit(Numbers(run.Instances));
+        Log.Record(0, new RunEvent.FaultBegan(FaultType.Outage));
+        var end = Task.Delay(run.Timeout * OutageTimeouts, run.Ending);
+        List<Task> keepers = [end];
+        foreach (var relay in run.Instances.Select(static instance => instance.Relay))
+        {
+            var sessions = relay.Sessions.Values.Select(session => (Session: session, MustSurvive: relay.IsConnected(session.Id))).ToList();
+            relay.IsRefusing = true;
+            relay.Cut();
+            keepers.AddRange(sessions.Select(async each =>
+            {
+                var hasSurvived = await each.Session.KeepAlive(run.Server, end, run.Ending);
+                if (!hasSurvived && each.MustSurvive && relay.Sessions.ContainsKey(each.Session.Id))
+                    Log.Disturb("a session did not survive the outage");
+            }));
+        }
+        await Task.WhenAll(keepers);
+        Log.Record(0, new RunEvent.FaultEnded(FaultType.Outage));
+        foreach (var instance in run.Instances)
+            instance.Relay.IsRefusing = false;
+    }
+
+    /// <summary>The old sessions live until the new process has started, as they would with a timeout of the usual length.</summary>
+    private async Task Restart(Instance victim)
+    {
+        Hit([victim.Number]);
+        await victim.Kill();
+        victim.Relay.Cut();
+        Log.Record(victim.Number, new RunEvent.Killed(IsForGood: false));
+        var sessions = victim.Relay.Sessions.Values.ToList();
+        var started = StartAgain(victim);
+        await Task.WhenAll([started, .. sessions.Select(session => session.KeepAlive(run.Server, started, run.Ending))]);
+    }
+
+    private async Task StartAgain(Instance instance)
+    {
+        instance.Start();
+        await run.Until(() => Log.Connected.Contains(instance.Number), Run.StartLimit);
+        await run.UntilQuiet();
+    }
+
+    private async Task<bool> Recovers()
+    {
+        var remaining = Numbers(run.Remaining);
+        var recovery = new Recovery(baseline.Expect(remaining), Window, Patience);
+        while (recovery.Verdict is null)
+            recovery.Observe(await run.NextSample(), Log.LastAct(remaining));
+        if (recovery.Verdict is [var finding, ..] && !_hasFault)
+            Log.Disturb($"the program differed from its clean run before any fault ({finding.Detail.TrimEnd('.')})");
+        _findings = recovery.Verdict;
+        return _findings.Count == 0;
+    }
+}

@@ -1,0 +1,130 @@
+using Quorate.Cli.Jobs;
+
+namespace Quorate.Cli.Chaos;
+
+/// <summary>One instance of the program in a run: its processes and its output. It is started again when it exits.</summary>
+internal sealed class Instance : IAsyncDisposable
+{
+    private const int LinesKept = 10;
+
+    /// <summary>The pause between an exit and the next start, as under a supervisor.</summary>
+    private static readonly TimeSpan RestartDelay = TimeSpan.FromMilliseconds(500);
+
+    private static readonly TimeSpan ReapInterval = TimeSpan.FromMilliseconds(5);
+
+    /// <summary>Processes of another user survive SIGKILL. The guard goes on trying, but the run does not wait for ever.</summary>
+    private static readonly TimeSpan KillLimit = TimeSpan.FromSeconds(30);
+
+    private readonly ChaosOptions _options;
+    private readonly RunLog _log;
+    private readonly string[] _command;
+    private readonly string[] _variables;
+    private readonly PseudoTerminal _terminal = new();
+    private readonly Queue<string> _lastLines = [];
+    private InstanceGuard? _guard;
+    private TimeSpan _drainedAt;
+    private TimeSpan? _restartAt;
+    private bool _isBeingKilled;
+
+    /// <summary>Prepares an instance, and takes ownership of its relay.</summary>
+    public Instance(int number, ChaosOptions options, RunLog log, Relay relay, string folder, int port)
+    {
+        Number = number;
+        Relay = relay;
+        _options = options;
+        _log = log;
+        _command = Array.ConvertAll(options.Program, word => word
+            .Replace("{server}", relay.Address, StringComparison.Ordinal)
+            .Replace("{instance}", $"{number}", StringComparison.Ordinal)
+            .Replace("{dir}", UnixProcess.Raw(folder), StringComparison.Ordinal)
+            .Replace("{port}", $"{port}", StringComparison.Ordinal));
+        // Python would buffer the lines that it writes into a pipe, as in: python app.py | tee log
+        string[] added = [$"QUORATE_SERVER={relay.Address}", "TERM=dumb", "PYTHONUNBUFFERED=1"];
+        _variables = [.. added.Concat(UnixProcess.Variables).DistinctBy(static entry => entry.Split('=')[0])];
+    }
+
+    public int Number { get; }
+
+    public Relay Relay { get; }
+
+    /// <summary>Whether it has printed the line of --ready since its latest start.</summary>
+    public bool IsReady { get; private set; }
+
+    /// <summary>Whether it has exited, and waits for its restart.</summary>
+    public bool HasExited => _restartAt is not null;
+
+    /// <summary>Its last lines, indented, for an error message.</summary>
+    public string Output => _lastLines.Count == 0
+        ? "It has printed nothing."
+        : $"Its last lines:{string.Concat(_lastLines.Select(static line => $"\n  {line}"))}";
+
+    public bool IsBusy() => _guard?.IsBusy() == true;
+
+    public void Start()
+    {
+        IsReady = false;
+        _restartAt = null;
+        _log.Record(Number, new RunEvent.Started());
+        _guard = new(_command, _variables, _terminal.Device);
+    }
+
+    /// <summary>Records what the program has printed so far. Several acts at once count as one.</summary>
+    public void ReadOutput()
+    {
+        var began = _log.Now;
+        string? act = null;
+        var isDrained = _terminal.Drain(line =>
+        {
+            IsReady |= _options.Ready?.IsMatch(line) == true;
+            if (_options.Acts?.IsMatch(line) == true)
+                act = line;
+            _lastLines.Enqueue(line);
+            if (_lastLines.Count > LinesKept)
+                _lastLines.Dequeue();
+        });
+        if (act is not null)
+            _log.Record(Number, new RunEvent.Acted(_drainedAt, act));
+        if (isDrained)
+            _drainedAt = began;
+    }
+
+    /// <summary>Notices an exit, and starts the program again when that is due.</summary>
+    public void Supervise()
+    {
+        if (_isBeingKilled)
+            return;
+        if (_log.Now >= _restartAt)
+            Start();
+        _guard?.Reap();
+        if (_guard?.ExitCode is not { } code)
+            return;
+        _guard.Dispose();
+        _guard = null;
+        ReadOutput();
+        _log.Record(Number, new RunEvent.Exited(code, _lastLines.LastOrDefault("")));
+        _restartAt = _log.Now + RestartDelay;
+    }
+
+    /// <summary>Kills all its processes with SIGKILL, and reads the rest of their output.</summary>
+    public async Task Kill()
+    {
+        _restartAt = null;
+        if (_guard is not { } guard)
+            return;
+        _isBeingKilled = true;
+        guard.Dispose();
+        var end = _log.Now + KillLimit;
+        for (guard.Reap(); guard.ExitCode is null && _log.Now < end; guard.Reap())
+            await Task.Delay(ReapInterval);
+        _guard = null;
+        _isBeingKilled = false;
+        ReadOutput();
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await Kill();
+        await Relay.DisposeAsync();
+        _terminal.Dispose();
+    }
+}

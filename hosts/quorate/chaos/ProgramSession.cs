@@ -1,0 +1,76 @@
+using System.Buffers.Binary;
+using Quorate.Kernel.Wire;
+
+namespace Quorate.Cli.Chaos;
+
+/// <summary>A session that the program has opened. The relay knows its password, and can stand in for its client.</summary>
+/// <param name="Id">Its id.</param>
+/// <param name="Password">Its password.</param>
+/// <param name="Timeout">The timeout that the server has granted.</param>
+internal sealed record ProgramSession(long Id, byte[] Password, TimeSpan Timeout)
+{
+    /// <summary>The offsets of fields in a ConnectRequest.</summary>
+    private const int TimeoutAt = 12, SessionAt = 16, PasswordAt = 24;
+
+    private const int PingXid = -2, PingsPerTimeout = 10;
+
+    /// <summary>Reads a ConnectResponse. Returns null if the server has refused.</summary>
+    public static ProgramSession? Granted(byte[] response) => ConnectResponseView.TryRead(response, out var answer) && !answer.IsRefused
+        ? new(answer.Session.Value, answer.Password.ToArray(), TimeSpan.FromMilliseconds(answer.TimeoutMilliseconds))
+        : null;
+
+    /// <summary>Changes the timeout that a ConnectRequest asks for. Returns whether the request is for an old session.</summary>
+    /// <exception cref="InvalidDataException">The frame is no ConnectRequest.</exception>
+    public static bool AskFor(TimeSpan timeout, byte[] request)
+    {
+        if (!ConnectRequest.TryRead(request, out var read))
+            throw new InvalidDataException("a malformed handshake");
+        BinaryPrimitives.WriteInt32BigEndian(request.AsSpan(TimeoutAt), (int)timeout.TotalMilliseconds);
+        return read.Session != SessionId.None;
+    }
+
+    /// <summary>Keeps the session from expiring until a task ends. Returns false if it or its connection has ended first.</summary>
+    public Task<bool> KeepAlive(IPEndPoint server, Task until, CancellationToken cancel) => Attach(server, async socket =>
+    {
+        do
+        {
+            await Task.WhenAny(until, Task.Delay(Timeout / PingsPerTimeout, cancel));
+            await Call(socket, PingXid, OpCode.Ping, cancel);
+        }
+        while (!until.IsCompleted);
+    }, cancel);
+
+    /// <summary>Closes the session, unless it has ended.</summary>
+    public Task Close(IPEndPoint server, CancellationToken cancel) =>
+        Attach(server, socket => Call(socket, xid: 1, OpCode.CloseSession, cancel), cancel);
+
+    private static async Task Call(FrameSocket socket, int xid, OpCode op, CancellationToken cancel)
+    {
+        var header = new byte[2 * sizeof(int)];
+        BinaryPrimitives.WriteInt32BigEndian(header, xid);
+        BinaryPrimitives.WriteInt32BigEndian(header.AsSpan(sizeof(int)), (int)op);
+        await socket.Write(header, cancel);
+        await socket.Read(cancel);
+    }
+
+    private async Task<bool> Attach(IPEndPoint server, Func<FrameSocket, Task> use, CancellationToken cancel)
+    {
+        byte[] request = [.. new byte[PasswordAt + sizeof(int)], .. Password];
+        BinaryPrimitives.WriteInt32BigEndian(request.AsSpan(TimeoutAt), (int)Timeout.TotalMilliseconds);
+        BinaryPrimitives.WriteInt64BigEndian(request.AsSpan(SessionAt), Id);
+        BinaryPrimitives.WriteInt32BigEndian(request.AsSpan(PasswordAt), Password.Length);
+        try
+        {
+            using var socket = await FrameSocket.Connect(server, cancel);
+            await socket.Write(request, cancel);
+            if (Granted(await socket.Read(cancel)) is null)
+                return false;
+            await use(socket);
+            return true;
+        }
+        catch (Exception e) when (FrameSocket.IsEnd(e))
+        {
+            return false;
+        }
+    }
+}

@@ -1,0 +1,34 @@
+using Quorate.Cli.Jobs;
+
+namespace Quorate.Cli.Chaos;
+
+/// <summary>Shows the progress on the standard error: as one line that changes in a terminal, and now and then in a log.</summary>
+internal sealed class ProgressLine : IDisposable
+{
+    private const string Erase = "\r\e[K";
+
+    private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(15);
+
+    private readonly bool _isTerminal = !Console.IsErrorRedirected;
+    private Stopwatch? _sinceLine;
+
+    public void Show(string text)
+    {
+        if (_isTerminal)
+            Write(Erase + text);
+        else if (_sinceLine is null || _sinceLine.Elapsed >= LogInterval)
+        {
+            Write($"{text}\n");
+            _sinceLine = Stopwatch.StartNew();
+        }
+    }
+
+    public void Dispose()
+    {
+        if (_isTerminal)
+            Write(Erase);
+    }
+
+    /// <summary>Never waits, because a reader that is slow would hold up the relays.</summary>
+    private static void Write(string text) => UnixProcess.WriteError(Encoding.UTF8.GetBytes(text), TimeSpan.Zero);
+}

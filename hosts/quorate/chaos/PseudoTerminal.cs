@@ -1,0 +1,79 @@
+using Microsoft.Win32.SafeHandles;
+
+namespace Quorate.Cli.Chaos;
+
+/// <summary>A terminal for the output of a program. Into a pipe, most programs would write their lines late and in blocks.</summary>
+internal sealed partial class PseudoTerminal : IDisposable
+{
+    private const int ReadAndWrite = 2, NotControlling = 0x100, NonBlocking = 0x800, CloseOnExec = 0x80000;
+    private const int LineBytesMax = 16 << 10;
+
+    /// <summary>A program that prints without a pause must not keep the reader for ever.</summary>
+    private const int ReadsMax = 64;
+
+    private readonly SafeFileHandle _master;
+    private readonly byte[] _buffer = new byte[4096];
+    private readonly List<byte> _line = [];
+
+    /// <exception cref="IOException">The system has no terminal left.</exception>
+    public PseudoTerminal()
+    {
+        _master = OpenOrThrow("/dev/ptmx\0"u8, NonBlocking);
+        if (Unlock(_master) != 0 || NameOf(_master, _buffer, (nuint)_buffer.Length) != 0)
+            throw new IOException("A pseudo-terminal cannot be set up. Mount /dev/pts.");
+        Device = OpenOrThrow(_buffer, 0);
+    }
+
+    /// <summary>The side of the program.</summary>
+    public SafeFileHandle Device { get; }
+
+    /// <summary>Passes on the complete lines that have been written, without colours. Returns false if more may be left.</summary>
+    public bool Drain(Action<string> take)
+    {
+        for (var reads = 0; reads < ReadsMax; reads++)
+        {
+            var count = (int)Read(_master, _buffer, _buffer.Length);
+            if (count <= 0)
+                return true;
+            foreach (var next in _buffer.AsSpan(0, count))
+                if (next is (byte)'\n' or (byte)'\r')
+                    EndLine(take);
+                else if (_line.Count < LineBytesMax)
+                    _line.Add(next);
+        }
+        return false;
+    }
+
+    public void Dispose()
+    {
+        Device.Dispose();
+        _master.Dispose();
+    }
+
+    private static SafeFileHandle OpenOrThrow(ReadOnlySpan<byte> path, int flags) =>
+        Open(path, flags | ReadAndWrite | NotControlling | CloseOnExec) is >= 0 and var descriptor
+            ? new(descriptor, ownsHandle: true)
+            : throw new IOException($"A pseudo-terminal cannot be opened: {Marshal.GetLastPInvokeErrorMessage()}. Check /dev/ptmx.");
+
+    private void EndLine(Action<string> take)
+    {
+        if (_line.Count > 0)
+            take(EscapeSequence().Replace(Encoding.UTF8.GetString(CollectionsMarshal.AsSpan(_line)), ""));
+        _line.Clear();
+    }
+
+    [GeneratedRegex(@"\e(\[[0-?]*[ -/]*[@-~]|[=>])")]
+    private static partial Regex EscapeSequence();
+
+    [LibraryImport("libc", EntryPoint = "open", SetLastError = true)]
+    private static partial int Open(ReadOnlySpan<byte> path, int flags);
+
+    [LibraryImport("libc", EntryPoint = "unlockpt")]
+    private static partial int Unlock(SafeFileHandle master);
+
+    [LibraryImport("libc", EntryPoint = "ptsname_r")]
+    private static partial int NameOf(SafeFileHandle master, Span<byte> name, nuint length);
+
+    [LibraryImport("libc", EntryPoint = "read")]
+    private static partial nint Read(SafeFileHandle master, Span<byte> bytes, nint count);
+}

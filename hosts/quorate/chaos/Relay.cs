@@ -1,0 +1,305 @@
+using System.Buffers.Binary;
+using Quorate.Kernel.Wire;
+
+namespace Quorate.Cli.Chaos;
+
+/// <summary>What a relay needs from its run.</summary>
+internal interface IRelayOwner
+{
+    /// <summary>Returns the fault that a request gets on its way to the server; null for none.</summary>
+    FaultType? Intercept(int instance, Request request);
+
+    void Record(int instance, RunEvent happened);
+
+    /// <summary>Reports how long the server has taken to answer.</summary>
+    void ServerTook(TimeSpan time);
+
+    /// <summary>Reports a digest credential with which the program has logged in.</summary>
+    void LoggedIn(byte[] credential);
+
+    /// <summary>Reports that the program has sent something that the relay cannot pass on.</summary>
+    void Unsupported(string what);
+}
+
+/// <summary>The port of one instance. It moves frames between the program and the server, unless it is told to hold or lose them.</summary>
+internal sealed class Relay : IAsyncDisposable
+{
+    private readonly int _instance;
+    private readonly IRelayOwner _owner;
+    private readonly IPEndPoint _server;
+    private readonly Chroot _chroot;
+    private readonly TimeSpan _timeout;
+    private readonly Socket _listener = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+    private readonly Dictionary<Link, Task> _links = [];
+    private readonly Dictionary<long, ProgramSession> _sessions = [];
+    private readonly Task _accepting;
+    private TaskCompletionSource? _silence;
+
+    /// <summary>Opens the port. Call all members on one exclusive scheduler.</summary>
+    /// <param name="instance">The number of the instance.</param>
+    /// <param name="owner">The run.</param>
+    /// <param name="server">The server.</param>
+    /// <param name="chroot">The subtree of the run.</param>
+    /// <param name="timeout">The session timeout to ask for, in place of that of the program.</param>
+    public Relay(int instance, IRelayOwner owner, IPEndPoint server, Chroot chroot, TimeSpan timeout)
+    {
+        _instance = instance;
+        _owner = owner;
+        _server = server;
+        _chroot = chroot;
+        _timeout = timeout;
+        _listener.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        _listener.Listen();
+        Address = $"{_listener.LocalEndPoint}";
+        _accepting = Accept();
+    }
+
+    public string Address { get; }
+
+    /// <summary>Whether new connections are closed at once, as by a server without a quorum.</summary>
+    public bool IsRefusing { get; set; }
+
+    /// <summary>The sessions that the program has not closed. Some may have expired.</summary>
+    public IReadOnlyDictionary<long, ProgramSession> Sessions => _sessions;
+
+    public IEnumerable<PathWatch> Watches =>
+        _links.Keys.Where(static link => link.Session is not null).SelectMany(static link => link.Watches);
+
+    public bool IsConnected(long session) => _links.Keys.Any(link => link.Session == session);
+
+    /// <summary>Holds back all frames and the ends of connections, in both directions.</summary>
+    public void BeginSilence()
+    {
+        _silence = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        foreach (var link in _links.Keys)
+            link.Detach();
+    }
+
+    /// <summary>Delivers what was held back, as TCP would.</summary>
+    public void EndSilence()
+    {
+        _silence?.SetResult();
+        _silence = null;
+    }
+
+    /// <summary>Breaks all connections.</summary>
+    public void Cut()
+    {
+        foreach (var link in _links.Keys.ToList())
+            link.Dispose();
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _listener.Dispose();
+        await _accepting;
+        Cut();
+        EndSilence();
+        await Task.WhenAll(_links.Values.ToList());
+    }
+
+    private Task Audible() => _silence?.Task ?? Task.CompletedTask;
+
+    private async Task Accept()
+    {
+        while (!_listener.SafeHandle.IsClosed)
+            try
+            {
+                var client = new FrameSocket(await _listener.AcceptAsync());
+                if (IsRefusing)
+                {
+                    client.Dispose();
+                    continue;
+                }
+                var link = new Link(this, client);
+                _links[link] = Serve(link);
+            }
+            catch (Exception e) when (FrameSocket.IsEnd(e))
+            {
+                await Task.Yield();   // the client has given up, or the port is closed
+            }
+    }
+
+    private async Task Serve(Link link)
+    {
+        await Task.Yield();   // so that the link is listed before it ends
+        await link.Run();
+        _links.Remove(link);
+    }
+
+    /// <summary>A connection of the program, and the relay's connection to the server for it.</summary>
+    private sealed class Link(Relay relay, FrameSocket client) : IDisposable
+    {
+        private readonly List<(Request Request, long SentAt, bool LosesReply)> _pending = [];
+        private FrameSocket? _server;
+        private long _session;
+        private bool _isClosed;
+
+        /// <summary>The session that the link carries; null before the handshake, during a silence, and after the end.</summary>
+        public long? Session { get; private set; }
+
+        public HashSet<PathWatch> Watches { get; } = [];
+
+        public async Task Run()
+        {
+            await UntilEnd(async () =>
+            {
+                if (await Handshake())
+                    await Task.WhenAll(UntilEnd(MoveRequests), UntilEnd(MoveReplies));
+            });
+            foreach (var (request, _, _) in _pending)
+                Record(new RunEvent.Answered(_session, request, Reply.Unknown));
+        }
+
+        public void Detach()
+        {
+            if (Session is { } session)
+                Record(new RunEvent.Disconnected(session));
+            Session = null;
+        }
+
+        public void Dispose()
+        {
+            _isClosed = true;
+            Detach();
+            client.Dispose();
+            _server?.Dispose();
+        }
+
+        private void Record(RunEvent happened) => relay._owner.Record(relay._instance, happened);
+
+        private async Task UntilEnd(Func<Task> move)
+        {
+            try
+            {
+                await move();
+            }
+            catch (InvalidDataException e)
+            {
+                relay._owner.Unsupported(e.Message);
+            }
+            catch (Exception e) when (FrameSocket.IsEnd(e))
+            {
+                await relay.Audible();
+            }
+            Dispose();
+        }
+
+        /// <summary>Returns whether the connection carries a session.</summary>
+        private async Task<bool> Handshake()
+        {
+            var prefix = await client.ReadPrefix(default);
+            var isWord = Array.TrueForAll(prefix, static letter => char.IsAsciiLetterLower((char)letter));
+            var request = isWord ? null : await client.ReadFrame(prefix, default);
+            await relay.Audible();
+            if (_isClosed || (request is not null && client.HasEnded))
+                return false;
+            _server = await FrameSocket.Connect(relay._server, default);
+            if (request is null)
+            {
+                await _server.Ask(prefix, client, default);
+                return false;
+            }
+
+            var isResumed = ProgramSession.AskFor(relay._timeout, request);
+            var sentAt = Stopwatch.GetTimestamp();
+            ObjectDisposedException.ThrowIf(_isClosed, this);
+            await _server.Write(request, default);
+            var response = await _server.Read(default);
+            relay._owner.ServerTook(Stopwatch.GetElapsedTime(sentAt));
+            var granted = ProgramSession.Granted(response);
+            if (granted is not null)
+                relay._sessions[granted.Id] = granted;
+            await relay.Audible();
+            ObjectDisposedException.ThrowIf(_isClosed, this);
+            Session = granted?.Id;
+            _session = granted?.Id ?? 0;
+            Record(granted is null ? new RunEvent.Refused() : new RunEvent.Connected(granted.Id, isResumed));
+            await client.Write(response, default);
+            return granted is not null;
+        }
+
+        private async Task MoveRequests()
+        {
+            while (true)
+            {
+                var (request, frame) = relay._chroot.Enter(await client.Read(default));
+                await relay.Audible();
+                if (request.Op == OpCode.Auth)
+                    ReportLogin(frame);
+                else if (request.Op != OpCode.Ping && !Admit(request))
+                    return;
+                await _server!.Write(frame, default);
+            }
+        }
+
+        /// <summary>Records a request. Returns false if it is lost.</summary>
+        private bool Admit(Request request)
+        {
+            if (_isClosed)
+                return false;
+            var fault = relay._owner.Intercept(relay._instance, request);
+            if (fault == FaultType.LostRequest)
+            {
+                Record(new RunEvent.RequestLost(request));
+                return false;
+            }
+            Record(new RunEvent.Sent(request));
+            _pending.Add((request, Stopwatch.GetTimestamp(), fault == FaultType.LostReply));
+            // The events for restored watches come before the reply, and end some of them.
+            if (request.Op is OpCode.SetWatches or OpCode.SetWatches2)
+                Watches.UnionWith(request.Watches);
+            return true;
+        }
+
+        private void ReportLogin(byte[] frame)
+        {
+            var reader = new JuteReader(frame.AsSpan(2 * sizeof(int)));
+            reader.Int();
+            if (reader.Buffer(out _).SequenceEqual("digest"u8))
+                relay._owner.LoggedIn(reader.Buffer(out _).ToArray());
+        }
+
+        private async Task MoveReplies()
+        {
+            while (true)
+            {
+                var frame = await _server!.Read(default);
+                await relay.Audible();
+                var xid = BinaryPrimitives.ReadInt32BigEndian(frame);
+                var translated = xid == Chroot.NotificationXid ? TakeNotification(frame) : TakeReply(xid, frame);
+                if (translated is null)
+                    return;
+                await client.Write(translated, default);
+            }
+        }
+
+        private byte[] TakeNotification(byte[] frame)
+        {
+            var (change, path, translated) = relay._chroot.LeaveNotification(frame);
+            Record(new RunEvent.Notified(change, path, Array.FindAll(PathWatch.EndedBy(change, path), Watches.Remove)));
+            return translated;
+        }
+
+        /// <summary>Records a reply. Returns its frame for the client, or null if it is lost.</summary>
+        private byte[]? TakeReply(int xid, byte[] frame)
+        {
+            var index = _pending.FindIndex(each => each.Request.Xid == xid);
+            if (index < 0)
+                return frame;   // to a ping or a login
+            var (request, sentAt, isLost) = _pending[index];
+            _pending.RemoveAt(index);
+            if (Session is not null)   // or a silence has held the reply back
+                relay._owner.ServerTook(Stopwatch.GetElapsedTime(sentAt));
+            var (reply, translated) = relay._chroot.Leave(frame, request.Op);
+            if (request.Op == OpCode.CloseSession)
+                relay._sessions.Remove(_session);
+            else if (request.Op == OpCode.RemoveWatches)
+                Watches.ExceptWith(request.Watches);
+            else if (request.Operations.Count > 0 && request.SetsWatches(reply.Error))
+                Watches.UnionWith(request.Watches);
+            Record(new RunEvent.Answered(_session, request, reply, isLost));
+            return isLost ? null : translated;
+        }
+    }
+}

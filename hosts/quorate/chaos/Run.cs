@@ -1,0 +1,239 @@
+namespace Quorate.Cli.Chaos;
+
+/// <summary>The instances of one run, with their relays and their subtree. It watches them while a script acts on them.</summary>
+/// <remarks>A script starts the instances in turn, and stops all but one in turn. So each must show that it can still take over.</remarks>
+internal sealed class Run(ChaosOptions options, Testbed testbed) : IRelayOwner
+{
+    /// <summary>The longest wait for an instance to start. A JVM can take half of it on a busy machine.</summary>
+    public static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(60);
+
+    /// <summary>The instances are at rest when they have been idle for so long since their last new kind of request.</summary>
+    private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(1);
+
+    /// <summary>A program that always computes, or always uses new paths, never comes to rest.</summary>
+    private static readonly TimeSpan QuietLimit = TimeSpan.FromSeconds(15);
+
+    private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(20), SampleInterval = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>A client has a third of its session timeout to spare. A delay of half of that disturbs a run.</summary>
+    private const int TimeoutsPerDelay = 6;
+
+    private readonly List<Instance> _instances = [];
+    private readonly List<Sample> _samples = [];
+    private Subtree _subtree = null!;
+    private string? _unsupported;
+
+    public ChaosOptions Options => options;
+
+    public IPEndPoint Server => testbed.Server;
+
+    public RunLog Log { get; } = new();
+
+    public IReadOnlyList<Instance> Instances => _instances;
+
+    /// <summary>The instances that have not been stopped for good.</summary>
+    public List<Instance> Remaining => _instances.FindAll(instance => !Log.Stopped.Contains(instance.Number));
+
+    public IReadOnlyList<Sample> Samples => _samples;
+
+    /// <summary>Ends the waits of the script.</summary>
+    public CancellationToken Ending { get; private set; }
+
+    /// <summary>Decides which request gets a fault; null in a clean run.</summary>
+    public Func<RequestPoint, FaultType?>? FaultAt { get; set; }
+
+    /// <summary>The session timeout that the server has granted.</summary>
+    public TimeSpan Timeout { get; private set; } = options.SessionTimeout;
+
+    /// <summary>Whether an instance has not connected yet, and uses a processor.</summary>
+    public bool IsStarting() => _instances.Exists(instance => !Log.Connected.Contains(instance.Number) && instance.IsBusy());
+
+    /// <summary>Runs a script until it ends, two instances act at once, or the run is disturbed. Then cleans up.</summary>
+    /// <exception cref="StartRefusedException">The program cannot be tested.</exception>
+    public async Task Perform(Func<Task> script, CancellationToken cancel)
+    {
+        var (root, folder) = testbed.NextRun();
+        try
+        {
+            await using var subtree = await Subtree.Create(Server, root, options.Chroots, cancel);
+            _subtree = subtree;
+            await WithInstances(folder, script, cancel);
+        }
+        catch (NoAuthException e)
+        {
+            throw new StartRefusedException(
+                $"The program's ACLs hide its ephemerals. Let it log in with digest, or allow reads. {e.Message}", e);
+        }
+        catch (ZooException e)
+        {
+            Log.IsClosed = false;
+            Log.Disturb($"the server failed: {e.Message.TrimEnd('.')}");
+        }
+        finally
+        {
+            Testbed.Remove(folder);
+        }
+        cancel.ThrowIfCancellationRequested();
+        if (_unsupported is not null)
+            throw new StartRefusedException($"The program has sent {_unsupported}. quorate chaos cannot pass that on.");
+    }
+
+    /// <summary>Waits for a condition, but no longer than a limit. Returns whether it holds.</summary>
+    public async Task<bool> Until(Func<bool> condition, TimeSpan limit)
+    {
+        var end = Log.Now + limit;
+        while (!condition())
+        {
+            if (Log.Now >= end)
+                return false;
+            await Task.Delay(Tick, Ending);
+        }
+        return true;
+    }
+
+    /// <summary>Waits for a sample that is taken from now on.</summary>
+    public async Task<Sample> NextSample()
+    {
+        var asked = Log.Now;
+        while (_samples is [] || _samples[^1].At < asked)
+            await Task.Delay(Tick, Ending);
+        return _samples[^1];
+    }
+
+    /// <summary>Waits until the instances are at rest, or a condition holds.</summary>
+    public async Task UntilQuiet(Func<bool>? isDone = null)
+    {
+        var step = QuietTime / 10;
+        var end = Log.Now + QuietLimit;
+        var news = Log.LastNews;
+        for (var idle = TimeSpan.Zero; idle < QuietTime && Log.Now < end && isDone?.Invoke() != true; news = Log.LastNews)
+        {
+            await Task.Delay(step, Ending);
+            if (Log.LastNews != news)
+                idle = TimeSpan.Zero;
+            else if (!_instances.Exists(static instance => instance.IsBusy()))
+                idle += step;
+        }
+    }
+
+    /// <summary>Kills an instance for good. Returns its sessions, which live on.</summary>
+    /// <param name="calm">For how long the instances have been at rest. The one that was in charge during that time is chosen.</param>
+    public async Task<List<ProgramSession>> KillHolder(TimeSpan calm)
+    {
+        var since = Log.Now - calm;
+        var remaining = Remaining;
+        var earlier = _samples.FindLast(sample => sample.At <= since) ?? _samples[0];
+        var oldest = earlier.Ephemerals.Intersect(_samples[^1].Ephemerals).FirstOrDefault();
+        var holder = remaining.Find(instance => Log.LastAct([instance.Number]) >= since)
+            ?? remaining.Find(instance => instance.Number == oldest?.Instance)
+            ?? remaining[0];
+        await holder.Kill();
+        holder.Relay.Cut();
+        Log.Record(holder.Number, new RunEvent.Killed(IsForGood: true));
+        return [.. holder.Relay.Sessions.Values];
+    }
+
+    /// <summary>Closes sessions, which spares the wait for their timeout.</summary>
+    public async Task Close(List<ProgramSession> sessions)
+    {
+        foreach (var session in sessions)
+            await session.Close(Server, Ending);
+    }
+
+    FaultType? IRelayOwner.Intercept(int instance, Request request)
+    {
+        // What was printed before this request must come first in the log.
+        _instances.ForEach(static each => each.ReadOutput());
+        return FaultAt?.Invoke(RequestPoint.Of(instance, Log.Stopped.Count, request));
+    }
+
+    void IRelayOwner.Record(int instance, RunEvent happened)
+    {
+        if (happened is RunEvent.Connected connected)
+            Timeout = _instances[instance - 1].Relay.Sessions[connected.Session].Timeout;
+        Log.Record(instance, happened);
+    }
+
+    void IRelayOwner.ServerTook(TimeSpan time) => CheckDelay(time, "the server answered");
+
+    void IRelayOwner.LoggedIn(byte[] credential) => _subtree.LogIn(credential);
+
+    void IRelayOwner.Unsupported(string what) => _unsupported ??= what;
+
+    private async Task WithInstances(string folder, Func<Task> script, CancellationToken cancel)
+    {
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        Ending = ending.Token;
+        try
+        {
+            var chroot = new Chroot(_subtree.Root);
+            for (var number = 1; number <= options.Instances; number++)
+            {
+                var own = Directory.CreateDirectory(Path.Combine(folder, $"instance-{number}")).FullName;
+                var relay = new Relay(number, this, Server, chroot, options.SessionTimeout);
+                _instances.Add(new(number, options, Log, relay, own, testbed.NextPort()));
+            }
+            Task[] tasks = [Supervise(), TakeSamples(), script()];
+            await Task.WhenAny(tasks);
+            Log.IsClosed = true;
+            await ending.CancelAsync();
+            await Task.WhenAll(tasks);
+        }
+        catch (OperationCanceledException) when (ending.IsCancellationRequested)
+        {
+            // One of the tasks has ended the others.
+        }
+        finally
+        {
+            await Task.WhenAll(_instances.Select(static instance => instance.Kill()));
+            foreach (var instance in _instances)
+                await instance.DisposeAsync();
+        }
+    }
+
+    /// <summary>Follows the processes and the machine. Returns when the rest of the run could change nothing.</summary>
+    private async Task Supervise()
+    {
+        while (Log.Overlap is null && Log.Disturbance is null && _unsupported is null)
+        {
+            var due = Log.Now + Tick;
+            await Task.Delay(Tick, Ending);
+            foreach (var instance in _instances)
+            {
+                instance.ReadOutput();
+                instance.Supervise();
+            }
+            if (Log.Connected.Count > 0)
+                CheckDelay(Log.Now - due, "a timer of the relay fired");
+        }
+    }
+
+    private void CheckDelay(TimeSpan delay, string what)
+    {
+        if (delay > Timeout / TimeoutsPerDelay)
+            Log.Disturb($"{what} {delay.TotalMilliseconds:0} ms late");
+    }
+
+    private async Task TakeSamples()
+    {
+        while (true)
+        {
+            var at = Log.Now;
+            var found = await _subtree.Ephemerals([.. Log.EphemeralParents]);
+            List<Ephemeral> ephemerals = [.. found.Select(each => Describe(each.Path, each.Stat)).OrderBy(static each => each.Czxid)];
+            foreach (var former in _samples is [.., var last] ? last.Ephemerals : [])
+                if (!former.IsConnected && !Log.Stopped.Contains(former.Instance) && !ephemerals.Exists(each => each.Czxid == former.Czxid))
+                    Log.Record(former.Instance, new RunEvent.Expired(former.Path));
+            _samples.Add(new(
+                at, ephemerals, [.. _instances.SelectMany(static each => each.Relay.Watches.Select(watch => (each.Number, watch)))]));
+            await Task.Delay(SampleInterval, Ending);
+        }
+    }
+
+    private Ephemeral Describe(string path, Stat stat)
+    {
+        var session = stat.EphemeralOwner.Value;
+        var owner = _instances.Find(instance => instance.Relay.Sessions.ContainsKey(session));
+        return new(path, stat.Czxid.Value, owner?.Number ?? 0, owner?.Relay.IsConnected(session) == true);
+    }
+}

@@ -1,0 +1,88 @@
+namespace Quorate.Cli.Chaos;
+
+/// <summary>The clock and the events of a run, and what follows from them directly.</summary>
+internal sealed class RunLog
+{
+    private readonly long _began = Stopwatch.GetTimestamp();
+    private readonly List<RunEvent> _events = [];
+    private readonly OverlapChecker _overlaps = new();
+    private readonly Dictionary<int, TimeSpan> _lastActs = [];
+
+    public TimeSpan Now => Stopwatch.GetElapsedTime(_began);
+
+    public IReadOnlyList<RunEvent> Events => _events;
+
+    public Finding? Overlap => _overlaps.Finding;
+
+    /// <summary>The instances that have been stopped for good. Their number is the stage.</summary>
+    public HashSet<int> Stopped { get; } = [];
+
+    /// <summary>The instances that have connected since their latest start.</summary>
+    public HashSet<int> Connected { get; } = [];
+
+    /// <summary>The instances that the fault has hit. Only they have a reason to lose a connection.</summary>
+    public HashSet<int> Victims { get; } = [];
+
+    public HashSet<RequestPoint> Points { get; } = [];
+
+    /// <summary>When an instance has last connected for the first time, or sent a new kind of request.</summary>
+    public TimeSpan LastNews { get; private set; }
+
+    /// <summary>The parents below which the program has tried to create ephemerals.</summary>
+    public HashSet<string> EphemeralParents { get; } = [];
+
+    /// <summary>The first exit with an error; null if there was none.</summary>
+    public RunEvent.Exited? Failure { get; private set; }
+
+    /// <summary>Why the run proves nothing; null if it was not disturbed.</summary>
+    public string? Disturbance { get; private set; }
+
+    /// <summary>Whether further events are ignored, because the verdict is in.</summary>
+    public bool IsClosed { get; set; }
+
+    /// <summary>Returns when one of some instances has last acted; null if none has.</summary>
+    public TimeSpan? LastAct(IEnumerable<int> instances) =>
+        instances.Where(_lastActs.ContainsKey).Max(instance => (TimeSpan?)_lastActs[instance]);
+
+    public void Disturb(string reason)
+    {
+        if (!IsClosed)
+            Disturbance ??= reason;
+    }
+
+    public void Record(int instance, RunEvent happened)
+    {
+        if (IsClosed || Overlap is not null)
+            return;
+        happened = happened with { At = Now, Instance = instance };
+        _events.Add(happened);
+        _overlaps.Observe(happened);
+        if (happened is RunEvent.Refused or RunEvent.Connected { IsResumed: true } && !Victims.Contains(instance))
+            Disturb($"instance {instance} lost a connection without a fault");
+        switch (happened)
+        {
+            case RunEvent.Started:
+                Connected.Remove(instance);
+                break;
+            case RunEvent.Exited { Code: not 0 } exit:
+                Failure ??= exit;
+                break;
+            case RunEvent.Killed { IsForGood: true }:
+                Stopped.Add(instance);
+                LastNews = happened.At;
+                break;
+            case RunEvent.Connected when Connected.Add(instance):
+                LastNews = happened.At;
+                break;
+            case RunEvent.Acted:
+                _lastActs[instance] = happened.At;
+                break;
+            case RunEvent.Sent { Request: var request }:
+                if (Points.Add(RequestPoint.Of(instance, Stopped.Count, request)))
+                    LastNews = happened.At;
+                EphemeralParents.UnionWith(
+                    request.Operations.Where(static it => it.IsEphemeral).Select(static it => Shapes.Parent(it.Path)));
+                break;
+        }
+    }
+}

@@ -1,0 +1,115 @@
+namespace Quorate.Cli.Chaos;
+
+/// <summary>The subtree of one run, and a session that looks at it without passing a relay.</summary>
+/// <remarks>It logs in as the program does, so that it can read and remove znodes that the program has protected.</remarks>
+internal sealed class Subtree(ZooClient client, string root) : IAsyncDisposable
+{
+    private const int RequestsAtOnce = 64;
+
+    private readonly HashSet<string> _credentials = [];
+    private readonly Queue<byte[]> _unusedCredentials = [];
+
+    public string Root => root;
+
+    /// <summary>Opens a session, and creates a subtree with the znodes that an empty server has.</summary>
+    /// <param name="server">The server.</param>
+    /// <param name="root">The path of the subtree.</param>
+    /// <param name="chroots">Further paths that must exist in it.</param>
+    /// <param name="cancel">Cancels the wait for the server.</param>
+    public static async Task<Subtree> Create(IPEndPoint server, string root, IEnumerable<string> chroots, CancellationToken cancel)
+    {
+        var options = new ZooClientOptions { ConnectionString = $"{server}", SessionTimeout = TimeSpan.FromSeconds(30) };
+        var subtree = new Subtree(await ZooClient.ConnectAsync(options, cancel).AsTask(), root);
+        try
+        {
+            foreach (var path in chroots.Concat(["/zookeeper/config", "/zookeeper/quota"]))
+                await subtree.Ensure(path);
+            return subtree;
+        }
+        catch
+        {
+            await subtree.DisposeAsync();
+            throw;
+        }
+    }
+
+    public void LogIn(byte[] credential)
+    {
+        if (_credentials.Add(Convert.ToHexString(credential)))
+            _unusedCredentials.Enqueue(credential);
+    }
+
+    /// <summary>Returns the ephemerals below some parents, with paths as the program sees them.</summary>
+    public async Task<List<(string Path, Stat Stat)>> Ephemerals(IEnumerable<string> parents)
+    {
+        await UseCredentials();
+        List<(string, Stat)> found = [];
+        foreach (var parent in parents.Select(static parent => parent.TrimEnd('/')))
+            foreach (var names in (await Children(root + parent)).Chunk(RequestsAtOnce))
+            {
+                var stats = await Task.WhenAll(names.Select(name => client.ExistsAsync($"{root}{parent}/{name}").AsTask()));
+                foreach (var (name, stat) in names.Zip(stats))
+                    if (stat is { } existing && existing.EphemeralOwner != SessionId.None)
+                        found.Add(($"{parent}/{name}", existing));
+            }
+        return found;
+    }
+
+    /// <summary>Removes the subtree, and closes the session.</summary>
+    /// <remarks>What cannot be removed stays. The sweep reports that, because the parent of all subtrees is not empty then.</remarks>
+    public async ValueTask DisposeAsync()
+    {
+        try
+        {
+            await UseCredentials();
+            await Remove(root);
+        }
+        catch (ZooException)
+        {
+        }
+        await client.DisposeAsync().AsTask();
+    }
+
+    private Task Ensure(string path) => client.EnsureExistsAsync(root + path).AsTask();
+
+    private async Task UseCredentials()
+    {
+        while (_unusedCredentials.TryDequeue(out var credential))
+            await client.AddAuthAsync("digest", credential).AsTask();
+    }
+
+    private async Task<IReadOnlyList<string>> Children(string path)
+    {
+        try
+        {
+            return (await client.GetChildrenAsync(path).AsTask()).Names;
+        }
+        catch (Exception e) when (e is NoNodeException or ArgumentException)
+        {
+            return [];   // the program has asked for a parent that is missing or invalid
+        }
+        catch (NoAuthException) when (_unusedCredentials.Count > 0)
+        {
+            await UseCredentials();
+            return await Children(path);
+        }
+    }
+
+    private async Task Remove(string path)
+    {
+        try
+        {
+            await client.DeleteAsync(path).AsTask();
+        }
+        catch (NoNodeException)
+        {
+            // Its session has expired, or it was an empty container.
+        }
+        catch (NotEmptyException)
+        {
+            foreach (var names in (await Children(path)).Chunk(RequestsAtOnce))
+                await Task.WhenAll(names.Select(name => Remove($"{path}/{name}")));
+            await Remove(path);
+        }
+    }
+}

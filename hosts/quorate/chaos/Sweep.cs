@@ -1,0 +1,114 @@
+namespace Quorate.Cli.Chaos;
+
+/// <summary>All runs of one command: the clean ones, and then those of each plan. They mostly wait, so several run side by side.</summary>
+internal sealed class Sweep(ChaosOptions options, Testbed testbed, ProgressLine progress)
+{
+    /// <summary>The second clean run shows what in the first one was chance.</summary>
+    private const int CleanRuns = 2;
+
+    private const int RunsAtOnce = 10;
+
+    /// <summary>The least and the most time between two starts. Programs compute most while they start.</summary>
+    private static readonly TimeSpan PaceMin = TimeSpan.FromMilliseconds(300), PaceMax = TimeSpan.FromSeconds(20);
+
+    private readonly List<Run> _running = [];
+    private readonly List<CleanRun> _cleanRuns = [];
+    private List<Trial> _trials = [];
+    private string? _disturbance;   // of the latest clean run that has failed
+    private Task _lastAdmission = Task.CompletedTask;
+    private int _runs;
+
+    /// <summary>Returns the report. Call it on an exclusive scheduler, because the runs share state without locks.</summary>
+    /// <exception cref="StartRefusedException">The program cannot be tested.</exception>
+    public async Task<ChaosReport> Perform(CancellationToken cancel)
+    {
+        progress.Show("Learning what is normal, without a fault");
+        await SideBySide(CleanRuns, RunClean, cancel);
+        if (_cleanRuns.Count < CleanRuns)
+            return ChaosReport.WithoutBaseline(_disturbance!, _runs);
+        var baseline = new Baseline(_cleanRuns);
+        if (!baseline.HasSubject)
+            throw new StartRefusedException(
+                "The program has created no ephemeral and kept no watch, so there is nothing to check. If it starts slowly, give --ready.");
+
+        _trials = (options.Only is { } only ? [only] : baseline.Plans).ConvertAll(static plan => new Trial(plan));
+        var waiting = new Queue<Trial>(_trials);
+        ShowProgress();
+        await SideBySide(RunsAtOnce, stop => Work(waiting, baseline, stop), cancel);
+        return ChaosReport.Of(_trials, baseline.Expect([.. Enumerable.Range(1, options.Instances)]), _runs);
+    }
+
+    /// <summary>Runs tasks side by side. The failure of one ends the others, and is thrown when all have cleaned up.</summary>
+    private static async Task SideBySide(int count, Func<CancellationToken, Task> start, CancellationToken cancel)
+    {
+        using var failed = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        await Task.WhenAll(Enumerable.Range(0, count).Select(async _ =>
+        {
+            try
+            {
+                await start(failed.Token);
+            }
+            catch
+            {
+                await failed.CancelAsync();
+                throw;
+            }
+        }));
+    }
+
+    private async Task RunClean(CancellationToken cancel)
+    {
+        for (var attempt = 0; attempt < Trial.RunsMax; attempt++)
+        {
+            var run = await Admit(cancel);
+            var record = await new CleanScript(run).Perform(cancel);
+            _running.Remove(run);
+            if (record is not null)
+            {
+                _cleanRuns.Add(record);
+                return;
+            }
+            _disturbance = run.Log.Disturbance;
+        }
+    }
+
+    private async Task Work(Queue<Trial> waiting, Baseline baseline, CancellationToken cancel)
+    {
+        while (waiting.TryDequeue(out var trial))
+            while (trial.Outcome == TrialOutcome.Open)
+            {
+                var run = await Admit(cancel);
+                var result = await new FaultScript(run, trial.Plan, baseline).Perform(cancel);
+                _running.Remove(run);
+                trial.Add(result, [.. _trials.SelectMany(static each => each.Confirmed)]);
+                ShowProgress();
+            }
+    }
+
+    /// <summary>Waits in line until a processor is free for another start, and returns a new run.</summary>
+    private Task<Run> Admit(CancellationToken cancel)
+    {
+        var admission = AdmitAfter(_lastAdmission, cancel);
+        _lastAdmission = admission;
+        return admission;
+    }
+
+    private async Task<Run> AdmitAfter(Task predecessor, CancellationToken cancel)
+    {
+        await predecessor;
+        var waited = Stopwatch.StartNew();
+        do
+            await Task.Delay(PaceMin, cancel);
+        while (_running.Count(static run => run.IsStarting()) >= Environment.ProcessorCount && waited.Elapsed < PaceMax);
+        _runs++;
+        _running.Add(new(options, testbed));
+        return _running[^1];
+    }
+
+    private void ShowProgress()
+    {
+        var done = _trials.Count(static trial => trial.Outcome != TrialOutcome.Open);
+        var failed = _trials.Count(static trial => trial.Outcome == TrialOutcome.Failed);
+        progress.Show($"{done} of {_trials.Count} plans done, {failed} failed, {_runs} runs");
+    }
+}

@@ -1,0 +1,135 @@
+using System.Security.Cryptography;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+
+namespace Quorate.Cli.Chaos;
+
+/// <summary>What the runs of a sweep share: a server, a znode and a temporary folder. Each run gets a part of the last two.</summary>
+internal sealed class Testbed : IAsyncDisposable
+{
+    /// <summary>The ports for {port}. Linux gives higher ones to outgoing connections, which could take them before the program.</summary>
+    private const int FirstPort = 20_000, Ports = 12_000;
+
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("quorate-chaos-");
+    private readonly string _root = $"/quorate-chaos-{RandomNumberGenerator.GetHexString(12, lowercase: true)}";
+    private IHost? _host;
+    private ZooClient? _client;
+    private int _runs;
+    private int _lastPort = RandomNumberGenerator.GetInt32(Ports);
+
+    public IPEndPoint Server { get; private set; } = null!;
+
+    /// <summary>Starts a server or finds the upstream server, and creates the znode.</summary>
+    /// <exception cref="StartRefusedException">The upstream server cannot be used.</exception>
+    public async Task Open(DnsEndPoint? upstream, CancellationToken cancel)
+    {
+        try
+        {
+            Server = upstream is null ? await StartServer(cancel) : await Find(upstream, cancel);
+            _client = await ZooClient.ConnectAsync($"{Server}", cancel).AsTask();
+            await _client.CreateAsync(_root, cancellationToken: CancellationToken.None).AsTask();
+        }
+        catch (Exception e) when (upstream is not null && e is ZooException or SocketException)
+        {
+            throw new StartRefusedException($"--upstream {upstream.Host}:{upstream.Port} cannot be used: {e.Message}", e);
+        }
+    }
+
+    /// <summary>Returns the path of a new subtree and of a new folder. Neither exists yet.</summary>
+    public (string Root, string Folder) NextRun()
+    {
+        var name = $"run-{++_runs}";
+        return ($"{_root}/{name}", Path.Combine(_folder.FullName, name));
+    }
+
+    /// <summary>Returns a port that is free, and that no other run has got.</summary>
+    public int NextPort()
+    {
+        for (var tried = 0; tried < Ports; tried++)
+        {
+            _lastPort = (_lastPort + 1) % Ports;
+            using var probe = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+            try
+            {
+                probe.Bind(new IPEndPoint(IPAddress.Any, FirstPort + _lastPort));
+                return FirstPort + _lastPort;
+            }
+            catch (SocketException e) when (e.SocketErrorCode == SocketError.AddressAlreadyInUse)
+            {
+            }
+        }
+        throw new StartRefusedException($"No port from {FirstPort} to {FirstPort + Ports - 1} is free. Stop some programs.");
+    }
+
+    /// <summary>Removes a folder. One in which the program has protected files stays.</summary>
+    public static void Remove(string folder) => DiskErrors.ReadOr(false, () =>
+    {
+        Directory.Delete(folder, recursive: true);
+        return true;
+    });
+
+    public async ValueTask DisposeAsync()
+    {
+        if (_client is not null)
+        {
+            if (_host is null)
+                await RemoveRoot(_client);
+            await _client.DisposeAsync().AsTask();
+        }
+        if (_host is not null)
+        {
+            await _host.StopAsync();
+            _host.Dispose();
+        }
+        Remove(_folder.FullName);
+    }
+
+    private static async Task<IPEndPoint> Find(DnsEndPoint upstream, CancellationToken cancel)
+    {
+        var addresses = await Dns.GetHostAddressesAsync(upstream.Host, cancel);
+        // localhost often has both kinds of address, and a server only the older one.
+        return new(addresses.MinBy(static address => address.AddressFamily != AddressFamily.InterNetwork)!, upstream.Port);
+    }
+
+    private async Task RemoveRoot(ZooClient client)
+    {
+        try
+        {
+            await client.DeleteAsync(_root).AsTask();
+        }
+        catch (NoNodeException)
+        {
+            // The server has refused to create it.
+        }
+        catch (ZooException e)
+        {
+            await Console.Error.WriteLineAsync($"quorate: {_root} is left on the upstream server. Delete it there. {e.Message}");
+        }
+    }
+
+    private async Task<IPEndPoint> StartServer(CancellationToken cancel)
+    {
+        var options = new ZooConfig()
+            .AddOption("dataDir", Path.Combine(_folder.FullName, "server"))
+            .AddOption("forceSync", "no")   // a busy disk would disturb the runs
+            .AddOption("minSessionTimeout", $"{ChaosOptions.TimeoutSecondsMin * 1000}")
+            .AddOption("maxSessionTimeout", $"{ChaosOptions.TimeoutSecondsMax * 1000}")
+            .AddOption("maxClientCnxns", "0")
+            .AddOption("4lw.commands.whitelist", "*")
+            .Build();
+        var builder = Host.CreateEmptyApplicationBuilder(new());
+        builder.Services.AddSingleton<IHostLifetime, SweepLifetime>();
+        builder.Services.AddQuorateServer(options with { Clients = new("127.0.0.1", 0, "clientPort") });
+        _host = builder.Build();
+        await _host.StartAsync(cancel);
+        return _host.Services.GetRequiredService<QuorateServer>().Endpoints[0];
+    }
+
+    /// <summary>A lifetime that leaves signals to the command, which needs the server until all runs have ended.</summary>
+    private sealed class SweepLifetime : IHostLifetime
+    {
+        public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    }
+}

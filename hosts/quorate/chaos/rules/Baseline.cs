@@ -1,0 +1,75 @@
+namespace Quorate.Cli.Chaos;
+
+/// <summary>What a stage looks like when all is well.</summary>
+/// <param name="Least">How many there are at least of each holding.</param>
+/// <param name="MovingQueues">The shapes of the parents in which no ephemeral stays.</param>
+/// <param name="MostPerInstance">For the shape of a parent, the most ephemerals that one instance has there at a time.</param>
+/// <param name="Acts">Whether some instance acts.</param>
+internal sealed record Expectation(
+    IReadOnlyDictionary<Holding, int> Least, IReadOnlySet<string> MovingQueues, IReadOnlyDictionary<string, int> MostPerInstance,
+    bool Acts);
+
+/// <summary>What is normal for a program. Only what all clean runs agree on counts, so that chance and random names do not.</summary>
+/// <remarks>The events are read once, here. A busy program has so many that a later search would delay the relays.</remarks>
+internal sealed class Baseline
+{
+    private readonly List<Stage> _stages;
+    private readonly ILookup<int, RequestPoint> _startPoints;
+    private readonly Dictionary<string, int> _mostPerInstance;
+    private readonly HashSet<int> _firstActors, _actors;
+
+    public Baseline(IReadOnlyList<CleanRun> runs)
+    {
+        List<T> Common<T>(Func<CleanRun, IEnumerable<T>> select) =>
+            [.. runs.Select(select).Aggregate(static (common, next) => common.Intersect(next))];
+
+        var stages = Enumerable.Range(0, runs[0].Stages.Count).ToList();
+        _stages = stages.ConvertAll(stage => new Stage(
+            [.. runs.Select(run => run.Kept(stage))], [.. Common(run => run.MovingQueues(stage))], runs.All(run => run.Acts(stage))));
+        _startPoints = Common(static run => run.Points().Where(each => each.At < run.StartedBy(each.Point.Instance))
+            .Select(static each => each.Point)).ToLookup(static point => point.Instance);
+        _mostPerInstance = MostPerInstance(runs.SelectMany(static run => run.Stages).SelectMany(static samples => samples));
+        _firstActors = [.. runs.SelectMany(static run => run.During<RunEvent.Acted>(0)).Select(static act => act.Instance)];
+        _actors = [.. Common(static run => run.Events.OfType<RunEvent.Acted>().Select(static act => act.Instance))];
+        Plans = [.. Plan.All(stages.Count, Common(static run => run.Points().Select(static each => (each.Point, each.IsWrite))))];
+        LongestPause = runs.SelectMany(run => stages.Select(run.ActGap).Concat(stages.Select(run.LongestTurn))).Max();
+        HasSubject = runs.All(static run => run.Acts(0) || run.Kept(0).Count > 0
+            || run.Events.Any(static each => each is RunEvent.Sent { Request.CreatesEphemeral: true }));
+    }
+
+    public List<Plan> Plans { get; }
+
+    /// <summary>The longest time between two acts, or between two moves of a busy queue.</summary>
+    public TimeSpan LongestPause { get; }
+
+    /// <summary>Whether the program does anything that a finding could be about.</summary>
+    public bool HasSubject { get; }
+
+    /// <summary>Returns the requests that an instance sends while it starts.</summary>
+    public IEnumerable<RequestPoint> StartPoints(int instance) => _startPoints[instance];
+
+    /// <summary>Returns whether an instance acts while all instances run.</summary>
+    public bool ActsAtFirst(int instance) => _firstActors.Contains(instance);
+
+    /// <summary>Returns what to expect of the instances that have not been stopped.</summary>
+    /// <remarks>They may be others than in the clean runs, and have other roles. None must have what it never had there.</remarks>
+    public Expectation Expect(IReadOnlyCollection<int> instances)
+    {
+        var stage = _stages[^instances.Count];
+        int Usual(Holding holding) => stage.Kept.Min(kept => kept.Count(each => each.Holding == holding));
+        int Ever(int instance, Holding holding) =>
+            _stages.SelectMany(static any => any.Kept).Max(kept => kept.Count(each => each == (instance, holding)));
+        var least = stage.Kept[0].Select(static each => each.Holding).Distinct()
+            .Select(holding => KeyValuePair.Create(holding, Math.Min(Usual(holding), instances.Sum(instance => Ever(instance, holding)))))
+            .Where(static each => each.Value > 0);
+        return new(least.ToDictionary(), stage.MovingQueues, _mostPerInstance, stage.Acts && _actors.Overlaps(instances));
+    }
+
+    private static Dictionary<string, int> MostPerInstance(IEnumerable<Sample> samples) => samples
+        .SelectMany(static sample => sample.Ephemerals.CountBy(static each => (each.Instance, Parent: Shapes.Parent(each.Path))))
+        .GroupBy(static owned => Shapes.Of(owned.Key.Parent), static owned => owned.Value)
+        .ToDictionary(static counts => counts.Key, static counts => counts.Max());
+
+    /// <summary>A stage of the clean runs. <paramref name="Kept"/> has one list for each run.</summary>
+    private sealed record Stage(List<List<(int Instance, Holding Holding)>> Kept, HashSet<string> MovingQueues, bool Acts);
+}

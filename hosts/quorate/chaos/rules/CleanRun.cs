@@ -1,0 +1,93 @@
+namespace Quorate.Cli.Chaos;
+
+/// <summary>The record of a run without a fault.</summary>
+/// <param name="Events">Its events, in their order.</param>
+/// <param name="Stages">For each stage, the samples of a few seconds at rest.</param>
+internal sealed record CleanRun(IReadOnlyList<RunEvent> Events, IReadOnlyList<IReadOnlyList<Sample>> Stages)
+{
+    /// <summary>So many acts show that the line repeats, and how often.</summary>
+    public const int ActsNeeded = 3;
+
+    /// <summary>Returns the events between the first and the last sample of a stage.</summary>
+    public IEnumerable<T> During<T>(int stage) where T : RunEvent =>
+        Events.OfType<T>().Where(each => each.At >= Stages[stage][0].At && each.At <= Stages[stage][^1].At);
+
+    public bool Acts(int stage) => During<RunEvent.Acted>(stage).Count() >= ActsNeeded;
+
+    /// <summary>Returns the longest time of a stage without an act, from its first act on.</summary>
+    public TimeSpan ActGap(int stage)
+    {
+        List<TimeSpan> times = [.. During<RunEvent.Acted>(stage).Select(static act => act.At), Stages[stage][^1].At];
+        return Acts(stage) ? times.Zip(times.Skip(1), static (earlier, later) => later - earlier).Max() : TimeSpan.Zero;
+    }
+
+    /// <summary>Returns the longest time of a stage for which an ephemeral was the first of a queue that moves.</summary>
+    public TimeSpan LongestTurn(int stage)
+    {
+        var moving = MovingQueues(stage).ToHashSet();
+        return Stages[stage]
+            .SelectMany(static sample => sample.Firsts(), static (sample, first) => (sample.At, First: first))
+            .Where(each => moving.Contains(Shapes.OfParent(each.First.Path)))
+            .GroupBy(static each => each.First, static each => each.At)
+            .Select(static times => times.Max() - times.Min()).DefaultIfEmpty().Max();
+    }
+
+    /// <summary>Returns the first request of each kind that can get a fault, and when it came.</summary>
+    public IEnumerable<(RequestPoint Point, bool IsWrite, TimeSpan At)> Points()
+    {
+        HashSet<RequestPoint> seen = [];
+        var stage = 0;
+        foreach (var happened in Events)
+        {
+            if (happened is RunEvent.Killed { IsForGood: true })
+                stage++;
+            if (happened is not RunEvent.Sent { Request: { Path: ['/', ..] } request } || Shapes.IsSystem(request.Path))
+                continue;
+            var point = RequestPoint.Of(happened.Instance, stage, request);
+            if (seen.Add(point))
+                yield return (point, request.IsWrite, happened.At);
+        }
+    }
+
+    /// <summary>Returns the instant by which an instance had started: the next one started then, or the first stage began.</summary>
+    public TimeSpan StartedBy(int instance) =>
+        Events.FirstOrDefault(each => each is RunEvent.Started && each.Instance == instance + 1)?.At ?? Stages[0][0].At;
+
+    /// <summary>Returns what the instances have kept throughout a stage, and have shown no sign of giving up by themselves.</summary>
+    public List<(int Instance, Holding Holding)> Kept(int stage)
+    {
+        var samples = Stages[stage];
+        var deleted = Events.OfType<RunEvent.Sent>().Where(sent => sent.At >= samples[0].At)
+            .SelectMany(static sent => sent.Request.Operations).Where(static operation => operation.Op == OpCode.Delete)
+            .Select(static operation => operation.Path).ToHashSet();
+        var oneOff = OneOffWatches();
+        // A watch on a sequential znode is that of a waiter, and depends on the order in the queue.
+        var watches = samples[0].Watches.Where(each => samples.All(sample => sample.Watches.Contains(each)))
+            .Where(each => !Shapes.IsSequential(each.Watch.Path) && !Shapes.IsSystem(each.Watch.Path))
+            .Where(each => !oneOff.Contains(Holding.Of(each.Watch)));
+        return [.. new Sample(default, [.. Lasting(stage).Where(each => !deleted.Contains(each.Path))], [.. watches]).Holdings()];
+    }
+
+    /// <summary>Returns the shapes of the parents in which ephemerals came and went during a stage, and none stayed.</summary>
+    public IEnumerable<string> MovingQueues(int stage) => During<RunEvent.Answered>(stage)
+        .Where(static answer => answer.Request.CreatesEphemeral)
+        .SelectMany(static answer => answer.Reply.Created)
+        .CountBy(Shapes.OfParent).Where(static created => created.Value > 1).Select(static created => created.Key)
+        .Except(Lasting(stage).Select(static ephemeral => Shapes.OfParent(ephemeral.Path)));
+
+    private IEnumerable<Ephemeral> Lasting(int stage) => Stages[stage][0].Ephemerals.Intersect(Stages[stage][^1].Ephemerals);
+
+    /// <summary>Returns the watches that some instance has not set again after their event. The program can do without them.</summary>
+    private HashSet<Holding> OneOffWatches()
+    {
+        HashSet<(int Instance, Holding Holding)> ended = [];
+        foreach (var happened in Events)
+            if (happened is RunEvent.Notified notified)
+                ended.UnionWith(notified.Ended.Select(watch => (happened.Instance, Holding.Of(watch))));
+            else if (happened is RunEvent.Sent { Request: { Op: OpCode.RemoveWatches } removal })
+                ended.UnionWith(removal.Watches.Select(watch => (happened.Instance, Holding.Of(watch))));
+            else if (happened is RunEvent.Sent sent)
+                ended.ExceptWith(sent.Request.Watches.Select(watch => (happened.Instance, Holding.Of(watch))));
+        return [.. ended.Select(static each => each.Holding)];
+    }
+}

@@ -1,0 +1,114 @@
+namespace Quorate.Cli.Chaos;
+
+/// <summary>Finds two instances that act at once: A acts, then B, and then A again, although A cannot have got the turn back.</summary>
+/// <remarks>
+/// A may have got it back if it has made a new claim, which is the creation of an ephemeral. A process with several contenders needs no new
+/// claim: it is enough that A still has an ephemeral, and that B has let go. The order of two acts counts only if it is certain.
+/// </remarks>
+internal sealed class OverlapChecker
+{
+    private readonly Dictionary<int, Contender> _contenders = [];
+
+    /// <summary>The first overlap; null while there is none.</summary>
+    public Finding? Finding { get; private set; }
+
+    /// <summary>Takes the next event of the run.</summary>
+    public void Observe(RunEvent happened)
+    {
+        if (happened is RunEvent.Started || !_contenders.TryGetValue(happened.Instance, out var contender))
+            _contenders[happened.Instance] = contender = new();
+        switch (happened)
+        {
+            case RunEvent.Acted act:
+                Check(contender, act);
+                break;
+            case RunEvent.Answered answer:
+                contender.Record(answer);
+                break;
+            case RunEvent.Connected connected:
+                contender.Sessions.Add(connected.Session);
+                break;
+            case RunEvent.Disconnected disconnected:
+                contender.Sessions.Remove(disconnected.Session);
+                LetGo(happened.Instance);
+                break;
+            // The request counts, because the successor may hear of the deletion before its reply arrives.
+            case RunEvent.Sent { Request: var request } when request.Op == OpCode.CloseSession || DeletedBy(request).Any():
+                LetGo(happened.Instance);
+                break;
+        }
+    }
+
+    private static IEnumerable<string> DeletedBy(Request request) =>
+        request.Operations.Where(static operation => operation.Op == OpCode.Delete).Select(static operation => operation.Path);
+
+    private void Check(Contender actor, RunEvent.Acted act)
+    {
+        if (actor.HasRivalLetGo && actor.HasEphemeral)
+            actor.EndTurn();
+        if (actor.Rival is { } rival && rival.At < act.NotBefore)
+            Finding ??= new(FindingKind.TwoActed, $"Instance {act.Instance} still acted after instance {rival.Instance} had taken over.");
+        actor.FirstAct ??= act;
+        foreach (var other in _contenders.Values.Where(other => other != actor && other.FirstAct?.At < act.NotBefore))
+            other.Meet(act);
+    }
+
+    private void LetGo(int instance)
+    {
+        foreach (var contender in _contenders.Values.Where(contender => contender.Rival?.Instance == instance))
+            contender.HasRivalLetGo = true;
+    }
+
+    /// <summary>What is known about one process.</summary>
+    private sealed class Contender
+    {
+        private readonly Dictionary<string, long> _ephemerals = [];   // and their sessions
+        private bool _usesEphemerals;
+
+        /// <summary>Its sessions that have a connection.</summary>
+        public HashSet<long> Sessions { get; } = [];
+
+        /// <summary>Its first act since its last claim.</summary>
+        public RunEvent.Acted? FirstAct { get; set; }
+
+        /// <summary>An act of another instance after <see cref="FirstAct"/>.</summary>
+        public RunEvent.Acted? Rival { get; private set; }
+
+        public bool HasRivalLetGo { get; set; }
+
+        public bool HasEphemeral => _ephemerals.Values.Any(Sessions.Contains);
+
+        public void Meet(RunEvent.Acted rival)
+        {
+            if (Rival is not null && !HasRivalLetGo)
+                return;
+            // A rival that acts in quick turns would always be too recent to be certain, so its earlier act stays.
+            if (Rival is null || HasEphemeral)
+                Rival = rival;
+            HasRivalLetGo = false;
+        }
+
+        public void EndTurn()
+        {
+            FirstAct = null;
+            Rival = null;
+            HasRivalLetGo = false;
+        }
+
+        public void Record(RunEvent.Answered answer)
+        {
+            var request = answer.Request;
+            _usesEphemerals |= request.CreatesEphemeral;
+            var mayHaveSucceeded = answer.Reply.Error == ErrorCode.Ok || answer.Reply == Reply.Unknown;
+            if (!mayHaveSucceeded)
+                return;
+            // A program without ephemerals can only claim its turn by another write.
+            if (_usesEphemerals ? request.CreatesEphemeral : request.IsWrite)
+                EndTurn();
+            foreach (var path in DeletedBy(request))
+                _ephemerals.Remove(path);
+            foreach (var path in request.CreatesEphemeral ? answer.Reply.Created : [])
+                _ephemerals[path] = answer.Session;
+        }
+    }
+}

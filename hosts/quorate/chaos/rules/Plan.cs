@@ -1,0 +1,101 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+
+namespace Quorate.Cli.Chaos;
+
+/// <summary>What goes wrong in a run.</summary>
+internal enum FaultType
+{
+    /// <summary>A request takes effect, and the connection breaks before its reply.</summary>
+    LostReply,
+
+    /// <summary>The connection breaks before a write arrives.</summary>
+    LostRequest,
+
+    /// <summary>No frame passes until the sessions of the instance have expired.</summary>
+    Silence,
+
+    /// <summary>No server answers for longer than the session timeout. Then each session gets a new timeout.</summary>
+    Outage,
+
+    /// <summary>The instance is killed and started again, while its old sessions live on.</summary>
+    Restart,
+}
+
+/// <summary>The first request of a kind that an instance sends in a stage.</summary>
+/// <param name="Instance">The number of the instance, from 1.</param>
+/// <param name="Stage">How many instances have been stopped for good.</param>
+/// <param name="Kind">The name of the request and the <see cref="Shapes">shape</see> of its path.</param>
+internal sealed record RequestPoint(int Instance, int Stage, string Kind)
+{
+    public static RequestPoint Of(int instance, int stage, Request request) =>
+        new(instance, stage, $"{request.Name} {Shapes.Of(request.Path)}");
+}
+
+/// <summary>The one fault of a run, and its place. Its text is the value of --only.</summary>
+/// <param name="Fault">The fault.</param>
+/// <param name="Instance">The number of the instance; 0 for an outage, and for the successor at a handover.</param>
+/// <param name="Stage">0 while all instances run, and 1 from the moment at which the first one is stopped for good.</param>
+/// <param name="Request">The <see cref="RequestPoint.Kind"/> at which a request or reply is lost; null for other faults.</param>
+internal sealed partial record Plan(FaultType Fault, int Instance, int Stage = 0, string? Request = null)
+{
+    /// <summary>Further instances wait in line as the second one does, so they get no faults.</summary>
+    private const int InstancesWithFaults = 2;
+
+    private static readonly string[] Names = ["lost-reply", "lost-request", "silence", "outage", "restart"];
+
+    public static Plan Outage { get; } = new(FaultType.Outage, 0);
+
+    public static Plan SilenceAtHandover { get; } = new(FaultType.Silence, 0, Stage: 1);
+
+    /// <summary>Returns the plans of a sweep. Those that take longest come first.</summary>
+    /// <param name="instances">The number of instances.</param>
+    /// <param name="points">The requests of a clean run, and whether each one writes.</param>
+    public static IEnumerable<Plan> All(int instances, IEnumerable<(RequestPoint Point, bool IsWrite)> points)
+    {
+        var victims = Enumerable.Range(1, Math.Min(instances, InstancesWithFaults)).ToList();
+        foreach (var victim in victims)
+            yield return new(FaultType.Silence, victim);
+        yield return Outage;
+        if (instances > 1)
+            yield return SilenceAtHandover;
+        foreach (var victim in victims)
+            yield return new(FaultType.Restart, victim);
+        foreach (var (point, isWrite) in points.Where(each => victims.Contains(each.Point.Instance) && each.Point.Stage <= 1))
+        {
+            yield return new(FaultType.LostReply, point.Instance, point.Stage, point.Kind);
+            if (isWrite)   // for a read, the program cannot tell the two faults apart
+                yield return new(FaultType.LostRequest, point.Instance, point.Stage, point.Kind);
+        }
+    }
+
+    /// <summary>Reads the text of a plan. Returns null if it is none.</summary>
+    public static Plan? Parse(string text)
+    {
+        if (Array.Find([Outage, SilenceAtHandover], plan => plan.ToString() == text) is { } known)
+            return known;
+        if (Syntax().Match(text) is not { Success: true, Groups: var parts })
+            return null;
+        return new(
+            (FaultType)Array.IndexOf(Names, parts["fault"].Value), int.Parse(parts["instance"].Value, CultureInfo.InvariantCulture),
+            parts["late"].Success ? 1 : 0, parts["request"].Success ? parts["request"].Value : null);
+    }
+
+    public bool IsAt(RequestPoint point) => point == new RequestPoint(Instance, Stage, Request ?? "");
+
+    public override string ToString()
+    {
+        var name = Names[(int)Fault];
+        if (Request is not null)
+            return $"{name} {Instance} at {Request}{(Stage == 0 ? "" : " after handover")}";
+        if (Stage > 0)
+            return $"{name} at handover";
+        return Instance == 0 ? name : $"{name} {Instance}";
+    }
+
+    [GeneratedRegex("""
+        ^(?:(?<fault>silence|restart)[ ](?<instance>[1-9])
+        |(?<fault>lost-reply|lost-request)[ ](?<instance>[1-9])[ ]at[ ](?<request>\w+[ ]/.*?)(?<late>[ ]after[ ]handover)?)$
+        """, RegexOptions.IgnorePatternWhitespace)]
+    private static partial Regex Syntax();
+}

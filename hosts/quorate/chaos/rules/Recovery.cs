@@ -1,0 +1,81 @@
+namespace Quorate.Cli.Chaos;
+
+/// <summary>Decides whether a stage has become normal, from its samples after the end of the fault.</summary>
+/// <param name="expected">What is normal.</param>
+/// <param name="window">For how long the stage must look normal. It is longer than the usual pause between two acts.</param>
+/// <param name="patience">How long the program may take. What is wrong throughout the second half of this time is a finding.</param>
+internal sealed class Recovery(Expectation expected, TimeSpan window, TimeSpan patience)
+{
+    private readonly List<Sample> _samples = [];
+    private TimeSpan? _normalSince;
+
+    /// <summary>The findings, which are none if the program has recovered; null while it is too early to tell.</summary>
+    public IReadOnlyList<Finding>? Verdict { get; private set; }
+
+    /// <summary>Takes the next sample.</summary>
+    /// <param name="sample">The sample.</param>
+    /// <param name="lastAct">When one of the instances that have not been stopped has last acted; null if none has.</param>
+    public void Observe(Sample sample, TimeSpan? lastAct)
+    {
+        _samples.Add(sample);
+        var elapsed = sample.At - _samples[0].At;
+        var isNormal = elapsed >= window && !Missing([sample]).Any() && !Problems(window, lastAct).Any();
+        _normalSince = isNormal ? _normalSince ?? sample.At : null;
+        // An orphan shows only when it has been first for a whole window, so one normal window proves nothing.
+        if (sample.At - _normalSince >= window)
+            Verdict = [];
+        else if (elapsed >= patience && !isNormal)
+            Verdict = DecideAfterPatience(elapsed, lastAct);
+    }
+
+    /// <summary>Gives a problem that has begun late the time to last, and lets one pass that only comes and goes.</summary>
+    private List<Finding>? DecideAfterPatience(TimeSpan elapsed, TimeSpan? lastAct)
+    {
+        List<Finding> lasting = [.. Problems(patience / 2, lastAct)];
+        return lasting.Count > 0 || elapsed >= patience * 2 ? lasting : null;
+    }
+
+    /// <summary>Returns what has been wrong for all of the latest <paramref name="time"/>.</summary>
+    private IEnumerable<Finding> Problems(TimeSpan time, TimeSpan? lastAct)
+    {
+        var since = _samples[^1].At - time;
+        var samples = _samples[Math.Max(0, _samples.FindLastIndex(sample => sample.At <= since))..];
+        var hasActed = lastAct >= since;
+        if (expected.Acts && !hasActed)
+            yield return new(FindingKind.NobodyActs, "No instance prints the line of --acts any more.");
+        foreach (var finding in Orphans(samples).Concat(Missing(samples)))
+            yield return finding;
+    }
+
+    private IEnumerable<Finding> Missing(List<Sample> samples)
+    {
+        foreach (var (holding, least) in expected.Least)
+        {
+            var most = samples.Max(sample => sample.Holdings().Count(each => each.Holding == holding));
+            if (most < least)
+                yield return new(
+                    holding.Watch is null ? FindingKind.EphemeralMissing : FindingKind.WatchMissing,
+                    $"The run ends with {holding.Describe(most)}. Without a fault it has {least}.");
+        }
+    }
+
+    /// <summary>Finds an ephemeral that stays first, although its queue should move, or its owner has queued again behind it.</summary>
+    private IEnumerable<Finding> Orphans(List<Sample> samples)
+    {
+        foreach (var first in samples[0].Firsts())
+        {
+            if (!samples.TrueForAll(sample => sample.Ephemerals.Contains(first)))
+                continue;
+            var parent = Shapes.Parent(first.Path);
+            var usual = expected.MostPerInstance.GetValueOrDefault(Shapes.Of(parent), int.MaxValue);
+            // An owner that waits with a timeout leaves the queue now and then.
+            var surplus = samples.Count(sample =>
+                sample.Ephemerals.Count(each => each.Instance == first.Instance && Shapes.Parent(each.Path) == parent) > usual);
+            var orphan = $"{first.Path} of instance {first.Instance}";
+            if (Shapes.IsSequential(first.Path) && surplus * 3 > samples.Count)
+                yield return new(FindingKind.Orphan, $"{orphan} stays first, and its owner waits behind it.");
+            else if (expected.MovingQueues.Contains(Shapes.Of(parent)))
+                yield return new(FindingKind.Orphan, $"{orphan} stays. Without a fault, none stays there.");
+        }
+    }
+}

@@ -1,0 +1,90 @@
+namespace Quorate.Cli.Chaos;
+
+/// <summary>Something that has happened in a run.</summary>
+internal abstract record RunEvent
+{
+    /// <summary>The time since the start of the run.</summary>
+    public TimeSpan At { get; init; }
+
+    /// <summary>The number of the instance; 0 if the event concerns all of them.</summary>
+    public int Instance { get; init; }
+
+    internal sealed record Started : RunEvent;
+
+    /// <summary>The program has ended by itself.</summary>
+    internal sealed record Exited(int Code, string LastLine) : RunEvent;
+
+    /// <summary>The instance was killed. If that is for good, the next stage begins.</summary>
+    internal sealed record Killed(bool IsForGood) : RunEvent;
+
+    /// <summary>The program has printed a line that matches --acts, between <paramref name="NotBefore"/> and <see cref="At"/>.</summary>
+    internal sealed record Acted(TimeSpan NotBefore, string Line) : RunEvent;
+
+    internal sealed record Connected(long Session, bool IsResumed) : RunEvent;
+
+    /// <summary>The server has told the client that its session has expired.</summary>
+    internal sealed record Refused : RunEvent;
+
+    /// <summary>The connection of a session has ended, or has become silent.</summary>
+    internal sealed record Disconnected(long Session) : RunEvent;
+
+    /// <summary>A request is on its way to the server.</summary>
+    internal sealed record Sent(Request Request) : RunEvent;
+
+    internal sealed record RequestLost(Request Request) : RunEvent;
+
+    internal sealed record Answered(long Session, Request Request, Reply Reply, bool IsLost = false) : RunEvent;
+
+    /// <summary>A watch event, and the one-shot watches that it has ended.</summary>
+    internal sealed record Notified(WatchEvent Change, string Path, IReadOnlyList<PathWatch> Ended) : RunEvent;
+
+    /// <summary>An ephemeral has vanished while its session had no connection.</summary>
+    internal sealed record Expired(string Path) : RunEvent;
+
+    /// <summary>A silence or an outage has begun.</summary>
+    internal sealed record FaultBegan(FaultType Fault) : RunEvent;
+
+    internal sealed record FaultEnded(FaultType Fault) : RunEvent;
+}
+
+/// <summary>The state of a run at an instant.</summary>
+/// <param name="At">The time since the start of the run.</param>
+/// <param name="Ephemerals">All ephemerals, the oldest first.</param>
+/// <param name="Watches">The watches of all connections, with the numbers of their instances.</param>
+internal sealed record Sample(TimeSpan At, IReadOnlyList<Ephemeral> Ephemerals, IReadOnlyList<(int Instance, PathWatch Watch)> Watches)
+{
+    /// <summary>Returns the oldest ephemeral of each parent.</summary>
+    public IEnumerable<Ephemeral> Firsts() => Ephemerals.DistinctBy(static ephemeral => Shapes.Parent(ephemeral.Path));
+
+    /// <summary>Returns what the instances have. An ephemeral without a connection is about to expire, and does not count.</summary>
+    public IEnumerable<(int Instance, Holding Holding)> Holdings() => Ephemerals
+        .Where(static ephemeral => ephemeral.IsConnected)
+        .Select(static ephemeral => (ephemeral.Instance, Holding.EphemeralAt(ephemeral.Path)))
+        .Concat(Watches.Select(static each => (each.Instance, Holding.Of(each.Watch))).Distinct());
+}
+
+/// <summary>An ephemeral znode.</summary>
+/// <param name="Path">Its path.</param>
+/// <param name="Czxid">The zxid that has created it.</param>
+/// <param name="Instance">The instance that has opened its session.</param>
+/// <param name="IsConnected">Whether that session has a connection.</param>
+internal sealed record Ephemeral(string Path, long Czxid, int Instance, bool IsConnected = true);
+
+/// <summary>Something that an instance keeps at the server: an ephemeral below a parent, or a watch.</summary>
+/// <param name="Watch">The type of the watch; null for an ephemeral.</param>
+/// <param name="Shape">The shape of the watched path, or of the ephemeral's parent.</param>
+internal readonly record struct Holding(WatcherType? Watch, string Shape)
+{
+    public static Holding EphemeralAt(string path) => new(null, Shapes.OfParent(path));
+
+    public static Holding Of(PathWatch watch) => new(watch.Type, Shapes.Of(watch.Path));
+
+    /// <summary>Describes a number of them.</summary>
+    public string Describe(int count)
+    {
+        if (Watch is null)
+            return $"{count} {(count == 1 ? "ephemeral" : "ephemerals")} in {Shape}";
+        var watchers = count == 1 ? "1 instance that watches" : $"{count} instances that watch";
+        return Watch == WatcherType.Children ? $"{watchers} the children of {Shape}" : $"{watchers} {Shape}";
+    }
+}

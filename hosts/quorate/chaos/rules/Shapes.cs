@@ -1,0 +1,20 @@
+namespace Quorate.Cli.Chaos;
+
+/// <summary>Paths without the names that differ between runs and instances. A name with a digit counts as such, and becomes *.</summary>
+internal static class Shapes
+{
+    private const int SequenceDigits = 10;
+
+    public static string Of(string path) =>
+        string.Join('/', path.Split('/').Select(static name => name.Any(char.IsAsciiDigit) ? "*" : name));
+
+    /// <summary>Returns the shape of the parent.</summary>
+    public static string OfParent(string path) => Of(Parent(path));
+
+    public static string Parent(string path) => path.LastIndexOf('/') is > 0 and var end ? path[..end] : "/";
+
+    public static bool IsSequential(string path) => path.Length > SequenceDigits && path[^SequenceDigits..].All(char.IsAsciiDigit);
+
+    /// <summary>Returns whether a path is one of the server's own, which libraries read by themselves.</summary>
+    public static bool IsSystem(string path) => $"{path}/".StartsWith("/zookeeper/", StringComparison.Ordinal);
+}

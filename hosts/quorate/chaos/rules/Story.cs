@@ -1,0 +1,102 @@
+using System.Text.RegularExpressions;
+
+namespace Quorate.Cli.Chaos;
+
+/// <summary>A line of a story.</summary>
+/// <param name="Seconds">The time since the start of the run.</param>
+/// <param name="Instance">The number of the instance; 0 for none in particular.</param>
+/// <param name="Text">What has happened.</param>
+internal sealed record StoryLine(double Seconds, int Instance, string Text);
+
+/// <summary>Tells the events of a run in a few lines: what came shortly before the fault, and what was new after it.</summary>
+internal static partial class Story
+{
+    public const int LinesMax = 30;
+
+    private const int LinesBeforeFault = 4, TextMax = 100;
+
+    public static List<StoryLine> Tell(IReadOnlyList<RunEvent> events)
+    {
+        var fault = events.TakeWhile(static happened => !IsFault(happened)).Count();
+        var before = events.Take(fault).Where(static happened => happened is RunEvent.Acted || ChangesEphemeral(happened))
+            .Reverse().DistinctBy(Topic).Take(LinesBeforeFault).Reverse();
+        List<StoryLine> lines = [.. before.Concat(News(events.Skip(fault))).Select(LineOf).OfType<StoryLine>()];
+        if (lines.Count <= LinesMax)
+            return lines;
+        const int half = LinesMax / 2;
+        return [.. lines[..half], new(lines[half].Seconds, 0, $"({lines.Count - LinesMax + 1} lines left out)"), .. lines[^(half - 1)..]];
+    }
+
+    /// <summary>Shortens the random parts of a path, which would fill the line.</summary>
+    public static string Shorten(string text) => RandomName().Replace(text, "$1..");
+
+    private static bool IsFault(RunEvent happened) => happened
+        is RunEvent.FaultBegan or RunEvent.RequestLost or RunEvent.Answered { IsLost: true } or RunEvent.Killed { IsForGood: false };
+
+    private static bool ChangesEphemeral(RunEvent happened) =>
+        happened is RunEvent.Answered { Reply.Error: ErrorCode.Ok, Request: { CreatesEphemeral: true } or { Op: OpCode.Delete } };
+
+    /// <summary>Leaves out what an instance has already done since the last turning point, but never the last act.</summary>
+    private static IEnumerable<RunEvent> News(IEnumerable<RunEvent> events)
+    {
+        HashSet<(int, string?)> told = [];
+        var lastAct = events.LastOrDefault(static happened => happened is RunEvent.Acted);
+        foreach (var happened in events)
+        {
+            if (happened is RunEvent.FaultEnded or RunEvent.Expired or RunEvent.Killed)
+                told.Clear();
+            if (told.Add(Topic(happened)) || ReferenceEquals(happened, lastAct))
+                yield return happened;
+        }
+    }
+
+    private static (int, string?) Topic(RunEvent happened) => (happened.Instance, happened switch
+    {
+        RunEvent.Acted => "acts",
+        RunEvent.Answered answer => $"{answer.Request.Name} {Shapes.Of(answer.Request.Path)} {answer.Reply.Error} {answer.IsLost}",
+        RunEvent.Notified notified => $"{notified.Change} {Shapes.Of(notified.Path)}",
+        _ => TextOf(happened),
+    });
+
+    private static StoryLine? LineOf(RunEvent happened) =>
+        TextOf(happened) is { } text ? new(Math.Round(happened.At.TotalSeconds, 2), happened.Instance, Shorten(text)) : null;
+
+    private static string? TextOf(RunEvent happened) => happened switch
+    {
+        RunEvent.Started => "starts",
+        RunEvent.Exited exit => $"exits with {exit.Code}: {Cut(exit.LastLine)}".TrimEnd(':', ' '),
+        RunEvent.Killed { IsForGood: true } => "is stopped for good, and its sessions are closed",
+        RunEvent.Killed => "FAULT: is killed, and its sessions live on",
+        RunEvent.Acted act => $"acts: {Cut(act.Line)}",
+        RunEvent.Connected { IsResumed: true } => "resumes its session",
+        RunEvent.Connected => "opens a new session",
+        RunEvent.Refused => "learns that its session has expired",
+        RunEvent.RequestLost { Request: var request } => $"FAULT: {request.Name} {request.Path} is lost, and the connection breaks",
+        RunEvent.Answered { IsLost: true } answer => $"FAULT: {TextOf(answer)}, but the connection breaks before the reply",
+        RunEvent.Answered { Request.Path: ['/', ..] path } answer when IsNotable(answer) && !Shapes.IsSystem(path) => TextOf(answer),
+        RunEvent.Notified notified => $"is notified: {notified.Change} {notified.Path}",
+        RunEvent.Expired expired => $"loses {expired.Path} with its session",
+        RunEvent.FaultBegan { Fault: FaultType.Outage } => "FAULT: no server answers",
+        RunEvent.FaultBegan => "FAULT: its network goes silent",
+        RunEvent.FaultEnded { Fault: FaultType.Outage } => "the servers are back, and give each session a new timeout",
+        RunEvent.FaultEnded => "its network is back",
+        _ => null,
+    };
+
+    private static bool IsNotable(RunEvent.Answered answer) =>
+        answer.Reply != Reply.Unknown && (answer.Request.IsWrite || answer.Request.Watches.Count > 0);
+
+    private static string TextOf(RunEvent.Answered answer)
+    {
+        var request = answer.Request;
+        if (answer.Reply is { Error: ErrorCode.Ok, Created: [.., var created] })
+            return $"creates {created}";
+        var watch = request.Watches.Count > 0 ? " with a watch" : "";
+        return $"{request.Name} {request.Path}{watch}: {answer.Reply.Error}";
+    }
+
+    private static string Cut(string line) => line.Length > TextMax ? $"{line[..TextMax]}.." : line;
+
+    [GeneratedRegex("([0-9a-f]{4})[0-9a-f]{4}(-?[0-9a-f]{4}){3}-?[0-9a-f]{12}")]
+    private static partial Regex RandomName();
+}

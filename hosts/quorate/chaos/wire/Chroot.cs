@@ -1,0 +1,240 @@
+using System.Buffers.Binary;
+using System.Text;
+using Quorate.Kernel.Wire;
+
+namespace Quorate.Cli.Chaos;
+
+/// <summary>Reads frames, and moves their paths into a subtree and out of it. Frames have no length prefix here.</summary>
+/// <remarks>
+/// So each run has an empty tree, whether or not the program's library knows chroots. /zookeeper moves, too: Curator would find the
+/// addresses of the real servers there, and bypass the relay.
+/// </remarks>
+/// <param name="root">The path of the subtree.</param>
+internal sealed class Chroot(string root)
+{
+    public const int NotificationXid = -1;
+
+    private const int StatBytes = 68;
+
+    private readonly byte[] _root = Encoding.UTF8.GetBytes(root);
+
+    /// <summary>Reads a request. Returns it, and its frame for the server.</summary>
+    /// <exception cref="InvalidDataException">The request could reach beyond the subtree.</exception>
+    public (Request Request, byte[] Frame) Enter(byte[] frame)
+    {
+        var copy = new FrameCopy(frame, _root);
+        var xid = copy.Reader.Int();
+        var op = (OpCode)copy.Reader.Int();
+        List<PathOperation> operations = [];
+        List<PathWatch> watches = [];
+        switch (op)
+        {
+            case OpCode.Ping or OpCode.Auth or OpCode.Sasl or OpCode.WhoAmI or OpCode.CloseSession:
+                break;
+            case OpCode.Multi or OpCode.MultiRead:
+                while (NextInMulti(ref copy.Reader) is { } part)
+                    operations.Add(EnterOperation(ref copy, part, watches: []));   // servers ignore the watch flags of a multiRead
+                break;
+            case OpCode.SetWatches or OpCode.SetWatches2:
+                EnterWatches(ref copy, op, watches);
+                break;
+            default:
+                operations.Add(EnterOperation(ref copy, op, watches));
+                break;
+        }
+        if (copy.Reader.Failed)
+            throw new InvalidDataException($"a malformed request of type {(int)op}");
+        return (new(xid, op, operations, watches), copy.ToArray());
+    }
+
+    /// <summary>Reads the reply to a request of a type. Returns it, and its frame for the client.</summary>
+    public (Reply Reply, byte[] Frame) Leave(byte[] frame, OpCode op)
+    {
+        var copy = new FrameCopy(frame, _root);
+        var error = ReadHeader(ref copy.Reader);
+        List<string> created = [];
+        if (error != ErrorCode.Ok)
+            return (new(error, created), frame);
+        switch (op)
+        {
+            case OpCode.Create or OpCode.Create2 or OpCode.CreateContainer or OpCode.CreateTtl:
+                created.Add(copy.LeavePath());
+                break;
+            case OpCode.Sync:
+                copy.LeavePath();
+                break;
+            case OpCode.GetEphemerals:
+                for (var left = copy.Reader.Count(out _); left > 0 && !copy.Reader.Failed; left--)
+                    copy.LeavePath();
+                break;
+            case OpCode.Multi:
+                error = LeaveResults(ref copy, created);
+                break;
+        }
+        return (new(error, created), copy.ToArray());
+    }
+
+    /// <summary>Reads a watch event. Returns it, and its frame for the client.</summary>
+    public (WatchEvent Change, string Path, byte[] Frame) LeaveNotification(byte[] frame)
+    {
+        var copy = new FrameCopy(frame, _root);
+        ReadHeader(ref copy.Reader);
+        var change = (WatchEvent)copy.Reader.Int();
+        copy.Reader.Int();   // the state of the connection
+        var path = copy.LeavePath();
+        return (change, path, copy.ToArray());
+    }
+
+    private static ErrorCode ReadHeader(ref JuteReader reader)
+    {
+        reader.Int();
+        reader.Long();
+        return (ErrorCode)reader.Int();
+    }
+
+    /// <summary>Reads the header of a part of a multi. Returns its type, or null at the end.</summary>
+    private static OpCode? NextInMulti(ref JuteReader reader)
+    {
+        var op = (OpCode)reader.Int();
+        var isDone = reader.Bool();
+        reader.Int();
+        return isDone || reader.Failed ? null : op;
+    }
+
+    /// <summary>Reads the record of an operation, up to its end if a multi can contain it.</summary>
+    private static PathOperation EnterOperation(ref FrameCopy copy, OpCode op, List<PathWatch> watches)
+    {
+        if (op is OpCode.Create or OpCode.Create2 or OpCode.CreateContainer or OpCode.CreateTtl)
+            return EnterCreate(ref copy, op);
+        var path = copy.EnterPath();
+        switch (op)
+        {
+            case OpCode.SetData:
+                copy.Reader.Buffer(out _);
+                copy.Reader.Int();
+                break;
+            case OpCode.Delete or OpCode.Check:
+                copy.Reader.Int();
+                break;
+            case OpCode.Exists or OpCode.GetData or OpCode.GetChildren or OpCode.GetChildren2:
+                if (copy.Reader.Bool())
+                    watches.Add(new(op is OpCode.Exists or OpCode.GetData ? WatcherType.Data : WatcherType.Children, path));
+                break;
+            case OpCode.AddWatch:
+                var isRecursive = (AddWatchMode)copy.Reader.Int() == AddWatchMode.Recursive;
+                watches.Add(new(isRecursive ? WatcherType.Recursive : WatcherType.Persistent, path));
+                break;
+            case OpCode.RemoveWatches:
+                var removed = (WatcherType)copy.Reader.Int();
+                watches.AddRange(Enum.GetValues<WatcherType>()
+                    .Where(type => type != WatcherType.Any && (removed == type || removed == WatcherType.Any))
+                    .Select(type => new PathWatch(type, path)));
+                break;
+            case OpCode.GetAcl or OpCode.SetAcl or OpCode.Sync or OpCode.CheckWatches or OpCode.DeleteContainer or OpCode.GetEphemerals
+                or OpCode.GetAllChildrenNumber:
+                break;
+            default:
+                throw new InvalidDataException(op == OpCode.Reconfig ? "a reconfig" : $"a request of the unknown type {(int)op}");
+        }
+        return new(op, path);
+    }
+
+    private static PathOperation EnterCreate(ref FrameCopy copy, OpCode op)
+    {
+        var ahead = copy.Reader;
+        ahead.Buffer(out _);
+        var kind = ReadCreateAfterPath(ref ahead, op);
+        var isSequential = kind is ZnodeKind.PersistentSequential or ZnodeKind.EphemeralSequential or ZnodeKind.PersistentSequentialTtl;
+        var path = copy.EnterPath(isPrefix: isSequential);
+        copy.Reader = ahead;
+        return new(op, path, kind is ZnodeKind.Ephemeral or ZnodeKind.EphemeralSequential);
+    }
+
+    private static ZnodeKind ReadCreateAfterPath(ref JuteReader reader, OpCode op)
+    {
+        reader.Buffer(out _);
+        for (var rules = reader.Count(out _); rules > 0 && !reader.Failed; rules--)
+        {
+            reader.Int();
+            reader.Buffer(out _);
+            reader.Buffer(out _);
+        }
+        var kind = (ZnodeKind)reader.Int();
+        if (op == OpCode.CreateTtl)
+            reader.Long();
+        return kind;
+    }
+
+    private static void EnterWatches(ref FrameCopy copy, OpCode op, List<PathWatch> watches)
+    {
+        WatcherType[] lists =
+            [WatcherType.Data, WatcherType.Data, WatcherType.Children, WatcherType.Persistent, WatcherType.Recursive];
+        copy.Reader.Long();
+        foreach (var type in op == OpCode.SetWatches ? lists[..3] : lists)
+            for (var left = copy.Reader.Count(out _); left > 0 && !copy.Reader.Failed; left--)
+                watches.Add(new(type, copy.EnterPath()));
+    }
+
+    /// <summary>Reads the results of a multi. Returns the code of the operation that has failed, or Ok.</summary>
+    private static ErrorCode LeaveResults(ref FrameCopy copy, List<string> created)
+    {
+        while (NextInMulti(ref copy.Reader) is { } op)
+        {
+            var error = op == OpCode.Error ? (ErrorCode)copy.Reader.Int() : ErrorCode.Ok;
+            if (error != ErrorCode.Ok)
+                return error;
+            if (op is OpCode.Create or OpCode.Create2 or OpCode.CreateContainer or OpCode.CreateTtl)
+                created.Add(copy.LeavePath());
+            if (op is OpCode.Create2 or OpCode.CreateContainer or OpCode.CreateTtl or OpCode.SetData)
+                for (var read = 0; read < StatBytes; read += sizeof(int))
+                    copy.Reader.Int();
+        }
+        return ErrorCode.Ok;
+    }
+
+    /// <summary>A reader that makes a copy of its frame, in which paths are replaced.</summary>
+    private ref struct FrameCopy(byte[] frame, byte[] root)
+    {
+        public JuteReader Reader = new(frame);
+
+        private readonly List<byte> _copy = [];
+        private int _copied;
+
+        /// <summary>Reads a path of the client. One that is not absolute stays as it is, and is left to the server.</summary>
+        /// <param name="isPrefix">Whether the server appends a number, so that "/" means a child of the root.</param>
+        public string EnterPath(bool isPrefix = false)
+        {
+            var start = Reader.Position;
+            var path = Reader.Buffer(out _);
+            if (path is [(byte)'/'] && !isPrefix)
+                Replace(start, root);
+            else if (path is [(byte)'/', ..])
+                Replace(start, [.. root, .. path]);
+            return Encoding.UTF8.GetString(path);
+        }
+
+        /// <summary>Reads a path of the server, and returns it as the client gets it.</summary>
+        public string LeavePath()
+        {
+            var start = Reader.Position;
+            var path = Reader.Buffer(out _);
+            if (!path.StartsWith(root))
+                return Encoding.UTF8.GetString(path);
+            var inside = path.Length == root.Length ? "/"u8 : path[root.Length..];
+            Replace(start, inside);
+            return Encoding.UTF8.GetString(inside);
+        }
+
+        public readonly byte[] ToArray() => _copied == 0 ? frame : [.. _copy, .. frame.AsSpan(_copied)];
+
+        private void Replace(int start, scoped ReadOnlySpan<byte> path)
+        {
+            Span<byte> length = stackalloc byte[sizeof(int)];
+            BinaryPrimitives.WriteInt32BigEndian(length, path.Length);
+            _copy.AddRange(frame.AsSpan(_copied..start));
+            _copy.AddRange(length);
+            _copy.AddRange(path);
+            _copied = Reader.Position;
+        }
+    }
+}

@@ -1,0 +1,58 @@
+namespace Quorate.Cli.Chaos;
+
+/// <summary>A request of the program, with the paths that the program has sent.</summary>
+/// <param name="Xid">The number that its reply repeats.</param>
+/// <param name="Op">Its type.</param>
+/// <param name="Operations">Its operations that have a path: several in a multi, and otherwise at most one.</param>
+/// <param name="Watches">The watches that it sets, or that removeWatches removes.</param>
+internal sealed record Request(int Xid, OpCode Op, IReadOnlyList<PathOperation> Operations, IReadOnlyList<PathWatch> Watches)
+{
+    public bool IsWrite => Quorate.Operations.Changes(Op);
+
+    public bool CreatesEphemeral => Operations.Any(static operation => operation.IsEphemeral);
+
+    /// <summary>The path of its first operation; empty if it has none.</summary>
+    public string Path => Operations is [var first, ..] ? first.Path : "";
+
+    /// <summary>The name of its type in ZooKeeper's API, which is the same for all versions of an operation.</summary>
+    public string Name => Op switch
+    {
+        OpCode.Create2 or OpCode.CreateContainer or OpCode.CreateTtl => "create",
+        OpCode.DeleteContainer => "delete",
+        OpCode.GetChildren2 => "getChildren",
+        OpCode.SetWatches2 => "setWatches",
+        _ => char.ToLowerInvariant($"{Op}"[0]) + $"{Op}"[1..],
+    };
+
+    /// <summary>Returns whether its watches are set after a reply with this code.</summary>
+    public bool SetsWatches(ErrorCode error) => Op switch
+    {
+        OpCode.RemoveWatches => false,
+        OpCode.Exists => error is ErrorCode.Ok or ErrorCode.NoNode,
+        _ => error == ErrorCode.Ok,
+    };
+}
+
+/// <summary>An operation on one znode.</summary>
+internal sealed record PathOperation(OpCode Op, string Path, bool IsEphemeral = false);
+
+/// <summary>A watch of a connection. Its type is never <see cref="WatcherType.Any"/>.</summary>
+internal readonly record struct PathWatch(WatcherType Type, string Path)
+{
+    /// <summary>Returns the one-shot watches that an event ends.</summary>
+    public static PathWatch[] EndedBy(WatchEvent change, string path) => change switch
+    {
+        WatchEvent.NodeDeleted => [new(WatcherType.Data, path), new(WatcherType.Children, path)],
+        WatchEvent.NodeChildrenChanged => [new(WatcherType.Children, path)],
+        _ => [new(WatcherType.Data, path)],
+    };
+}
+
+/// <summary>The result of a request.</summary>
+/// <param name="Error">Its code. That of a multi is the code of the operation that has failed.</param>
+/// <param name="Created">The paths of the znodes that it has created, with their sequence numbers.</param>
+internal sealed record Reply(ErrorCode Error, IReadOnlyList<string> Created)
+{
+    /// <summary>The result of a request whose connection has ended first. The server may have carried it out.</summary>
+    public static Reply Unknown { get; } = new(ErrorCode.ConnectionLoss, []);
+}

@@ -1,0 +1,90 @@
+using Quorate.Cli.Chaos;
+
+namespace Quorate.Tests.Hosts;
+
+/// <summary>What quorate chaos learns from its clean runs: the plans, and what must come back.</summary>
+public sealed class BaselineTests
+{
+    private static readonly Ephemeral OfFirst = new("/members/a", 1, Instance: 1), OfSecond = new("/members/b", 2, Instance: 2);
+    private static readonly PathWatch Setting = new(WatcherType.Data, "/setting");
+
+    [Fact]
+    public void Each_kind_of_request_gets_its_faults_once_in_each_stage()
+    {
+        var run = Started().Create(1, "/q/ab12-").Create(1, "/q/cd34-").Call(1, Timeline.RequestOf(OpCode.GetData, "/zookeeper/config"))
+            .Call(2, Timeline.RequestOf(OpCode.GetChildren2, "/q")).Add(1, new RunEvent.Killed(IsForGood: true))
+            .Call(2, Timeline.RequestOf(OpCode.GetChildren, "/q"));
+        var plans = new Baseline([Record(run, [], [])]).Plans;
+        string[] expected =
+        [
+            "silence 1", "silence 2", "outage", "silence at handover", "restart 1", "restart 2", "lost-reply 1 at create /q/*",
+            "lost-request 1 at create /q/*", "lost-reply 2 at getChildren /q", "lost-reply 2 at getChildren /q after handover",
+        ];
+        Assert.Equal(expected, plans.Select(static plan => $"{plan}"));
+        Assert.Equal(plans, expected.Select(Plan.Parse));
+    }
+
+    [Theory, InlineData(""), InlineData("silence"), InlineData("outage 1"), InlineData("restart 0"), InlineData("lost-reply 1")]
+    public void Other_texts_are_no_plans(string text) => Assert.Null(Plan.Parse(text));
+
+    [Fact]
+    public void What_lasts_is_expected_in_each_stage()
+    {
+        var baseline = new Baseline([Record(Started(), [OfFirst, OfSecond], [OfSecond], (2, Setting))]);
+        Assert.Equal(["2 ephemerals in /members", "1 instance that watches /setting"], Expected(baseline, 1, 2));
+        Assert.Equal(["1 ephemeral in /members", "1 instance that watches /setting"], Expected(baseline, 2));
+    }
+
+    [Fact]
+    public void Another_survivor_need_not_have_what_it_never_had() => Assert.Equal(
+        ["1 ephemeral in /members"], Expected(new([Record(Started(), [OfFirst, OfSecond], [OfSecond], (2, Setting))]), 1));
+
+    [Fact]
+    public void A_random_name_is_neither_expected_nor_a_place_for_a_fault()
+    {
+        var baseline = new Baseline([WithName("red"), WithName("green")]);
+        Assert.Empty(Expected(baseline, 1, 2));
+        Assert.DoesNotContain(baseline.Plans, static plan => plan.Request is not null);
+
+        static CleanRun WithName(string name) => Record(Started().Create(1, $"/{name}/a"), [OfFirst with { Path = $"/{name}/a" }], []);
+    }
+
+    [Fact]
+    public void An_ephemeral_that_the_program_deletes_later_is_not_expected() => Assert.Equal(
+        ["1 ephemeral in /members"], Expected(new([Record(Started().Delete(2, OfSecond.Path), [OfFirst, OfSecond], [])]), 1, 2));
+
+    [Fact]
+    public void A_watch_is_expected_only_if_the_program_sets_it_again_after_its_event()
+    {
+        var run = Started().Add(1, new RunEvent.Notified(WatchEvent.NodeDataChanged, Setting.Path, [Setting]));
+        Assert.Empty(Expected(new([Record(run, [], [], (2, Setting))]), 1, 2));
+        run.Call(1, Timeline.RequestOf(OpCode.GetData, Setting.Path, watches: Setting));
+        Assert.Single(Expected(new([Record(run, [], [], (2, Setting))]), 1, 2));
+    }
+
+    [Fact]
+    public void The_watch_of_a_waiter_is_not_expected() =>
+        Assert.Empty(Expected(new([Record(Started(), [], [], (2, new(WatcherType.Data, "/q/n-0000000001")))]), 1, 2));
+
+    [Fact]
+    public void A_queue_moves_only_if_nothing_stays_in_it()
+    {
+        var run = Started().Create(2, "/members/c").Create(2, "/members/d");
+        Assert.Equal(["/members"], new Baseline([Record(run, [], [])]).Expect([1, 2]).MovingQueues);
+        Assert.Empty(new Baseline([Record(run, [OfFirst], [])]).Expect([1, 2]).MovingQueues);
+    }
+
+    [Fact]
+    public void A_program_that_only_reads_gives_nothing_to_check() =>
+        Assert.False(new Baseline([Record(Started().Call(1, Timeline.RequestOf(OpCode.GetData, "/a")), [], [])]).HasSubject);
+
+    private static Timeline Started() => new Timeline().Start(1).Start(2);
+
+    private static IEnumerable<string> Expected(Baseline baseline, params int[] instances) =>
+        baseline.Expect(instances).Least.Select(static least => least.Key.Describe(least.Value));
+
+    /// <summary>Returns a run whose first stage spans all its events.</summary>
+    private static CleanRun Record(Timeline run, Ephemeral[] atFirst, Ephemeral[] afterHandover, params (int, PathWatch)[] watches) => new(
+        run.Events,
+        [[new(default, atFirst, watches), new(run.Now, atFirst, watches)], [new(run.Now * 2, afterHandover, watches)]]);
+}

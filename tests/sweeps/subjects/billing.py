@@ -1,0 +1,5 @@
+import time
+
+while True:
+    print("billing a customer")
+    time.sleep(0.3)
