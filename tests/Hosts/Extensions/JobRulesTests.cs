@@ -135,6 +135,16 @@ public sealed class JobRulesTests
         Assert.Equal([10, 20, 40, 640, 900, 900], pauses.Select(static pause => pause!.Value.TotalSeconds));
     }
 
+    [Fact]
+    public void A_clock_that_goes_back_does_not_prolong_the_pause_after_a_failure()
+    {
+        var rules = Rules("0 2 * * *");
+        var failed = rules.Fail(Started with { Pending = new(Noon, Attempts: 1) }, Noon);
+        var clocks = new JobClocks(Noon, Noon.AddHours(-1));
+        var rescheduled = Assert.IsType<JobStep.Reschedule>(rules.Decide(failed, clocks)).Record;
+        Assert.Equal(new JobStep.Wait(clocks.Now.AddSeconds(10), TimeSpan.FromSeconds(10)), rules.Decide(rescheduled, clocks));
+    }
+
     [Theory]
     [InlineData(false, "01-12")]
     [InlineData(true, "01-11, 01-12")]
@@ -259,6 +269,9 @@ public sealed class JobRulesTests
                         break;
                     case JobStep.EndSchedule end:
                         Save(end.Record);
+                        break;
+                    case JobStep.Reschedule reschedule:
+                        Save(reschedule.Record);
                         break;
                     case JobStep.GiveUp giveUp:
                         Assert.NotEqual(0, giveUp.Run.Failures);

@@ -26,6 +26,9 @@ internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IS
                     if (await store.TrySave(end.Record, cancellationToken).ConfigureAwait(false))
                         ScheduleEnds(job.Name, end.Record.Schedule);
                     break;
+                case JobStep.Reschedule reschedule:
+                    await store.TrySave(reschedule.Record, cancellationToken).ConfigureAwait(false);
+                    break;
                 case JobStep.GiveUp giveUp:
                     if (await store.TrySave(giveUp.Record, cancellationToken).ConfigureAwait(false))
                         ReportGivenUp(giveUp.Run);

@@ -42,8 +42,7 @@ internal sealed class JobRules(JobSchedule schedule, ScheduledJobOptions options
     public JobRecord Fail(JobRecord record, DateTimeOffset now)
     {
         var run = record.Pending!;
-        var seconds = Math.Min(options.RetryDelay.TotalSeconds * Math.Pow(2, run.Failures), options.MaxRetryDelay.TotalSeconds);
-        return record with { Pending = run with { Failures = run.Failures + 1, RetryAt = now + TimeSpan.FromSeconds(seconds) } };
+        return record with { Pending = run with { Failures = run.Failures + 1, RetryAt = now + RetryDelay(run.Failures + 1) } };
     }
 
     /// <summary>Returns the due time of the first run that has not begun; null if the recorded schedule has no more runs.</summary>
@@ -80,6 +79,9 @@ internal sealed class JobRules(JobSchedule schedule, ScheduledJobOptions options
             return new JobStep.GiveUp(record with { Pending = null, GivenUp = run.Due }, run);
         if (retryAt <= clocks.Now)
             return again;
+        var latestRetry = clocks.Now + RetryDelay(run.Failures);
+        if (retryAt > latestRetry)
+            return new JobStep.Reschedule(record with { Pending = run with { RetryAt = latestRetry } });
         return WaitUntil(giveUpAt < retryAt ? giveUpAt : retryAt, clocks);
     }
 
@@ -94,6 +96,9 @@ internal sealed class JobRules(JobSchedule schedule, ScheduledJobOptions options
         var count = recorded.Between(record.Through, missed[0]).Take(CountedSkipsMax).Count();
         return new(Begun(record, missed[1]), new(oldest, missed[0], count));
     }
+
+    private TimeSpan RetryDelay(int failures) =>
+        TimeSpan.FromSeconds(Math.Min(options.RetryDelay.TotalSeconds * Math.Pow(2, failures - 1), options.MaxRetryDelay.TotalSeconds));
 
     private JobSchedule? ScheduleOf(JobRecord record) =>
         record.Schedule == schedule.Text ? schedule : JobSchedule.TryParse(record.Schedule);

@@ -12,6 +12,9 @@ internal abstract record JobStep
     /// <summary>Makes an attempt at the pending run of the record.</summary>
     public sealed record Attempt(JobRecord Record, SkippedRuns? Skipped = null) : JobStep;
 
+    /// <summary>Brings a retry forward that a clock has postponed by going back.</summary>
+    public sealed record Reschedule(JobRecord Record) : JobStep;
+
     /// <summary>Gives up a run that has failed.</summary>
     public sealed record GiveUp(JobRecord Record, PendingRun Run) : JobStep;
 
