@@ -7,11 +7,9 @@ namespace Quorate.Tests.Hosting;
 public class ShopTests
 {
     private const string Crashes = """
-        at 5s crash c1 for 1s keep
-        at 22s crash c1 for 1s keep
-        at 42s crash c1 for 1s keep
-        at 60s crash c1 for 1s keep
-        at 102s crash c1 for 1s keep
+        at 49s crash c1 for 1s keep
+        at 62s crash c1 for 1s keep
+        at 109s crash c1 for 1s keep
         """;
 
     [Fact]
@@ -39,7 +37,7 @@ public class ShopTests
     }
 
     [Theory]
-    [InlineData(Bug.IgnoresCancellation, "worker-1", "at 20s kill 1 for 90s", "StaleMaster",
+    [InlineData(Bug.IgnoresCancellation, "worker-1", "at 43s pause c1 for 20s", "StaleMaster",
         "lease of worker-1 ended.*ignores its cancellation token.*guard bills.*after its lease had ended$")]
     [InlineData(Bug.CheckpointFirst, "worker-1", Crashes, "BilledOnce",
         @"worker-1 crashed.*logged: Billing continues with bill \S+.*Bill \S+ was left out.$")]

@@ -44,7 +44,7 @@ Process Start(string name)
 {
     string[] settings =
     [
-        $"--Role={name.Split('-')[0]}", "--BillingPeriod=00:01:00", "--urls=http://127.0.0.1:0",
+        $"--Role={name.Split('-')[0]}", "--BillingSchedule=* * * * *", "--urls=http://127.0.0.1:0",
         $"--ConnectionStrings:quorate={address}", $"--ConnectionStrings:shop=Data Source={Path.Combine(folder.FullName, "shop.db")}",
         "--Logging:Console:FormatterName=simple", "--Logging:Console:FormatterOptions:SingleLine=true",
     ];

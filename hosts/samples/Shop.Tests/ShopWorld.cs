@@ -11,7 +11,8 @@ public static class ShopWorld
 
     public static async Task RunAsync(ChaosWorld world)
     {
-        world.Ensemble(members: 3);
+        var ensemble = world.Ensemble(members: 3);
+        var firstPeriod = PeriodOf(ensemble.EarliestTime) + 1;
         var database = world.SqlDatabase("shop");
         Start(world, database, "orders", "orders-1", "orders-2", "orders-3", "orders-4");
         Start(world, database, "checkout", "checkout-1", "checkout-2");
@@ -26,11 +27,13 @@ public static class ShopWorld
         world.Require(Requirement.That("SellsAgain", () => Count("receipts") > receipts ? null : "Nothing was paid at the end."));
 
         // The wall clocks have jumped. Whoever leads, the period before that of the slowest clock is due.
-        var due = Workers.Min(name => world.Computer(name).Time.GetUtcNow().ToUnixTimeSeconds() / 60) - 1;
-        var isBilled = Count($"bills WHERE period >= {due} AND customer = {Customers - 1}") > 0;
+        var due = PeriodOf(Workers.Select(name => world.Computer(name).Time.GetUtcNow()).Append(ensemble.EarliestTime).Min()) - 1;
+        var isBilled = due < firstPeriod || Count($"bills WHERE period >= {due} AND customer = {Customers - 1}") > 0;
         world.Require(Requirement.That("BillingCompletes", () => isBilled ? null : $"Period {due} is not billed."));
 
         long Count(string rows) => database.Query<long>($"SELECT count(*) FROM {rows}")[0];
+
+        static long PeriodOf(DateTimeOffset time) => time.ToUnixTimeSeconds() / 60;
     }
 
     public static void Start(ChaosWorld world, ChaosSqlDatabase database, string role, params string[] computers)
@@ -38,7 +41,7 @@ public static class ShopWorld
         foreach (var name in computers)
             world.Computer(name).RunApplication<Orders>()
                 .UseSetting("Role", role)
-                .UseSetting("BillingPeriod", "00:01:00")
+                .UseSetting("BillingSchedule", "* * * * *")
                 .UseDatabase(database);
     }
 

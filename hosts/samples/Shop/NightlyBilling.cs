@@ -3,29 +3,25 @@ using Quorate;
 
 namespace Shop;
 
-/// <summary>The job that bills each customer once in each period. A new leader continues at the checkpoint of the previous one.</summary>
-public sealed class NightlyBilling(QuorateConnection quorate, Store store, IConfiguration settings, ILogger<NightlyBilling> log)
-    : ILeaderService
+/// <summary>The job that bills each customer once in each run. A run that is repeated continues at its checkpoint.</summary>
+public sealed class NightlyBilling(QuorateConnection quorate, Store store, ILogger<NightlyBilling> log) : IScheduledJob
 {
     public const int Customers = 10;
 
     private const string CheckpointPath = "/shop/billing/checkpoint";
 
-    private long CurrentPeriod => (DateTime.UtcNow - DateTime.UnixEpoch).Ticks / settings.GetValue<TimeSpan>("BillingPeriod").Ticks;
-
-    public async ValueTask LeadAsync(Leadership leadership, CancellationToken cancellationToken)
+    public async ValueTask RunAsync(ScheduledRun run, CancellationToken cancellationToken)
     {
-        await quorate.EnsureExistsAsync(CheckpointPath, cancellationToken);
-        var (saved, _) = await quorate.GetDataAsync(CheckpointPath, cancellationToken);
-        var step = saved.Length > 0 ? JsonSerializer.Deserialize<Step>(saved) : new(CurrentPeriod, Customer: 0);
+        var period = run.DueTime.ToUnixTimeSeconds() / 60;
+        var checkpoint = await LoadAsync(cancellationToken);
+        var step = checkpoint.Period == period ? checkpoint : new(period, Customer: 0);
         log.LogInformation("Billing continues with bill {Bill}", step.Id);
 
-        for (; ; step = step.Next())
+        for (; step.Customer < Customers; step = step.Next())
         {
-            await SaveAsync(step, leadership, cancellationToken);
-            while (CurrentPeriod < step.Period)
-                await Task.Delay(TimeSpan.FromSeconds(1), cancellationToken);
-            await store.AddBillAsync(new(step.Id, step.Period, step.Customer), leadership.FencingToken, cancellationToken);
+            await SaveAsync(step, run.Leadership, cancellationToken);
+            await Task.Delay(TimeSpan.FromSeconds(1), cancellationToken);   // leaves the database to the orders
+            await store.AddBillAsync(new(step.Id, step.Period, step.Customer), run.Leadership.FencingToken, cancellationToken);
         }
     }
 
@@ -33,11 +29,18 @@ public sealed class NightlyBilling(QuorateConnection quorate, Store store, IConf
     private static async Task SaveAsync(Step step, Leadership leadership, CancellationToken cancel) =>
         await leadership.Transaction().SetData(CheckpointPath, JsonSerializer.SerializeToUtf8Bytes(step)).CommitAsync(cancel);
 
+    private async Task<Step> LoadAsync(CancellationToken cancel)
+    {
+        await quorate.EnsureExistsAsync(CheckpointPath, cancel);
+        var (saved, _) = await quorate.GetDataAsync(CheckpointPath, cancel);
+        return saved.Length > 0 ? JsonSerializer.Deserialize<Step>(saved) : default;
+    }
+
     private readonly record struct Step(long Period, int Customer)
     {
         // A step that is repeated has the same id, so the store ignores it.
         public string Id => $"{Period}-{Customer}";
 
-        public Step Next() => Customer + 1 < Customers ? new(Period, Customer + 1) : new(Period + 1, Customer: 0);
+        public Step Next() => this with { Customer = Customer + 1 };
     }
 }

@@ -18,7 +18,13 @@ switch (role)
             .AddQuorateServiceDiscovery().AddStandardResilienceHandler();
         break;
     case "worker":
-        builder.Services.AddLeaderService<NightlyBilling>("/shop/billing/leader");
+        builder.Services.AddScheduledJob<NightlyBilling>("/shop/billing", builder.Configuration["BillingSchedule"] ?? "0 2 * * *", job =>
+        {
+            // No bill may be left out.
+            job.CatchUpLimit = 100;
+            job.FailureBlocksLaterRuns = true;
+            job.MaxRetryDelay = TimeSpan.FromSeconds(10);
+        });
         builder.Services.AddHostedService<Shipping>();
         break;
     default:
