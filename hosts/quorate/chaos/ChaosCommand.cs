@@ -8,7 +8,7 @@ internal sealed class ChaosCommand
     public const string Name = "chaos";
 
     private const string Description = """
-        Tests a ZooKeeper program in any language under network faults and crashes.
+        Tests a ZooKeeper program in any language under faults.
 
         It runs instances of the program against a server of its own, first without a fault, and then once for each fault: a lost reply,
         a lost request, silence until the session has expired, an outage that the sessions survive, and kill -9 with a restart. It
