@@ -5,7 +5,7 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Kernel.Members;
 
 /// <summary>
-/// Snapshots taken while the server runs. Each batch writes a part. The superblock then names the finished snapshot, and the journal is
+/// Snapshots taken while the server runs. They are written in parts. The superblock then names the finished snapshot, and the journal is
 /// trimmed.
 /// </summary>
 internal sealed class Checkpointer(ServerContext context, Lifecycle lifecycle, OnlineBackup backup)
@@ -26,19 +26,16 @@ internal sealed class Checkpointer(ServerContext context, Lifecycle lifecycle, O
 
     private const double GoldenRatio = 1.618034;
 
-    private const int VisitsPerBatch = 1024, VisitsPerEntry = 16, VisitsMax = 4 * 1024;
-    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(1);
-
     private readonly Raft _raft = context.Raft;
     private readonly Settings _settings = context.Settings;
     private readonly SnapshotWriter _writer = new(context.Limits.SnapshotBytesInFlight, context.Tickets);
     private readonly double _stagger = StaggerOf(context.Settings.Id);
+    private readonly SnapshotPace _pace = new();
     private Digest _digestAtStart;
     private byte[] _membershipAtStart = [];
     private Instant _begunAt;
     private LogIndex _begunAfter;
     private long _entries, _bytes;   // of the log since the last snapshot began
-    private long _entriesAtLastPart;
     private long _lastSnapshotBytes;
     private bool _isExtra;          // the snapshot under way is written only for a backup (docs/design/snapshots.md#backups)
     private ulong? _extraSnapshot;  // the last such snapshot that was finished
@@ -46,7 +43,7 @@ internal sealed class Checkpointer(ServerContext context, Lifecycle lifecycle, O
     /// <summary>
     /// When the next part of a snapshot is due, so that it ends without writes, too (docs/design/snapshots.md#moving-cursor).
     /// </summary>
-    public Instant Deadline => context.Machine.Tree.IsInSnapshot && !_writer.IsFull ? context.Now.Instant + Pace : Instant.Never;
+    public Instant Deadline => lifecycle.IsActive && context.Machine.Tree.IsInSnapshot && !_writer.IsFull ? _pace.NextPartAt : Instant.Never;
 
     /// <summary>Whether a snapshot was requested and has not started.</summary>
     public bool IsRequested { get; private set; }
@@ -104,6 +101,7 @@ internal sealed class Checkpointer(ServerContext context, Lifecycle lifecycle, O
     {
         _entries++;
         _bytes += Math.Max(bodyLength + JournalRecord.HeaderBytes, work / WorkPerByte);
+        _pace.Applied(bodyLength);
     }
 
     /// <summary>Starts a snapshot that is due, writes its next part, and deletes the files set aside if they are not needed.</summary>
@@ -135,7 +133,7 @@ internal sealed class Checkpointer(ServerContext context, Lifecycle lifecycle, O
             _entries = _bytes = 0;
             _begunAfter = _raft.Log.Last;
         }
-        _entriesAtLastPart = _entries;
+        _pace.Begin();
         _digestAtStart = machine.Digest;
         _membershipAtStart = context.HardState.MembershipOf(machine);
         _begunAt = context.Now.Instant;
@@ -148,16 +146,16 @@ internal sealed class Checkpointer(ServerContext context, Lifecycle lifecycle, O
         _raft.Failpoints?.Pass(Failpoint.SnapshotBegun);
     }
 
-    /// <summary>
-    /// Writes the next part of the snapshot. The part grows with the number of new entries, so that the snapshot ends before the log has
-    /// grown much. A minimum lets it end without any writes.
-    /// </summary>
+    /// <summary>Writes the next part of the snapshot, if it is due.</summary>
     private void WritePart()
     {
-        Invariant.Holds(_entries >= _entriesAtLastPart);
-        var entries = _entries - _entriesAtLastPart;
-        _entriesAtLastPart = _entries;
-        var visits = _raft.TryConsume(Failpoint.SlowSnapshot) ? 2 : (int)Math.Min(VisitsPerBatch + entries * VisitsPerEntry, VisitsMax);
+        // Pauses between the parts help only clients, and not even them while entries wait for the snapshot.
+        var isUrgent = !lifecycle.IsServing || context.Machine.Tree.IsSnapshotBehind;
+        if (!isUrgent && !_pace.IsPartDue(context.Now.Instant))
+            return;
+        var visits = _pace.TakePart(context.Now.Instant, isUrgent);
+        if (_raft.TryConsume(Failpoint.SlowSnapshot))
+            visits = 2;
         if (!context.Machine.Tree.Advance(visits))
             return;
         Span<byte> trailer = stackalloc byte[SnapshotFraming.TrailerLength];
@@ -230,7 +228,7 @@ internal sealed class Checkpointer(ServerContext context, Lifecycle lifecycle, O
     {
         context.SnapshotFiles.Add(snapshot, bytes);
         _lastSnapshotBytes = bytes;
-        _entries = _bytes = _entriesAtLastPart = 0;
+        _entries = _bytes = 0;
         context.HardState.RecordDurable(HardStateChange.Snapshot);
     }
 
@@ -238,7 +236,7 @@ internal sealed class Checkpointer(ServerContext context, Lifecycle lifecycle, O
     public void Emptied(Effects effects)
     {
         context.SnapshotFiles.KeepOnly(context.HardState.State, effects);
-        _entries = _bytes = _entriesAtLastPart = 0;
+        _entries = _bytes = 0;
     }
 
     /// <summary>
