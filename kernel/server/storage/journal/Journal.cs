@@ -50,6 +50,7 @@ internal sealed class Journal
     private ulong _segmentMarks;   // number of marks written to the open segment
     private Instant _nextSegmentMark = Instant.Origin;
     private Instant _markAt = Instant.Never;
+    private Instant _earliestMarkAt = Instant.Never;   // while a flush is outstanding
     private LogIndex _markCeiling = LogIndex.Max;   // a mark above it must be lowered before anything is written
 
     /// <summary>Creates a journal that continues after recovery.</summary>
@@ -118,7 +119,11 @@ internal sealed class Journal
     public bool Idle => IsAtRest && !_mark.IsBusy && _drops.IsIdle && _replaced.Count == 0 && _mark.Durable == Flushed;
 
     /// <summary>The time at which <see cref="Submit"/> must be called even without another input.</summary>
-    public Instant Deadline => Failure is null ? _markAt : Instant.Never;
+    /// <remarks>
+    /// During a flush this is the earliest time at which the tail mark can become due. So the end of the flush only postpones the deadline,
+    /// and a host need not wake a sleeping thread just to set its timer.
+    /// </remarks>
+    public Instant Deadline => Failure is null ? Instant.Earlier(_markAt, _earliestMarkAt) : Instant.Never;
 
     /// <summary>Why the journal has stopped, as a text for operators; null if there was no failure.</summary>
     public string? Failure => _batch.Failure ?? _mark.Failure ?? _drops.Failure;
@@ -146,6 +151,7 @@ internal sealed class Journal
     {
         if (Failure is not null)
             return;
+        _earliestMarkAt = Instant.Never;
         DropReplaced(effects);
         if (_mark.Highest > _markCeiling)
         {
@@ -155,6 +161,8 @@ internal sealed class Journal
         _markCeiling = LogIndex.Max;
         if (_pending.Length > 0 && _batch.IsIdle)
             WritePending(now, effects);
+        if (!_batch.IsIdle && now < SubmittedAt + IdleMarkDelay)
+            _earliestMarkAt = SubmittedAt + IdleMarkDelay;
         MarkWhenIdle(now, effects);
     }
 
@@ -338,6 +346,8 @@ internal sealed class Journal
     private void WriteSegmentMark(Instant now, Effects effects)
     {
         _nextSegmentMark = now + MarkInterval;
+        if (_mark.Durable == Flushed)
+            return;   // after a pause, the tail mark says the same
         var mark = new TailMarkState(++_segmentMarks, Flushed, _nextSegment - 1);
         Span<byte> slot = stackalloc byte[TailMarkState.SlotBytes];
         mark.Write(slot);

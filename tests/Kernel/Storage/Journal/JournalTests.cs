@@ -119,6 +119,37 @@ public class JournalTests
         Assert.Equal(Instant.Never, folder.Journal.Deadline);
     }
 
+    [Theory]
+    [InlineData(0), InlineData(3)]
+    public void The_end_of_a_flush_only_postpones_the_deadline(int milliseconds)
+    {
+        var folder = StorageHarness.Founded().Append(1, "a");
+        folder.Submit();
+        var (during, flush) = (folder.Journal.Deadline, TimeSpan.FromMilliseconds(milliseconds));
+        folder.Pass(flush);
+        folder.Settle();
+        Assert.Equal(folder.Journal.SubmittedAt + flush + Journal.IdleMarkDelay, folder.Journal.Deadline);
+        Assert.True(during <= folder.Journal.Deadline);
+    }
+
+    [Fact]
+    public void A_flush_that_hangs_leaves_no_deadline()
+    {
+        var folder = StorageHarness.Founded().Append(1, "a");
+        folder.Submit();
+        folder.Journal.Submit(folder.Journal.Deadline, folder.Effects);
+        Assert.Equal(Instant.Never, folder.Journal.Deadline);
+    }
+
+    [Fact]
+    public void A_batch_does_not_repeat_the_tail_mark()
+    {
+        var folder = StorageHarness.Founded().Append(1, "a").Settle();
+        folder.Rest();
+        folder.Append(1, "b").Submit();
+        Assert.Equal(2, folder.Disk.Waiting);   // the records and their flush
+    }
+
     [Fact]
     public void A_busy_journal_spends_no_flush_on_marks()
     {

@@ -195,9 +195,9 @@ public class RecoveryTests
     public void Surviving_records_of_a_torn_batch_after_a_lost_one_are_no_damage()
     {
         var folder = StorageHarness.Founded().Append(1, "a").Rest();
-        folder.Append(1, new string('b', 600), new string('c', 600), new string('d', 600)).Submit().PerformOne().PerformOne();
+        folder.Append(1, new string('b', 600), new string('c', 600), new string('d', 600)).Submit().PerformOne();
         var sector = 0;
-        folder.Disk.Crash(() => sector++ != 1);   // the mark survives, but not the first sector of the records
+        folder.Disk.Crash(() => sector++ != 0);   // the first sector of the records is lost
         var next = folder.Restarted();
         Assert.Equal(["a"], next.Bodies);
         Assert.Contains("now ends at entry 1", Assert.Single(next.Recovery.Folder!.Notes));

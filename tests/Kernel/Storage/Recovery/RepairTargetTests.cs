@@ -142,9 +142,9 @@ public class RepairTargetTests
         var folder = TenEntries();
         var mark = folder.Last;
         folder.Append(4, new string('k', 600), new string('l', 600), new string('m', 600)).Submit();
-        folder.PerformOne().PerformOne();
+        folder.PerformOne();
         var sector = 0;
-        folder.Disk.Crash(() => sector++ != 2);   // a sector of the second one is lost
+        folder.Disk.Crash(() => sector++ != 1);   // a sector of the second one is lost
         Rot(folder, 5);
         var next = Started(folder, RecoveryResult.Damaged);
         Assert.InRange(Of(next).Position.Index.Value, mark.Index.Value, mark.Index.Value + 1);
