@@ -29,6 +29,7 @@ internal sealed class World : IEventTarget
     private readonly Fleets _fleets;
     private readonly LogAgreement _logAgreement = new();
     private readonly TreeAgreement _treeAgreement;
+    private readonly TouchReportRule? _touchReportRule;
     private readonly WallTime _wallStart;
     private MemberComputer? _elected;
     private int _calmChecks;
@@ -65,12 +66,14 @@ internal sealed class World : IEventTarget
                 IsSilentAt = (member, session) => Members[NodeOf(member)].Server!.Machine is { WritesAreStopped: false, Sessions: var all }
                     && all.Find(session) is var row and not Kernel.StateMachine.Sessions.None && all[row].SilentMilliseconds > 0,
                 HasMajorityRespondedSince = since => QuorumRule?.HasMajorityRespondedSince(since) != false,
+                HasReportedAsMajoritySince = (member, since) => _touchReportRule?.HasReportedAsMajoritySince(member, since) == true,
                 TouchTime = TouchTimeOf(scenario),
                 Service = ServiceRules.Of(scenario),
             });
         HistoryCheckers.CommittedHistory.Model.FirstSequenceNumber = scenario.FirstSequenceNumber;
         DiskFirst = checkers is null ? new(this) : null;
         QuorumRule = DiskFirst is null ? null : new(this, DiskFirst);
+        _touchReportRule = QuorumRule is null ? null : new(this, QuorumRule);
         (RecoveryRule, PriorityRule) = checkers is null ? (new RecoveryRule(this), new PriorityRule(this)) : default;
         HandoverRule = checkers is null ? new(this) : null;
         LastCopy = checkers is null ? new(this, _logAgreement) : null;
@@ -509,7 +512,7 @@ internal sealed class World : IEventTarget
     [
         new ElectionSafety(), new CommitRule(), _logAgreement, _treeAgreement, new ZxidOrder(Scenario.Limits.ZxidCounter),
         new OwnProposals(), new BoundedMemory(this), new SpuriousFailure(this), DiskFirst!, Liveness,
-        QuorumRule!, RecoveryRule!, LastCopy!, new Rest(this), FormatRule, new RestoreOrder(),
+        QuorumRule!, _touchReportRule!, RecoveryRule!, LastCopy!, new Rest(this), FormatRule, new RestoreOrder(),
         PriorityRule!, HandoverRule!, new TrialRecovery(this, _treeAgreement), new LoadRecovery(this),
         .. HistoryCheckers.All, .. LockHistory.ActiveCheckers, _fleets, new Expectations(this), new FinalTree(this), EventDelay!,
     ];
@@ -520,7 +523,7 @@ internal sealed class World : IEventTarget
         MemberChecker?[] checkers =
         [
             DiagramData, DiskFirst, FormatRule, LastCopy, Liveness, QuorumRule, RecoveryRule, PriorityRule, HandoverRule, AutopilotRule,
-            TakeoverRule, EventDelay, StoppedWrites,
+            TakeoverRule, EventDelay, StoppedWrites, _touchReportRule,
         ];
         return new([.. checkers.OfType<MemberChecker>()]);
     }

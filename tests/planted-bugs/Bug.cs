@@ -696,6 +696,15 @@ internal enum Bug
 
     [Planted("Late hosts", 3, "A pass through the waiting inputs ends before each connection has had its turn.")]
     PassSkipsTurns,
+
+    [Planted("Confirmed pongs", 5, "A leader confirms the touch report of one of five voters without a round.")]
+    TwoOfFiveConfirm,
+
+    [Planted("Confirmed pongs", 3, "A leader confirms a touch report of an older term without a round.")]
+    OlderReportConfirms,
+
+    [Planted("Reconfigurations", 3, "A leader does not take on a removed observer as a non-member, even after the change.")]
+    RemovedObserverLeftOut,
 }
 
 /// <summary>The description of a planted bug.</summary>

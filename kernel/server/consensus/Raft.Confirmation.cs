@@ -20,6 +20,13 @@ internal sealed partial class Raft
     /// <summary>Requests a read index. Returns the number of the confirmation round that covers it.</summary>
     public ulong RequestReadIndex() => _rounds.Request();
 
+    /// <summary>
+    /// Returns whether a frame proves that no later leader had been elected when the frame was sent. That needs no round if its sender and
+    /// this leader are a quorum: a later leader has the vote of one of the two, and a member that has voted is no longer in this term.
+    /// </summary>
+    public bool IsConfirmedBy(ServerId from, in PeerMessage message) =>
+        IsEstablishedLeader && message.Term == Term && _peers.Find(from, message.Sender.DiskId) is { } peer && _peers.IsQuorumWith(peer);
+
     /// <summary>Returns whether a member or non-member with this disk id has responded to a round, and counts towards quorums.</summary>
     public bool HasResponded(Member server, ulong round)
     {

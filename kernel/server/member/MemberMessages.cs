@@ -70,7 +70,7 @@ internal sealed class MemberMessages(
                 proposals.Forwarder.Refused();
                 break;
             case PeerKind.TouchReport:
-                sessions.ReadIndex.ReportReceived(from, message.Body);
+                sessions.ReadIndex.ReportReceived(from, message, effects);
                 break;
             case PeerKind.Confirmed when from == raft.Leader && message.Term == raft.Term:
                 sessions.ReadIndex.ResponseReceived(message.Body, effects);

@@ -33,6 +33,10 @@ internal sealed class QuorumRule(World world, DiskFirst disks) : MemberChecker
     public bool HasMajorityRespondedSince(TrueTime since) => _leaderships.Any(it => it is not null && HaveResponded(it, since))
         || _ended.Exists(it => it.End >= since && HaveResponded(it.Leadership, since));
 
+    /// <summary>Returns whether a leader and the server with a disk id are a majority, of both halves of a joint membership.</summary>
+    public bool IsMajorityWith(Server leader, ulong diskId) =>
+        HasMajorities(leader.Membership, disk => disk == leader.Identity.DiskId || disk == diskId);
+
     /// <summary>Returns whether a member has sent the vote that it has cast in its present term.</summary>
     public bool HasSentVote(Raft raft) => _votes.TryGetValue((raft.Identity.DiskId, raft.Term), out var vote) && vote == raft.VotedFor;
 

@@ -30,6 +30,9 @@ internal sealed record HistoryCheckerSettings(Func<TrueTime> Now, bool ReadsAreL
     /// <summary>Returns whether a majority has answered a leader since a time.</summary>
     public Func<TrueTime, bool> HasMajorityRespondedSince { get; init; } = static _ => true;
 
+    /// <summary>See <see cref="TouchReportRule.HasReportedAsMajoritySince"/>.</summary>
+    public Func<ServerId, TrueTime, bool> HasReportedAsMajoritySince { get; init; } = static (_, _) => false;
+
     /// <summary>Returns the true time in which the fastest clock advances by a span.</summary>
     public TimeSpan AtFastestClock(TimeSpan span) => TimeSpan.FromTicks(span.Ticks * 1_000_000 / (1_000_000 + DriftPartsPerMillion));
 }

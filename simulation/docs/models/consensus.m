@@ -1,4 +1,4 @@
--- Raft with joint consensus, disk ids and the repair of damaged members. ../specification.md explains it.
+-- Raft with joint consensus, disk ids, the repair of damaged members and touch reports. ../specification.md explains it.
 
 const
   -- The size of the world.
@@ -11,6 +11,7 @@ const
   Wipes: 0;
   Damages: 0;
   LostTargets: 0;
+  Reports: false;           -- whether a server may send a touch report
 
   -- The switches. All are true in the kernel. Each gives a counterexample if it is false.
   JointElection: true;      -- the outgoing voters must elect too
@@ -21,6 +22,10 @@ const
   VoteByTarget: true;       -- a damaged member votes as if its log ended at its repair target
   LostAbstains: true;       -- a member that lost its repair target does not vote
   IntactCandidates: true;   -- a damaged member starts no election
+  ReportByQuorum: true;     -- a report needs no round only if its sender and the leader are a quorum,
+  ReportJoint: true;        -- also of the outgoing voters,
+  ReportDiskId: true;       -- by the disk id in the report,
+  ReportTerm: true;         -- and only in the term of the report
 
 type
   Server: 1..Servers;
@@ -53,6 +58,13 @@ var
   role: array [Server] of enum { follower, candidate, leader };
   votes: array [Server] of ServerSet;
   match: array [Server] of array [Server] of array [1..Wipes + 1] of Index;
+
+  -- A touch report. It can arrive at any server, at any later time, and any number of times.
+  report: record
+    sender: Server; term: Term;
+    diskId: DiskId;         -- 0 until the report is sent
+    newestLeader: Term;     -- not in the frame: the newest term that had a leader when the report was sent
+  end;
 
   observed: Membership;     -- only for traces: a membership that the kernel has
 
@@ -92,6 +104,7 @@ procedure Locate(var p: Position; t: Term; i: Index); begin p.term := sent[t].lo
 
 procedure Init(); begin
   clear sent; clear last; clear term; clear voted; clear health; clear target; clear role; clear votes; clear match;
+  clear report;
   for s: Server do
     diskId[s] := 1;
     if s <= Founders then sent[0].log[0].membership.incoming[s] := true; sent[0].log[0].membership.diskId[s] := 1; end;
@@ -229,6 +242,25 @@ function MayEndRepair(s: Server): boolean; begin
 end;
 procedure EndRepair(s: Server); begin health[s] := intact; clear target[s]; end;
 
+-- Touch reports -------------------------------------------------------------------------------------------------------
+
+-- The requests in a report have arrived before it is sent. A copy that is sent later is a report of its own.
+procedure Report(s: Server); begin
+  report.sender := s; report.term := term[s]; report.diskId := diskId[s];
+  for t: Term do if sent[t].length > 0 then report.newestLeader := t; end; end;
+end;
+
+-- Whether a leader confirms the report without a round.
+function MayConfirm(l: Server): boolean;
+var pair: ServerSet;
+begin
+  if report.diskId = 0 | role[l] != leader | sent[term[l]].commit = 0 then return false; end;
+  clear pair;
+  pair[report.sender] := Counts(InForce(l), report.sender, report.diskId) | !ReportDiskId;
+  pair[l] := Counts(InForce(l), l, diskId[l]);
+  return (report.term = term[l] | !ReportTerm) & (IsQuorum(pair, InForce(l), ReportJoint) | !ReportByQuorum);
+end;
+
 -- Properties. Election safety is asserted in Lead. --------------------------------------------------------------------
 
 invariant "leader completeness"
@@ -237,6 +269,9 @@ invariant "leader completeness"
       later > t & sent[later].length > 0 -> sent[later].log[sent[t].commit].term = t
     end
   end;
+
+invariant "no later leader before a confirmed report"
+  forall l: Server do MayConfirm(l) -> report.newestLeader <= term[l] end;
 
 -- Search --------------------------------------------------------------------------------------------------------------
 
@@ -268,6 +303,7 @@ ruleset s: Server do
     writes := writes + 1; Append(s, InForce(s));
   end;
   rule "end repair" MayEndRepair(s) ==> begin EndRepair(s); end;
+  rule "report" Reports & report.diskId = 0 ==> begin Report(s); end;
   rule "wipe" wipes < Wipes ==> begin wipes := wipes + 1; Wipe(s); end;
   ruleset i: 1..Entries do
     rule "commit" MayCommit(s, i) ==> begin Commit(s, i); end;
@@ -304,3 +340,5 @@ end;
 
 -- A world that is too small for this would prove nothing.
 cover "a later leader commits" sent[Terms].commit > 0;
+cover "a replaced leader confirms a report"
+  Reports -> exists l: Server do MayConfirm(l) & l != report.sender & term[l] < Terms & sent[Terms].commit > 0 end;

@@ -12,6 +12,7 @@ const
   ConfirmedOnly: true;      -- only replies that a leader has confirmed move the fence; reads do not
   RefuseWhenClosing: true;  -- no touch counts after the close is appended
   WaitForEntry: true;       -- a reply waits until the entry that ends a silence is committed
+  ElectedAfter: true;       -- a replaced leader confirms only requests that were sent before it was replaced
 
 type
   Time: 0..Timeout;
@@ -30,6 +31,9 @@ var
   length: 0..Room;
   awaited: 0..Room;         -- how many of them must be committed before the request is confirmed
 
+  -- A replaced leader that does not know it yet. It commits nothing more.
+  formerMayConfirm: boolean;
+
   -- The committed state.
   silence: Time;
   isClosed: boolean;
@@ -39,7 +43,7 @@ function Lease(): Time; begin return AllowForDrift ? Timeout * Slow / Fast : Tim
 procedure Init(); begin
   request := none; age := 0; fence := Lease();
   idle := 0; isLogged := false; isClosing := false; clear tail; length := 0; awaited := 0;
-  silence := 0; isClosed := false;
+  formerMayConfirm := false; silence := 0; isClosed := false;
 end;
 
 procedure Pass(client: Time; leader: Time); begin
@@ -51,7 +55,7 @@ end;
 -- The client. Here and below, an action X may happen whenever MayX holds. ---------------------------------------------
 
 function MaySend(): boolean; begin return request = none; end;
-procedure Send(); begin request := sent; end;
+procedure Send(); begin request := sent; if ElectedAfter then formerMayConfirm := false; end; end;
 
 procedure Forget(); begin request := none; age := 0; awaited := 0; end;
 
@@ -81,9 +85,12 @@ procedure Touch(); begin
   end;
 end;
 
--- A quorum answers a round that began after the touch.
+-- A quorum answers a round that began after the touch, or the leader and the sender of the report are a quorum.
 function MayConfirm(): boolean; begin return request = recorded & (awaited = 0 | !WaitForEntry); end;
 procedure Confirm(); begin request := confirmed; end;
+
+-- A report reaches the replaced leader late. The newest leader never learns of the touch.
+function MayConfirmLate(): boolean; begin return request = sent & formerMayConfirm; end;
 
 function MayLogSilence(): boolean; begin return idle >= Timeout / 2 & !isLogged & !isClosing & length < Room; end;
 procedure LogSilence(); begin Append(silent, idle); isLogged := true; end;
@@ -101,6 +108,9 @@ end;
 
 -- Another leader commits its no-op entry. The entries of former leaders were committed before that, or are gone.
 procedure Elect(); begin
+  if !isClosing & !isLogged & forall i: 1..Room do i <= length -> tail[i].kind != touched end then
+    formerMayConfirm := true;
+  end;
   idle := silence; isLogged := silence > 0; isClosing := isClosed; clear tail; length := 0; awaited := 0;
   if request = recorded then request := sent; end;
 end;
@@ -117,6 +127,7 @@ rule "disconnect" begin Forget(); end;
 rule "receive" MayReceive() ==> begin Receive(); end;
 rule "touch" MayTouch() ==> begin Touch(); end;
 rule "confirm" MayConfirm() ==> begin Confirm(); end;
+rule "confirm late" MayConfirmLate() ==> begin Confirm(); end;
 rule "log silence" MayLogSilence() ==> begin LogSilence(); end;
 rule "expire" MayExpire() ==> begin Expire(); end;
 rule "commit" MayCommit() ==> begin Commit(); end;
@@ -124,3 +135,4 @@ rule "elect" begin Elect(); end;
 
 cover "a session is closed" isClosed;
 cover "a reply waits for an entry" awaited > 0;
+cover "a replaced leader confirms" MayConfirmLate();

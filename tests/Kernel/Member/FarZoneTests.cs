@@ -9,15 +9,27 @@ namespace Quorate.Tests.Members;
 public class FarZoneTests
 {
     [Theory]
-    [InlineData(1, 2, 30 + 30)]
-    [InlineData(1, 3, 150 + 30)]
-    [InlineData(3, 1, 150 + 150)]
-    public void A_sync_at_a_follower_takes_two_round_trips_whatever_else_is_under_way(int leader, int follower, int milliseconds)
+    [InlineData(1, 2, 30)]
+    [InlineData(1, 3, 150)]
+    [InlineData(3, 1, 150)]
+    public void A_sync_at_one_of_three_voters_takes_one_round_trip_whatever_else_is_under_way(int leader, int follower, int milliseconds) =>
+        Assert.InRange(LongestSync(LedBy(leader), follower, other: 6 - leader - follower), milliseconds, milliseconds + 6);
+
+    [Theory]
+    [InlineData(5, 0), InlineData(4, 0), InlineData(4, 1)]
+    public void A_sync_takes_two_round_trips_if_its_member_and_the_leader_are_no_quorum(int members, int observers) =>
+        Assert.InRange(LongestSync(new(new int[members], observers), follower: 4, other: 1), 300, 311);
+
+    [Fact]
+    public void The_rounds_of_an_observer_delay_no_sync_at_a_voter() =>
+        Assert.InRange(LongestSync(new(new int[4], observers: 1), follower: 1, other: 4), 150, 156);
+
+    /// <summary>Returns the milliseconds of the slowest of many syncs. Each member on their way may collect requests for 5 ms.</summary>
+    private static double LongestSync(Zones zones, int follower, int other)
     {
-        var zones = LedBy(leader);
         var (world, sent, longest) = (zones.World, new Queue<Instant>(), TimeSpan.Zero);
         world.Connect("syncer", follower);
-        world.Connect("other", 6 - leader - follower);
+        world.Connect("other", other);
         zones.Replied = line =>
         {
             if (line.StartsWith("syncer <- sync / Ok", StringComparison.Ordinal))
@@ -31,7 +43,7 @@ public class FarZoneTests
             zones.Run(TimeSpan.FromMilliseconds(1 + i % 23));
         }
         zones.Until(() => sent.Count == 0);
-        Assert.InRange(longest.TotalMilliseconds, milliseconds, milliseconds + 11);   // each of two members may collect for 5 ms
+        return longest.TotalMilliseconds;
     }
 
     [Theory]

@@ -5,10 +5,12 @@ namespace Quorate.Tests.Specs;
 public class MurphiTests
 {
     private const string TwoLeaders = "election safety", LostEntry = "leader completeness", EarlyClose = "no close before the fence";
+    private const string StaleLeader = "no later leader before a confirmed report";
 
     [Theory]
-    [InlineData("consensus", "Kept=1")]
+    [InlineData("consensus", "Kept=1 Reports=true")]
     [InlineData("consensus", "Wipes=1")]
+    [InlineData("consensus", "Entries=2 Wipes=1 Reports=true")]
     [InlineData("consensus", "Entries=2 Writes=1 Damages=1")]
     [InlineData("consensus", "Entries=2 Writes=1 LostTargets=1")]
     [InlineData("fence", "Timeout=6")]
@@ -24,6 +26,11 @@ public class MurphiTests
     [InlineData("consensus", "Entries=2 Writes=1 Damages=1", "VoteByTarget", LostEntry)]
     [InlineData("consensus", "Entries=2 Writes=1 Damages=1", "IntactCandidates", LostEntry, Explicit = true)]
     [InlineData("consensus", "Entries=2 Writes=1 LostTargets=1", "LostAbstains", LostEntry, Explicit = true)]
+    [InlineData("consensus", "Servers=5 Founders=5 Kept=5 Entries=2 Reports=true", "ReportByQuorum", StaleLeader, Explicit = true)]
+    [InlineData("consensus", "Kept=1 Reports=true", "ReportJoint", StaleLeader)]
+    [InlineData("consensus", "Entries=2 Wipes=1 Reports=true", "ReportDiskId", StaleLeader, Explicit = true)]
+    [InlineData("consensus", "Entries=2 Reports=true", "ReportTerm", StaleLeader, Explicit = true)]
+    [InlineData("fence", "Timeout=6", "ElectedAfter", EarlyClose)]
     [InlineData("fence", "Timeout=6", "FromSending", EarlyClose)]
     [InlineData("fence", "Timeout=6", "AllowForDrift", EarlyClose)]
     [InlineData("fence", "Timeout=6", "ConfirmedOnly", EarlyClose)]

@@ -158,6 +158,19 @@ internal sealed class PeerTracker(ServerId self, Limits limits, ITrace trace)
         return JointQuorum.ReachedByMajority(incoming, outgoing);
     }
 
+    /// <summary>Returns whether this member and a peer are a majority of the voters, of each half if the membership is joint.</summary>
+    public bool IsQuorumWith(Peer peer) =>
+        peer.Counts && IsMajorityWith(peer, Membership.VoterSpan) && IsMajorityWith(peer, Membership.OutgoingSpan);
+
+    private bool IsMajorityWith(Peer peer, ReadOnlySpan<Member> voters)
+    {
+        var count = 0;
+        foreach (var voter in voters)
+            if (IsSelf(voter) || voter.Id == peer.Id)
+                count++;
+        return voters.IsEmpty || count >= Quorum.Majority(voters.Length);
+    }
+
     private void CollectValues(ReadOnlySpan<Member> voters, VoterValue kind, ulong own, Span<ulong> values)
     {
         for (var i = 0; i < voters.Length; i++)

@@ -5,8 +5,8 @@ namespace Quorate.Kernel.Frontend;
 /// <summary>The touches of sessions, and the pongs and syncs that wait until the leader has confirmed them.</summary>
 /// <remarks>
 /// A pong promises the client that its session lives for a timeout from when the ping was sent. So the touch is recorded first. The pong is
-/// sent when a confirmation round that began later has shown that the leader was still the leader (docs/design.md#confirmed-pongs). After a
-/// leader has proposed to close a session, it confirms nothing to it any more (docs/design.md#touches-at-append).
+/// sent when a quorum has shown that the leader still led after the ping had arrived (docs/design.md#confirmed-pongs). After a leader has
+/// proposed to close a session, it confirms nothing to it any more (docs/design.md#touches-at-append).
 /// <para>
 /// A touch does not count until the entry that ends its session's silence is applied, or while the session is being closed. Then its pong
 /// or sync is kept and tried again. Other sessions do not wait for it.
@@ -317,7 +317,7 @@ internal sealed class Touches(IProposer proposer, Machine machine, Expiry expiry
 /// <summary>The leader's response to a reported touch.</summary>
 internal enum TouchReportResult : byte
 {
-    /// <summary>The touch is recorded. It counts when a round that begins now is confirmed.</summary>
+    /// <summary>The touch is recorded. It counts when its report is confirmed.</summary>
     Touched,
     /// <summary>The session has ended, is being closed, or has moved to another member.</summary>
     Refused,

@@ -4,7 +4,7 @@ using Quorate.Kernel.Frontend;
 namespace Quorate.Kernel.Members;
 
 /// <summary>
-/// Read index requests. Pongs and syncs wait until a quorum has confirmed that the leader still led after it recorded the touch
+/// Read index requests. Pongs and syncs wait until a quorum has confirmed that the leader still led after they had arrived
 /// (docs/design.md#confirmed-pongs). The leader requests a read index itself. Another member sends the leader one touch report for all its
 /// clients. Only syncs also wait for the entries that were committed before (docs/design/consensus.md#slow-disks).
 /// </summary>
@@ -15,7 +15,7 @@ internal sealed class ReadIndex(ServerContext context)
     /// </summary>
     private readonly record struct LeaderRequest(ulong Local, ulong Round, LogIndex Index);
 
-    /// <summary>A touch report of another member that waits for its read index.</summary>
+    /// <summary>A touch report of another member that waits for its read index. Its round is 0 if it needs none.</summary>
     private readonly record struct PendingReport(
         ServerId From, ulong Number, ulong Round, LogIndex Index, SessionId[] Refused, SessionId[] Deferred);
 
@@ -138,9 +138,9 @@ internal sealed class ReadIndex(ServerContext context)
     }
 
     /// <summary>Processes a touch report of another member. The response follows when this leader knows that it still led.</summary>
-    public void ReportReceived(ServerId from, ReadOnlySpan<byte> body)
+    public void ReportReceived(ServerId from, in PeerMessage message, Effects effects)
     {
-        if (!_raft.IsEstablishedLeader || !TouchReports.TryRead(body, out var number, _reported))
+        if (!_raft.IsEstablishedLeader || !TouchReports.TryRead(message.Body, out var number, _reported))
             return;
         _refused.Clear();
         _deferred.Clear();
@@ -154,7 +154,21 @@ internal sealed class ReadIndex(ServerContext context)
                     _deferred.Add(report.Session);
                     break;
             }
-        _pendingReports.Enqueue(new(from, number, _raft.RequestReadIndex(), IndexToApply, _refused.ToArray(), _deferred.ToArray()));
+        var needsRound = !_raft.IsConfirmedBy(from, message);
+        var round = needsRound ? _raft.RequestReadIndex() : 0;
+        var received = new PendingReport(from, number, round, IndexToApply, _refused.ToArray(), _deferred.ToArray());
+        if (needsRound || HasPendingReport(from))   // a member takes only the response to its oldest report
+            _pendingReports.Enqueue(received);
+        else
+            Respond(received, effects);
+    }
+
+    private bool HasPendingReport(ServerId from)
+    {
+        for (var i = 0; i < _pendingReports.Count; i++)
+            if (_pendingReports[i].From == from)
+                return true;
+        return false;
     }
 
     private void Respond(in PendingReport report, Effects effects)
