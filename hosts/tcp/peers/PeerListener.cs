@@ -92,7 +92,7 @@ internal sealed class PeerListener(ListenAddress address, PeerServices services,
         {
             await greeting.Accept();
             return services.Link(greeting, place, plain, transport, tls);
-        }, () => AddressCheck.Listens(slot, greeting.ProcessId, services));
+        }, process => AddressCheck.Listens(slot, process, services));
         if (fault != PeerFault.None)
             Refuse(caller, $"{PeerFaults.Describe(await greeting.Refuse(fault))} (the connected one is at {slot.LinkedAddress})");
         return link;

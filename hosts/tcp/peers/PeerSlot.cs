@@ -4,9 +4,10 @@ namespace Quorate.Hosts.Tcp;
 /// <remarks>
 /// A member connects only if it has no link. So if a connection arrives while a link exists, either the peer has lost its end, or it is
 /// another process. If it is the same process, the new connection replaces the old link. If it is another process, the old link is pinged.
-/// Without an answer the old process is gone, and its link is replaced. With an answer two members have the same id, and the new one is
-/// refused, so that a configuration error does not disturb the running member. But if only the new one listens at the member's address,
-/// it is the member, and replaces the other. Two simultaneous connects can close each other; then the higher id connects first.
+/// If the old process answers neither the ping nor a probe of the member's address, it is gone, and its link is replaced. Otherwise two
+/// members have the same id, and the new one is refused, so that a configuration error does not disturb the running member. But if only
+/// the new one listens at the member's address, it is the member, and replaces the other. Two simultaneous connects can close each other;
+/// then the higher id connects first.
 /// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "Only tasks wait for the semaphore, so it holds nothing to dispose of.")]
 internal sealed class PeerSlot(ServerId id)
@@ -57,10 +58,10 @@ internal sealed class PeerSlot(ServerId id)
     /// <summary>Establishes a new link, after the previous one has ended.</summary>
     /// <param name="run">The id of the peer's process.</param>
     /// <param name="connect">Creates the link; called if nothing prevents it.</param>
-    /// <param name="isAtAddress">Finds out whether the peer's process listens at the member's address.</param>
+    /// <param name="isAtAddress">Finds out whether a process listens at the member's address.</param>
     /// <returns>The link, or the fault that prevents it.</returns>
     public async Task<(PeerSocket? Link, PeerFault Fault)> Link(
-        ulong run, Func<Task<PeerSocket>> connect, Func<Task<bool>>? isAtAddress = null)
+        ulong run, Func<Task<PeerSocket>> connect, Func<ulong, Task<bool>>? isAtAddress = null)
     {
         await _gate.WaitAsync();
         try
@@ -94,13 +95,22 @@ internal sealed class PeerSlot(ServerId id)
     }
 
     /// <summary>Decides whether the current link stays, so that the new connection is refused.</summary>
-    private static async Task<bool> KeepsLink(PeerSocket current, ulong newProcess, Func<Task<bool>>? isAtAddress)
+    private static async Task<bool> KeepsLink(PeerSocket current, ulong newProcess, Func<ulong, Task<bool>>? isAtAddress)
     {
         if (current.ProcessId == newProcess)
             return false;
         if (!await current.Answers(ReplaceTimeout))
-            return false;
-        var isNewProcessTheMember = isAtAddress is not null && await isAtAddress();
+            return isAtAddress is not null && await AnswersProbe(current, isAtAddress);
+        var isNewProcessTheMember = isAtAddress is not null && await isAtAddress(newProcess);
         return !isNewProcessTheMember;
+    }
+
+    /// <summary>A ping needs the kernel threads of both sides, which may be in a long batch. A probe needs neither of them.</summary>
+    private static async Task<bool> AnswersProbe(PeerSocket link, Func<ulong, Task<bool>> isAtAddress)
+    {
+        if (link.Ended.IsCompleted)
+            return false;
+        var probe = isAtAddress(link.ProcessId);
+        return await Task.WhenAny(link.Ended, probe) == probe && await probe;
     }
 }

@@ -317,6 +317,18 @@ public sealed class PeerLinksTests : IDisposable
             one.Of(second).Select(e => e.Kind));
     }
 
+    [Theory]
+    [InlineData(1), InlineData(2)]
+    public async Task A_second_process_does_not_replace_a_member_while_a_kernel_thread_stalls(int stalled)
+    {
+        var (one, first) = await Pair();
+        var second = End(2);
+        (stalled == 1 ? one : first).Pause();
+        second.Start(one);
+        await second.Log.Has("another process with the same id is connected", Cancel);
+        Assert.Empty(second.Of(one));
+    }
+
     [Fact]
     public async Task A_dead_link_is_replaced_by_a_new_one()
     {

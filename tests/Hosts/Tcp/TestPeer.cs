@@ -17,6 +17,7 @@ internal sealed class TestPeer : IDisposable
     private readonly IListener _listener;
     private readonly Thread _thread;
     private volatile bool _isPaused;
+    private volatile bool _hasPaused;
     private volatile bool _isOver;
 
     public TestPeer(
@@ -47,6 +48,13 @@ internal sealed class TestPeer : IDisposable
     {
         get => _isPaused;
         set => _isPaused = value;
+    }
+
+    /// <summary>Sets <see cref="IsPaused"/>, and waits until the member has ended its last round.</summary>
+    public void Pause()
+    {
+        _isPaused = true;
+        SpinWait.SpinUntil(() => _hasPaused);
     }
 
     public long UnsentBytes(TestPeer to)
@@ -108,7 +116,8 @@ internal sealed class TestPeer : IDisposable
     {
         while (!_isOver)
         {
-            if (_isPaused)
+            _hasPaused = _isPaused;
+            if (_hasPaused)
             {
                 Thread.Sleep(5);
                 continue;
