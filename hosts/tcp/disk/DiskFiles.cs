@@ -36,7 +36,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
 
     private readonly ConcurrentDictionary<DiskFile, SafeFileHandle> _open = [];
     private readonly ConcurrentDictionary<DiskFile, long> _lengths = [];   // what each open file has at least
-    private readonly DeletedFiles _deleted = new();
+    private readonly ConcurrentDictionary<ulong, DeletedFiles> _deletedByDevice = [];
     private readonly Lock _settingAside = new();   // files of different threads share the folder
     private volatile SegmentPadding? _padding;   // of the newest segment
     private volatile Exception? _failedFlush;   // the first failure that may affect other files
@@ -131,7 +131,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
             finally
             {
                 if (file.Kind is DiskFileKind.Journal or DiskFileKind.Snapshot && handle is { IsClosed: false })
-                    _deleted.Add(handle);
+                    DeletedBeside(file).Add(handle);
                 else
                     handle?.Dispose();
             }
@@ -267,7 +267,7 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
     {
         if (Folders?.FindLost() is { } problem)
             throw DiskErrors.WrongPlace(problem);
-        _deleted.CloseAll();   // the file may need the space of deleted ones
+        DeletedBeside(file).CloseAll();   // the file may need the space of deleted ones
         if (file.Kind == DiskFileKind.Journal)
             ReleaseReserved();
         if (file.IsSetAside)
@@ -280,6 +280,13 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
             _padding = new(file, segmentBytes);
         WithDescriptor(FolderOf(file), FileSync.FlushFolder);
         return handle;
+    }
+
+    /// <summary>Returns the deleted files of the device that has a file. The journal must not wait for the disk of the snapshots.</summary>
+    private DeletedFiles DeletedBeside(DiskFile file)
+    {
+        var device = FileStatus.Of(FolderOf(file.ToOriginal()))?.Identity.Device ?? 0;
+        return _deletedByDevice.GetOrAdd(device, static _ => new());
     }
 
     /// <summary>Frees the blocks behind the end of each segment, which stay unused. Recovery has opened those of earlier runs.</summary>

@@ -178,6 +178,35 @@ public sealed class DiskFilesTests : IDisposable
     }
 
     [Fact]
+    public void A_new_file_waits_only_for_the_deleted_files_of_its_own_device()
+    {
+        const string OtherDevice = "/dev/shm";
+        var ownDevice = FileStatus.Of(_folder.Path)?.Identity.Device;
+        var hasOtherDevice = FileStatus.Of(OtherDevice) is { } other && other.Identity.Device != ownDevice;
+        Assert.SkipUnless(hasOtherDevice, "requires a second file system on Linux");
+        var logFolder = Directory.CreateDirectory(Path.Combine(OtherDevice, Path.GetFileName(_folder.Path)));
+        try
+        {
+            using var files = new DiskFiles(_folder.Path, logFolder.FullName, 1 << 20, TimeSpan.MaxValue, NullLogger.Instance);
+            var snapshot = new DiskFile(DiskFileKind.Snapshot, 1);
+            Assert.Equal(DiskOutcome.Done, files.Write(snapshot, 1L << 40, ["x"u8.ToArray()]));   // sparse; its steps would take an hour
+            files.Drop(snapshot);
+
+            files.Write(Journal, 0, ["x"u8.ToArray()]);
+            Assert.True(IsOpenAndDeleted(files.PathOrFolder(snapshot)));
+            files.Write(Superblock, 0, ["x"u8.ToArray()]);
+            Assert.False(IsOpenAndDeleted(files.PathOrFolder(snapshot)));
+        }
+        finally
+        {
+            logFolder.Delete(recursive: true);
+        }
+
+        static bool IsOpenAndDeleted(string path) => Directory.GetFileSystemEntries("/proc/self/fd").Any(
+            descriptor => DiskErrors.ReadOr(null, () => new FileInfo(descriptor).LinkTarget) == $"{Mount.Resolve(path)} (deleted)");
+    }
+
+    [Fact]
     public void A_journal_segment_is_reserved_without_becoming_longer()
     {
         _files.Write(Journal, 0, ["abc"u8.ToArray()]);
