@@ -147,7 +147,7 @@ public sealed class ReloadTests : IDisposable
         using var one = new TestPeer(1, new() { Listen = TestPeer.Loopback(0), SecretFile = _folder.Write("1", Old) });
         using var two = new TestPeer(2, new() { Listen = TestPeer.Loopback(0), SecretFile = _folder.Write("2", Old) });
         var (member, other) = changed == 1 ? (one, two) : (two, one);
-        one.Start(two);
+        one.Start();   // on a slow machine it would connect too, and the two links would replace each other
         two.Start(one);
         await member.Until(Kernel.InputKind.PeerConnected, other, 1, Cancel);
         await other.Until(Kernel.InputKind.PeerConnected, member, 1, Cancel);
