@@ -1,4 +1,8 @@
 using System.Globalization;
+using Dapper;
+using Microsoft.AspNetCore.Diagnostics;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using NLog.Extensions.Logging;
@@ -65,6 +69,57 @@ public class ErrorTests
     {
         var found = Assert.Throws<ChaosException>(() => RunAlone(() => Task.Run(() => DirectCalls[call](new FormatException()))));
         Assert.Matches("(?s)app warned: Mail 7 is stuck.*app failed: System.FormatException", found.Story);
+    }
+
+    [Theory]
+    [InlineData("No seat.", true)]
+    [InlineData("The card is declined.", false)]
+    public void An_error_without_an_exception_fails_the_run_if_it_quotes_one(string reason, bool fails)
+    {
+        var found = Record.Exception(() => RunAlone(async () =>
+        {
+            await Assert.ThrowsAsync<FormatException>(() => FailAfter(Seconds(1), new FormatException("No seat.")));
+            NewLogger().LogError("The sale has failed: {Reason}", reason);
+        }));
+        Assert.Equal(fails ? "Exception" : null, (found as ChaosException)?.Verdict ?? found?.Message);
+    }
+
+    [Theory]
+    [InlineData(500, true)]
+    [InlineData(404, false)]
+    public void An_exception_that_a_handler_turns_into_status_500_fails_the_run(int status, bool fails)
+    {
+        var found = Record.Exception(() => RunPair("", world =>
+        {
+            world.Computer("a").RunApplication(_ =>
+            {
+                var builder = WebApplication.CreateBuilder();
+                builder.Services.AddProblemDetails().AddSingleton<IExceptionHandler>(new SilentHandler(status));
+                var app = builder.Build();
+                app.UseExceptionHandler();
+                app.MapGet("/", () => FailAfter(Seconds(1), new KeyNotFoundException()));
+                return app.RunAsync();
+            });
+            world.Computer("b").RunApplication(_ => CallEachSecond("http://a", NullLogger.Instance));
+        }));
+        Assert.Equal(fails ? "Exception" : null, (found as ChaosException)?.Verdict ?? found?.Message);
+    }
+
+    [Fact]
+    public void A_failed_statement_that_nobody_awaits_fails_the_run()
+    {
+        var found = Assert.Throws<ChaosException>(() => Chaos.Replay(seed: 1, async world =>
+        {
+            var database = world.SqlDatabase("hall");
+            world.Computer("app").RunApplication(async computer =>
+            {
+                await using var connection = new SqliteConnection(database.ConnectionString);
+                _ = connection.ExecuteAsync("DELETE FROM Seats");
+                await Task.Delay(Seconds(1));
+            });
+            await world.CalmAsync(Seconds(5));
+        }));
+        Assert.Matches("a task that it does not await: .*no such table: Seats", found.Message);
     }
 
     [Fact]
@@ -245,6 +300,16 @@ public class ErrorTests
     {
         await Task.Delay(delay);
         throw problem;
+    }
+
+    private sealed class SilentHandler(int status) : IExceptionHandler
+    {
+        public async ValueTask<bool> TryHandleAsync(HttpContext httpContext, Exception exception, CancellationToken cancellationToken)
+        {
+            httpContext.Response.StatusCode = status;
+            await httpContext.Response.WriteAsync("Sorry.", cancellationToken);
+            return true;
+        }
     }
 
     /// <summary>A container that has its own logging, as one of another library can.</summary>

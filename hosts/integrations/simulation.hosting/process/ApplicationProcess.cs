@@ -76,6 +76,8 @@ internal sealed class ApplicationProcess : ProgramRun, IProcess
 
     public ErrorWatch Errors { get; }
 
+    public ThrownExceptions Thrown { get; } = new();
+
     public override bool IsStarting => _needsHost && !Host.HasStarted;
 
     public bool IsYoung => Computer.World.Now - (Host.StartedAt ?? _started) < Youth;
@@ -120,8 +122,8 @@ internal sealed class ApplicationProcess : ProgramRun, IProcess
     {
         if (IsOver)
             return;
-        if (level >= LogLevel.Error && exception is not null)
-            Errors.Logged(exception);
+        if (level >= LogLevel.Error && (exception ?? Thrown.QuotedIn(text())) is { } problem)
+            Errors.Logged(problem);
         if (!Computer.KeepsLog || exception is ErrorWatch.Probe)
             return;
         var isWarning = level >= LogLevel.Warning;

@@ -11,6 +11,9 @@ internal sealed class ErrorWatch(ApplicationProcess process, ChaosApplication ap
     /// <summary>How long a call of an instance that was not up can make calls fail, by retries and along a chain of services.</summary>
     private static readonly TimeSpan EarlyCallAftermath = TimeSpan.FromSeconds(30);
 
+    /// <summary>These libraries start no work of their own, so it is the application that has not awaited a task of theirs.</summary>
+    private static readonly string[] DataLibraries = ["Microsoft.EntityFrameworkCore", "Dapper", "Quorate.Simulation.Sql"];
+
     private static readonly ConditionalWeakTable<Assembly, UserCode> UserCodeOfTests = [];
 
     private readonly List<(Task Task, TaskFailure Failure)> _failedTasks = [];
@@ -104,8 +107,11 @@ internal sealed class ErrorWatch(ApplicationProcess process, ChaosApplication ap
     {
         var userCode = UserCodeOfTests.GetValue(Run.TestAssembly, static test => new(test, trusted: []));
         var types = new StackTrace(problem).GetFrames().Select(static frame => frame.GetMethod()?.DeclaringType).OfType<Type>();
-        return types.Any(type => type.Assembly == application.Assembly || userCode.Has(type));
+        return types.Any(type => type.Assembly == application.Assembly || userCode.Has(type) || IsOfDataLibrary(type));
     }
+
+    private static bool IsOfDataLibrary(Type type) =>
+        type.Namespace is { } space && DataLibraries.Any(library => space.StartsWith(library, StringComparison.Ordinal));
 
     /// <summary>The error with which <see cref="RequireVisible"/> tests a logger.</summary>
     public sealed class Probe() : Exception("Quorate checks that it sees this log.")

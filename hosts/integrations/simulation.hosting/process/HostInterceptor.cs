@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
+using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Http;
@@ -71,6 +72,8 @@ internal sealed class HostInterceptor(ApplicationProcess process, Action<IServic
         // Keys that follow from a seed must never reach a real key ring.
         services.PostConfigure<KeyManagementOptions>(options => options.XmlRepository = KeyRing.Of(process.Computer.World));
         overrides?.Invoke(services);
+        // The first filter is the outermost.
+        services.Insert(0, ServiceDescriptor.Singleton<IStartupFilter>(new ServerErrorFilter(process)));
         // Libraries such as Serilog replace the factory. The hooks see the loggers of the standard one, whatever its filters say.
         services.RemoveAll<ILoggerFactory>().RemoveAll(typeof(ILogger<>))
             .AddLogging(static logging => logging.AddProvider(NullLoggerProvider.Instance));

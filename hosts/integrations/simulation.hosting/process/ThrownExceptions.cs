@@ -1,0 +1,47 @@
+using System.Runtime.ExceptionServices;
+
+namespace Quorate.Simulation.Applications;
+
+/// <summary>The latest exceptions of a process. Much code catches an exception, and passes on only its message or a status.</summary>
+internal sealed class ThrownExceptions
+{
+    private const int CountMax = 16;
+
+    /// <summary>The last exception of the innermost call of <see cref="LastOf"/>.</summary>
+    private static readonly AsyncLocal<StrongBox<Exception?>?> LastOfCall = new();
+
+    /// <summary>The exceptions, oldest first.</summary>
+    private readonly List<Exception> _latest = [];
+
+    static ThrownExceptions() => AppDomain.CurrentDomain.FirstChanceException += Note;
+
+    /// <summary>Makes a call, and returns the last exception that was thrown and caught in it; null if there was none.</summary>
+    public static async Task<Exception?> LastOf(Func<Task> call)
+    {
+        var last = new StrongBox<Exception?>();
+        LastOfCall.Value = last;
+        await call();
+        return last.Value;
+    }
+
+    /// <summary>Returns the latest exception whose message is part of a text; null if there is none.</summary>
+    public Exception? QuotedIn(string text) => _latest.FindLast(
+        problem => !string.IsNullOrWhiteSpace(problem.Message) && text.Contains(problem.Message, StringComparison.Ordinal));
+
+    private static void Note(object? sender, FirstChanceExceptionEventArgs thrown)
+    {
+        if (ApplicationProcess.Current is not { } process)
+            return;
+        process.Thrown.Add(thrown.Exception);
+        LastOfCall.Value?.Value = thrown.Exception;
+    }
+
+    private void Add(Exception problem)
+    {
+        // Each await throws an exception again.
+        _latest.Remove(problem);
+        _latest.Add(problem);
+        if (_latest.Count > CountMax)
+            _latest.RemoveAt(0);
+    }
+}
