@@ -14,6 +14,9 @@ internal interface IRelayOwner
     /// <summary>Reports how long the server has taken to answer.</summary>
     void ServerTook(TimeSpan time);
 
+    /// <summary>Reports that the server has closed a connection in place of answering its handshake.</summary>
+    void ServerHungUp();
+
     /// <summary>Reports a digest credential with which the program has logged in.</summary>
     void LoggedIn(byte[] credential);
 
@@ -202,11 +205,8 @@ internal sealed class Relay : IAsyncDisposable
             }
 
             var isResumed = ProgramSession.AskFor(relay._timeout, request);
-            var sentAt = Stopwatch.GetTimestamp();
             ObjectDisposedException.ThrowIf(_isClosed, this);
-            await _server.Write(request, default);
-            var response = await _server.Read(default);
-            relay._owner.ServerTook(Stopwatch.GetElapsedTime(sentAt));
+            var response = await AskForSession(_server, request);
             var granted = ProgramSession.Granted(response);
             if (granted is not null)
                 relay._sessions[granted.Id] = granted;
@@ -217,6 +217,24 @@ internal sealed class Relay : IAsyncDisposable
             Record(granted is null ? new RunEvent.Refused() : new RunEvent.Connected(granted.Id, isResumed));
             await client.Write(response, default);
             return granted is not null;
+        }
+
+        /// <summary>Sends a ConnectRequest, and returns the ConnectResponse.</summary>
+        private async Task<byte[]> AskForSession(FrameSocket server, byte[] request)
+        {
+            var sentAt = Stopwatch.GetTimestamp();
+            try
+            {
+                await server.Write(request, default);
+                var response = await server.Read(default);
+                relay._owner.ServerTook(Stopwatch.GetElapsedTime(sentAt));
+                return response;
+            }
+            catch (IOException) when (!_isClosed)
+            {
+                relay._owner.ServerHungUp();
+                throw;
+            }
         }
 
         private async Task MoveRequests()

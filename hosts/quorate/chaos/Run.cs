@@ -156,6 +156,8 @@ internal sealed class Run(ChaosOptions options, Testbed testbed) : IRelayOwner
 
     void IRelayOwner.ServerTook(TimeSpan time) => CheckDelay(time, "the server answered");
 
+    void IRelayOwner.ServerHungUp() => Log.Disturb("the server refused a connection, perhaps because of its maxClientCnxns");
+
     void IRelayOwner.LoggedIn(byte[] credential) => _subtree.LogIn(credential);
 
     void IRelayOwner.Unsupported(string what) => _unsupported ??= what;
