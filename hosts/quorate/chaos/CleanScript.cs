@@ -1,7 +1,9 @@
 namespace Quorate.Cli.Chaos;
 
 /// <summary>The script of a run without a fault. It records what is normal, and refuses a program that cannot be judged.</summary>
-internal sealed class CleanScript(Run run)
+/// <param name="run">The run.</param>
+/// <param name="warmUp">How long to wait before the first stage, after the instances have come to rest.</param>
+internal sealed class CleanScript(Run run, TimeSpan warmUp)
 {
     private static readonly TimeSpan ObservationTime = TimeSpan.FromSeconds(3), ActsLimit = TimeSpan.FromSeconds(30);
 
@@ -27,6 +29,7 @@ internal sealed class CleanScript(Run run)
     {
         foreach (var instance in run.Instances)
             await Start(instance);
+        await Task.Delay(warmUp, run.Ending);
         await Observe();
         while (run.Remaining.Count > 1)
         {

@@ -23,7 +23,7 @@ internal sealed class Sweep(ChaosOptions options, Testbed testbed, ProgressLine 
     public async Task<ChaosReport> Perform(CancellationToken cancel)
     {
         progress.Show("Learning what is normal, without a fault");
-        await SideBySide(CleanRuns, RunClean, cancel);
+        await SideBySide(CleanRuns, AddCleanRun, cancel);
         if (_cleanRuns.Count < CleanRuns)
             return ChaosReport.WithoutBaseline(_disturbance!, _runs);
         var baseline = new Baseline(_cleanRuns);
@@ -31,7 +31,7 @@ internal sealed class Sweep(ChaosOptions options, Testbed testbed, ProgressLine 
             throw new StartRefusedException(
                 "The program has created no ephemeral and kept no watch, so there is nothing to check. If it starts slowly, give --ready.");
 
-        _trials = (options.Only is { } only ? [only] : baseline.Plans).ConvertAll(static plan => new Trial(plan));
+        _trials = PlansToRun(baseline).ConvertAll(static plan => new Trial(plan));
         var waiting = new Queue<Trial>(_trials);
         ShowProgress();
         await SideBySide(RunsAtOnce, stop => Work(waiting, baseline, stop), cancel);
@@ -56,20 +56,41 @@ internal sealed class Sweep(ChaosOptions options, Testbed testbed, ProgressLine 
         }));
     }
 
-    private async Task RunClean(CancellationToken cancel)
+    private async Task AddCleanRun(CancellationToken cancel)
+    {
+        var record = await RunClean(TimeSpan.Zero, cancel);
+        // Otherwise the faults would come before the program has anything to lose, and all plans would pass.
+        if (record?.MayHaveStartedLate() == true)
+            record = await RunClean(record.ObservedTime, cancel);
+        if (record is not null)
+            _cleanRuns.Add(record);
+    }
+
+    /// <summary>Returns the record of a run without a fault; null if all attempts were disturbed.</summary>
+    private async Task<CleanRun?> RunClean(TimeSpan warmUp, CancellationToken cancel)
     {
         for (var attempt = 0; attempt < Trial.RunsMax; attempt++)
         {
             var run = await Admit(cancel);
-            var record = await new CleanScript(run).Perform(cancel);
+            var record = await new CleanScript(run, warmUp).Perform(cancel);
             _running.Remove(run);
             if (record is not null)
-            {
-                _cleanRuns.Add(record);
-                return;
-            }
+                return record;
             _disturbance = run.Log.Disturbance;
         }
+        return null;
+    }
+
+    private List<Plan> PlansToRun(Baseline baseline)
+    {
+        if (options.Only is not { } only)
+            return baseline.Plans;
+        var hasPlace = only.Request is null || _cleanRuns.Exists(run => run.Points().Any(each => only.IsAt(each.Point)));
+        if (!hasPlace)
+            throw new StartRefusedException(
+                $"The program has not sent the request of --only '{only}'. Choose one of its plans:\n  "
+                + string.Join("\n  ", baseline.Plans));
+        return [only];
     }
 
     private async Task Work(Queue<Trial> waiting, Baseline baseline, CancellationToken cancel)

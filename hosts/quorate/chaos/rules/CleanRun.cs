@@ -8,6 +8,9 @@ internal sealed record CleanRun(IReadOnlyList<RunEvent> Events, IReadOnlyList<IR
     /// <summary>So many acts show that the line repeats, and how often.</summary>
     public const int ActsNeeded = 3;
 
+    /// <summary>The time from the first sample of the first stage to the last sample of the last stage.</summary>
+    public TimeSpan ObservedTime => Stages[^1][^1].At - Stages[0][0].At;
+
     /// <summary>Returns the events between the first and the last sample of a stage.</summary>
     public IEnumerable<T> During<T>(int stage) where T : RunEvent =>
         Events.OfType<T>().Where(each => each.At >= Stages[stage][0].At && each.At <= Stages[stage][^1].At);
@@ -61,10 +64,8 @@ internal sealed record CleanRun(IReadOnlyList<RunEvent> Events, IReadOnlyList<IR
             .SelectMany(static sent => sent.Request.Operations).Where(static operation => operation.Op == OpCode.Delete)
             .Select(static operation => operation.Path).ToHashSet();
         var oneOff = OneOffWatches();
-        // A watch on a sequential znode is that of a waiter, and depends on the order in the queue.
         var watches = samples[0].Watches.Where(each => samples.All(sample => sample.Watches.Contains(each)))
-            .Where(each => !Shapes.IsSequential(each.Watch.Path) && !Shapes.IsSystem(each.Watch.Path))
-            .Where(each => !oneOff.Contains(Holding.Of(each.Watch)));
+            .Where(each => CanBeExpected(each.Watch) && !oneOff.Contains(Holding.Of(each.Watch)));
         return [.. new Sample(default, [.. Lasting(stage).Where(each => !deleted.Contains(each.Path))], [.. watches]).Holdings()];
     }
 
@@ -72,8 +73,39 @@ internal sealed record CleanRun(IReadOnlyList<RunEvent> Events, IReadOnlyList<IR
     public IEnumerable<string> MovingQueues(int stage) => During<RunEvent.Answered>(stage)
         .Where(static answer => answer.Request.CreatesEphemeral)
         .SelectMany(static answer => answer.Reply.Created)
-        .CountBy(Shapes.OfParent).Where(static created => created.Value > 1).Select(static created => created.Key)
+        .CountBy(Shapes.OfParent)
+        .Where(created => created.Value > 1 && created.Value > Growth(stage, created.Key))
+        .Select(static created => created.Key)
         .Except(Lasting(stage).Select(static ephemeral => Shapes.OfParent(ephemeral.Path)));
+
+    /// <summary>Returns whether the program may have paused in its start, so that the first stage shows less than is normal.</summary>
+    /// <remarks>The signs are that an instance gains a holding during the first stage, or that the run ends with a new holding.</remarks>
+    public bool MayHaveStartedLate()
+    {
+        var atFirst = SteadyHoldings(Stages[0][0]);
+        var hasGained = SteadyHoldings(Stages[0][^1]).Except(atFirst).Any();
+        var endsWithNew = SteadyHoldings(Stages[^1][^1]).Exists(last => !atFirst.Exists(first => first.Holding == last.Holding));
+        return hasGained || endsWithNew;
+    }
+
+    /// <summary>A watch on a sequential znode is that of a waiter, and depends on the order in the queue.</summary>
+    private static bool CanBeExpected(PathWatch watch) => !Shapes.IsSequential(watch.Path) && !Shapes.IsSystem(watch.Path);
+
+    /// <summary>Returns the holdings of a sample, without those that come and go in a queue.</summary>
+    private List<(int Instance, Holding Holding)> SteadyHoldings(Sample sample)
+    {
+        var moving = MovingQueues(0).ToHashSet();
+        var ephemerals = sample.Ephemerals.Where(each => !moving.Contains(Shapes.OfParent(each.Path)));
+        var watches = sample.Watches.Where(static each => CanBeExpected(each.Watch));
+        return [.. new Sample(sample.At, [.. ephemerals], [.. watches]).Holdings()];
+    }
+
+    /// <summary>Returns by how many the ephemerals below the parents of a shape have grown during a stage.</summary>
+    private int Growth(int stage, string shape)
+    {
+        int Count(Sample sample) => sample.Ephemerals.Count(each => Shapes.OfParent(each.Path) == shape);
+        return Count(Stages[stage][^1]) - Count(Stages[stage][0]);
+    }
 
     private IEnumerable<Ephemeral> Lasting(int stage) => Stages[stage][0].Ephemerals.Intersect(Stages[stage][^1].Ephemerals);
 

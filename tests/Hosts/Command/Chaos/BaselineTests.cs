@@ -75,8 +75,34 @@ public sealed class BaselineTests
     }
 
     [Fact]
+    public void Ephemerals_that_come_and_do_not_go_are_no_moving_queue()
+    {
+        var run = Started().Create(1, OfFirst.Path).Create(2, OfSecond.Path);
+        Assert.Empty(RecordSamples(run, [], [OfFirst, OfSecond], [OfSecond]).MovingQueues(0));
+    }
+
+    [Fact]
     public void A_program_that_only_reads_gives_nothing_to_check() =>
         Assert.False(new Baseline([Record(Started().Call(1, Timeline.RequestOf(OpCode.GetData, "/a")), [], [])]).HasSubject);
+
+    [Fact]
+    public void An_instance_that_registers_during_the_first_stage_has_started_late() =>
+        Assert.True(RecordSamples(Started(), [OfFirst], [OfFirst, OfSecond], [OfSecond]).MayHaveStartedLate());
+
+    [Fact]
+    public void A_program_that_registers_only_after_the_first_stage_has_started_late() =>
+        Assert.True(RecordSamples(Started(), [], [], [OfSecond]).MayHaveStartedLate());
+
+    [Fact]
+    public void A_successor_has_not_started_late() =>
+        Assert.False(RecordSamples(Started(), [OfFirst], [OfFirst], [OfSecond]).MayHaveStartedLate());
+
+    [Fact]
+    public void An_instance_that_joins_a_moving_queue_has_not_started_late()
+    {
+        var run = Started().Create(1, OfFirst.Path).Create(2, OfSecond.Path);
+        Assert.False(RecordSamples(run, [], [OfSecond], [OfSecond]).MayHaveStartedLate());
+    }
 
     private static Timeline Started() => new Timeline().Start(1).Start(2);
 
@@ -87,4 +113,8 @@ public sealed class BaselineTests
     private static CleanRun Record(Timeline run, Ephemeral[] atFirst, Ephemeral[] afterHandover, params (int, PathWatch)[] watches) => new(
         run.Events,
         [[new(default, atFirst, watches), new(run.Now, atFirst, watches)], [new(run.Now * 2, afterHandover, watches)]]);
+
+    /// <summary>Returns a run without watches, whose ephemerals change during the first stage.</summary>
+    private static CleanRun RecordSamples(Timeline run, Ephemeral[] atFirst, Ephemeral[] beforeHandover, Ephemeral[] afterHandover) => new(
+        run.Events, [[new(default, atFirst, []), new(run.Now, beforeHandover, [])], [new(run.Now * 2, afterHandover, [])]]);
 }
