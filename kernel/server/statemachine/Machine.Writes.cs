@@ -138,7 +138,7 @@ internal sealed partial class Machine
     private bool CheckLimits(in RequestContext requester, ReadOnlySpan<byte> path, int dataLength, long owner)
     {
         var mayBeTooDeep = path.Length > 2 * _limits.PathDepth;   // each level takes at least two bytes
-        if (mayBeTooDeep &&  RecordIfExceeded(path.Count((byte)'/'), _limits.PathDepth, "quorate.maxPathLevels"))
+        if (mayBeTooDeep && RecordIfExceeded(path.Count((byte)'/'), _limits.PathDepth, "quorate.maxPathLevels"))
             return false;
         var bytes = path.Length + dataLength;
         var aclBytes = NewAclBytes();
