@@ -232,8 +232,8 @@ public class StateSpaceTests
     private static class StateHash
     {
         private static readonly Type[] Ignored = [typeof(SeededRandom), typeof(Settings), typeof(Limits), typeof(Kernel.ITrace),
-            typeof(IReplica), typeof(WallTime), typeof(LeaderTime), typeof(TimeSpan), typeof(byte[])];
-        private static readonly string[] IgnoredNames = ["_answers", "_frames", "_framedBytes", "_digestTold"];
+            typeof(IReplica), typeof(WallTime), typeof(LeaderTime), typeof(TimeSpan), typeof(byte[]), typeof(AcknowledgementKey)];
+        private static readonly string[] IgnoredNames = ["_responseCount", "_frames", "_framedBytes"];
         private static readonly Dictionary<Type, FieldInfo[]> Fields = [];
 
         public static ulong Of(RaftWorld world, int budget)
