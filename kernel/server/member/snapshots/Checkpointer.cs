@@ -43,7 +43,8 @@ internal sealed class Checkpointer(ServerContext context, Lifecycle lifecycle, O
     /// <summary>
     /// When the next part of a snapshot is due, so that it ends without writes, too (docs/design/snapshots.md#moving-cursor).
     /// </summary>
-    public Instant Deadline => lifecycle.IsActive && context.Machine.Tree.IsInSnapshot && !_writer.IsFull ? _pace.NextPartAt : Instant.Never;
+    public Instant Deadline =>
+        lifecycle.IsActive && context.Machine.Tree.IsInSnapshot && !_writer.IsFull ? _pace.NextPartAt : Instant.Never;
 
     /// <summary>Whether a snapshot was requested and has not started.</summary>
     public bool IsRequested { get; private set; }
