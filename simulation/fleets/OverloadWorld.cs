@@ -45,7 +45,13 @@ internal static class OverloadWorld
         const int Factor = 4;
         var clients = steady.Clients.Select(static plan => plan with { Promise = Promise.Recovers }).ToArray();
         // Heartbeats do not grow with the fleet, so further providers take their share.
-        var providers = clients[0] with { Count = steady.Members == 1 ? 135 : 160 };
+        var count = steady.Members switch
+        {
+            1 => 135,
+            <= 3 => 160,
+            _ => 152,
+        };
+        var providers = clients[0] with { Count = count };
         return steady with
         {
             Slowdown = steady.Slowdown / Factor,
@@ -59,8 +65,8 @@ internal static class OverloadWorld
         var (least, most) = scenario.Members switch
         {
             1 => (240, 580),
-            <= 3 => (100, 290),
-            _ => (425 / scenario.Members, 1050 / scenario.Members),
+            <= 3 => (140, 328),
+            _ => (425 / scenario.Members, 1095 / scenario.Members),
         };
         return least + scenario.Choice("swarm steady load").Below(most - least);
     }

@@ -39,7 +39,7 @@ public sealed partial class BrowserTests : IAsyncLifetime
         while ((await _client.GetChildrenAsync("/printer", cancel)).Names.Count < 2)
             await Task.Delay(10, cancel);
         var locks = await Text("#/locks");
-        Assert.Matches($@"/printer lock .*holds {held.FencingToken} .*waits, 1 ", locks);
+        Assert.Matches($@"/printer lock .*holds \S+, process {Environment.ProcessId} {held.FencingToken} .*waits, 1 ", locks);
         await held.DisposeAsync();
         await (await waiting).DisposeAsync();
     }
