@@ -68,6 +68,9 @@ internal sealed class MemoryHistory
     /// <summary>The bound of the effects: what the driver lets collect, and the largest answer, which is that to a setWatches.</summary>
     private const int EffectBytes = (4 << 20) + 8 * Frame;
 
+    /// <summary>The pace of a snapshot without writes (kernel/docs/design/snapshots.md#moving-cursor).</summary>
+    private const double SnapshotSlotsPerSecond = 128_000;
+
     private static readonly Limits Limits = MemoryBudgets.Apply(new() { FrameBytes = Frame }, available: 64 << 20);
 
     /// <summary>The largest write: what is in flight, the overflow, the record that reaches each of them, and a chunk.</summary>
@@ -307,7 +310,7 @@ internal sealed class MemoryHistory
         _world.SlowDisk = false;
         _world.Finish();
         Measure();
-        _world.Wait(0.2);
+        _world.Wait(0.2 + _world.Server.Machine.Tree.HighWater / SnapshotSlotsPerSecond);
         Assert.False(_world.Server.Machine.Tree.IsInSnapshot);
     }
 
