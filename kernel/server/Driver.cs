@@ -57,10 +57,13 @@ public sealed class Driver<TPorts>(Server server, TPorts ports) where TPorts : s
             if (made >= SliceBytes)
                 Perform();
         }
-        while ((server.ReadyReads > 0 || server.HasBlockedEntries) && made < BatchBytes && work < BatchWork);
+        while (HasReadsLeft && made < BatchBytes && work < BatchWork);
         server.EndBatch(_effects);
         Perform();
     }
+
+    /// <summary>Whether reads are ready, or entries wait for earlier reads of their sessions.</summary>
+    private bool HasReadsLeft => server.ReadyReads > 0 || server.HasBlockedEntries;
 
     private void Perform()
     {

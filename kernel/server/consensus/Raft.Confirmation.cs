@@ -4,17 +4,14 @@ namespace Quorate.Kernel.Consensus;
 internal sealed partial class Raft
 {
     /// <summary>
-    /// The newest round to which a quorum has responded. No round is confirmed before the leader's no-op entry is applied. A round that
-    /// this property has reported stays confirmed when the leadership ends.
+    /// Confirms the rounds to which a quorum has responded, and returns the newest confirmed round. No round is confirmed before the
+    /// leader's no-op entry is applied. A confirmed round stays confirmed when the leadership ends.
     /// </summary>
-    public ulong ConfirmedRound
+    public ulong ConfirmRounds()
     {
-        get
-        {
-            if (IsEstablishedLeader)
-                _rounds.Confirm();
-            return _rounds.Confirmed;
-        }
+        if (IsEstablishedLeader)
+            _rounds.Confirm();
+        return _rounds.Confirmed;
     }
 
     /// <summary>Requests a read index. Returns the number of the confirmation round that covers it.</summary>

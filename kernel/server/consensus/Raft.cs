@@ -206,7 +206,9 @@ internal sealed partial class Raft
     /// <summary>Processes a frame of another member, of any kind that belongs to consensus.</summary>
     public void Receive(ServerId from, in PeerMessage message, ClockReading now, Effects effects)
     {
-        if (Failure is not null || from == Self || !AdmitOrWarnOfStranger(from, message) || !IsPlausible(message.Term))
+        if (Failure is not null || from == Self)
+            return;
+        if (!AdmitOrWarnOfStranger(from, message) || !IsPlausible(message.Term))
             return;
         switch (message.Kind)
         {

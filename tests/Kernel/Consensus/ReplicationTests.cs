@@ -77,17 +77,17 @@ public class ReplicationTests
         var leader = world.Elect(1);
         ulong round = 0;
         leader.Step(() => round = leader.Raft.RequestReadIndex());
-        Assert.True(leader.Raft.ConfirmedRound < round);
+        Assert.True(leader.Raft.ConfirmRounds() < round);
         world.Settle();
-        Assert.Equal(round, leader.Raft.ConfirmedRound);
+        Assert.Equal(round, leader.Raft.ConfirmRounds());
         world.Cut(1, 2);
         leader.Step(() => round = leader.Raft.RequestReadIndex());
         world.Settle();
-        Assert.Equal(round, leader.Raft.ConfirmedRound);
+        Assert.Equal(round, leader.Raft.ConfirmRounds());
         world.Cut(1, 3);
         leader.Step(() => round = leader.Raft.RequestReadIndex());
         world.Run(world.ElectionTimeout / 2);
-        Assert.True(leader.Raft.ConfirmedRound < round);
+        Assert.True(leader.Raft.ConfirmRounds() < round);
     }
 
     [Fact]

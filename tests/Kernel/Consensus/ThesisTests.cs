@@ -388,10 +388,10 @@ public class ThesisTests
         ulong round = 0;
         leader.Step(() => round = leader.Raft.RequestReadIndex());
         world.Settle();
-        Assert.True(leader.Raft.ConfirmedRound < round);   // all members have replied, but the no-op entry is only on one disk
+        Assert.True(leader.Raft.ConfirmRounds() < round);   // all members have replied, but the no-op entry is only on one disk
         world[3].FinishDisk();
         world.Settle();
-        Assert.Equal(round, leader.Raft.ConfirmedRound);
+        Assert.Equal(round, leader.Raft.ConfirmRounds());
     }
 
     /// <summary>§6.4: replies of another term confirm nothing.</summary>
@@ -411,7 +411,7 @@ public class ThesisTests
         world[1].Step(() => round = world[1].Raft.RequestReadIndex());
         foreach (var flight in late)
             world.Deliver(flight);
-        Assert.True(world[1].Raft.ConfirmedRound < round);
+        Assert.True(world[1].Raft.ConfirmRounds() < round);
     }
 
     /// <summary>

@@ -149,7 +149,7 @@ internal sealed class ClusterScript : MemberScript
         var raft = member.Raft;
         var log = raft.Log.Last.Value > 20 ? $"..{raft.Log.Last}" : member.LogText();
         return $"{member.Id} {raft.Role.ToString().ToLowerInvariant()} term={raft.Term} leader={raft.Leader} log={log} " +
-            $"committed={raft.Committed}{(raft.Role == Role.Leader ? $" confirmed={raft.ConfirmedRound}" : "")}";
+            $"committed={raft.Committed}{(raft.Role == Role.Leader ? $" confirmed={raft.ConfirmRounds()}" : "")}";
     }
 
     private static bool IsOn(FrameInFlight flight, string[] way) =>

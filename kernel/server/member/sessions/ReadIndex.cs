@@ -120,7 +120,7 @@ internal sealed class ReadIndex(ServerContext context)
             _sentToQuorum = _requested;
             _requests.Enqueue(new(_requested, _raft.RequestReadIndex(), IndexToApply));
         }
-        var confirmed = _raft.ConfirmedRound;
+        var confirmed = _raft.ConfirmRounds();
         while (_requests.Count > 0 && _requests[0].Round <= confirmed)
         {
             var request = _requests.Dequeue();
