@@ -222,7 +222,7 @@ def failover(comparison, ensembles):
         return result
 
     row = comparison.add('pause between writes when the leader of three servers is killed', 'ms')
-    comparison.alternate([row], list(ensembles), min(3, comparison.options.rounds), pause)
+    comparison.alternate([row], list(ensembles), comparison.options.rounds, pause)
 
 
 def observe(members, class_path, disturb):
@@ -266,12 +266,12 @@ def application(comparison, ensembles):
                     member.start()
                     member.wait_until_serving()
 
-    for event, disturb in (('the leader is killed', kill_leader), ('a rolling restart', restart_in_turn)):
+    for event, disturb, rounds in (('the leader is killed', kill_leader, 3), ('a rolling restart', restart_in_turn, 1)):
         rows = [comparison.add(f'{event}: failed requests', 'in all'),
                 comparison.add(f'{event}: disconnects', 'in all'),
                 comparison.add(f'{event}: longest pause of the median session', 'ms'),
                 comparison.add(f'{event}: longest pause of any session', 'ms')]
-        comparison.alternate(rows, list(ensembles), 1, lambda product: measure(product, disturb))
+        comparison.alternate(rows, list(ensembles), min(rounds, comparison.options.rounds), lambda product: measure(product, disturb))
 
 
 def failures(comparison):
