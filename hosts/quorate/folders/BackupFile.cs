@@ -78,11 +78,6 @@ internal sealed class BackupFile : IDisk
         {
             throw new StartRefusedException($"{path} cannot be read: {e.Message}", e);
         }
-        catch (BrokenInvariantException e)
-        {
-            // All checksums match, but the content is invalid: a bug in the program that wrote it.
-            throw new StartRefusedException($"{path}: the file is intact, but its content cannot be loaded: {e.Message}.", e);
-        }
     }
 
     public void WriteHeader(ReadOnlySpan<byte> header) => RandomAccess.Write(_handle, header, 0);

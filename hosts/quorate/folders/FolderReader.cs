@@ -20,7 +20,7 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
     public InspectReport Read()
     {
         var found = files.Found;
-        Recover();
+        new DirectDisk(files).Run(_inspection.Begin, _inspection.Completed);
         if (StoppedMember.LacksJournal(_inspection, found))
             _notes.Add(StoppedMember.NoJournal);
         else if (files.JournalElsewhere is { } problem)
@@ -38,19 +38,6 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
             folder, _damage.Count == 0 && _inspection.Refusal is null, _inspection.Refusal, _damage, [.. _inspection.Notes, .. _notes],
             [.. superblock.Select(View)], [.. marks.Select(View)], journal, snapshots, View(_inspection.State),
             [.. _inspection.Sessions.Select(View)], withTree ? [.. _inspection.Znodes.Select(View)] : null);
-    }
-
-    private void Recover()
-    {
-        try
-        {
-            new DirectDisk(files).Run(_inspection.Begin, _inspection.Completed);
-        }
-        catch (BrokenInvariantException e)
-        {
-            // All checksums match, but the content is invalid: a bug in the program that wrote it. The files can still be shown.
-            _damage.Add($"The state cannot be rebuilt: {e.Message}.");
-        }
     }
 
     private void RecordSlot(string file, int slot, BlockCondition condition)

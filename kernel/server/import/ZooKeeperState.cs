@@ -125,7 +125,15 @@ internal sealed class ZooKeeperState
         var pzxid = isForTakeover ? Zxid.Zero : LastZxid;
         foreach (var orphan in orphans)
             _replay.Delete(Tree.PathOf(orphan), pzxid);
-        return null;
+        return Audit();
+    }
+
+    private ImportError? Audit()
+    {
+        Tree.SortChildren();   // a snapshot of ZooKeeper has them in the order of a hash table
+        if (Tree.Audit() is not { } flaw)
+            return null;
+        return new(_snapshotName, null, $"The files are intact, but their tree is inconsistent ({flaw})", ImportError.AnotherCopy);
     }
 
     /// <summary>Requires the replay to reach a transaction that other files of the folder refer to.</summary>
@@ -171,11 +179,11 @@ internal sealed class ZooKeeperState
         if (path.IsEmpty || SystemNodes.IsReserved(path))
         {
             Tree.SetData(slot, node.Data.Span, node.DataIsNull, default, default);
-            Tree.SetStat(slot, stat, replacesAcl: true);
+            Tree.SetStat(slot, stat with { Ordinal = stat.Czxid.Value }, replacesAcl: true);
         }
         else
         {
-            var isNewChild = slot == Tree.None && ZooKeeperReplay.IsChild(path);
+            var isNewChild = slot == Tree.None && Paths.IsChild(path);
             var parent = isNewChild ? Tree.Find(Paths.Parent(path)) : Tree.None;
             if (parent == Tree.None)
                 return $"Znode {Encoding.UTF8.GetString(path)} is a duplicate, precedes its parent, or has an invalid path";

@@ -49,12 +49,9 @@ internal sealed partial class Machine
     /// <summary>Whether a connection's identities may change the configuration.</summary>
     public bool MayReconfigure(ReadOnlySpan<byte> identities, bool skipAcl, bool isClosed)
     {
-        var slot = Tree.Find(SystemNodes.Config);
-        if (slot == Tree.None)
-            return false;
         if (isClosed)
             return Access.IsSuper(Tree.Acls, identities);
-        return Access.Allows(Tree.Acls, Tree.AclOf(slot), Permissions.Write, identities, skipAcl);
+        return Access.Allows(Tree.Acls, Tree.AclOf(Tree.Find(SystemNodes.Config)), Permissions.Write, identities, skipAcl);
     }
 
     private Outcome SetMembership(WallTime time, in Command command, Changes changes)
@@ -79,7 +76,6 @@ internal sealed partial class Machine
         if (decided.Error != ErrorCode.Ok)
             return decided.Error;
         var slot = Publish(decided.Text, requester.Zxid, requester.Time, changes);
-        Invariant.Holds(slot != Tree.None);   // the leader has checked that the znode exists
         KeepMembership(ConfigVersion, decided.Ensemble, decided.Membership);
         reply.Buffer(Tree.DataOf(slot, out _));
         Tree.StatOf(slot).Write(reply);
@@ -90,8 +86,6 @@ internal sealed partial class Machine
     {
         ConfigVersion = version;
         var slot = Tree.Find(SystemNodes.Config);
-        if (slot == Tree.None)
-            return slot;   // imported from a server without this znode
         _configText.Clear();
         _configText.Append(lines);
         _configText.Append(VersionKey);

@@ -33,8 +33,12 @@ internal sealed partial class Machine
     }
 
     /// <summary>Loads a record of a snapshot into an empty machine.</summary>
+    /// <exception cref="InvalidContentException">The record is invalid.</exception>
     public void Load(ReadOnlySpan<byte> record)
     {
+        InvalidContentException.ThrowUnless(!record.IsEmpty, "a record is empty");
+        if (record.Length < LeastLengthOf(record[0]))
+            throw new InvalidContentException($"a record with the tag {record[0]} has only {record.Length} bytes");
         switch (record[0])
         {
             case CountersTag:
@@ -47,7 +51,7 @@ internal sealed partial class Machine
                 ReadMembership(record);
                 break;
             case SessionTag:
-                ReadSession(record[1..]);
+                LoadSession(ReadSession(record[1..]));
                 break;
             case WritesStoppedTag:
                 WritesAreStopped = true;
@@ -56,7 +60,7 @@ internal sealed partial class Machine
                 Tree.Load(record);
                 break;
             default:
-                throw new BrokenInvariantException($"a snapshot record has the unknown tag {record[0]}");
+                throw new InvalidContentException($"a record has the unknown tag {record[0]}");
         }
     }
 
@@ -108,7 +112,21 @@ internal sealed partial class Machine
     }
 
     /// <summary>Completes loading: resolves the references between records.</summary>
-    public void FinishLoad() => Tree.FinishLoad();
+    /// <exception cref="InvalidContentException">The znodes are no tree, or lack a system znode.</exception>
+    public void FinishLoad()
+    {
+        Tree.FinishLoad();
+        InvalidContentException.ThrowUnless(SystemNodes.AreIn(Tree), "a system znode is missing, or is not persistent");
+    }
+
+    private static int LeastLengthOf(byte tag) => tag switch
+    {
+        CountersTag => CountersLength,
+        MemberTag => 1 + ProposalSequences.RecordLength,
+        MembershipTag => MembershipHeader,
+        SessionTag => SessionLength,
+        _ => 1,
+    };
 
     private void WriteCounters(Span<byte> record)
     {
@@ -146,7 +164,14 @@ internal sealed partial class Machine
             record[49] = session.Postponements;
     }
 
-    private void ReadSession(ReadOnlySpan<byte> record) => Sessions.Open(new()
+    private void LoadSession(in Session session)
+    {
+        InvalidContentException.ThrowUnless(session.Id != SessionId.None, "a session has the id 0");
+        InvalidContentException.ThrowUnless(Sessions.Find(session.Id) == Sessions.None, "two sessions have the same id");
+        Sessions.Open(session);
+    }
+
+    private static Session ReadSession(ReadOnlySpan<byte> record) => new()
     {
         Id = new(BinaryPrimitives.ReadInt64LittleEndian(record)),
         TimeoutMilliseconds = BinaryPrimitives.ReadInt32LittleEndian(record[8..]),
@@ -156,5 +181,5 @@ internal sealed partial class Machine
         OwnerTimeoutMilliseconds = BinaryPrimitives.ReadInt32LittleEndian(record[40..]),
         SilentMilliseconds = BinaryPrimitives.ReadInt32LittleEndian(record[44..]),
         Postponements = record.Length > 48 ? record[48] : default,
-    });
+    };
 }

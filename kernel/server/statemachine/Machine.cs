@@ -1,3 +1,4 @@
+using Quorate.Kernel.Storage;
 using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel.StateMachine;
@@ -74,6 +75,7 @@ internal sealed partial class Machine
     /// <param name="command">The command of the entry.</param>
     /// <param name="changes">Receives the changes that can trigger watches; cleared first.</param>
     /// <param name="reply">Receives the reply's record, if there is one.</param>
+    /// <exception cref="InvalidContentException">No leader can have appended the entry here.</exception>
     public Outcome Apply(in EntryStamp entry, in Command command, Changes changes, JuteWriter reply)
     {
         Invariant.Holds(entry.Index == AppliedIndex.Next);
@@ -88,7 +90,7 @@ internal sealed partial class Machine
             CommandKind.Limits => SetLimits(command.Body),
             not CommandKind.Membership when WritesAreStopped => Skipped(ApplyStatus.Duplicate, command.Session),
             CommandKind.StopWrites => StopWrites(),
-            CommandKind.Imported => Import(command.Body),
+            CommandKind.Imported => Import(entry.Index, command.Body),
             CommandKind.CreateSession => CreateSession(command),
             CommandKind.Attach => Attach(command),
             CommandKind.CloseSession => CloseSession(command, changes),
@@ -127,10 +129,13 @@ internal sealed partial class Machine
         return new(ApplyStatus.Applied, ErrorCode.Ok, Zxid.Zero, SessionId.None, 0, default);
     }
 
-    private Outcome Import(ReadOnlySpan<byte> transaction)
+    private Outcome Import(LogIndex index, ReadOnlySpan<byte> transaction)
     {
+        var zxid = TxnHeader.Of(transaction).Zxid;
+        var isInPlace = zxid > Zxid && Chain.PositionOf(zxid).Index == index;
+        InvalidContentException.ThrowUnless(isInPlace, "its transaction of ZooKeeper does not continue the log");
         Invariant.Holds(new ZooKeeperReplay(this) { OmitsOrphans = true }.TryApply(transaction, out _));
-        Zxid = TxnHeader.Of(transaction).Zxid;
+        Zxid = zxid;
         return new(ApplyStatus.Applied, ErrorCode.Ok, Zxid.Zero, SessionId.None, 0, default);
     }
 

@@ -1,3 +1,5 @@
+using Quorate.Kernel.Storage;
+
 namespace Quorate.Kernel.StateMachine;
 
 /// <summary>The header and trailer of the machine's snapshots: the chain value of its position, and the digest of its state.</summary>
@@ -7,9 +9,16 @@ internal static class SnapshotFraming
 
     public static void WriteHeader(Span<byte> header, ulong chain) => BinaryPrimitives.WriteUInt64LittleEndian(header, chain);
 
-    public static ulong ReadHeader(ReadOnlySpan<byte> header) => BinaryPrimitives.ReadUInt64LittleEndian(header);
+    /// <exception cref="InvalidContentException">The header is too short.</exception>
+    public static ulong ReadHeader(ReadOnlySpan<byte> header)
+    {
+        InvalidContentException.ThrowUnless(header.Length >= HeaderLength, "the header is too short");
+        return BinaryPrimitives.ReadUInt64LittleEndian(header);
+    }
 
     public static void WriteTrailer(Span<byte> trailer, Digest digest) => BinaryPrimitives.WriteUInt128LittleEndian(trailer, digest.Value);
 
-    public static Digest ReadTrailer(ReadOnlySpan<byte> trailer) => new(BinaryPrimitives.ReadUInt128LittleEndian(trailer));
+    /// <summary>Returns the digest in a trailer; null if the trailer is too short.</summary>
+    public static Digest? ReadTrailer(ReadOnlySpan<byte> trailer) =>
+        trailer.Length >= TrailerLength ? new(BinaryPrimitives.ReadUInt128LittleEndian(trailer)) : null;
 }

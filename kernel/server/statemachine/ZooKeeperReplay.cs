@@ -45,9 +45,6 @@ internal struct ZooKeeperReplay(Machine? machine, Func<Tree, int, uint>? contrib
         return isRead;
     }
 
-    /// <summary>Whether a path can be that of a znode with a parent.</summary>
-    public static bool IsChild(ReadOnlySpan<byte> path) => path is [(byte)'/', .., not (byte)'/'];
-
     /// <summary>
     /// Opens a session, unless it is open. Its client attaches with the password that ZooKeeper gave it. Returns false for the invalid id
     /// 0.
@@ -74,7 +71,7 @@ internal struct ZooKeeperReplay(Machine? machine, Func<Tree, int, uint>? contrib
     /// </remarks>
     public bool Delete(ReadOnlySpan<byte> path, Zxid zxid)
     {
-        if (!IsChild(path) || SystemNodes.IsReserved(path))
+        if (!Paths.IsChild(path) || SystemNodes.IsReserved(path))
             return false;
         if (machine is null)
             return true;
@@ -137,7 +134,7 @@ internal struct ZooKeeperReplay(Machine? machine, Func<Tree, int, uint>? contrib
         {
             case OpCode.Create or OpCode.Create2 or OpCode.CreateContainer or OpCode.CreateTtl:
                 var create = CreateTxn.Read(ref reader, type, header.Session);
-                return !reader.Failed && IsChild(create.Path) && (machine is null || Create(create, header));
+                return !reader.Failed && Paths.IsChild(create.Path) && (machine is null || Create(create, header));
             case OpCode.Delete or OpCode.DeleteContainer:
                 var path = reader.NonNull();
                 return !reader.Failed && Delete(path, header.Zxid);

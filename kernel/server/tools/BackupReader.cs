@@ -1,10 +1,11 @@
 using Quorate.Kernel.Consensus;
+using Quorate.Kernel.Members;
 using Quorate.Kernel.StateMachine;
 using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel;
 
-/// <summary>Reads and verifies a backup file. The state is available only when the header, every checksum and the trailer agree.</summary>
+/// <summary>Reads and verifies a backup file. The state is available only when all checksums and the audit of its tree pass.</summary>
 /// <remarks>
 /// Does no I/O: <see cref="Wanted"/> is the number of bytes needed next, and <see cref="Give"/> takes them. Fewer bytes mean the end of the
 /// file. Lengths are verified by a checksum before memory is reserved for them.
@@ -116,10 +117,13 @@ internal sealed class BackupReader(uint newestFormat = FormatVersion.Newest)
         var header = _header!;
         Wanted = 0;
         var matchesHeader = _checks!.Position == header.Snapshot.Position
+            && Machine.AppliedIndex == header.Snapshot.Position.Index
             && Machine.Digest == header.Digest
             && _offset == BackupHeader.Bytes + header.SnapshotBytes;
         if (!matchesHeader)
             Refuse("the snapshot differs from the one in the header");
+        else if (Machine.Tree.Audit() is { } flaw)
+            Refuse($"the file is intact, but its tree is inconsistent ({flaw})");
         else
             Summary = new(
                 header.Ensemble, Membership.TryDecode(header.Membership, out var members) ? members.ToString() : "?", header.Member,

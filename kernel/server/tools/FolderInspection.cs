@@ -45,7 +45,6 @@ internal sealed class FolderInspection : IRecoverySink
     private bool _hasContent;
     private Zxid? _beforeTarget;    // the last zxid below the target that the history has
     private Term _newestEntryTerm;
-    private (LogIndex Index, string Error)? _unreadable;   // the first record whose command cannot be decoded
     private NewestMembership _newestMembership = null!;
     private SuperblockState _superblock = new();
 
@@ -207,14 +206,7 @@ internal sealed class FolderInspection : IRecoverySink
     {
         if (entry.Term > _newestEntryTerm)
             _newestEntryTerm = entry.Term;
-        try
-        {
-            _newestMembership.Consider(entry, body);
-        }
-        catch (Exception e) when (e is not OutOfMemoryException)
-        {
-            _unreadable ??= (entry.Index, e.Message);
-        }
+        _newestMembership.Consider(entry, body);
     }
 
     bool IRecoverySink.NeedsHistory => (History is not null || _target is not null) && !HasStopped;
@@ -231,8 +223,7 @@ internal sealed class FolderInspection : IRecoverySink
 
     bool ISnapshotContent.SnapshotTrailer(ReadOnlySpan<byte> trailer)
     {
-        Machine.FinishLoad();
-        _isWhole = _hasContent = Machine.Digest == SnapshotFraming.ReadTrailer(trailer);
+        _isWhole = _hasContent = LoadingMachine.TryFinish(Machine, trailer);
         if (_isWhole)
             History?.Begin(Machine);
         return _isWhole;
@@ -257,10 +248,8 @@ internal sealed class FolderInspection : IRecoverySink
             _beforeTarget = before;
         try
         {
-            if (_unreadable is { } unreadable && unreadable.Index == entry.Index)
-                Fail(entry.Index, before, unreadable.Error);
-            else
-                Apply(entry, body);
+            EntryChecks.Require(body);
+            Apply(entry, body);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

@@ -55,7 +55,7 @@ internal sealed class FolderMembers : IRecoverySink
         var position = new LogPosition(entry.Index, entry.Term, entry.Chain);
         if (_memberships.Count == 0 || !position.IsNewerThan(_memberships[^1].Position))
             return;
-        if (Reconfigurer.MembershipIn(body) is { } membership)
+        if (EntryChecks.CanApply(body) && Reconfigurer.MembershipIn(body) is { } membership)
             Add(position, membership);
         while (_memberships.Count > 1 && _memberships[1].Position.Index <= entry.Commit)
             _memberships.RemoveAt(0);

@@ -30,6 +30,16 @@ internal static class SystemNodes
         Create(tree, home, Quota, AclTable.OpenToAll);
     }
 
+    /// <summary>Whether a tree has all system znodes, and none of them has an owner or a time to live.</summary>
+    public static bool AreIn(Tree tree) =>
+        IsPersistent(tree, "/"u8) && IsPersistent(tree, ZooKeeper) && IsPersistent(tree, Config) && IsPersistent(tree, Quota);
+
+    private static bool IsPersistent(Tree tree, ReadOnlySpan<byte> path)
+    {
+        var slot = tree.Find(path);
+        return slot != Tree.None && tree.OwnerOf(slot) == 0;
+    }
+
     private static int Create(Tree tree, int parent, ReadOnlySpan<byte> path, int acl)
     {
         var znode = new Znode { Parent = parent, Acl = acl, Aversion = acl == AclTable.OpenToAll ? 0 : -1 };

@@ -1,8 +1,22 @@
 namespace Quorate.Kernel.Trees;
 
-/// <summary>The consistency checks of the tree, for tests and the simulator.</summary>
+/// <summary>The consistency checks of the tree, for restores, imports, tests and the simulator.</summary>
 internal sealed partial class Tree
 {
+    /// <summary>Checks a tree that comes from outside, as <see cref="CheckInvariants"/> does. Returns its flaw, or null.</summary>
+    public string? Audit()
+    {
+        try
+        {
+            CheckInvariants();
+            return null;
+        }
+        catch (BrokenInvariantException e)
+        {
+            return e.Message;
+        }
+    }
+
     /// <summary>Computes the digest from all znodes.</summary>
     public Digest RecomputeDigest()
     {

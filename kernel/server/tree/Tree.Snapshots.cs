@@ -70,34 +70,37 @@ internal sealed partial class Tree
     }
 
     /// <summary>Loads a record of a snapshot. The first record replaces the system znodes; the tree must not have any others.</summary>
+    /// <exception cref="InvalidContentException">The record is invalid.</exception>
     public void Load(ReadOnlySpan<byte> record)
     {
         _loading ??= BeginLoad();
+        var reader = new JuteReader(record[1..]);
         switch (record[0])
         {
             case ZnodeRecord.AclTag:
+                AclList.Read(ref reader);
+                InvalidContentException.ThrowUnless(!reader.Failed && reader.Rest.IsEmpty, "the record of an ACL is malformed");
                 _loading.Lists.Add(Acls.InternBytes(record[1..]));
                 break;
             case ZnodeRecord.Tag:
-                var reader = new JuteReader(record[1..]);
                 var znode = ZnodeRecord.Read(ref reader);
-                Invariant.Holds(!reader.Failed && reader.Rest.IsEmpty);
+                InvalidContentException.ThrowUnless(!reader.Failed && reader.Rest.IsEmpty, "the record of a znode is malformed");
                 Load(znode, _loading);
                 break;
             default:
-                Invariant.Broken($"a snapshot record has the unknown tag {record[0]}");
-                break;
+                throw new InvalidContentException($"a record has the unknown tag {record[0]}");
         }
     }
 
     /// <summary>Completes loading: indexes the paths, links children to their parents, and sorts them where necessary.</summary>
+    /// <exception cref="InvalidContentException">The znodes are no tree.</exception>
     public void FinishLoad()
     {
-        Invariant.Holds(_loading is not null && IsLive(Root));
+        InvalidContentException.ThrowUnless(_loading is not null && IsLive(Root), "the root is missing");
         _index.Reserve(Count);   // an index that grows with the records would visit each znode several times, in random order
         for (var slot = Root + 1; slot < HighWater; slot++)
             if (IsLive(slot))
-                Invariant.Holds(_index.TryAdd(slot));
+                InvalidContentException.ThrowUnless(_index.TryAdd(slot), "two znodes have the same path");
         for (var slot = Root + 1; slot < HighWater; slot++)
             if (IsLive(slot))
                 LinkToParent(slot, _loading);
@@ -122,9 +125,12 @@ internal sealed partial class Tree
 
     private void Load(in ZnodeRecord record, Loading loading)
     {
-        Invariant.Holds(record.Acl >= 0 && record.Acl <= loading.Lists.Count);
+        InvalidContentException.ThrowUnless(record.Acl >= 0 && record.Acl <= loading.Lists.Count, "the ACL of a znode is missing");
         var isRoot = record.Path.IsEmpty;
-        Invariant.Holds(!isRoot || !IsLive(Root));
+        if (isRoot)
+            InvalidContentException.ThrowUnless(!IsLive(Root), "there are two roots");
+        else
+            InvalidContentException.ThrowUnless(Paths.IsChild(record.Path), "the path of a znode is malformed");
         var slot = isRoot ? Root : _slots.Take();
         ref var znode = ref _slots[slot];
         znode = record.Znode;
@@ -148,7 +154,8 @@ internal sealed partial class Tree
         ref var znode = ref _slots[slot];
         var parent = FindParent(slot, loading.LastParent);
         loading.LastParent = parent;
-        Invariant.Holds(parent != None && !_slots[parent].IsEphemeral);
+        InvalidContentException.ThrowUnless(parent != None, "the parent of a znode is missing");
+        InvalidContentException.ThrowUnless(!_slots[parent].IsEphemeral, "an ephemeral znode has children");
         if (znode.Ordinal < _siblings.NextOrdinal(parent))
             loading.DisorderedParents.Add(parent);
         znode.Parent = parent;

@@ -125,6 +125,14 @@ internal sealed partial class Tree
         AfterChange(slot, UndoKind.Acl);
     }
 
+    /// <summary>Sorts the children of all znodes by their ordinals, after <see cref="SetStat"/> has changed these.</summary>
+    internal void SortChildren()
+    {
+        for (var slot = Root; slot < HighWater; slot++)
+            if (IsLive(slot) && ChildCountOf(slot) > 1)
+                _siblings.Sort(slot);
+    }
+
     /// <summary>Adds a znode after its siblings. Sets its links, path and data; the other fields are given.</summary>
     internal int Insert(in Znode znode, ReadOnlySpan<byte> path, ReadOnlySpan<byte> data, bool dataIsNull)
     {

@@ -109,7 +109,7 @@ public sealed class UndoTests
     [Theory]
     [InlineData(Kernel.StateMachine.CommandCodec.HeaderLength)]
     [InlineData(3)]
-    public void An_entry_that_crashes_the_server_is_named_and_the_state_before_it_can_be_saved(int length)
+    public void An_entry_that_no_server_can_apply_is_named_and_the_state_before_it_can_be_saved(int length)
     {
         var world = SoloWorld.Serving();
         world.Client().Create("/kept").Call();
@@ -121,7 +121,8 @@ public sealed class UndoTests
         Assert.Contains($"--zxid {last} ", Inspect(world, new()).Refusal, StringComparison.Ordinal);
         Assert.NotNull(Inspect(world, new(new Zxid(last.Value + 1))).FailedEntry);
         Assert.Equal(digest, BackupAt(world, last).Machine.ContentDigest);
-        Assert.ThrowsAny<Exception>(world.KillAndRestart);
+        world.KillAndRestart().Settle();
+        Assert.Contains("is intact, but cannot be applied", world.Server.Failure, StringComparison.Ordinal);
     }
 
     /// <summary>Returns a segment with one more entry, which has valid checksums, and a command that no server can apply.</summary>

@@ -20,7 +20,9 @@ internal sealed class NewestMembership(SuperblockState superblock)
     public void Consider(in JournalEntry entry, ReadOnlySpan<byte> body)
     {
         var position = new LogPosition(entry.Index, entry.Term, entry.Chain);
-        if (position.IsNewerThan(_position) && Reconfigurer.MembershipIn(body) is { } named)
+        if (!position.IsNewerThan(_position) || !EntryChecks.CanApply(body))
+            return;
+        if (Reconfigurer.MembershipIn(body) is { } named)
         {
             _position = position;
             _membership = named;

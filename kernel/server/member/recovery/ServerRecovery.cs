@@ -73,11 +73,12 @@ internal sealed class ServerRecovery : IRecoverySink
     /// <summary>Verifies the loaded state: it must have the digest recorded when the snapshot started.</summary>
     bool ISnapshotContent.SnapshotTrailer(ReadOnlySpan<byte> trailer)
     {
-        _context.Machine.FinishLoad();
+        if (!LoadingMachine.TryFinish(_context.Machine, trailer))
+            return false;
         if (_context.Machine.MembershipIn(_ensemble) is { IsEmpty: false } kept)
             _isAlone = Membership.Decode(kept).IsSoleVoter(_settings.Id, _diskId);
         _raft.Log.Reset(_context.Machine.AppliedIndex, _context.Machine.AppliedTerm, _snapshotChain, _context.Machine.AppliedTime);
-        return _context.Machine.Digest == SnapshotFraming.ReadTrailer(trailer);
+        return true;
     }
 
     void IRecoverySink.SnapshotLost()
@@ -94,6 +95,7 @@ internal sealed class ServerRecovery : IRecoverySink
     /// </summary>
     void IRecoverySink.Entry(in JournalEntry entry, ReadOnlySpan<byte> body)
     {
+        EntryChecks.Require(body);
         var log = _raft.Log;
         if (!log.Fits(body.Length))
             log.Repack(oversizedBytes: body.Length > _proposer.LargestEntry ? body.Length : 0);

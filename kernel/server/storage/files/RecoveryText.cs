@@ -99,6 +99,10 @@ internal static class RecoveryText
 
     public static string Damage(string what, LogIndex last) => $"{what} The journal is intact up to entry {last}. {Restore}";
 
+    public static string InvalidEntry(ulong segment, long offset, LogIndex entry, string flaw) =>
+        $"journal segment {segment}, offset {offset}: entry {entry} is intact, but cannot be applied: {flaw}. Nothing was changed. "
+        + "Keep this folder: quorate inspect shows how to save the state before the entry.";
+
     public static string HeaderDamaged(ulong segment, LogIndex missing, LogIndex proven) =>
         $"journal segment {segment}, offset 0: the header is damaged, so entry {missing} cannot be read, "
         + $"although all entries up to {proven} had been flushed.";

@@ -132,7 +132,8 @@ internal static class DataFolderReport
         if (chunk.Snapshot != number || bytes.Length < SnapshotChunk.HeaderBytes + (long)chunk.PayloadBytes)
             return new(offset, bytes.Length, BlockCondition.Damaged, chunk.Kind, chunk.Number, default);
         var payload = bytes.Slice(SnapshotChunk.HeaderBytes, chunk.PayloadBytes);
-        var isValid = Crc32C.Of(payload) == chunk.PayloadChecksum;
+        var lacksPosition = chunk.Kind == SnapshotChunkKind.Header && payload.Length < SnapshotChecks.PositionBytes;
+        var isValid = Crc32C.Of(payload) == chunk.PayloadChecksum && !lacksPosition;
         var position = isValid && chunk.Kind == SnapshotChunkKind.Header ? new FieldReader(payload).Position() : default;
         return new(offset, SnapshotChunk.HeaderBytes + payload.Length, isValid ? BlockCondition.Valid : BlockCondition.Damaged,
             chunk.Kind, chunk.Number, position);
@@ -147,7 +148,7 @@ internal static class DataFolderReport
     {
         var records = 0;
         for (; payload.Length >= sizeof(int); records++)
-            payload = payload[Math.Min(sizeof(int) + BinaryPrimitives.ReadInt32LittleEndian(payload), payload.Length)..];
+            payload = payload[(int)Math.Min(sizeof(int) + (long)BinaryPrimitives.ReadUInt32LittleEndian(payload), payload.Length)..];
         return records;
     }
 

@@ -34,5 +34,6 @@ internal interface IRecoverySink : ISnapshotContent
     }
 
     /// <summary>Receives the next entry of the log.</summary>
+    /// <exception cref="InvalidContentException">The entry cannot be applied. The folder is then refused.</exception>
     void Entry(in JournalEntry entry, ReadOnlySpan<byte> body);
 }

@@ -421,7 +421,17 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
 
     private void ReadJournal(Effects effects)
     {
-        if (_journal!.Advance(_scan))
+        bool isAtEnd;
+        try
+        {
+            isAtEnd = _journal!.Advance(_scan);
+        }
+        catch (InvalidContentException e)
+        {
+            Refuse(RecoveryText.InvalidEntry(_segment!.Number, _scan.Offset, _journal!.Last.Index, e.Message));
+            return;
+        }
+        if (isAtEnd)
             NextSegment(effects);
         else
             _scan.ReadMore(effects);

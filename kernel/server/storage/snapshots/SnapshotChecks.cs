@@ -25,8 +25,15 @@ internal sealed class SnapshotChecks(ulong snapshot, ISnapshotContent content)
     {
         if (Crc32C.Of(payload) != chunk.PayloadChecksum)
             return "is damaged: its content does not match its checksum";
-        if (!Deliver(chunk.Kind, payload))
-            return "is inconsistent: its content does not match its counts";
+        try
+        {
+            if (!Deliver(chunk.Kind, payload))
+                return "is inconsistent: its content does not match its counts";
+        }
+        catch (InvalidContentException e)
+        {
+            return $"is intact, but its content is invalid: {e.Message}";
+        }
         Next++;
         return null;
     }

@@ -27,18 +27,6 @@ internal sealed class SnapshotLoader(SnapshotSpan snapshot, ISnapshotContent con
             return;
         }
         _scan.Completed(ticket, bytes);
-        try
-        {
-            Deliver(effects);
-        }
-        catch (Exception e) when (e is BrokenInvariantException or ArgumentException or IndexOutOfRangeException)
-        {
-            Failure = $"its content is no valid state: {e.Message}";
-        }
-    }
-
-    private void Deliver(Effects effects)
-    {
         var result = _reader.Advance(_scan);
         if (result == SnapshotReadResult.NeedsMore)
             _scan.ReadMore(effects);

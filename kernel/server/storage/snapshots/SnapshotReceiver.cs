@@ -95,9 +95,9 @@ internal sealed class SnapshotReceiver(int bytesInFlightLimit, int chunkBytesLim
     {
         var payload = bytes[SnapshotChunk.HeaderBytes..];
         isFinal = Crc32C.Of(payload) == chunk.PayloadChecksum;
-        if (Deliver(chunk, payload) is { } problem)
+        if (_checks!.Take(chunk, payload) is { } problem)
             return problem;
-        if (_checks!.Position != Pointer.Position)
+        if (_checks.Position != Pointer.Position)
             return "belongs to a snapshot of another position";
         (chunk with { Snapshot = Pointer.Number }).Write(bytes);
         ChunkStart += bytes.Length;
@@ -105,19 +105,6 @@ internal sealed class SnapshotReceiver(int bytesInFlightLimit, int chunkBytesLim
         if (chunk.Kind == SnapshotChunkKind.Trailer)
             Progress = SnapshotProgress.Flushing;
         return null;
-    }
-
-    // The content is loaded separately. If it is no valid state, it is discarded, and this member keeps its own.
-    private string? Deliver(in SnapshotChunk chunk, ReadOnlySpan<byte> payload)
-    {
-        try
-        {
-            return _checks!.Take(chunk, payload);
-        }
-        catch (Exception e) when (e is BrokenInvariantException or ArgumentException or IndexOutOfRangeException)
-        {
-            return $"is complete, but its content cannot be loaded: {e.Message}";
-        }
     }
 
     private SnapshotReceiveResult Reject(string problem, bool isFinal, Effects effects)

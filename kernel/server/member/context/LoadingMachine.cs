@@ -1,0 +1,35 @@
+using Quorate.Kernel.Consensus;
+using Quorate.Kernel.StateMachine;
+using Quorate.Kernel.Storage;
+
+namespace Quorate.Kernel.Members;
+
+/// <summary>A state that is being loaded from a snapshot, separate from the current one.</summary>
+internal sealed class LoadingMachine(ulong hashKey) : ISnapshotContent
+{
+    private Machine? _machine = new(hashKey);
+
+    /// <summary>The loaded state. It is valid only after the trailer has been checked.</summary>
+    public Machine Machine => _machine ?? throw new BrokenInvariantException("a discarded state is used");
+
+    public bool IsDiscarded => _machine is null;
+
+    /// <summary>Releases what was loaded. The rest of the content is skipped, and not checked.</summary>
+    public void Discard() => _machine = null;
+
+    /// <summary>Completes a machine that has loaded all records of a snapshot. Returns whether it has the digest of the trailer.</summary>
+    /// <exception cref="InvalidContentException">The records are no valid state.</exception>
+    public static bool TryFinish(Machine machine, ReadOnlySpan<byte> trailer)
+    {
+        machine.FinishLoad();
+        var membership = machine.MembershipIn(machine.Ensemble);
+        InvalidContentException.ThrowUnless(membership.IsEmpty || Membership.TryDecode(membership, out _), "the membership is malformed");
+        return machine.Digest == SnapshotFraming.ReadTrailer(trailer);
+    }
+
+    void ISnapshotContent.SnapshotHeader(ReadOnlySpan<byte> header) => SnapshotFraming.ReadHeader(header);
+
+    void ISnapshotContent.SnapshotRecord(ReadOnlySpan<byte> record) => _machine?.Load(record);
+
+    bool ISnapshotContent.SnapshotTrailer(ReadOnlySpan<byte> trailer) => _machine is null || TryFinish(_machine, trailer);
+}

@@ -1,0 +1,161 @@
+using System.Buffers.Binary;
+using Quorate.Kernel;
+using Quorate.Kernel.Primitives;
+using Quorate.Kernel.Storage;
+using Quorate.Kernel.Trees;
+using Quorate.Tests.Import;
+using Quorate.Tests.Kits;
+
+namespace Quorate.Tests.FolderTools;
+
+/// <summary>Files whose checksums match, but which no correct writer produces.</summary>
+public class InvalidContentTests
+{
+    private const byte SessionTag = 3, MembershipTag = 4;
+    private const int AclAt = 1, OwnerAt = 45;
+
+    private static readonly Dictionary<string, Action<List<byte[]>>> Flaws = new()
+    {
+        ["a record is empty"] = static records => records.Add([]),
+        ["the unknown tag 9"] = static records => records.Add([9]),
+        ["the unknown tag 31"] = static records => records.Add([31]),
+        ["the tag 1 has only 3 bytes"] = static records => records.Add([1, 0, 0]),
+        ["the tag 2 has only 3 bytes"] = static records => records.Add([2, 0, 0]),
+        ["the tag 3 has only 3 bytes"] = static records => records.Add([3, 0, 0]),
+        ["the tag 4 has only 3 bytes"] = static records => records.Add([4, 0, 0]),
+        ["the membership is malformed"] = static records => records.Add([MembershipTag, .. new byte[20]]),
+        ["a session has the id 0"] = static records => records.Add([SessionTag, .. new byte[48]]),
+        ["two sessions have the same id"] = static records => records.Add(records.Single(static record => record[0] == SessionTag)),
+        ["the record of an ACL is malformed"] = static records => records.Add([ZnodeRecord.AclTag, 0, 0, 0, 1]),
+        ["the record of a znode is malformed"] = static records => records.Add(Znode(records, "/second")[..^1]),
+        ["the ACL of a znode is missing"] = static records => Znode(records, "/second")[AclAt] = 1,
+        ["the root is missing"] = static records => records.RemoveAll(static record => record[0] == ZnodeRecord.Tag),
+        ["there are two roots"] = static records => records.Add(records.Find(static record => record[0] == ZnodeRecord.Tag)!),
+        ["two znodes have the same path"] = static records => records.Add(Znode(records, "/second")),
+        ["the path of a znode is malformed"] = static records => Rename(records, "/second", "//econd"),
+        ["the parent of a znode is missing"] = static records => Rename(records, "/second", "/se/ond"),
+        ["an ephemeral znode has children"] = static records => Znode(records, "/first")[OwnerAt] = 1,
+        ["a system znode is missing"] = static records => records.Remove(Znode(records, "/zookeeper/quota")),
+        ["is not persistent"] = static records => Znode(records, "/zookeeper/config")[OwnerAt] = 1,
+    };
+
+    public static TheoryData<string> FlawNames => [.. Flaws.Keys];
+
+    [Theory]
+    [MemberData(nameof(FlawNames))]
+    public void A_backup_with_an_invalid_record_is_refused_with_the_flaw(string flaw)
+    {
+        var reader = Backups.Read(Forged(BackupOf(Populated()), BackupReader.HeaderBytes, Flaws[flaw]));
+        Vectors.Says("is intact, but its content is invalid", reader.Refusal);
+        Vectors.Says(flaw, reader.Refusal);
+        Assert.Null(reader.Summary);
+    }
+
+    [Fact]
+    public void A_backup_whose_tree_fails_the_audit_is_refused()
+    {
+        var world = Populated();
+        Assert.Null(Backups.Read(BackupOf(world)).Refusal);
+        var tree = world.Server.Machine.Tree;
+        var second = tree.Find("/second"u8);
+        tree.SetStat(second, tree.ZnodeOf(second) with { Ordinal = tree.ZnodeOf(tree.Find("/first"u8)).Ordinal });
+        world.Client().Create("/later").Call();
+        Vectors.Says("its tree is inconsistent", Backups.Read(BackupOf(world)).Refusal);
+    }
+
+    [Fact]
+    public void A_server_with_an_invalid_snapshot_starts_from_an_older_one()
+    {
+        var world = Populated();
+        world.Execute(OperatorRequest.Snapshot);
+        world.Client().Create("/later").Call();
+        world.Execute(OperatorRequest.Snapshot);
+        var digest = world.Server.Machine.ContentDigest;
+        var newest = world.Disk.Files.Where(static file => file.Kind == DiskFileKind.Snapshot).Max(static file => file.Number);
+        world.Disk[DiskFileKind.Snapshot, newest] = Forged(world.Disk[DiskFileKind.Snapshot, newest], 0, Flaws["a record is empty"]);
+
+        world.KillAndRestart().Settle();
+
+        Assert.Equal(ServerState.Serving, world.Server.State);
+        Assert.Equal(digest, world.Server.Machine.ContentDigest);
+    }
+
+    [Fact]
+    public void An_import_refuses_a_path_that_begins_with_two_slashes()
+    {
+        var snapshot = new SnapshotFile();
+        snapshot.SystemNodes();
+        var log = new LogFile().Create(1, "//a", parentCversion: 1).Bytes();
+        Vectors.Says("its content is invalid", Vectors.Import(new() { ["snapshot.0"] = snapshot.Bytes(), ["log.1"] = log }).Error);
+        snapshot.Node("//a");
+        Vectors.Says("has an invalid path", Vectors.Import(new() { ["snapshot.0"] = snapshot.Bytes() }).Error);
+    }
+
+    [Fact]
+    public void An_import_refuses_a_tree_that_fails_the_audit()
+    {
+        var snapshot = new SnapshotFile();
+        snapshot.SystemNodes();
+        snapshot.Node("/a", czxid: -5);
+        Vectors.Says("their tree is inconsistent", Vectors.Import(new() { ["snapshot.0"] = snapshot.Bytes() }).Error);
+    }
+
+    /// <summary>ZooKeeper lists children in any order, a multi gives several of them one zxid, and 3.4 allowed U+007F in a name.</summary>
+    [Fact]
+    public void An_import_accepts_the_oddities_of_real_files()
+    {
+        var snapshot = new SnapshotFile();
+        snapshot.SystemNodes();
+        snapshot.Node("/late", czxid: 3);
+        snapshot.Node("/twin", czxid: 2);
+        snapshot.Node("/other-twin", czxid: 2);
+        snapshot.Node("/\u007f", czxid: 1);
+        Assert.Null(Vectors.Import(new() { ["snapshot.3"] = snapshot.Bytes() }).Error);
+    }
+
+    private static SoloWorld Populated()
+    {
+        var world = SoloWorld.Serving();
+        var client = world.Client();
+        foreach (var path in (string[])["/first", "/second", "/first/child"])
+            client.Create(path).Call();
+        return world;
+    }
+
+    private static byte[] BackupOf(SoloWorld world)
+    {
+        world.Execute(OperatorRequest.Backup);
+        byte[] backup = [.. world.Server.Backup.HeaderBytes, .. world.Disk[DiskFileKind.Snapshot, world.Server.Backup.Snapshot]];
+        world.Execute(OperatorRequest.EndBackup);
+        return backup;
+    }
+
+    /// <summary>Changes the records of a file whose snapshot has one chunk of content, and repairs the checksums of that chunk.</summary>
+    private static byte[] Forged(byte[] file, int snapshotAt, Action<List<byte[]>> change)
+    {
+        var start = snapshotAt + (int)DataFolderReport.ChunkBytes(file.AsSpan(snapshotAt));
+        SnapshotChunk.Read(file.AsSpan(start), out var chunk);
+        var end = start + SnapshotChunk.HeaderBytes + chunk.PayloadBytes;
+        var records = new List<byte[]>();
+        for (var at = start + SnapshotChunk.HeaderBytes; at < end; at += sizeof(int) + records[^1].Length)
+            records.Add(file.AsSpan(at + sizeof(int), BinaryPrimitives.ReadInt32LittleEndian(file.AsSpan(at))).ToArray());
+
+        change(records);
+
+        byte[] payload = [.. records.SelectMany(static record => BitConverter.GetBytes(record.Length).Concat(record))];
+        var header = new byte[SnapshotChunk.HeaderBytes];
+        (chunk with { PayloadBytes = payload.Length, PayloadChecksum = Crc32C.Of(payload) }).Write(header);
+        return [.. file[..start], .. header, .. payload, .. file[end..]];
+    }
+
+    private static byte[] Znode(List<byte[]> records, string path) =>
+        records.Single(record => record[0] == ZnodeRecord.Tag && record.AsSpan().IndexOf(Encoded(path)) >= 0);
+
+    private static void Rename(List<byte[]> records, string path, string pathOfSameLength)
+    {
+        var record = Znode(records, path);
+        Encoded(pathOfSameLength).CopyTo(record, record.AsSpan().IndexOf(Encoded(path)));
+    }
+
+    private static byte[] Encoded(string path) => new JuteBytes().Text(path).ToArray();
+}
