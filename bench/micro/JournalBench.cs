@@ -104,7 +104,7 @@ public class JournalBench
 
         public void SnapshotRecord(ReadOnlySpan<byte> record) { }
 
-        public bool SnapshotTrailer(ReadOnlySpan<byte> trailer) => true;
+        public bool SnapshotTrailer(in LogPosition position, ReadOnlySpan<byte> trailer) => true;
 
         public void SnapshotLost() { }
 

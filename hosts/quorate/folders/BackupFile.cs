@@ -92,14 +92,14 @@ internal sealed class BackupFile : IDisk
     }
 
     /// <summary>Flushes the file, reads it again, and renames it.</summary>
-    /// <exception cref="StartRefusedException">The content differs from what was written, or another file has the name.</exception>
+    /// <exception cref="StartRefusedException">The content fails its check, or another file has the name.</exception>
     public BackupSummary Finish()
     {
         FileSync.Flush(_handle, PartPath);
         FileSync.ForgetCached(_handle, PartPath);
         var reading = Read(PartPath);
         if (reading.Summary is not { } summary)
-            throw new StartRefusedException($"{PartPath} differs from what was written: {reading.Refusal} Check the disk.");
+            throw new StartRefusedException($"The new backup could not be restored, and is deleted: {reading.Refusal}");
         try
         {
             FileSync.Rename(PartPath, _path, _replaces);

@@ -1,4 +1,3 @@
-using Quorate.Kernel.Storage;
 using Quorate.Kernel.Trees;
 
 namespace Quorate.Kernel.StateMachine;
@@ -75,7 +74,6 @@ internal sealed partial class Machine
     /// <param name="command">The command of the entry.</param>
     /// <param name="changes">Receives the changes that can trigger watches; cleared first.</param>
     /// <param name="reply">Receives the reply's record, if there is one.</param>
-    /// <exception cref="InvalidContentException">No leader can have appended the entry here.</exception>
     public Outcome Apply(in EntryStamp entry, in Command command, Changes changes, JuteWriter reply)
     {
         Invariant.Holds(entry.Index == AppliedIndex.Next);
@@ -90,7 +88,7 @@ internal sealed partial class Machine
             CommandKind.Limits => SetLimits(command.Body),
             not CommandKind.Membership when WritesAreStopped => Skipped(ApplyStatus.Duplicate, command.Session),
             CommandKind.StopWrites => StopWrites(),
-            CommandKind.Imported => Import(entry.Index, command.Body),
+            CommandKind.Imported => Import(command.Body),
             CommandKind.CreateSession => CreateSession(command),
             CommandKind.Attach => Attach(command),
             CommandKind.CloseSession => CloseSession(command, changes),
@@ -129,13 +127,10 @@ internal sealed partial class Machine
         return new(ApplyStatus.Applied, ErrorCode.Ok, Zxid.Zero, SessionId.None, 0, default);
     }
 
-    private Outcome Import(LogIndex index, ReadOnlySpan<byte> transaction)
+    private Outcome Import(ReadOnlySpan<byte> transaction)
     {
-        var zxid = TxnHeader.Of(transaction).Zxid;
-        var isInPlace = zxid > Zxid && Chain.PositionOf(zxid).Index == index;
-        InvalidContentException.ThrowUnless(isInPlace, "its transaction of ZooKeeper does not continue the log");
         Invariant.Holds(new ZooKeeperReplay(this) { OmitsOrphans = true }.TryApply(transaction, out _));
-        Zxid = zxid;
+        Zxid = TxnHeader.Of(transaction).Zxid;
         return new(ApplyStatus.Applied, ErrorCode.Ok, Zxid.Zero, SessionId.None, 0, default);
     }
 

@@ -1,5 +1,3 @@
-using Quorate.Kernel.Storage;
-
 namespace Quorate.Kernel.StateMachine;
 
 /// <summary>The header and trailer of the machine's snapshots: the chain value of its position, and the digest of its state.</summary>
@@ -8,13 +6,6 @@ internal static class SnapshotFraming
     public const int HeaderLength = sizeof(ulong), TrailerLength = 16;
 
     public static void WriteHeader(Span<byte> header, ulong chain) => BinaryPrimitives.WriteUInt64LittleEndian(header, chain);
-
-    /// <exception cref="InvalidContentException">The header is too short.</exception>
-    public static ulong ReadHeader(ReadOnlySpan<byte> header)
-    {
-        InvalidContentException.ThrowUnless(header.Length >= HeaderLength, "the header is too short");
-        return BinaryPrimitives.ReadUInt64LittleEndian(header);
-    }
 
     public static void WriteTrailer(Span<byte> trailer, Digest digest) => BinaryPrimitives.WriteUInt128LittleEndian(trailer, digest.Value);
 

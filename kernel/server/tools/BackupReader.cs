@@ -117,12 +117,11 @@ internal sealed class BackupReader(uint newestFormat = FormatVersion.Newest)
         var header = _header!;
         Wanted = 0;
         var matchesHeader = _checks!.Position == header.Snapshot.Position
-            && Machine.AppliedIndex == header.Snapshot.Position.Index
             && Machine.Digest == header.Digest
             && _offset == BackupHeader.Bytes + header.SnapshotBytes;
         if (!matchesHeader)
             Refuse("the snapshot differs from the one in the header");
-        else if (Machine.Tree.Audit() is { } flaw)
+        else if (Machine.Audit() is { } flaw)
             Refuse($"the file is intact, but its tree is inconsistent ({flaw})");
         else
             Summary = new(

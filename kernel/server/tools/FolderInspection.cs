@@ -213,17 +213,14 @@ internal sealed class FolderInspection : IRecoverySink
 
     bool IRecoverySink.Salvages => true;
 
-    void ISnapshotContent.SnapshotHeader(ReadOnlySpan<byte> header)
-    {
-        _isWhole = false;
-        Chain = SnapshotFraming.ReadHeader(header);
-    }
+    void ISnapshotContent.SnapshotHeader(ReadOnlySpan<byte> header) => _isWhole = false;
 
     void ISnapshotContent.SnapshotRecord(ReadOnlySpan<byte> record) => Machine.Load(record);
 
-    bool ISnapshotContent.SnapshotTrailer(ReadOnlySpan<byte> trailer)
+    bool ISnapshotContent.SnapshotTrailer(in LogPosition position, ReadOnlySpan<byte> trailer)
     {
-        _isWhole = _hasContent = LoadingMachine.TryFinish(Machine, trailer);
+        Chain = position.Chain;
+        _isWhole = _hasContent = LoadingMachine.TryFinish(Machine, position, trailer);
         if (_isWhole)
             History?.Begin(Machine);
         return _isWhole;
@@ -248,7 +245,7 @@ internal sealed class FolderInspection : IRecoverySink
             _beforeTarget = before;
         try
         {
-            EntryChecks.Require(body);
+            EntryChecks.Require(entry, body, Machine.AppliedTerm);
             Apply(entry, body);
         }
         catch (Exception e) when (e is not OutOfMemoryException)

@@ -77,5 +77,5 @@ internal sealed class FolderMembers : IRecoverySink
 
     void ISnapshotContent.SnapshotRecord(ReadOnlySpan<byte> record) { }
 
-    bool ISnapshotContent.SnapshotTrailer(ReadOnlySpan<byte> trailer) => true;
+    bool ISnapshotContent.SnapshotTrailer(in LogPosition position, ReadOnlySpan<byte> trailer) => true;
 }

@@ -13,7 +13,8 @@ internal sealed class FinalTree(World world) : Checker
     {
         if (world.Checkers.Violation is not null || world.Leader?.Server?.Machine is not { } machine)
             return;
-        machine.Tree.CheckInvariants();
+        if (machine.Audit() is { } flaw)
+            Report($"A backup of the leader's state could not be restored: {flaw}");
         Compare(machine, Tree.Root);
     }
 

@@ -18,7 +18,7 @@ internal sealed class RecordingSink : IRecoverySink
     public void SnapshotHeader(ReadOnlySpan<byte> header) => Snapshot.Add("header " + Encoding.UTF8.GetString(header));
     public void SnapshotRecord(ReadOnlySpan<byte> record) => Snapshot.Add(Encoding.UTF8.GetString(record));
 
-    public bool SnapshotTrailer(ReadOnlySpan<byte> trailer)
+    public bool SnapshotTrailer(in LogPosition position, ReadOnlySpan<byte> trailer)
     {
         Snapshot.Add("trailer " + Encoding.UTF8.GetString(trailer));
         return !trailer.SequenceEqual("wrong"u8);

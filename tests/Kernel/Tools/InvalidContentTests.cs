@@ -1,6 +1,9 @@
 using System.Buffers.Binary;
+using Quorate.Hosts.Memory;
 using Quorate.Kernel;
+using Quorate.Kernel.Importing;
 using Quorate.Kernel.Primitives;
+using Quorate.Kernel.StateMachine;
 using Quorate.Kernel.Storage;
 using Quorate.Kernel.Trees;
 using Quorate.Tests.Import;
@@ -12,7 +15,7 @@ namespace Quorate.Tests.FolderTools;
 public class InvalidContentTests
 {
     private const byte SessionTag = 3, MembershipTag = 4;
-    private const int AclAt = 1, OwnerAt = 45;
+    private const int IndexAt = 1, TermAt = 9, AclAt = 1, OwnerAt = 45;
 
     private static readonly Dictionary<string, Action<List<byte[]>>> Flaws = new()
     {
@@ -23,6 +26,8 @@ public class InvalidContentTests
         ["the tag 2 has only 3 bytes"] = static records => records.Add([2, 0, 0]),
         ["the tag 3 has only 3 bytes"] = static records => records.Add([3, 0, 0]),
         ["the tag 4 has only 3 bytes"] = static records => records.Add([4, 0, 0]),
+        ["the state is that of another entry"] = static records => records[0][IndexAt] ^= 1,
+        ["is that of another entry"] = static records => records[0][TermAt] ^= 1,
         ["the membership is malformed"] = static records => records.Add([MembershipTag, .. new byte[20]]),
         ["a session has the id 0"] = static records => records.Add([SessionTag, .. new byte[48]]),
         ["two sessions have the same id"] = static records => records.Add(records.Single(static record => record[0] == SessionTag)),
@@ -51,16 +56,33 @@ public class InvalidContentTests
         Assert.Null(reader.Summary);
     }
 
-    [Fact]
-    public void A_backup_whose_tree_fails_the_audit_is_refused()
+    [Theory]
+    [InlineData(1, 0, "znode.Ordinal > ordinal")]
+    [InlineData(long.MaxValue, 0, "ordinal <= OrdinalMax")]
+    [InlineData(100, 0x1234, "has ephemerals, but is not open")]
+    public void A_backup_whose_state_fails_the_audit_is_refused(long ordinal, long owner, string flaw)
     {
         var world = Populated();
         Assert.Null(Backups.Read(BackupOf(world)).Refusal);
-        var tree = world.Server.Machine.Tree;
-        var second = tree.Find("/second"u8);
-        tree.SetStat(second, tree.ZnodeOf(second) with { Ordinal = tree.ZnodeOf(tree.Find("/first"u8)).Ordinal });
         world.Client().Create("/later").Call();
-        Vectors.Says("its tree is inconsistent", Backups.Read(BackupOf(world)).Refusal);
+        var tree = world.Server.Machine.Tree;
+        var slot = tree.Insert(new() { Parent = Tree.Root, Owner = owner }, "/forged"u8, [], dataIsNull: true);
+        tree.SetStat(slot, tree.ZnodeOf(slot) with { Ordinal = ordinal });
+        Vectors.Says(flaw, Backups.Read(BackupOf(world)).Refusal);
+    }
+
+    [Fact]
+    public void A_backup_at_the_last_index_is_refused()
+    {
+        var machine = new Machine(hashKey: 1);
+        machine.MoveTo(new(LogIndex.Max, new(1), default), Zxid.Zero);
+        var (disk, effects) = (new MemoryDisk(), new Effects());
+        var snapshot = new OfflineSnapshot(machine, new());
+        snapshot.Begin(number: 1, chain: 0, effects);
+        disk.Run(effects, (ticket, outcome, _, next) => snapshot.Completed(ticket, outcome, next));
+        BackupHeader.Read(BackupOf(Populated()), FormatVersion.Newest, out var other);
+        var header = other! with { Snapshot = snapshot.Pointer, SnapshotBytes = snapshot.Bytes, Digest = snapshot.Digest };
+        Vectors.Says("no room for further entries", Backups.Read([.. header.Write(), .. Backups.FileOf(disk, 1)]).Refusal);
     }
 
     [Fact]

@@ -14,7 +14,7 @@ internal static class EntryChecks
             return true;
         var entries = new AppendReader(message.Body);
         while (entries.TryNext(out var entry))
-            if (!CanApply(entry.Body))
+            if (!CanApply(entry.Body) || !IsInPlace(entry.Index, entry.Term, entry.Body))
                 return false;
         return true;
     }
@@ -23,10 +23,24 @@ internal static class EntryChecks
     public static bool CanApply(ReadOnlySpan<byte> body) =>
         CommandChecks.CanApply(body) && HasMembers(CommandCodec.Read(body).ReconfigDecision);
 
-    /// <summary>Checks the body of an entry in a journal.</summary>
+    /// <summary>Checks an entry of a journal, which follows an entry of <paramref name="previousTerm"/>.</summary>
     /// <exception cref="InvalidContentException">This version cannot apply it.</exception>
-    public static void Require(ReadOnlySpan<byte> body) =>
+    public static void Require(in JournalEntry entry, ReadOnlySpan<byte> body, Term previousTerm)
+    {
         InvalidContentException.ThrowUnless(CanApply(body), "its command is unknown or malformed");
+        InvalidContentException.ThrowUnless(IsInPlace(entry.Index, entry.Term, body), "its transaction of ZooKeeper is out of place");
+        InvalidContentException.ThrowUnless(entry.Term >= previousTerm, "its term is older than that of the entry before it");
+    }
+
+    /// <summary>Returns false for a transaction of ZooKeeper whose zxid belongs to another position. Zxids would then go back.</summary>
+    private static bool IsInPlace(LogIndex index, Term term, ReadOnlySpan<byte> body)
+    {
+        var command = CommandCodec.Read(body);
+        if (command.Kind != CommandKind.Imported)
+            return true;
+        var position = Chain.PositionOf(TxnHeader.Of(command.Body).Zxid);
+        return position.Index == index && position.Term == term;
+    }
 
     private static bool HasMembers(ReadOnlySpan<byte> decision) =>
         decision.IsEmpty || ReconfigDecision.Read(decision).Membership is not { IsEmpty: false } membership

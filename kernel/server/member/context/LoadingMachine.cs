@@ -19,17 +19,21 @@ internal sealed class LoadingMachine(ulong hashKey) : ISnapshotContent
 
     /// <summary>Completes a machine that has loaded all records of a snapshot. Returns whether it has the digest of the trailer.</summary>
     /// <exception cref="InvalidContentException">The records are no valid state.</exception>
-    public static bool TryFinish(Machine machine, ReadOnlySpan<byte> trailer)
+    public static bool TryFinish(Machine machine, in LogPosition position, ReadOnlySpan<byte> trailer)
     {
         machine.FinishLoad();
+        var isAtPosition = machine.AppliedIndex == position.Index && machine.AppliedTerm == position.Term;
+        InvalidContentException.ThrowUnless(isAtPosition, "the state is that of another entry");
+        InvalidContentException.ThrowUnless(position.Index.Value <= long.MaxValue, "the index leaves no room for further entries");
         var membership = machine.MembershipIn(machine.Ensemble);
         InvalidContentException.ThrowUnless(membership.IsEmpty || Membership.TryDecode(membership, out _), "the membership is malformed");
         return machine.Digest == SnapshotFraming.ReadTrailer(trailer);
     }
 
-    void ISnapshotContent.SnapshotHeader(ReadOnlySpan<byte> header) => SnapshotFraming.ReadHeader(header);
+    void ISnapshotContent.SnapshotHeader(ReadOnlySpan<byte> header) { }
 
     void ISnapshotContent.SnapshotRecord(ReadOnlySpan<byte> record) => _machine?.Load(record);
 
-    bool ISnapshotContent.SnapshotTrailer(ReadOnlySpan<byte> trailer) => _machine is null || TryFinish(_machine, trailer);
+    bool ISnapshotContent.SnapshotTrailer(in LogPosition position, ReadOnlySpan<byte> trailer) =>
+        _machine is null || TryFinish(_machine, position, trailer);
 }

@@ -18,7 +18,6 @@ internal sealed class ServerRecovery : IRecoverySink
     private readonly Proposer _proposer;
     private readonly Bootstrap _bootstrap;
     private readonly Recovery _recovery;
-    private ulong _snapshotChain;
     private ulong _diskId, _ensemble;
     private bool _isAlone;   // as of the entries delivered so far
     private bool _bootstrapsAlone;
@@ -66,18 +65,18 @@ internal sealed class ServerRecovery : IRecoverySink
 
     void IRecoverySink.Record(in JournalEntry entry, ReadOnlySpan<byte> body) => _newestMembership.Consider(entry, body);
 
-    void ISnapshotContent.SnapshotHeader(ReadOnlySpan<byte> header) => _snapshotChain = SnapshotFraming.ReadHeader(header);
+    void ISnapshotContent.SnapshotHeader(ReadOnlySpan<byte> header) { }
 
     void ISnapshotContent.SnapshotRecord(ReadOnlySpan<byte> record) => _context.Machine.Load(record);
 
     /// <summary>Verifies the loaded state: it must have the digest recorded when the snapshot started.</summary>
-    bool ISnapshotContent.SnapshotTrailer(ReadOnlySpan<byte> trailer)
+    bool ISnapshotContent.SnapshotTrailer(in LogPosition position, ReadOnlySpan<byte> trailer)
     {
-        if (!LoadingMachine.TryFinish(_context.Machine, trailer))
+        if (!LoadingMachine.TryFinish(_context.Machine, position, trailer))
             return false;
         if (_context.Machine.MembershipIn(_ensemble) is { IsEmpty: false } kept)
             _isAlone = Membership.Decode(kept).IsSoleVoter(_settings.Id, _diskId);
-        _raft.Log.Reset(_context.Machine.AppliedIndex, _context.Machine.AppliedTerm, _snapshotChain, _context.Machine.AppliedTime);
+        _raft.Log.Reset(position.Index, position.Term, position.Chain, _context.Machine.AppliedTime);
         return true;
     }
 
@@ -95,8 +94,8 @@ internal sealed class ServerRecovery : IRecoverySink
     /// </summary>
     void IRecoverySink.Entry(in JournalEntry entry, ReadOnlySpan<byte> body)
     {
-        EntryChecks.Require(body);
         var log = _raft.Log;
+        EntryChecks.Require(entry, body, log.LastTerm);
         if (!log.Fits(body.Length))
             log.Repack(oversizedBytes: body.Length > _proposer.LargestEntry ? body.Length : 0);
         _ringIsTooSmall |= !log.Fits(body.Length);

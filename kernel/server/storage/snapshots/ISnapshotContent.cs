@@ -8,6 +8,6 @@ internal interface ISnapshotContent
 
     void SnapshotRecord(ReadOnlySpan<byte> record);
 
-    /// <summary>Receives the trailer. Returns false if the records do not match it; the snapshot then counts as damaged.</summary>
-    bool SnapshotTrailer(ReadOnlySpan<byte> trailer);
+    /// <summary>Receives the trailer, and the position of the snapshot. Returns false if the records do not match the trailer.</summary>
+    bool SnapshotTrailer(in LogPosition position, ReadOnlySpan<byte> trailer);
 }

@@ -49,7 +49,7 @@ internal sealed class SnapshotChecks(ulong snapshot, ISnapshotContent content)
             case SnapshotChunkKind.Content:
                 return DeliverRecords(payload);
             case SnapshotChunkKind.Trailer:
-                return content.SnapshotTrailer(payload);
+                return content.SnapshotTrailer(Position, payload);
             default:
                 return false;
         }
