@@ -19,12 +19,16 @@ jobs:
       - uses: actions/setup-dotnet@v5
         with:
           dotnet-version: 10.0.x
+      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends afl++
+        if: matrix.shard == 8
       - run: simulation/nightly ${{ matrix.shard }}/8
       - uses: actions/upload-artifact@v4
         if: failure()
         with:
           name: failure-${{ matrix.shard }}
-          path: failure-*
+          path: |
+            failure-*
+            artifacts/fuzz/findings
       - uses: actions/upload-artifact@v4
         if: matrix.shard == 1
         with:

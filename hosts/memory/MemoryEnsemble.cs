@@ -91,6 +91,9 @@ public sealed class MemoryEnsemble : IDisposable
 
     internal ClockReading Now => Time.Now;
 
+    /// <summary>Shows each frame between members, with its sender and its receiver, before it is delivered.</summary>
+    internal event Action<ServerId, ServerId, byte[]>? FrameArrives;
+
     /// <summary>
     /// Starts another server, with an empty disk unless one was given for its id. If <see cref="Settings.ReconfigEnabled"/> is set, it
     /// follows the ensemble as a non-member until a reconfig adds it.
@@ -318,6 +321,7 @@ public sealed class MemoryEnsemble : IDisposable
             for (var waiting = _frames.Count; waiting > 0; waiting--)
             {
                 var (from, to, frame) = _frames.Dequeue();
+                FrameArrives?.Invoke(from, to, frame);
                 if (to.Value <= _members.Count)   // an added member may not have joined yet
                     Member(to.Value).Deliver(InputKind.PeerFrame, from.Value, frame);
             }

@@ -1,0 +1,132 @@
+using Quorate.Kernel.Consensus;
+using Quorate.Kernel.Primitives;
+using Quorate.Kernel.Storage;
+
+namespace Quorate.Fuzz;
+
+/// <summary>The frames that one member of three gets while it is cut off from the others. Afterwards the three meet again.</summary>
+/// <remarks>
+/// The first record is the index of the member. Each further record is a frame: the index of its sender, its kind, the difference of its
+/// term, the pause before it in units of 10 ms, and its body. The target adds the checksum and the chain values. Members trust each other,
+/// so forged frames may stop a member with a reason, but must not cause an exception.
+/// </remarks>
+internal sealed class MemberFrames : FuzzTarget
+{
+    private const int Members = 3, BodyAt = 4;
+
+    private static readonly TimeSpan PauseUnit = TimeSpan.FromMilliseconds(10), Election = TimeSpan.FromSeconds(1.5);
+
+    public override string Name => "member";
+
+    public override IEnumerable<byte[]> Seeds()
+    {
+        for (var receiver = 0; receiver < Members; receiver++)
+        {
+            yield return FramesTo(receiver, Write);
+            yield return FramesTo(receiver, ChangeLeaders);
+            yield return FramesTo(receiver, FallBehind);
+        }
+    }
+
+    protected override string? Read(byte[] input)
+    {
+        if (Records.Split(input) is not [[var index, ..], .. var frames])
+            return "The input names no member.";
+        using var ensemble = SmallServers.Start(members: Members);
+        var term = ensemble.Leader!.Server.Term;
+        var receiver = ensemble.Members[index % Members];
+        ensemble.Partition(receiver.Id.Value);
+        foreach (var record in frames.Where(static record => record.Length >= BodyAt))
+        {
+            var sender = ensemble.Members[record[0] % Members];
+            if (sender == receiver)
+                continue;
+            if (record[3] > 0)
+                ensemble.Advance(record[3] * PauseUnit);
+            var frame = FrameOf(record, sender.Server.Identity, term);
+            ensemble.Settled(() => receiver.Deliver(InputKind.PeerFrame, sender.Id.Value, frame));
+        }
+        ensemble.Heal();
+        ensemble.Advance(Election);
+        receiver.Server.Machine.Tree.CheckInvariants();
+        return null;
+    }
+
+    private static byte[] FrameOf(byte[] record, PeerIdentity sender, Term firstTerm)
+    {
+        var kind = (PeerKind)record[1];
+        var term = new Term((uint)(firstTerm.Value + (sbyte)record[2]));
+        var body = record[BodyAt..];
+        if (kind is PeerKind.Append or PeerKind.RepairEntries && AppendReader.IsWhole(body, term))
+            RepairChain(body);
+        var effects = new Effects();
+        return effects.Arena[PeerCodec.Write(effects, kind, sender, term, body)].ToArray();
+    }
+
+    private static void RepairChain(byte[] body)
+    {
+        var entries = new AppendReader(body);
+        var chain = entries.Header.Previous.Chain;
+        var offset = AppendHeader.Bytes;
+        while (entries.TryNext(out var entry))
+        {
+            chain = Chain.Next(chain, entry.Index, entry.Term, entry.Time, entry.Body);
+            AppendWriter.Write(body.AsSpan(offset), entry with { Chain = chain });
+            offset += AppendWriter.EntryHeaderBytes + entry.Body.Length;
+        }
+    }
+
+    /// <summary>Records the frames that a member gets during a story.</summary>
+    private static byte[] FramesTo(int index, Action<MemoryEnsemble, MemoryMember> story)
+    {
+        using var ensemble = SmallServers.Start(members: Members);
+        var firstTerm = ensemble.Leader!.Server.Term;
+        var receiver = ensemble.Members[index];
+        var last = ensemble.Now.Instant;
+        List<byte[]> records = [[(byte)index]];
+        ensemble.FrameArrives += (from, to, frame) =>
+        {
+            if (to != receiver.Id || !PeerCodec.TryRead(frame, out var message))
+                return;
+            var pause = (byte)Math.Min((ensemble.Now.Instant - last) / PauseUnit, byte.MaxValue);
+            last += pause * PauseUnit;
+            records.Add([(byte)(from.Value - 1), (byte)message.Kind, (byte)(message.Term.Value - firstTerm.Value), pause, .. message.Body]);
+        };
+        story(ensemble, receiver);
+        return Records.Join(records);
+    }
+
+    private static void Write(MemoryEnsemble ensemble, MemoryMember receiver)
+    {
+        foreach (var member in ensemble.Members)
+        {
+            SmallServers.Connect(member, Conversations.Plain[0], Conversations.Plain[^1]);
+            member.Ask(OperatorRequest.AskMembers);
+        }
+        ensemble.Advance(TimeSpan.FromMilliseconds(200));
+    }
+
+    private static void ChangeLeaders(MemoryEnsemble ensemble, MemoryMember receiver)
+    {
+        ensemble.Leader!.Ask(OperatorRequest.TransferLeadership);
+        ensemble.Advance(TimeSpan.FromMilliseconds(200));
+        ensemble.Leader!.Kill();
+        ensemble.Advance(Election);
+    }
+
+    /// <summary>Lets the others delete the entries that a member lacks, so that it gets a snapshot.</summary>
+    private static void FallBehind(MemoryEnsemble ensemble, MemoryMember receiver)
+    {
+        ensemble.Partition(receiver.Id.Value);
+        ensemble.Advance(Election);
+        var leader = ensemble.Leader!;
+        for (var round = 0; round < 3; round++)
+        {
+            SmallServers.Connect(leader, [.. Enumerable.Repeat(RequestFrames.SetData(1, "/", new string('x', 200)), 70)]);
+            leader.Ask(OperatorRequest.Snapshot);
+            ensemble.Advance(TimeSpan.FromMilliseconds(200));
+        }
+        ensemble.Heal();
+        ensemble.Advance(TimeSpan.FromMilliseconds(300));
+    }
+}
