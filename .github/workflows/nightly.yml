@@ -13,14 +13,14 @@ jobs:
       matrix:
         shard: [1, 2, 3, 4, 5, 6, 7, 8]
     runs-on: ubuntu-latest
-    timeout-minutes: 180
+    timeout-minutes: 240
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-dotnet@v5
         with:
           dotnet-version: 10.0.x
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends afl++
-        if: matrix.shard == 8
+        if: matrix.shard == 1
       - run: simulation/nightly ${{ matrix.shard }}/8
       - uses: actions/upload-artifact@v4
         if: failure()

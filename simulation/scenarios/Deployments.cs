@@ -65,8 +65,20 @@ internal static class Deployments
     {
         var chance = scenario.Choice("swarm processors");
         var round = (scenario.BatchTime + scenario.SendTime).Ticks * scenario.Servers * Pick(ref chance, 5, 10, 40);
-        var slowdown = (int)Math.Max(1, scenario.Settings.HeartbeatInterval.Ticks / round);
-        return chance.Below(5) > 0 ? scenario : scenario with { Slowdown = slowdown, BatchInputs = 256 };
+        var slowdown = Math.Min(scenario.Settings.HeartbeatInterval.Ticks / round, SlowdownThatPingsAllow(scenario));
+        return chance.Below(5) > 0 ? scenario : scenario with { Slowdown = (int)Math.Max(1, slowdown), BatchInputs = 256 };
+    }
+
+    /// <summary>Returns the largest slowdown at which a member can keep the sessions of all clients alive.</summary>
+    /// <remarks>
+    /// A pong is due within a third of the session timeout. The ping waits for the present batch and for its own, each of which may answer
+    /// all clients, and new connections may take half of the processor.
+    /// </remarks>
+    private static long SlowdownThatPingsAllow(Scenario scenario)
+    {
+        var batch = scenario.BatchTime + (scenario.InputTime + scenario.SendTime) * scenario.Clients.Count;
+        var timeout = scenario.Clients.Select(static plan => plan.SessionTimeout).DefaultIfEmpty(TimeSpan.MaxValue).Min();
+        return timeout.Ticks / 3 / (2 * 2 * batch.Ticks);
     }
 
     /// <summary>Spreads the computers over zones. Whole zones lose power, are cut off, or wait for their name server.</summary>

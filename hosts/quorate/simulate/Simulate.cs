@@ -187,7 +187,12 @@ internal static class Simulate
             Console.WriteLine($"excused: {runs.Count()} because {runs.Key.Name}, first seed "
                 + $"{runs.First()}: {(double)runs.Count() / campaign.Done:P2}, recorded {runs.Key.RecordedShare:P2}");
         if (campaign.Found is { } found)
-            return Conclude(found.Outcome, found.Repeats, plan.RepeatCommand(found.Outcome.Scenario.Seed), plan, options);
+        {
+            // A scenario that is shrunk and saved may have another seed.
+            var seed = found.Outcome.Scenario.Seed;
+            Console.WriteLine($"Seed {seed} has failed.");
+            return Conclude(found.Outcome, found.Repeats, plan.RepeatCommand(seed), plan, options);
+        }
         if (excused.Find(runs => runs.Key.IsTooFrequent((ulong)runs.Count(), campaign.Done)) is { } frequent)
         {
             Console.WriteLine($"Too many runs are excused because {frequent.Key.Name}. A fault may hide there. Look at the first:");
