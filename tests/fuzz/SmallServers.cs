@@ -1,3 +1,4 @@
+using Quorate.Kernel.StateMachine;
 using Quorate.Kernel.Storage;
 
 namespace Quorate.Fuzz;
@@ -105,7 +106,7 @@ internal static class SmallServers
     private static void CheckServing(MemoryMember member)
     {
         FuzzTarget.Require(member.State == ServerState.Serving, $"The server is {member.State}. {member.Failure}");
-        var flaw = member.Server.Machine.Audit();
+        var flaw = StateAudit.FlawOf(member.Server.Machine, member.Server.Machine.Zxid);
         FuzzTarget.Require(flaw is null, $"The state fails the audit: {flaw}");
     }
 }

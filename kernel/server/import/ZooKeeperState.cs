@@ -131,7 +131,7 @@ internal sealed class ZooKeeperState
     private ImportError? Audit()
     {
         Tree.SortChildren();   // a snapshot of ZooKeeper has them in the order of a hash table
-        if (Machine.Audit() is not { } flaw)
+        if (StateAudit.FlawOf(Machine, LastZxid) is not { } flaw)
             return null;
         return new(_snapshotName, null, $"The files are intact, but their tree is inconsistent ({flaw})", ImportError.AnotherCopy);
     }

@@ -119,23 +119,6 @@ internal sealed partial class Machine
         InvalidContentException.ThrowUnless(SystemNodes.AreIn(Tree), "a system znode is missing, or is not persistent");
     }
 
-    /// <summary>Checks a state that comes from outside. It visits each znode. Returns the flaw, or null.</summary>
-    public string? Audit()
-    {
-        foreach (var owner in Tree.EphemeralOwners())
-            if (Sessions.Find(owner) == Sessions.None)
-                return $"the session {owner} has ephemerals, but is not open";
-        try
-        {
-            Tree.CheckInvariants();
-            return null;
-        }
-        catch (BrokenInvariantException e)
-        {
-            return e.Message;
-        }
-    }
-
     private static int LeastLengthOf(byte tag) => tag switch
     {
         CountersTag => CountersLength,

@@ -121,7 +121,7 @@ internal sealed class BackupReader(uint newestFormat = FormatVersion.Newest)
             && _offset == BackupHeader.Bytes + header.SnapshotBytes;
         if (!matchesHeader)
             Refuse("the snapshot differs from the one in the header");
-        else if (Machine.Audit() is { } flaw)
+        else if (StateAudit.FlawOf(Machine, Machine.Zxid) is { } flaw)
             Refuse($"the file is intact, but its tree is inconsistent ({flaw})");
         else
             Summary = new(

@@ -3,9 +3,6 @@ namespace Quorate.Kernel.Trees;
 /// <summary>The consistency checks of the tree, for restores, imports, tests and the simulator.</summary>
 internal sealed partial class Tree
 {
-    /// <summary>The highest ordinal that leaves room for all later siblings.</summary>
-    private const long OrdinalMax = long.MaxValue - uint.MaxValue;
-
     /// <summary>Computes the digest from all znodes.</summary>
     public Digest RecomputeDigest()
     {
@@ -90,7 +87,6 @@ internal sealed partial class Tree
             znodes += 1 + below.Znodes;
             dataBytes += znode.Data.Size + below.DataBytes;
         }
-        Invariant.Holds(ordinal <= OrdinalMax);
         Invariant.Holds(count == ChildCountOf(parent) && _siblings.LastOf(parent) == previous);
         Invariant.Holds(TotalsBelow(parent) == (znodes, dataBytes) && NameBytesOf(parent) == nameBytes);
         return count;

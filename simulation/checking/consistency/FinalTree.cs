@@ -13,7 +13,7 @@ internal sealed class FinalTree(World world) : Checker
     {
         if (world.Checkers.Violation is not null || world.Leader?.Server?.Machine is not { } machine)
             return;
-        if (machine.Audit() is { } flaw)
+        if (StateAudit.FlawOf(machine, machine.Zxid) is { } flaw)
             Report($"A backup of the leader's state could not be restored: {flaw}");
         Compare(machine, Tree.Root);
     }

@@ -58,7 +58,7 @@ public class InvalidContentTests
 
     [Theory]
     [InlineData(1, 0, "znode.Ordinal > ordinal")]
-    [InlineData(long.MaxValue, 0, "ordinal <= OrdinalMax")]
+    [InlineData(long.MaxValue, 0, "no room for further siblings")]
     [InlineData(100, 0x1234, "has ephemerals, but is not open")]
     public void A_backup_whose_state_fails_the_audit_is_refused(long ordinal, long owner, string flaw)
     {
