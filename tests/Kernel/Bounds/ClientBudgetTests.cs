@@ -171,6 +171,17 @@ public class ClientBudgetTests
         Assert.InRange(Assert.Single(lister.Take()).Length, 2_000_000, 3_000_000);
     }
 
+    [Fact]
+    public void A_list_that_can_never_fit_is_refused_without_waiting_for_memory()
+    {
+        var world = WithLargeZnode();
+        var lister = world.Client();
+        for (var i = 0; i < 100; i++)
+            lister.Create($"/{i}{new string('x', 50_000)}").SendAll().Take();
+        ReportUnread(world, 5 * Megabyte);
+        lister.Children("/").SendAll().Expect("children SystemError");
+    }
+
     /// <summary>In a step, a client asks for watches, or brings them from another member. Clients that are closed come back.</summary>
     [Fact]
     public void No_open_connection_lacks_a_watch_and_no_client_is_closed_again_and_again() =>

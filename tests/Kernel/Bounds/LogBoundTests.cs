@@ -181,6 +181,16 @@ public class LogBoundTests
         });
     }
 
+    [Fact]
+    public void The_shortest_session_must_last_for_six_heartbeats()
+    {
+        var shortest = 6 * new Settings().HeartbeatInterval;
+        SoloWorld.Serving(new() { MinSessionTimeout = shortest });
+        var world = new SoloWorld(new() { MinSessionTimeout = shortest - TimeSpan.FromMilliseconds(1) });
+        var refusal = Assert.Throws<ArgumentException>(() => world.Start());
+        Assert.Contains("a sixth of MinSessionTimeout", refusal.Message, StringComparison.Ordinal);
+    }
+
     private static long LengthInSnapshot(in Effect request) =>
         request is { Kind: EffectKind.DiskWrite, Place.File.Kind: DiskFileKind.Snapshot } ? request.Place.Length : 0;
 }

@@ -1,3 +1,5 @@
+using Quorate.Kernel.Clients;
+
 namespace Quorate.Tests.Clients;
 
 /// <summary>Servers that reject a session for ever, because they have lost data that its client has seen.</summary>
@@ -54,6 +56,16 @@ public class LostHistoryTests
         client.Granted(session: 0x99).Tick().Grant();
         Assert.Equal(SessionState.Connected, client.Client.State);
         Assert.Equal(ScriptedClient.SessionNumber, client.Client.Session.Value);
+    }
+
+    [Fact]
+    public void A_server_that_opens_another_session_and_then_falls_silent_does_not_end_it()
+    {
+        var client = DisconnectedByAll(seconds: 9);
+        UntilAskedForAnother(client);
+        client.Granted(session: 0x99).Tick().Opened();
+        client.Advance(client.Client.NextDeadline - client.Now);
+        Assert.Equal((LinkFault.HandshakeTimedOut, SessionState.Suspended), (client.Client.Fault, client.Client.State));
     }
 
     [Fact]

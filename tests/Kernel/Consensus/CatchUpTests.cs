@@ -71,6 +71,18 @@ public class CatchUpTests
     }
 
     [Fact]
+    public void A_member_that_rejects_its_import_while_it_installs_a_snapshot_accepts_the_entries_after_it()
+    {
+        var world = Behind(out var leader, journalFrom: 100);
+        var (follower, snapshot) = (world[3], leader.TakeSnapshot());
+        Assert.True(follower.Install(snapshot, meanwhile: () => follower.Raft.RejectImport("It differs.", follower.Now)));
+        leader.Step(() => leader.Raft.SnapshotDone(follower.Id, snapshot.Position.Index));
+        leader.Propose("after the snapshot");
+        world.Run(world.Settings.HeartbeatInterval * 3);
+        Assert.Equal("after the snapshot", follower.Applied[^1]);
+    }
+
+    [Fact]
     public void Entries_that_could_not_be_read_are_requested_again()
     {
         var world = Behind(out var leader);

@@ -180,8 +180,8 @@ internal sealed class RaftMember : IReplica, ITrace
     public RaftSnapshot TakeSnapshot() =>
         new(Raft.Log.PositionAt(Raft.Applied), Raft.Log.LastTime, Raft.AppliedMembership);
 
-    /// <summary>Installs a snapshot if it is newer than the log.</summary>
-    public bool Install(RaftSnapshot snapshot)
+    /// <summary>Installs a snapshot if it is newer than the log. The action runs while the superblock is written.</summary>
+    public bool Install(RaftSnapshot snapshot, Action? meanwhile = null)
     {
         var wanted = false;
         Step(() =>
@@ -189,6 +189,7 @@ internal sealed class RaftMember : IReplica, ITrace
             wanted = snapshot.Position.Term <= Raft.Term && Raft.HandleSnapshotOffer(snapshot.Position);
             if (!wanted)
                 return;
+            meanwhile?.Invoke();
             (Saved.Term, Saved.Vote) = (Raft.Term, Raft.VotedFor);   // a single superblock holds all of it
             Saved.Snapshot = snapshot;
             Saved.Journal.Clear();

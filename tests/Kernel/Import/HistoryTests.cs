@@ -24,6 +24,18 @@ public sealed class HistoryTests
         Assert.Equal(new(0x1f), history.Last);
     }
 
+    [Theory]
+    [InlineData(0), InlineData(3)]
+    public void A_log_that_is_empty_or_ends_before_the_snapshot_does_not_make_a_member_older(int transactions)
+    {
+        var history = new ZooKeeperHistory("a", ["snapshot.1f"], ["log.1"]);
+        var log = new LogFile();
+        for (var zxid = 1; zxid <= transactions; zxid++)
+            log.SetData(zxid, "/", "x", 1);
+        history.AddLog(history.Logs[0], log.Bytes());
+        Assert.Equal(new(0x1f), history.Last);
+    }
+
     [Fact]
     public void Members_with_logs_of_different_ranges_belong_together()
     {

@@ -18,7 +18,10 @@ internal sealed class ServerClient
     /// <param name="output">Receives the description of each received message.</param>
     /// <param name="before">The same client with its last connection, whose session is resumed; null for a new session.</param>
     /// <param name="isOperator">Whether the client comes through the socket in the data folder.</param>
-    public ServerClient(string name, ServerMember member, Action<string> output, ServerClient? before = null, bool isOperator = false)
+    /// <param name="acceptsReadOnly">Whether the client accepts a read-only server.</param>
+    public ServerClient(
+        string name, ServerMember member, Action<string> output, ServerClient? before = null, bool isOperator = false,
+        bool acceptsReadOnly = false)
     {
         Name = name;
         _member = member;
@@ -27,7 +30,7 @@ internal sealed class ServerClient
         var origin = RequestFrames.Origin(
             "10.0.0.1", verified: isOperator ? static writer => ClientOrigin.WriteOperator(writer.Arena) : null);
         member.Step(InputKind.ClientOpened, Id.Value, origin);
-        Send(RequestFrames.Connect(before?.Session.Value ?? 0, before?._password, timeout: 30_000));
+        Send(RequestFrames.Connect(before?.Session.Value ?? 0, before?._password, timeout: 30_000, readOnly: acceptsReadOnly));
     }
 
     public string Name { get; }

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using System.Text;
 using Quorate.Kernel;
 using Quorate.Tests.Storage;
 
@@ -40,6 +41,9 @@ internal sealed class SoloWorld : TestHost, ITrace
     /// <summary>The digest of the state after each entry that was applied since the last start.</summary>
     public List<(LogIndex Index, Zxid Zxid, Digest Digest)> Applied { get; } = [];
 
+    /// <summary>The operation, path and result of each line of the audit log; null for a server without one.</summary>
+    public List<string>? Audit { get; init; }
+
     /// <summary>Whether disk requests complete only with <see cref="Finish"/>.</summary>
     public bool SlowDisk { get; set; }
 
@@ -59,6 +63,11 @@ internal sealed class SoloWorld : TestHost, ITrace
     public string EffectHash => Convert.ToHexString(_effectHash!.GetCurrentHash());
 
     bool ITrace.SeesEntries => true;
+
+    bool ITrace.SeesRequests => Audit is not null;
+
+    void ITrace.Requested(in AuditedRequest request) =>
+        Audit!.Add($"{request.Operation} '{Encoding.UTF8.GetString(request.Path)}' {request.Error}");
 
     void ITrace.Log(LogSeverity level, ulong subject, string text) => Log.Add($"{level}: {text}");
 

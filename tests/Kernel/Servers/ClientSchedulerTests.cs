@@ -66,6 +66,15 @@ public sealed class ClientSchedulerTests
     }
 
     [Fact]
+    public void A_held_connection_that_is_being_closed_is_read_again_when_its_replies_are_gone()
+    {
+        var host = new Host(1);
+        foreach (var step in (Step[])[Step.Send, Step.Batch, Step.Congest, Step.Hold, Step.Close, Step.Drain])
+            host.Do(host.Connections[0], step);
+        Assert.False(host.Connections[0].IsPaused);
+    }
+
+    [Fact]
     public void The_end_of_a_client_that_gave_up_its_handshake_does_not_wait_for_room_in_the_log()
     {
         var host = new Host(1);

@@ -26,4 +26,15 @@ public class CommandCodecTests
         CommandCodec.AddDecision(decided, encoded, System.Text.Encoding.ASCII.GetBytes(decision));
         Assert.Equal(encoded, CommandCodec.WithoutDecision(decided));
     }
+
+    [Theory]
+    [InlineData(0, true), InlineData(1, false)]
+    public void A_command_cannot_be_applied_if_its_decision_ends_within_its_text(int missingBytes, bool canApply)
+    {
+        var decision = new ReconfigDecision { Error = ErrorCode.Ok, Publishes = true, Text = "server.1=a:1:2;3"u8 }.Encode();
+        var command = new Command { Kind = CommandKind.Write, Op = OpCode.Reconfig, ReconfigDecision = decision.AsSpan(..^missingBytes) };
+        var encoded = new byte[CommandCodec.Length(command)];
+        CommandCodec.Write(encoded, command, default);
+        Assert.Equal(canApply, CommandChecks.CanApply(encoded));
+    }
 }

@@ -1,5 +1,6 @@
 using CsCheck;
 using Quorate.Kernel.StateMachine;
+using Quorate.Tests.Trees;
 
 namespace Quorate.Tests.StateMachine;
 
@@ -28,6 +29,17 @@ public class SessionsTests
                 fresh.Open(session);
             Assert.Equal(fresh.Digest, sessions.Digest);
         });
+    }
+
+    [Fact]
+    public void A_session_is_loaded_from_a_snapshot_with_its_postponements()
+    {
+        var (driver, snapshot, loaded) = (new MachineDriver(), new RecordList(), new Machine(hashKey: 1));
+        var session = driver.OpenSession();
+        driver.Machine.Sessions.Silence(driver.Machine.Sessions.Find(session), 1000, postponements: 2);
+        driver.Machine.BeginSnapshot(snapshot);
+        snapshot.Records.ForEach(record => loaded.Load(record));
+        Assert.Equal(2, loaded.Sessions[loaded.Sessions.Find(session)].Postponements);
     }
 
     private static void Step(Sessions sessions, SortedDictionary<long, Session> model, int kind, long id)

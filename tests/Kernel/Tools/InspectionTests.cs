@@ -29,6 +29,16 @@ public class InspectionTests
         Assert.Null(inspection.Refusal);
     }
 
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public void The_export_of_an_only_member_is_complete_unless_its_folder_is_an_older_copy(bool isOutdated)
+    {
+        var folder = new StorageHarness(SoloWorld.Serving().Disk).Restarted();
+        folder.Superblock.Write(folder.Superblock.State with { IsOutdated = isOutdated }, folder.Effects);
+        folder.Settle();
+        Assert.Equal(!isOutdated, new FolderExport(Inspect(folder.Disk), default).Summary!.IsComplete);
+    }
+
     [Fact]
     public void An_empty_folder_has_no_state()
     {

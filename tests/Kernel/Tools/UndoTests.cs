@@ -106,6 +106,16 @@ public sealed class UndoTests
         Assert.Equal(HistoryEventKind.Present, Assert.Single(history.Events).Kind);
     }
 
+    [Fact]
+    public void The_history_of_a_subtree_begins_without_the_znodes_beside_it()
+    {
+        var world = SoloWorld.Serving();
+        world.Client().Create("/before").Create("/a").Create("/a/child").Create("/after").SendAll();
+        var history = new ZnodeHistory("/a");
+        history.Begin(world.Server.Machine);
+        Assert.Equal(["/a", "/a/child"], history.Events.Select(static present => present.Path));
+    }
+
     [Theory]
     [InlineData(Kernel.StateMachine.CommandCodec.HeaderLength)]
     [InlineData(3)]

@@ -148,6 +148,11 @@ public class FourLetterWordsTests
         Assert.Equal("/a\n\t0x1\n\t0x9\n/zz\n\t0x1\n\n", Answer("wchp"));
     }
 
+    [Theory]
+    [InlineData("/missing", true), InlineData("/\u001b[2J", false), InlineData("/a\nb", false)]
+    public void A_watched_text_is_shown_only_if_it_is_a_valid_path(string watched, bool isShown) =>
+        Assert.Equal(isShown, new CallerAccess(new FrontWorld().Machine.Tree, [], skipAcl: false).MaySee(Encoding.UTF8.GetBytes(watched)));
+
     [Fact]
     public void Empty_lists_are_empty()
     {

@@ -82,6 +82,17 @@ public class HandshakeTests
     }
 
     [Fact]
+    public void Frames_behind_a_close_are_dropped_also_if_they_came_before_the_session_was_open()
+    {
+        var client = _world.Open();
+        client.Send(RequestFrames.Connect(), RequestFrames.Close(1), RequestFrames.Auth("digest", "bob:pw"), RequestFrames.Create(2, "/a"));
+        _world.Settle();
+        client.TakeGrant();
+        Assert.Equal(["1 Ok"], client.TakeAll());
+        Assert.DoesNotContain(CommandKind.Write, _world.Proposed);
+    }
+
+    [Fact]
     public void A_connection_with_too_many_frames_behind_its_request_is_held()
     {
         var world = new FrontWorld(limits: new() { RequestsPerConnection = 3 });

@@ -133,6 +133,18 @@ public sealed class AutopilotTests
     }
 
     [Fact]
+    public void Nothing_is_appended_for_a_change_after_writes_were_stopped()
+    {
+        Start(3);
+        _world[1].Step(InputKind.Operator, (ulong)OperatorRequest.StopWrites, default);
+        Run(1);
+        var end = Leader.LogEnd;
+        Want([1, 2], at: [1, 2, 3]);
+        AssertMembers("1 2 3");
+        Assert.Equal(end, Leader.LogEnd);
+    }
+
+    [Fact]
     public void The_leader_leaves_only_if_the_others_can_elect_one()
     {
         Start(3);

@@ -14,6 +14,17 @@ public class MembershipChangeTests
         Assert.Equal(ErrorCode.Ok, (ErrorCode)reply.Error);
     }
 
+    /// <summary>Gives member 3 another address than that in the server lines, through the leader, member 1.</summary>
+    private static void MoveThird(ServerWorld world)
+    {
+        world.Connect("operator", 1, isOperator: true);
+        world.Client("operator").Reconfig("server.3=elsewhere:2888:3888;2181", null);
+        world.Run(4 * world.Settings.ElectionTimeout);
+    }
+
+    private static string[] HostsOfThird(ServerMember knownTo) =>
+        [.. knownTo.Server.Contacts.Where(static server => server.Id.Value == 3).Select(static server => server.PeerAddress.Split(':')[0])];
+
     private static MemoryMember Filled(MemoryTrio trio)
     {
         var client = trio.Connect(trio.Leader);
@@ -366,6 +377,47 @@ public class MembershipChangeTests
         Assert.Equal(term, trio.Leader.Server.Term);
         Change(trio, trio.Leader, ReconfigHelpers.Line(removed.Id.Value));
         trio.Until(trio.Agree);
+    }
+
+    [Fact]
+    public void After_a_reconfig_the_address_in_a_server_line_is_tried_only_while_there_is_no_leader()
+    {
+        var world = new ServerWorld(3, 0, ReconfigHelpers.Settings, new(), static (_, _) => { }, static _ => { });
+        world.Elect(1);
+        MoveThird(world);
+        Assert.All(world.All, static member => Assert.Equal(["elsewhere"], HostsOfThird(member)));
+        world.Isolate(2);
+        world.Run(4 * world.Settings.ElectionTimeout);
+        Assert.Equal(["elsewhere", "member-3"], HostsOfThird(world[2]));
+    }
+
+    [Fact]
+    public void A_member_without_a_leader_also_tries_the_addresses_that_it_hears_of()
+    {
+        var world = new ServerWorld(3, 0, ReconfigHelpers.Settings, new(), static (_, _) => { }, static _ => { });
+        world.Elect(1);
+        world.End(2, keeps: null);
+        MoveThird(world);
+        world.Cut(1, 2);
+        world.Restart(2);
+        world.Settle();
+        world[3].Step(InputKind.PeerConnected, 2, default);
+        world.Settle();
+        Assert.Equal(["member-3", "elsewhere"], HostsOfThird(world[2]));
+    }
+
+    [Fact]
+    public void A_member_with_a_wiped_disk_does_not_take_its_leader_for_one_of_another_ensemble()
+    {
+        var notes = new List<string>();
+        var world = new ServerWorld(3, 0, new(), new(), (_, text) => notes.Add(text), static _ => { });
+        world.Elect(1);
+        world.End(3, keeps: null);
+        world[3].Disk = new();
+        world.Restart(3);
+        world.Run(4 * world.Settings.ElectionTimeout);
+        Assert.Contains(notes, static note => note.Contains("member 3 has another data folder", StringComparison.Ordinal));
+        Assert.DoesNotContain(notes, static note => note.Contains("belongs to another ensemble", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -1,4 +1,6 @@
 using Quorate.Kernel;
+using Quorate.Kernel.Consensus;
+using Quorate.Kernel.Members;
 using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
@@ -41,6 +43,37 @@ public sealed class OwnAddressTests
         world.Run(TimeSpan.FromSeconds(5));
         Assert.All(world.All, static member => Assert.Equal("member-1:2888", Addresses(member.Server)[0]));
     }
+
+    [Fact]
+    public void A_member_starts_no_ensemble_before_it_knows_its_address()
+    {
+        var world = Found(static (self, line) => line.Id == self ? line with { PeerAddress = "" } : line);
+        foreach (var member in world.All)
+        {
+            world.End(member.Id.Value, keeps: null);
+            member.Disk = new();
+        }
+        foreach (var member in world.All)
+            world.Restart(member.Id.Value);
+        for (var hellos = 0; hellos < 3; hellos++)
+        {
+            world.Wait(world.Settings.ElectionTimeout);
+            do
+                world.Settle(until: () => world.Flights.Exists(IsAddress));
+            while (world.Flights.RemoveAll(IsAddress) > 0);
+        }
+        Assert.All(world.All, static member => Assert.Empty(member.Server.Membership.Members));
+        world.Run(2 * world.Settings.ElectionTimeout);
+        Assert.All(world.All, static member => Assert.Equal($"member-{member.Id}:2888", Addresses(member.Server)[member.Id.Value - 1]));
+
+        static bool IsAddress(Consensus.FrameInFlight flight) => PeerCodec.KindOf(flight.Frame) == PeerKind.Address;
+    }
+
+    [Theory]
+    [InlineData("127.0.0.1", true), InlineData("127.9.8.7", true), InlineData("[::1]", true), InlineData("localhost", true)]
+    [InlineData("10.0.0.127", false), InlineData("128.0.0.1", false), InlineData("[::7f00:1]", false), InlineData("member-1", false)]
+    public void Only_loopback_addresses_are_out_of_reach_for_other_machines(string host, bool isLoopback) =>
+        Assert.Equal(isLoopback, HostName.IsLoopback(host));
 
     private static string[] Addresses(Kernel.Server server) => [.. server.MemberList!.Members.Select(static member => member.PeerAddress)];
 

@@ -1,4 +1,5 @@
 using Quorate.Kernel;
+using Quorate.Kernel.StateMachine;
 using Quorate.Tests.Kits;
 
 namespace Quorate.Tests.Members;
@@ -67,6 +68,29 @@ public class FullLogTests
         world.Run(TimeSpan.FromSeconds(10));
         Assert.Equal(Flood + 2, _answers.Count);
         Assert.InRange(_answers.FindIndex(answer => answer.StartsWith("late <- create /b Ok", StringComparison.Ordinal)), 1, 8 * Ring);
+    }
+
+    [Fact]
+    public void The_end_of_a_joint_membership_waits_until_the_log_has_room()
+    {
+        var world = new ServerWorld(4, 0, ReconfigHelpers.Settings, Small, (_, _) => { }, _answers.Add);
+        world.Elect(1);
+        world.Connect("operator", 1, isOperator: true);
+        var (leader, raft) = (world[1], world[1].Server.Raft);
+        leader.IsDiskSlow = true;   // entries stay in memory until they are flushed
+        world.Client("operator").Reconfig(null, "4");
+        world.Settle(until: () => raft.Membership.IsJoint);
+        while (raft.HasRoomForNoOp(CommandCodec.HeaderLength))
+        {
+            CommandCodec.Write(raft.BeginEntry(CommandCodec.HeaderLength, leader.Now), new() { Kind = CommandKind.NoOp }, default);
+            raft.Log.Seal();
+        }
+        world.Settle(until: () => raft.MustLeaveJoint);
+        Assert.True(raft.MustLeaveJoint);
+        leader.IsDiskSlow = false;
+        world.Run(world.Settings.ElectionTimeout);
+        Assert.Contains(" Ok ", Assert.Single(_answers), StringComparison.Ordinal);
+        Assert.Equal("1 2 3", raft.Membership.ToString());
     }
 
     private static void Write(WorldClient writer)

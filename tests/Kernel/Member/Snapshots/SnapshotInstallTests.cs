@@ -1,6 +1,8 @@
 using System.Runtime.CompilerServices;
 using Quorate.Kernel;
 using Quorate.Kernel.Consensus;
+using Quorate.Kernel.Members;
+using Quorate.Kernel.Storage;
 using Quorate.Tests.Consensus;
 using Quorate.Tests.Kits;
 
@@ -168,10 +170,50 @@ public class SnapshotInstallTests
         ExpectCatchUp(world);
     }
 
-    /// <summary>Returns an ensemble with 150 kB of data, whose member 3 has a client and a slow disk, and receives a snapshot.</summary>
-    private static ServerWorld WithFollowerBehind(int stateBytes, List<string>? told = null)
+    [Fact]
+    public void A_read_only_member_serves_reads_again_when_a_snapshot_has_replaced_its_state()
     {
-        var settings = new Settings { SegmentBytes = 4096, SnapshotEveryEntries = 20, SnapshotsKept = 1 };
+        var world = WithFollowerBehind(2_000_000, readOnlyMode: true);
+        FinishDiskUntil(world, static follower => follower.Disk.Next.Place.File.Kind == DiskFileKind.Superblock);
+        world.Isolate(3);
+        world.Run(TimeSpan.FromSeconds(10));
+        Assert.True(world[3].Server.Admin.IsReadOnly);
+        var former = world[3].Server.Machine;
+        world[3].IsDiskSlow = false;
+        world.Run(TimeSpan.FromSeconds(1));
+        Assert.NotSame(former, world[3].Server.Machine);
+        var told = new List<string>();
+        new ServerClient("late", world[3], told.Add, acceptsReadOnly: true).Get("/");
+        Assert.StartsWith("late <- get / Ok", Assert.Single(told), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public void A_portion_that_arrives_after_its_snapshot_was_rejected_does_no_harm(bool isDiskSlow)
+    {
+        var notes = new List<string>();
+        var world = new ServerWorld(3, 0, new(), new(), (_, text) => notes.Add(text), static _ => { });
+        world.Elect(1);
+        world.Cut(1, 3);
+        world.Connect("writer", 1);
+        world[3].IsDiskSlow = isDiskSlow;
+        var (leader, effects, corrupted) = (world[1].Server, new Effects(), new byte[SnapshotPortion.HeaderBytes + 1000]);
+        new SnapshotPortion(Snapshot: 1, leader.Flushed, SnapshotBytes: 1000, Offset: 0).Write(corrupted, []);
+        var frame = PeerCodec.Write(effects, PeerKind.SnapshotChunk, leader.Identity, leader.Term, corrupted);
+        for (var i = 0; i < SnapshotReceiver.CorruptedMax + 2; i++)
+        {
+            world[3].Step(InputKind.PeerFrame, 1, effects.Arena[frame]);
+            world.Settle();
+        }
+        Assert.Single(notes, static note => note.Contains("Rejected a snapshot", StringComparison.Ordinal));
+        world.Heal();
+        ExpectCatchUp(world);
+    }
+
+    /// <summary>Returns an ensemble with 150 kB of data, whose member 3 has a client and a slow disk, and receives a snapshot.</summary>
+    private static ServerWorld WithFollowerBehind(int stateBytes, List<string>? told = null, bool readOnlyMode = false)
+    {
+        var settings = new Settings { SegmentBytes = 4096, SnapshotEveryEntries = 20, SnapshotsKept = 1, ReadOnlyMode = readOnlyMode };
         var limits = new Limits { LogRingEntries = 16, StateBytes = stateBytes };
         var world = new ServerWorld(3, 0, settings, limits, static (_, _) => { }, line => told?.Add(line));
         world.Elect(1);

@@ -425,6 +425,18 @@ public class RecoveryTests
         Assert.Empty(next.Recovery.Folder!.Notes);
     }
 
+    [Fact]
+    public void A_misplaced_record_among_those_that_the_snapshot_includes_is_no_other_history()
+    {
+        var folder = StorageHarness.Founded().Append(1, "a", "b", "c").Rest();
+        folder.TakeSnapshot(1, "abc");
+        folder.Append(1, "d", "e").Rest();
+        var segment = folder.Disk[DiskFileKind.Journal, 1];
+        Array.Copy(segment, SegmentHeader.RecordsAt, segment, SegmentHeader.RecordsAt + OneRecord, OneRecord);
+        folder.Disk[DiskFileKind.Journal, 1] = segment;
+        Assert.Equal(["d", "e"], folder.Restarted().Bodies);
+    }
+
     [Theory, InlineData(0), InlineData(2)]
     public void A_damaged_header_of_a_segment_that_the_snapshot_includes_is_no_loss(int restartsBeforeWrite)
     {

@@ -1,0 +1,39 @@
+using Quorate.Kernel.Wire;
+using Quorate.Tests.Kits;
+
+namespace Quorate.Tests.Frontend;
+
+/// <summary>The requests and the entries that have a line in the audit log.</summary>
+public class AuditTrailTests
+{
+    private readonly SoloWorld _world = new SoloWorld { Audit = [] }.Start();
+
+    [Fact]
+    public void A_multiRead_has_a_line_for_its_first_read_without_permission()
+    {
+        var client = _world.Client();
+        client.Send(RequestFrames.Create(100, "/closed", acl: static w => RequestFrames.Acl(w, (31, "digest", "bob:x")))).Call();
+        client.Request("reads", OpCode.MultiRead, static w => MultiOperations.Write(w, [Get("/none"), Get("/closed"), Get("/closed")]));
+        client.Call();
+        Assert.Equal(["Create '/closed' Ok", "GetData '/closed' NoAuth"], _world.Audit);
+
+        static (OpCode, Action<JuteWriter>) Get(string path) => (OpCode.GetData, w => Read(w, path));
+
+        static void Read(JuteWriter writer, string path)
+        {
+            RequestFrames.Text(writer, path);
+            writer.Bool(false);
+        }
+    }
+
+    [Fact]
+    public void A_session_has_a_line_for_its_end_only_when_it_has_expired()
+    {
+        var client = _world.Client(timeout: 4000);
+        client.Ephemeral("/e").Call();
+        client.Reattach();
+        Assert.Equal(["Create '/e' Ok"], _world.Audit);
+        _world.Wait(5);
+        Assert.Equal(["Create '/e' Ok", "CloseSession '' Ok", "Delete '/e' Ok"], _world.Audit);
+    }
+}
