@@ -19,7 +19,7 @@ jobs:
       - uses: actions/setup-dotnet@v5
         with:
           dotnet-version: 10.0.x
-      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends afl++
+      - run: .ci/install --only afl++
         if: matrix.shard == 1
       - run: simulation/nightly ${{ matrix.shard }}/8
       - uses: actions/upload-artifact@v4
