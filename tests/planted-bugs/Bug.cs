@@ -705,6 +705,8 @@ internal enum Bug
 
     [Planted("Reconfigurations", 3, "A leader does not take on a removed observer as a non-member, even after the change.")]
     RemovedObserverLeftOut,
+    [Planted("Moving cursor", 3, "A member names its snapshot before its journal has flushed the snapshot's last entry.")]
+    SnapshotAheadOfJournal,
 }
 
 /// <summary>The description of a planted bug.</summary>

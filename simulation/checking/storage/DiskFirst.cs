@@ -5,7 +5,8 @@ namespace Quorate.Simulation.Checking;
 /// lose. An acknowledged entry has been flushed since the log was last truncated (S-70). Both slots of the superblock hold the term in
 /// which the member votes or leads (kernel/docs/design.md#durable-before-it-counts). Both refer to a received snapshot before it is
 /// installed (S-11), and neither refers to a snapshot that is deleted (S-42). Before the member writes after a truncation, its tail mark
-/// has been lowered (kernel/docs/design/storage.md#truncation). The journal keeps all entries after the oldest snapshot that is kept.
+/// has been lowered (kernel/docs/design/storage.md#truncation). The journal keeps all entries after the oldest snapshot that is kept,
+/// and has flushed the last entry of a snapshot of its own member before the superblock names that snapshot.
 /// </summary>
 /// <remarks>
 /// The checker sees disk requests, their results and messages to other members. It knows nothing about data from before a restart until
@@ -124,6 +125,9 @@ internal sealed class DiskFirst(World world) : MemberChecker
                 if (image!.State.Snapshot.Position.Index < slot?.Snapshot.Position.Index
                     && world.Members[world.NodeOf(member)] is { Disk.HasFailed: false, Server.Raft.IsImportRejected: false })
                     Report($"Member {member} replaces its snapshot up to entry {slot.Snapshot.Position.Index} by an older one.");
+                if (NamesOwnSnapshot(image.State, slot) && image.State.Snapshot.Position.Index > known.Flushed)
+                    Report($"Member {member} names its snapshot up to entry {image.State.Snapshot.Position.Index}; "
+                        + $"its disk has flushed the log up to entry {known.Flushed}.");
                 slot = image.State;
                 Holds(member, slot.Snapshot.Position);
                 break;
@@ -146,6 +150,10 @@ internal sealed class DiskFirst(World world) : MemberChecker
                 break;
         }
     }
+
+    /// <summary>Returns whether a superblock adds a snapshot of the member itself. A received snapshot counts as a start.</summary>
+    private static bool NamesOwnSnapshot(SuperblockState state, SuperblockState? before) =>
+        state.Starts == before?.Starts && state.Snapshot.Number != before.Snapshot.Number;
 
     /// <summary>Records a completed disk request.</summary>
     public override void DiskDone(MemberComputer member, DiskTicket ticket, DiskOutcome outcome)

@@ -52,10 +52,8 @@ internal sealed class TrialRecovery(World world, TreeAgreement states) : Checker
                 Try(member, files, $" with a {kind} of format version {version}", () => Start(member) ? "accepts it."
                     : _disk!.Flushed().SelectMany(it => it.Bytes).SequenceEqual(files.SelectMany(it => it.Bytes)) ? null : "changes it.");
                 break;
-            // A journal that does not continue the snapshot is dropped, so then nothing has to be found.
             case 3 when kind is DiskFileKind.Journal or DiskFileKind.TailMark && Reseal(files = CopyOf(member), kind, version: null):
-                Try(member, files, $" with a {kind} of another history",
-                    () => CheckStart(member, isWhole: false, kind == DiskFileKind.Journal ? LogIndex.Zero : required));
+                Try(member, files, $" with a {kind} of another history", () => CheckStart(member, isWhole: false, required));
                 break;
         }
     }

@@ -153,6 +153,13 @@ internal sealed class StorageHarness
         return this;
     }
 
+    /// <summary>Truncates the log after one of its positions.</summary>
+    public StorageHarness TruncateAfter(LogPosition position)
+    {
+        Journal.TruncateAfter(Last = position);
+        return this;
+    }
+
     /// <summary>Ends a batch: the appended entries become disk requests, which stay pending.</summary>
     public StorageHarness Submit()
     {

@@ -112,6 +112,7 @@ internal sealed class Checkpointer(ServerContext context, Lifecycle lifecycle, O
             Begin();
         if (context.Machine.Tree.IsInSnapshot)
             WritePart();
+        EndIfFlushed();
         _writer.Submit(effects);
         if (context.SetAside.DeleteIfContained(context.Journal.FlushedIndex, effects))
             context.Trace.Log(LogSeverity.Information, 0, RecoveryText.SetAsideDeleted);
@@ -157,7 +158,17 @@ internal sealed class Checkpointer(ServerContext context, Lifecycle lifecycle, O
         var visits = _pace.TakePart(context.Now.Instant, isUrgent);
         if (_raft.TryConsume(Failpoint.SlowSnapshot))
             visits = 2;
-        if (!context.Machine.Tree.Advance(visits))
+        context.Machine.Tree.Advance(visits);
+    }
+
+    /// <summary>
+    /// Ends a complete snapshot once the journal has flushed its last entry. Entries can be applied before that, and a crash would leave
+    /// a snapshot that the journal does not lead to.
+    /// </summary>
+    private void EndIfFlushed()
+    {
+        var isComplete = _writer.Progress == SnapshotProgress.Writing && !context.Machine.Tree.IsInSnapshot;
+        if (!isComplete || context.Journal.FlushedIndex < _writer.Pointer.Position.Index)
             return;
         Span<byte> trailer = stackalloc byte[SnapshotFraming.TrailerLength];
         SnapshotFraming.WriteTrailer(trailer, _digestAtStart);

@@ -91,8 +91,6 @@ internal static class RecoveryText
         + "The others do not fit into the memory for recent entries, which was larger when they were written. "
         + "Start the server with the former value of jute.maxbuffer and the former memory, which determine that size.";
 
-    public static string JournalExcluded(ulong snapshot) => $"Snapshot {snapshot} has replaced the journal, which is deleted.";
-
     public static string Torn(ulong segment, long offset, LogIndex last) =>
         $"journal segment {segment}, offset {offset}: the log ends with an incomplete write from a crash. "
         + $"The write was never acknowledged. The log now ends at entry {last}.";

@@ -42,6 +42,7 @@ internal sealed class Journal
     private LogPosition _last;        // the last appended entry
     private LogPosition _written;     // the last entry that was submitted to the disk
     private LogPosition _inFlight;    // the last entry that the outstanding flush covers
+    private LogIndex _verifiedAfter;  // older records may be truncated entries, if the segment that superseded them is gone
     private int _inFlightBytes;
     private ulong _nextSegment;
     private bool _segmentIsOpen;
@@ -68,6 +69,7 @@ internal sealed class Journal
         _mark = new(tickets, start.Mark);
         _segments.AddRange(start.Segments);
         _nextSegment = start.NextSegment;
+        _verifiedAfter = start.VerifiedAfter;
         _last = _written = _inFlight = Flushed = start.Last;
         // A mark above the recovered end belongs to a discarded history. It must not seem to cover new entries.
         if (_mark.Highest > _last.Index)
@@ -213,6 +215,7 @@ internal sealed class Journal
     {
         _pending.Clear();
         _last = _written = _inFlight = Flushed = position;
+        _verifiedAfter = position.Index;
         _segmentIsOpen = false;
         foreach (var segment in _segments)
             _replaced.Add(segment.Number);
@@ -245,14 +248,14 @@ internal sealed class Journal
         return count;
     }
 
-    /// <summary>Returns whether an entry is flushed and in an existing segment.</summary>
+    /// <summary>Returns whether an entry is flushed, in an existing segment, and known to belong to the log.</summary>
     public bool Holds(LogIndex index) => TryFind(index, out _, out _);
 
     /// <summary>Finds the segment that holds a flushed entry, and the index at which a later segment supersedes it.</summary>
     public bool TryFind(LogIndex index, out SegmentSpan segment, out LogIndex ceiling)
     {
         (segment, ceiling) = (default, LogIndex.Max);
-        if (index > FlushedIndex)
+        if (index <= _verifiedAfter || index > FlushedIndex)
             return false;
         for (var i = _segments.Count - 1; i >= 0; i--)
         {

@@ -13,9 +13,8 @@ namespace Quorate.Kernel.Storage;
 /// flush marks after a damaged record, the rest is searched at every offset where a record may begin.
 /// <para>
 /// If a later segment supersedes a segment (its header names an index at or before), the records from there on are evidence of nothing
-/// (docs/design/storage.md#truncation). Entries before the snapshot are not needed, so damage there is ignored. Entries after the snapshot
-/// that do not continue it are another history, which an installed snapshot has replaced. They are removed with all their flush marks
-/// (docs/design/snapshots.md#replaced-journals).
+/// (docs/design/storage.md#truncation). Entries before the snapshot are not needed, so damage there is ignored. If the header of a
+/// superseding segment is lost, the truncated entries look valid again. That is damage if the snapshot or a later write contradicts them.
 /// </para>
 /// <para>
 /// After damage, a member of an ensemble must know up to where it may have acknowledged entries (docs/design.md#damaged-members): the end
@@ -35,8 +34,10 @@ internal sealed class JournalRecovery(ulong diskId, IRecoverySink sink)
     private readonly List<RecoveredSegment> _segments = [];
     private readonly List<(LogIndex First, LogPosition Last)> _runs = [];   // runs of intact records that could not be delivered
     private readonly List<LogPosition> _positions = [];                     // the positions of flush marks, and of records outside the runs
+    private readonly List<LogPosition> _delivered = [];                     // stays empty unless the header of a segment is damaged
 
     private bool _delivers;
+    private bool _hasDamagedHeader;
     private LogPosition _from;
     private LogPosition _known;
     private TailMarkState _mark;
@@ -48,7 +49,7 @@ internal sealed class JournalRecovery(ulong diskId, IRecoverySink sink)
     private int _position = -1;
     private Mode _mode;
     private LogPosition _local;              // in Follow: the record before the front of the window
-    private (LogIndex Least, LogIndex Flushed) _headless;   // the indexes of the records in a segment with a damaged header
+    private (LogIndex Least, LogIndex Flushed) _headless;   // the lowest entry and the highest flush mark of a segment without a header
 
     private RecoveredSegment? _stopSegment;      // where the entry after Last should be
     private long _stopOffset;
@@ -60,8 +61,8 @@ internal sealed class JournalRecovery(ulong diskId, IRecoverySink sink)
     /// <summary>The highest commit index in any delivered record.</summary>
     public LogIndex Commit { get; private set; }
 
-    /// <summary>Whether the entries after the snapshot do not continue it.</summary>
-    public bool IsForeign { get; private set; }
+    /// <summary>The entry after which the records are known to belong to the log, since they lead to the snapshot or follow it.</summary>
+    public LogIndex VerifiedAfter { get; private set; }
 
     /// <summary>The segments, sorted by number.</summary>
     public IReadOnlyList<RecoveredSegment> Segments => _segments;
@@ -74,6 +75,7 @@ internal sealed class JournalRecovery(ulong diskId, IRecoverySink sink)
             return RecoveryText.Newer(DiskRequests.NameOf(new(DiskFileKind.Journal, number)), SealedBlock.VersionOf(preamble));
         if (condition == BlockCondition.Valid && header.DiskId != diskId)
             return RecoveryText.OtherMember(number, header.DiskId, diskId);
+        _hasDamagedHeader |= condition != BlockCondition.Valid;
         _segments.Add(new(number, length, condition, header, SegmentHeader.ReadMark(preamble, number).Position));
         return null;
     }
@@ -89,7 +91,7 @@ internal sealed class JournalRecovery(ulong diskId, IRecoverySink sink)
         _delivers = delivers;
         _from = Last = from;
         _known = known;
-        Commit = from.Index;
+        Commit = VerifiedAfter = from.Index;
         _mark = mark;
         _positions.Add(known);
         _markCounts = mark.Sequence > 0 && mark.Segment >= firstSegment && mark.Position.Index > from.Index;
@@ -123,7 +125,7 @@ internal sealed class JournalRecovery(ulong diskId, IRecoverySink sink)
     /// <summary>Opens the next segment that may matter. Returns null if there is none.</summary>
     public RecoveredSegment? Next()
     {
-        while (++_position < _segments.Count && !IsForeign)
+        while (++_position < _segments.Count)
         {
             var segment = _segments[_position];
             var isOvertaken = segment.HeaderIsValid && segment.First >= segment.Ceiling;
@@ -139,26 +141,21 @@ internal sealed class JournalRecovery(ulong diskId, IRecoverySink sink)
     /// <summary>Processes the window. Returns false if more must be read, and true at the end of the segment.</summary>
     public bool Advance(FileScan scan)
     {
-        while (!IsForeign)
-        {
-            bool? done = _mode == Mode.Follow ? Follow(scan) : Search(scan);
-            if (done is { } isAtEnd)
-            {
-                if (isAtEnd)
-                    Leave(scan);
-                return isAtEnd;
-            }
-        }
-        return true;
+        bool? isAtEnd = null;
+        while (isAtEnd is null)
+            isAtEnd = _mode == Mode.Follow ? Follow(scan) : Search(scan);
+        if (isAtEnd.Value)
+            Leave(scan);
+        return isAtEnd.Value;
     }
 
     /// <summary>Returns, after the last segment, what is missing of the flushed entries; null if nothing is.</summary>
     public JournalDamage? Damage()
     {
         var proven = _known.Index;
-        if (!IsForeign && _proven > proven)
+        if (_proven > proven)
             proven = _proven;
-        if (!IsForeign && _markCounts && _mark.Position.Index > proven)
+        if (_markCounts && _mark.Position.Index > proven)
             proven = _mark.Position.Index;
         if (_contradiction is null && proven <= Last.Index)
             return null;
@@ -176,6 +173,12 @@ internal sealed class JournalRecovery(ulong diskId, IRecoverySink sink)
             return null;
         if (HasOverlap)
             return Newest();
+        var end = EndOfRecordsAt(proven);
+        return end is { } known && WasTruncated(known) ? Newest() : end;
+    }
+
+    private LogPosition? EndOfRecordsAt(LogIndex proven)
+    {
         var mark = Last;
         foreach (var (first, last) in _runs)
             if (first <= proven.Next)
@@ -187,6 +190,9 @@ internal sealed class JournalRecovery(ulong diskId, IRecoverySink sink)
                 return position;
         return null;
     }
+
+    // Terms never fall along a log. So a later term at or before the index of an entry belongs to a history that has replaced the entry.
+    private bool WasTruncated(LogPosition entry) => _positions.Exists(other => other.Index <= entry.Index && other.Term > entry.Term);
 
     /// <summary>
     /// Whether two segments have records for the same entries, and a damaged header hides which of them counts. A crash during the first
@@ -242,7 +248,8 @@ internal sealed class JournalRecovery(ulong diskId, IRecoverySink sink)
 
     private void Enter(RecoveredSegment segment)
     {
-        _headless = (LogIndex.Max, segment.Marked.Index);
+        var marked = segment.Marked.Index;   // a segment mark names an entry of its own segment
+        _headless = (segment.HeaderIsValid || marked == LogIndex.Zero ? LogIndex.Max : marked, marked);
         _mode = Mode.Search;
         if (!segment.HeaderIsValid)
             return;
@@ -252,10 +259,7 @@ internal sealed class JournalRecovery(ulong diskId, IRecoverySink sink)
             return;   // there is a gap, so only the flush marks of the records count
         if (before.Index == Last.Index && before != Last)
         {
-            if (MayBeForeign)
-                IsForeign = true;
-            else
-                _contradiction ??= RecoveryText.Discontinued(segment.Number, segment.First);
+            _contradiction ??= RecoveryText.Discontinued(segment.Number, segment.First);
             return;
         }
         _mode = Mode.Follow;
@@ -277,10 +281,16 @@ internal sealed class JournalRecovery(ulong diskId, IRecoverySink sink)
             return false;
         AddFlushMark(entry.Flushed);
         if (!JournalRecord.IsWhole(bytes, entry) || !JournalRecord.Continues(entry, _local))
-            return DetectForeignHistory(bytes, entry) ? true : Stop(scan, true);
+            return Stop(scan, true);
         _local = new(entry.Index, entry.Term, entry.Chain);
-        IsForeign |= entry.Index == _from.Index && _local != _from;
-        if (entry.Index > Last.Index && !IsForeign)
+        if (_local == _from)
+            VerifiedAfter = segment.Before.Index;
+        else if (entry.Index == _from.Index)
+        {
+            _contradiction ??= RecoveryText.Contradicted(segment.Number, entry.Index, "the snapshot");
+            return true;
+        }
+        if (entry.Index > Last.Index)
             Accept(entry, bytes);
         scan.Consume(Math.Min(size, bytes.Length));
         return null;
@@ -304,8 +314,6 @@ internal sealed class JournalRecovery(ulong diskId, IRecoverySink sink)
                     at = 0;
                     if (bytes.Length < JournalRecord.SizeOf(entry.BodyLength) && !scan.AtEnd)
                         return false;
-                    if (DetectForeignHistory(bytes, entry))
-                        return true;
                     if (JournalRecord.IsWhole(bytes, entry) && JournalRecord.Continues(entry, Last))
                     {
                         if (segment is { HeaderIsValid: false } && segment.First == LogIndex.Max)
@@ -368,8 +376,18 @@ internal sealed class JournalRecovery(ulong diskId, IRecoverySink sink)
     {
         if (_segment!.HeaderIsValid)
             return;
-        _headless = (entry.Index < _headless.Least ? entry.Index : _headless.Least,
+        var least = ContradictsDelivered(entry) ? entry.Flushed : entry.Index;
+        _headless = (least < _headless.Least ? least : _headless.Least,
             entry.Flushed > _headless.Flushed ? entry.Flushed : _headless.Flushed);
+    }
+
+    // The first record of a batch continues a flushed entry. If another entry was delivered for that index, the flushed entry is lost.
+    private bool ContradictsDelivered(in JournalEntry entry)
+    {
+        var beginsBatch = entry.Index == entry.Flushed.Next;
+        if (!beginsBatch || entry.Flushed <= _from.Index || entry.Flushed > Last.Index)
+            return false;
+        return !JournalRecord.Continues(entry, _delivered[(int)(entry.Flushed.Value - _from.Index.Next.Value)]);
     }
 
     private void Leave(FileScan scan)
@@ -384,7 +402,11 @@ internal sealed class JournalRecovery(ulong diskId, IRecoverySink sink)
     private void Accept(in JournalEntry entry, ReadOnlySpan<byte> bytes)
     {
         Invariant.Holds(JournalRecord.Continues(entry, Last));
+        if (Last == _from)
+            _contradiction = null;   // this segment continues the snapshot, so it has superseded the older records that did not
         Last = new(entry.Index, entry.Term, entry.Chain);
+        if (_hasDamagedHeader)
+            _delivered.Add(Last);
         if (entry.Commit > Commit)
             Commit = entry.Commit;
         sink.Record(entry, JournalRecord.Body(bytes, entry));
@@ -400,16 +422,6 @@ internal sealed class JournalRecovery(ulong diskId, IRecoverySink sink)
         if (counts && evidence.Index == Last.Index && evidence != Last)
             _contradiction ??= RecoveryText.Contradicted(_segment!.Number, Last.Index, who);
     }
-
-    // Sets IsForeign if the entry after the snapshot is intact and does not continue the snapshot. Returns IsForeign.
-    private bool DetectForeignHistory(ReadOnlySpan<byte> bytes, in JournalEntry entry)
-    {
-        IsForeign |= MayBeForeign && entry.Index == Last.Index.Next
-            && JournalRecord.IsWhole(bytes, entry) && !JournalRecord.Continues(entry, Last);
-        return IsForeign;
-    }
-
-    private bool MayBeForeign => Last == _from && _from.Index > LogIndex.Zero;
 
     private void AddFlushMark(LogIndex flushed)
     {

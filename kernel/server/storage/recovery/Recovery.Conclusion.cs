@@ -40,8 +40,6 @@ internal sealed partial class Recovery
             SetRepairTarget();
         else if (_image!.State.RepairTarget.IsReachedAt(_journal.Last))
             _image = _image with { State = _image.State with { RepairTarget = RepairTarget.None } };
-        if (_journal.IsForeign && !_snapshotIsLost)
-            ExcludeJournal();
         if (_isRewritten)
             _otherSlot = SlotBytes();
         WriteConclusion(effects);
@@ -144,14 +142,6 @@ internal sealed partial class Recovery
             Result = _isDamaged ? RecoveryResult.Damaged : RecoveryResult.Recovered;
     }
 
-    // If the segments of a replaced history were just deleted, a crash in between could leave a segment whose flush marks name deleted
-    // entries. The superblock therefore excludes the segments first.
-    private void ExcludeJournal()
-    {
-        _notes.Add(RecoveryText.JournalExcluded(_candidates[_candidate].Number));
-        Rewrite(_image!.State with { FirstSegment = NextSegmentNumber });
-    }
-
     private void Rewrite(SuperblockState state)
     {
         _image = _image! with { Generation = _isRewritten ? _image.Generation : _image.Generation + 1, State = state };
@@ -174,11 +164,10 @@ internal sealed partial class Recovery
         _disk.Flush(effects, SuperblockFile);
     }
 
-    // Superseded segments, segments after the end of the log, and all segments of a replaced history are leftovers. A segment that begins
-    // directly at the end is kept even if it is empty: it may keep truncated entries of an older one from reappearing
-    // (docs/design/storage.md#truncation).
+    // Superseded segments and segments after the end of the log are leftovers. A segment that begins directly at the end is kept even if
+    // it is empty: it may keep truncated entries of an older one from reappearing (docs/design/storage.md#truncation).
     private bool Counts(RecoveredSegment segment) =>
-        !_journal!.IsForeign && !_snapshotIsLost && segment.First < segment.Ceiling && segment.First <= _journal.Last.Index.Next;
+        !_snapshotIsLost && segment.First < segment.Ceiling && segment.First <= _journal!.Last.Index.Next;
 
     private void DropLeftovers(Effects effects)
     {
@@ -204,6 +193,7 @@ internal sealed partial class Recovery
                 _disk.Drop(effects, new(DiskFileKind.Snapshot, number));
         }
         var commit = _journal.Commit < End.Index ? _journal.Commit : End.Index;
-        Folder = new(_image with { State = state }, End, commit, new(End, NextSegmentNumber, segments, _mark), kept, nextSnapshot, _notes);
+        var journal = new JournalStart(End, _snapshotIsLost ? LogIndex.Zero : _journal.VerifiedAfter, NextSegmentNumber, segments, _mark);
+        Folder = new(_image with { State = state }, End, commit, journal, kept, nextSnapshot, _notes);
     }
 }

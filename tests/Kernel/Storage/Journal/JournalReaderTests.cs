@@ -139,8 +139,7 @@ public class JournalReaderTests
         var follower = new Follower(folder);
         Assert.True(follower.Read());
         folder.Disk.Take(folder.Effects);
-        folder.Journal.TruncateAfter(kept);
-        folder.Last = kept;
+        folder.TruncateAfter(kept);
         folder.PerformOne();
         Assert.Equal(["a", "b"], follower.Bodies);
         folder.Append(5, "C").Settle();

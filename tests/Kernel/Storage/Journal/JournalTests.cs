@@ -196,8 +196,7 @@ public class JournalTests
         var folder = StorageHarness.Founded().Append(1, "a", "b").Settle();
         var kept = folder.Last;
         folder.Append(1, "c", "d").Submit();
-        folder.Journal.TruncateAfter(kept);
-        folder.Last = kept;
+        folder.TruncateAfter(kept);
         folder.Append(2, "C").Submit();
         folder.PerformOne().PerformOne();
         Assert.Equal(kept, folder.Journal.Flushed);
@@ -214,8 +213,7 @@ public class JournalTests
         var folder = StorageHarness.Founded().Append(1, "a").Submit();
         var kept = folder.Last;
         folder.Append(1, "b");
-        folder.Journal.TruncateAfter(kept);
-        folder.Last = kept;
+        folder.TruncateAfter(kept);
         folder.Append(2, "B").Rest();
         Assert.False(folder.Disk.Has(DiskFileKind.Journal, 2));
         Assert.Equal(["a", "B"], folder.Restarted().Bodies);
@@ -228,8 +226,7 @@ public class JournalTests
         var kept = folder.Last;
         folder.Append(4, "c", "d").Rest();
         Assert.Equal(new(4), folder.Journal.Marked.Index);
-        folder.Journal.TruncateAfter(kept);
-        folder.Last = kept;
+        folder.TruncateAfter(kept);
         folder.Append(5, "C");
         folder.Disk.Log.Clear();
         folder.Settle();

@@ -175,8 +175,7 @@ public class RecoveryTests
             var folder = StorageHarness.Founded(segmentBytes: 4608);
             var position = folder.Append(1, "a").Settle().Last;
             folder.Append(1, "b", "c").Settle();
-            folder.Journal.TruncateAfter(position);
-            folder.Last = position;
+            folder.TruncateAfter(position);
             folder.Append(2, new string('B', 400), new string('C', 400), new string('D', 400)).Submit();
             for (var requests = folder.Disk.Waiting; requests > 0; requests--)
                 if (folder.Disk.Next.Kind == EffectKind.DiskFlush)
@@ -270,8 +269,7 @@ public class RecoveryTests
             for (var i = 91; i <= 100; i++)
                 folder.Append(4, "entry" + i);
             folder.Rest();
-            folder.Journal.TruncateAfter(position);
-            folder.Last = position;
+            folder.TruncateAfter(position);
             folder.Append(5, new string('N', 1200)).Settle();
             // Simulates a power cut before the flush: the bits of kept determine the sectors of the new segment that survive.
             var torn = folder.Disk[DiskFileKind.Journal, 2];
@@ -310,8 +308,7 @@ public class RecoveryTests
         var folder = StorageHarness.Founded().Append(4, "a").Settle();
         var position = folder.Last;
         folder.Append(4, "b", "c").Settle();
-        folder.Journal.TruncateAfter(position);
-        folder.Last = position;
+        folder.TruncateAfter(position);
         folder.Append(5, "B").Submit().PerformOne();   // the header of the new segment is written, but not its record
         folder.Disk.Kill();
         for (var start = 0; start < 3; start++)
@@ -328,8 +325,7 @@ public class RecoveryTests
         var folder = StorageHarness.Founded().Append(4, "a").Settle();
         var position = folder.Last;
         folder.Append(4, "b", "c").Settle();
-        folder.Journal.TruncateAfter(position);
-        folder.Last = position;
+        folder.TruncateAfter(position);
         folder.Append(5, "B").Settle().Append(5, "C").Settle();
         folder.Disk.Flip(DiskFileKind.Journal, 2, 0);
         var next = new StorageHarness(folder.Disk);
@@ -348,27 +344,21 @@ public class RecoveryTests
     }
 
     [Fact]
-    public void Records_after_an_installed_snapshot_are_kept_only_if_they_chain_from_it()
+    public void A_journal_that_contradicts_the_snapshot_is_damage()
     {
         var ours = StorageHarness.Founded().Append(4, "a", "b", "c", "d").Rest();
         var theirs = StorageHarness.Founded().Append(4, "a").Append(5, "B", "C");
-        // A snapshot of another member's history up to entry 3 is installed. The crash comes before the journal is deleted.
         var pointer = new SnapshotPointer(ours.SnapshotFiles.Begin(), theirs.Last);
         ours.Snapshots.Begin(pointer, "state"u8);
-        "aBC"u8.CopyTo(ours.Snapshots.Record(3));
         ours.Snapshots.End("sum"u8);
         ours.Settle();
         ours.Superblock.Write(ours.Superblock.State.WithSnapshot(pointer, 1), ours.Effects);
         ours.Settle();
 
-        var next = ours.Restarted();
-        Assert.Equal(["header state", "aBC", "trailer sum"], next.Sink.Snapshot);
+        var next = new StorageHarness(ours.Disk);
+        Assert.Equal(RecoveryResult.Refused, next.Recover());
+        Assert.Contains("journal segment 1: entry 3 contradicts the snapshot", next.Recovery.Refusal);
         Assert.Empty(next.Bodies);
-        Assert.Equal(pointer.Position, next.Journal.Flushed);
-        Assert.Contains("Snapshot 1 has replaced the journal", Assert.Single(next.Recovery.Folder!.Notes));
-        Assert.False(next.Disk.Has(DiskFileKind.Journal, 1));
-        next.Append(5, "D").Rest();
-        Assert.Equal(["D"], next.Restarted().Bodies);
     }
 
     [Fact]
@@ -385,7 +375,7 @@ public class RecoveryTests
             ours.Snapshots.Begin(pointer, "state"u8);
             ours.Snapshots.End("sum"u8);
             ours.Settle();
-            ours.Superblock.Write(ours.Superblock.State.WithSnapshot(pointer, 1), ours.Effects);
+            ours.Superblock.Write(ours.Superblock.State.Installed(pointer, ours.Journal.NextSegment, []), ours.Effects);
             ours.Settle();
             new StorageHarness(ours.Disk).StartAndCrash(requests, () => requests % 2 == 0);
             // Deletions may be lost in any order.
