@@ -31,9 +31,11 @@ public sealed class ScalingStories
         var clients = await Workload.Start(release, release.Home);
         await release.AwaitHealthy(5);
         await release.Quorate("leader move 5");
+        var address = await release.Home.Field("service/quorate-4", ".spec.clusterIP");
 
         await release.Upgrade("--set members=3,image.tag=next");
 
+        Assert.Equal(address, await release.Home.Field("service/quorate-4", ".spec.clusterIP"));
         await release.AwaitHealthy(3);
         await clients.AssertUndisturbed();
     }

@@ -22,8 +22,12 @@ spec:
     - { name: peer, port: 2888 }
     - { name: http, port: 8080 }
     {{- include "quorate.clientPorts" . | trim | nindent 4 }}
-{{- range until (int .Values.members) }}
+{{- $membersMax := 9 }}
+{{- range until $membersMax }}
 {{- $pod := print (include "quorate.name" $) "-" . }}
+{{- /* Clients still try a removed member. Its Service refuses them at once, whereas a deleted address would not answer. */}}
+{{- $owner := lookup "v1" "Service" $.Release.Namespace $pod | dig "metadata" "annotations" "meta.helm.sh/release-name" "" }}
+{{- if or (lt . (int $.Values.members)) (eq $owner $.Release.Name) }}
 ---
 # The lasting address of one member, for clients. The name of a pod is stale after a restart, and does not exist while the pod is gone.
 # kazoo gives up for good when none of its names exists.
@@ -36,4 +40,5 @@ spec:
   selector: { statefulset.kubernetes.io/pod-name: {{ $pod }} }
   ports:
     {{- include "quorate.clientPorts" $ | trim | nindent 4 }}
+{{- end }}
 {{- end }}
