@@ -63,12 +63,7 @@ internal sealed class OtlpExport(ServerOptions options) : IHostedService, IDispo
                 policy.CustomTrustStore.ImportFromPem(authorities);
             }
             if (Pem("CLIENT_CERTIFICATE") is { } own)
-            {
-                var chain = new X509Certificate2Collection();
-                chain.ImportFromPem(own);
-                tls.ClientCertificateContext =
-                    SslStreamCertificateContext.Create(X509Certificate2.CreateFromPem(own, Pem("CLIENT_KEY") ?? own), chain, offline: true);
-            }
+                tls.ClientCertificateContext = PemKeys.LoadChain(own, Pem("CLIENT_KEY") ?? own);
             return tls;
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)

@@ -43,10 +43,7 @@ public static class ClientTls
                 if ((key ?? pem).Contains("ENCRYPTED PRIVATE KEY-----", StringComparison.Ordinal)
                     || (key ?? pem).Contains("Proc-Type: 4,ENCRYPTED", StringComparison.Ordinal))
                     throw new ArgumentException("Its key is encrypted. Make a plain one: openssl pkey -in FILE -out NEWFILE.");
-                var chain = new X509Certificate2Collection();
-                chain.ImportFromPem(pem);
-                options.ClientCertificateContext =
-                    SslStreamCertificateContext.Create(X509Certificate2.CreateFromPem(pem, key ?? pem), chain, offline: true);
+                options.ClientCertificateContext = PemKeys.LoadChain(pem, key ?? pem);
             });
         return options;
     }

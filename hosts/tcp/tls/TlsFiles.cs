@@ -134,9 +134,7 @@ internal static partial class TlsFiles
         for (var i = 0; i < all.Count; i++)
             try
             {
-                all[i] = password is null
-                    ? X509Certificate2.CreateFromPem(all[i].ExportCertificatePem(), pem)
-                    : X509Certificate2.CreateFromEncryptedPem(all[i].ExportCertificatePem(), pem, password);
+                all[i] = PemKeys.Load(all[i].ExportCertificatePem(), pem, password);
                 return all;
             }
             catch (Exception e) when (e is CryptographicException or ArgumentException)
