@@ -6,7 +6,7 @@ body:
     attributes:
       label: Seed
       description: The last line of the output, which repeats the run.
-      placeholder: quorate simulate --seed 17
+      placeholder: quorate simulate --seed 17 --world ordinary
     validations: { required: true }
   - type: input
     attributes:

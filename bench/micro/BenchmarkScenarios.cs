@@ -20,6 +20,7 @@ internal static class BenchmarkScenarios
         var scenario = Swarm.DrawPlain(seed, members: 5) with
         {
             Observers = 0,
+            HasAuditLog = false,
             Clients = Clients(10, TimeSpan.FromMilliseconds(thinkMilliseconds), Workload.Names),
             Storm = TimeSpan.FromSeconds(60),
             Faults = [],
@@ -34,6 +35,7 @@ internal static class BenchmarkScenarios
     {
         Seed = seed,
         Members = 3,
+        HasAuditLog = false,
         Clients = Clients(6, TimeSpan.FromSeconds(2), ["probe", "mixed", "watchers"]),
         Storm = length,
     };

@@ -5,9 +5,6 @@ namespace Quorate.Simulation;
 /// <summary>The world of the swarm in which an autopilot meets differing files, lost disks, disks that return, and partitions.</summary>
 internal sealed class AutopilotWorld
 {
-    /// <summary>The first seed of this world. It has a range of its own, so that a campaign can run it alone.</summary>
-    public const ulong FirstSeed = 1_000_000_000_000_000;
-
     private const int StormMilliseconds = 40_000;
 
     private readonly Scenario _scenario;
@@ -35,8 +32,6 @@ internal sealed class AutopilotWorld
             Others = OthersState.Well,
         };
     }
-
-    public static bool IsDrawn(ulong seed) => seed is >= FirstSeed and < 2 * FirstSeed;
 
     /// <summary>Returns such a world with the members of a scenario without faults.</summary>
     public static Scenario Draw(Scenario plain) => SwarmWorlds.WithModerateLoad(new AutopilotWorld(plain).WithFaults());

@@ -41,8 +41,8 @@ internal sealed class Orchestrator
     public bool TryFindOwnLine(MemberComputer member)
     {
         var machine = _machines[member.Node];
-        // Every second server has no file myid, like a pod.
-        ServerId? id = (_world.Seed + member.Id.Value) % 2 == 0 ? member.Id : null;
+        // About half of the servers have no myid file, like a pod.
+        ServerId? id = _world.Scenario.Choice($"myid {member.Id}").Below(2) == 0 ? member.Id : null;
         machine.Own = machine.IsFileUsable ? StartRule.FindOwnLine(LinesOf(machine), id, WantedLine.HostOf(member.Id), ReadFolder) : null;
         machine.IsRefused = machine.Own is null;
         if (machine.IsFileUsable)

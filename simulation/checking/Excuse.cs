@@ -1,14 +1,24 @@
 namespace Quorate.Simulation.Checking;
 
 /// <summary>A reason for which a run is not checked for a property, with the share of seeds that it is recorded to excuse.</summary>
-internal sealed record ExcuseReason(string Name, double RecordedShare)
+/// <param name="Explanation">What happened and what was still checked, in lines for a reader who does not know the simulator.</param>
+/// <param name="RecordedShare">The usual share of seeds, from 0 to 1.</param>
+internal sealed record ExcuseReason(string Explanation, double RecordedShare)
 {
-    public static readonly ExcuseReason LostEntry = new("a committed entry was destroyed", 0.0005);
-    public static readonly ExcuseReason UndecidedEntry = new("an entry that may be committed was destroyed", 0.0005);
-    public static readonly ExcuseReason LongSearch = new("a search for a linearization gave up", 0.0005);
+    public static readonly ExcuseReason LostEntry = new(BeyondSurvival("a committed write"), 0.0005);
+    public static readonly ExcuseReason UndecidedEntry = new(BeyondSurvival("a possibly committed write"), 0.0005);
+    public static readonly ExcuseReason LongSearch = new("""
+        The history of one subtree was too complex for the linearizability search.
+        Every reply was still checked against the model, and all other checks ran.
+        """, 0.0005);
 
     /// <summary>Returns whether so many excused runs are far above the recorded share. Chance alone explains a few.</summary>
     public bool IsTooFrequent(ulong excused, ulong runs) => excused > 5 + 4 * RecordedShare * runs;
+
+    private static string BeyondSurvival(string write) => $"""
+        The injected faults exceeded what any cluster can survive: they left no reachable copy of {write}.
+        The cluster was therefore allowed to stay unavailable. Safety was still checked.
+        """;
 }
 
 /// <summary>The reason for which a run is excused (docs/liveness.md#excused-runs), and the proof.</summary>

@@ -19,6 +19,7 @@ internal sealed class OtherEnsemble
                 Seed = own.Choice("other ensemble").Next(),
                 Members = own.Members,
                 Observers = own.Observers,
+                HasAuditLog = own.HasAuditLog,
                 Settings = new() { ElectionTimeout = settings.ElectionTimeout, HeartbeatInterval = settings.HeartbeatInterval },
                 ZooKeeper = own.OtherZooKeeper,
                 Clients = [new() { Number = 1, Workload = Writer.Name, ThinkTime = TimeSpan.FromMilliseconds(100) }],

@@ -9,8 +9,8 @@ internal static class Deployments
     public static Scenario Vary(Scenario scenario) => HungDisks.Vary(WithUpgrade(WithZones(WithSlowProcessors(scenario))));
 
     /// <summary>Returns a world in which writers keep slow processors busy. The ensemble must keep its throughput and its leader.</summary>
-    public static Scenario BusyProcessors(ulong seed) => ScenarioText.Parse($"""
-        seed {seed}
+    public static Scenario BusyProcessors(Scenario plain) => ScenarioText.Parse($"""
+        seed {plain.Seed}
         process slowdown=30
         {string.Join('\n', Enumerable.Range(1, 12).Select(static number => $"client {number} workload=writer think=2ms"))}
         warm-up 1s
@@ -20,8 +20,8 @@ internal static class Deployments
         """);
 
     /// <summary>Returns a world with a client that reaches only the far member. The near members are busy without waiting for it.</summary>
-    public static Scenario FarZone(ulong seed) => ScenarioText.Parse($"""
-        seed {seed}
+    public static Scenario FarZone(Scenario plain) => ScenarioText.Parse($"""
+        seed {plain.Seed}
         limits inflightFrames=4
         zones 1,1,2
         link 1 2 floor=30ms

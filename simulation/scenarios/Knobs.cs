@@ -128,6 +128,7 @@ internal static class Knobs
         Knob<Scenario>.Of("connection", s => s.ConnectionTime, (s, v) => s with { ConnectionTime = v }),
         Knob<Scenario>.Of("handshake", s => s.TlsTime, (s, v) => s with { TlsTime = v }),
         Knob<Scenario>.Of("tls", s => s.Tls, (s, v) => s with { Tls = v }),
+        Knob<Scenario>.Of("audit", s => s.HasAuditLog, (s, v) => s with { HasAuditLog = v }),
         Knob<Scenario>.Of("slowdown", s => s.Slowdown, (s, v) => s with { Slowdown = v }),
         Knob<Scenario>.Of("inputs", s => s.BatchInputs, (s, v) => s with { BatchInputs = v }),
         Knob<Scenario>.Of("vainStarts", s => s.FailedStartsMax, (s, v) => s with { FailedStartsMax = v }),

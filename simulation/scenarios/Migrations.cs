@@ -5,25 +5,17 @@ namespace Quorate.Simulation;
 /// <summary>The part of the swarm that draws takeovers from ZooKeeper, exports to it, and members of another ensemble.</summary>
 internal static class Migrations
 {
-    private const ulong Period = 64, TakeoverSeeds = 47, StrangerSeeds = 50, ExportSeeds = 61;
-
     private static readonly TimeSpan LongerStorm = TimeSpan.FromSeconds(3);
 
-    /// <summary>Returns whether a seed has one of these worlds.</summary>
-    public static bool IsDrawn(ulong seed) => seed % Period is TakeoverSeeds or StrangerSeeds or ExportSeeds;
+    public static Scenario DrawTakeover(Scenario plain) => WithTakeover(DrawWithoutUpgrade(plain));
 
-    /// <summary>Varies an ordinary scenario that has its faults.</summary>
-    public static Scenario Vary(Scenario scenario)
-    {
-        // All members of these worlds run the same release.
-        scenario = Without(scenario, static fault => fault.Kind is FaultKind.Downgrade or FaultKind.Commit);
-        return (scenario.Seed % Period) switch
-        {
-            ExportSeeds => WithExport(scenario),
-            StrangerSeeds when scenario.Members > 1 => WithStrangers(scenario),
-            _ => WithTakeover(scenario),
-        };
-    }
+    public static Scenario DrawExport(Scenario plain) => WithExport(DrawWithoutUpgrade(plain));
+
+    public static Scenario DrawStrangers(Scenario plain) => WithStrangers(DrawWithoutUpgrade(plain));
+
+    /// <summary>Returns an ordinary scenario in which all members run the same release.</summary>
+    private static Scenario DrawWithoutUpgrade(Scenario plain) =>
+        Without(DrawOrdinary(plain), static fault => fault.Kind is FaultKind.Downgrade or FaultKind.Commit);
 
     /// <summary>Lets ZooKeeper end before or during the storm. Some members take over late, and some fail while they take over.</summary>
     private static Scenario WithTakeover(Scenario scenario)

@@ -77,6 +77,9 @@ internal sealed record Scenario
     /// <summary>Whether clients connect with TLS.</summary>
     public bool Tls { get; init; }
 
+    /// <summary>Whether members report requests for an audit log.</summary>
+    public bool HasAuditLog { get; init; } = true;
+
     /// <summary>The factor by which the processors of members need longer than these times.</summary>
     public int Slowdown { get; init; } = 1;
 
@@ -113,6 +116,9 @@ internal sealed record Scenario
     /// <summary>The events that must occur, so that the scenario tests what it was written for.</summary>
     public IReadOnlyList<Expectation> Expectations { get; init; } = [];
 
+    /// <summary>The names of planted bugs, each of which makes the scenario fail. Only quorate-planted-bugs checks them.</summary>
+    public IReadOnlyList<string> FailsWith { get; init; } = [];
+
     /// <summary>The duration of the first phase, without faults.</summary>
     public TimeSpan WarmUp { get; init; } = TimeSpan.FromSeconds(3);
 
@@ -121,6 +127,9 @@ internal sealed record Scenario
 
     /// <summary>The time that the core has to come to rest at the end.</summary>
     public TimeSpan Calm { get; init; } = TimeSpan.FromSeconds(30);
+
+    /// <summary>Whether the calm phase lasts until raised election timeouts must have come down.</summary>
+    public bool HasLongCalm { get; init; }
 
     /// <summary>The majority that is healthy in the calm phase. <see cref="FaultAtlas"/> decides which damage they may suffer.</summary>
     /// <remarks>The core matters only in the calm phase. By default all members belong to it.</remarks>

@@ -60,12 +60,15 @@ internal static class ScenarioText
         {
             Line($"storm {ScenarioValueText.Span(scenario.Storm)}");
             var core = string.Join(',', scenario.Core);
-            Line($"calm {ScenarioValueText.Span(scenario.Calm)} core={core} others={ScenarioValueText.Name(scenario.Others)}");
+            var length = scenario.HasLongCalm ? " long=yes" : "";
+            Line($"calm {ScenarioValueText.Span(scenario.Calm)} core={core} others={ScenarioValueText.Name(scenario.Others)}{length}");
         }
         foreach (var fault in scenario.Faults)
             Line($"{FaultText.Print(fault)}");
         foreach (var expectation in scenario.Expectations)
             Line($"expect {expectation}");
+        if (scenario.FailsWith.Count > 0)
+            Line($"fails-with {string.Join(' ', scenario.FailsWith)}");
         return text.ToString();
 
         void Line(FormattableString line) => text.Append(FormattableString.Invariant(line)).Append('\n');
@@ -134,6 +137,8 @@ internal static class ScenarioText
             "calm" => WithCalm(scenario, rest),
             "at" => scenario with { Faults = [.. scenario.Faults, FaultText.Parse(words)] },
             "expect" => scenario with { Expectations = [.. scenario.Expectations, Expect(rest)] },
+            "fails-with" when rest.IsEmpty => throw new FormatException("fails-with needs the name of a planted bug"),
+            "fails-with" => scenario with { FailsWith = [.. scenario.FailsWith, .. rest] },
             _ => throw new FormatException($"unknown keyword '{words[0]}'"),
         };
     }
@@ -171,7 +176,8 @@ internal static class ScenarioText
             {
                 ["core", var ids] => scenario with { Core = [.. ids.Split(',').Select(ScenarioValueText.ParseId)] },
                 ["others", var fate] => scenario with { Others = ScenarioValueText.ParseName<OthersState>(fate, "state of others") },
-                _ => throw new FormatException($"'{word}' is neither core= nor others="),
+                ["long", var isLong] => scenario with { HasLongCalm = ScenarioValueText.ParseYes(isLong) },
+                _ => throw new FormatException($"'{word}' is not core=, others= or long="),
             };
         return scenario;
     }

@@ -8,9 +8,9 @@ namespace Quorate.Simulation;
 internal static partial class SpecialWorlds
 {
     /// <summary>Lets an operator move the leadership among members with priorities. Many moves outlast the stabilization time.</summary>
-    private static Scenario WithMovesUnderPriorities(Scenario scenario)
+    public static Scenario WithMovesUnderPriorities(Scenario scenario)
     {
-        const int StormMilliseconds = 20_000;
+        const int StormMilliseconds = 20_000, PriorityMax = 7;
         var chance = scenario.Choice("swarm moves");
         var faults = new List<Fault>();
         for (var at = 0; at < StormMilliseconds; at += 1 + chance.Below(Pick(ref chance, 20, 5000, 5000, 5000)))
@@ -23,14 +23,14 @@ internal static partial class SpecialWorlds
         {
             Storm = TimeSpan.FromMilliseconds(StormMilliseconds),
             Settings = new() { ElectionTimeout = TimeSpan.FromMilliseconds(150), HeartbeatInterval = TimeSpan.FromMilliseconds(50) },
-            Priorities = [.. scenario.Ids.Select(id => id.Value + chance.Below(2))],
+            Priorities = [.. scenario.Ids.Select(id => Math.Min(id.Value + chance.Below(2), PriorityMax))],
             Clients = Crowd(2, "mixed", TimeSpan.FromMilliseconds(200)),
             Faults = faults,
         };
     }
 
     /// <summary>Cuts off the leader of two before it appends its own removal. Only that member can be elected afterwards.</summary>
-    private static Scenario WithInterruptedRemovalOfLeader(Scenario scenario) => WithOperator(scenario) with
+    public static Scenario WithInterruptedRemovalOfLeader(Scenario scenario) => WithOperator(scenario) with
     {
         Members = 2,
         Spares = 0,
@@ -43,7 +43,7 @@ internal static partial class SpecialWorlds
     /// Leaves a follower as the only voter, and loses its responses, so that the change is not committed. It is too far behind in applying
     /// to elect itself. Another member asks for its vote, before or after a restart in which it takes the change for committed.
     /// </summary>
-    private static Scenario WithOnlyVoterAndRival(Scenario scenario)
+    public static Scenario WithOnlyVoterAndRival(Scenario scenario)
     {
         var chance = scenario.Choice("swarm only voter");
         return WithInterruptedRemovalOfLeader(scenario with { Clients = Crowd(16, Writer.Name, TimeSpan.FromMilliseconds(10)) }) with
@@ -63,22 +63,27 @@ internal static partial class SpecialWorlds
     }
 
     /// <summary>Lets a single server grow. During or after the change it is cut off with an entry of its own, and restarts.</summary>
-    private static Scenario WithGrowth(Scenario scenario, int cutAt) => WithOperator(scenario) with
+    public static Scenario WithGrowth(Scenario scenario)
     {
-        Spares = 2,
-        Faults = [Parse("at 2.5s reconfig 2,3 add"), Parse($"at {cutAt}ms cut 1 | others for 1.5s"),
-            Parse($"at {cutAt + 200}ms {(cutAt % 2 == 0 ? "kill" : "crash")} 1 for 100ms")],
-    };
+        var chance = scenario.Choice("swarm growth");
+        var cutAt = 2500 + chance.Below(600);
+        return WithOperator(scenario) with
+        {
+            Spares = 2,
+            Faults = [Parse("at 2.5s reconfig 2,3 add"), Parse($"at {cutAt}ms cut 1 | others for 1.5s"),
+                Parse($"at {cutAt + 200}ms {Pick(ref chance, "kill", "crash")} 1 for 100ms")],
+        };
+    }
 
     /// <summary>Cuts off a single server in a joint membership. It is the majority of the old voters, and must confirm no sync.</summary>
-    private static Scenario WithCutWhileJoint(Scenario scenario) => WithClients(WithOperator(scenario) with
+    public static Scenario WithCutWhileJoint(Scenario scenario) => WithClients(WithOperator(scenario) with
     {
         Spares = 2,
         Faults = [Parse("at 2.4s enable 1 for 2s stayJoint"), Parse("at 2.5s reconfig 2,3 add"), Parse("at 3.5s cut 1 | others for 1.5s")],
     }, "syncers", 4);
 
     /// <summary>Drops the entries of a leader, and not its heartbeats, for much longer than it may lead like that (S-25).</summary>
-    private static Scenario WithOnlyHeartbeats(Scenario scenario) => scenario with
+    public static Scenario WithOnlyHeartbeats(Scenario scenario) => scenario with
     {
         Storm = TimeSpan.FromSeconds(8),
         Network = new() { Datagrams = true },

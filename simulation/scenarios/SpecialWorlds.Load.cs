@@ -10,7 +10,7 @@ internal static partial class SpecialWorlds
     /// <summary>
     /// Returns a world with the limits that ship, and with more outstanding writes than the log holds. Leadership changes while it is full.
     /// </summary>
-    private static Scenario WithShippedLimits(Scenario scenario)
+    public static Scenario WithShippedLimits(Scenario scenario)
     {
         const int Flooders = 72;
         var chance = scenario.Choice("swarm flood");
@@ -45,7 +45,7 @@ internal static partial class SpecialWorlds
     /// Adds writers that keep a small log full all the time, and clients that pause. Some pause for longer than their session timeout, and
     /// their sessions must expire in time. Others pause for most of it, and their sessions must survive. There are no other faults.
     /// </summary>
-    private static Scenario WithFullLog(Scenario scenario)
+    public static Scenario WithFullLog(Scenario scenario)
     {
         const int Writers = 12, Others = 6;
         var chance = scenario.Choice("swarm crowd members");
@@ -74,7 +74,7 @@ internal static partial class SpecialWorlds
     }
 
     /// <summary>Ends terms while all queues are full, so often that former leaders lead again. No client may be left waiting.</summary>
-    private static Scenario WithOverload(Scenario scenario)
+    public static Scenario WithOverload(Scenario scenario)
     {
         var chance = scenario.Choice("swarm overload");
         string[] endings = ["transfer leader", "transfer leader", "cut leader | others for 400ms", "pause leader for 400ms"];
@@ -92,7 +92,7 @@ internal static partial class SpecialWorlds
 
     /// <summary>Lets slow and fast clients read large znodes from members with little memory.</summary>
     /// <remarks>Half of these worlds have the ordinary faults. In the others, slow clients pause until the host closes them.</remarks>
-    private static Scenario WithLittleMemory(Scenario scenario)
+    public static Scenario WithLittleMemory(Scenario scenario)
     {
         var chance = scenario.Choice("swarm little memory");
         var clients = Crowd(4 * scenario.Members + 2, "large", TimeSpan.FromMilliseconds(150));
@@ -114,7 +114,7 @@ internal static partial class SpecialWorlds
     }
 
     /// <summary>Caches even short replies, and lets new znodes take the slots of those that were read, among the ordinary faults.</summary>
-    private static Scenario WithReusedSlots(Scenario scenario)
+    public static Scenario WithReusedSlots(Scenario scenario)
     {
         scenario = scenario with
         {
@@ -125,7 +125,7 @@ internal static partial class SpecialWorlds
     }
 
     /// <summary>Lets the followers apply and answer writes long before their leader does. A sync must still show these writes.</summary>
-    private static Scenario WithLeaderBehind(Scenario scenario) => WithClients(scenario with
+    public static Scenario WithLeaderBehind(Scenario scenario) => WithClients(scenario with
     {
         BatchTime = TimeSpan.FromMilliseconds(4),
         Limits = Scenario.SmallLimits with { RequestsPerConnection = 16 },
@@ -136,7 +136,7 @@ internal static partial class SpecialWorlds
     /// <summary>
     /// Loses forwarded proposals and their copies, while later ones arrive. With few clients, no later loss hides an earlier loss.
     /// </summary>
-    private static Scenario WithLostForwards(Scenario scenario) => scenario with
+    public static Scenario WithLostForwards(Scenario scenario) => scenario with
     {
         Settings = new() { ElectionTimeout = TimeSpan.FromMilliseconds(150), HeartbeatInterval = TimeSpan.FromMilliseconds(50) },
         Disk = new() { Stalls = 0 },

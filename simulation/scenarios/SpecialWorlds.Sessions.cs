@@ -8,7 +8,7 @@ namespace Quorate.Simulation;
 internal static partial class SpecialWorlds
 {
     /// <summary>Makes the members late for every batch. The session of a client that stops must expire in time all the same.</summary>
-    private static Scenario WithBusyMembers(Scenario scenario)
+    public static Scenario WithBusyMembers(Scenario scenario)
     {
         var readers = 6 * scenario.Members;
         return WithClients(scenario with
@@ -25,7 +25,7 @@ internal static partial class SpecialWorlds
     /// <summary>
     /// Pauses a member again and again. The sessions of a silent client and of a throttled client that stops must expire.
     /// </summary>
-    private static Scenario WithRegularPauses(Scenario scenario) => WithClients(WithClients(scenario with
+    public static Scenario WithRegularPauses(Scenario scenario) => WithClients(WithClients(scenario with
     {
         Storm = TimeSpan.FromSeconds(40),
         Settings = new() { MinSessionTimeout = TimeSpan.FromSeconds(2), MaxSessionTimeout = TimeSpan.FromSeconds(2) },
@@ -35,7 +35,7 @@ internal static partial class SpecialWorlds
     }, SlowReaderClient.Name, 1), Intruder.Name, 1);
 
     /// <summary>Lets bursts of requests queue up in punctual members. A session whose ping waits behind them must not expire.</summary>
-    private static Scenario WithQueuedInputs(Scenario scenario) => WithClients(scenario with
+    public static Scenario WithQueuedInputs(Scenario scenario) => WithClients(scenario with
     {
         Storm = TimeSpan.FromSeconds(12),
         BatchTime = TimeSpan.FromMilliseconds(2),
@@ -45,7 +45,7 @@ internal static partial class SpecialWorlds
 
     /// <summary>Lets connections wait several batches for a turn. A session whose ping waits for its turn must not expire.</summary>
     /// <remarks>The load comes and goes, because a steady delay of all pings would endanger no session.</remarks>
-    private static Scenario WithWaitingTurns(Scenario scenario)
+    public static Scenario WithWaitingTurns(Scenario scenario)
     {
         var readers = Crowd(16 * scenario.Members, "readers", TimeSpan.FromMilliseconds(60));
         return WithClients(scenario with
@@ -60,7 +60,7 @@ internal static partial class SpecialWorlds
     }
 
     /// <summary>Makes a follower forward writes again that are in the log. The copies arrive when their sessions are silent.</summary>
-    private static Scenario WithLateCopies(Scenario scenario) => WithClients(scenario with
+    public static Scenario WithLateCopies(Scenario scenario) => WithClients(scenario with
     {
         Settings = new() { MinSessionTimeout = TimeSpan.FromSeconds(2) },
         Network = new() { Datagrams = true },
@@ -69,7 +69,7 @@ internal static partial class SpecialWorlds
     }, Writer.Name, 6);
 
     /// <summary>Lets silent sessions send syncs, while the leader often has no room for the entry that ends a silence.</summary>
-    private static Scenario WithSyncsAfterSilence(Scenario scenario) => scenario with
+    public static Scenario WithSyncsAfterSilence(Scenario scenario) => scenario with
     {
         Settings = new() { MinSessionTimeout = TimeSpan.FromSeconds(2) },
         Disk = new() { Flush = TimeSpan.FromMilliseconds(10), Stalls = 0 },
@@ -82,7 +82,7 @@ internal static partial class SpecialWorlds
     };
 
     /// <summary>Moves leadership each time before a dead session can time out. The session must expire all the same (S-73).</summary>
-    private static Scenario WithTransfersBeforeExpiry(Scenario scenario) => WithClients(scenario with
+    public static Scenario WithTransfersBeforeExpiry(Scenario scenario) => WithClients(scenario with
     {
         Storm = TimeSpan.FromSeconds(40),
         Clients = [],
@@ -90,7 +90,7 @@ internal static partial class SpecialWorlds
     }, Intruder.Name, 1);
 
     /// <summary>Moves leadership often, while many clients are at the edge of their timeouts.</summary>
-    private static Scenario WithLateClientsAndTransfers(Scenario scenario)
+    public static Scenario WithLateClientsAndTransfers(Scenario scenario)
     {
         var chance = scenario.Choice("swarm late clients");
         return WithClients(scenario with

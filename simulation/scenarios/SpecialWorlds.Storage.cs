@@ -8,7 +8,7 @@ namespace Quorate.Simulation;
 internal static partial class SpecialWorlds
 {
     /// <summary>Resets a disk to an older copy. The other members know what it had acknowledged, so its server must stop.</summary>
-    private static Scenario WithRevertedDisk(Scenario scenario) => scenario with
+    public static Scenario WithRevertedDisk(Scenario scenario) => scenario with
     {
         Faults = [Parse($"at 3s revert {scenario.Ids.Except(scenario.Core).First()} for 2s")],
         Expectations = [new(ScenarioValueText.Name(RunEvent.Failures), 1)],
@@ -18,7 +18,7 @@ internal static partial class SpecialWorlds
     /// Resets a disk to a copy from before its last start, when the other members have restarted and cannot refuse it. They have all
     /// writes, and their restarts in turn send clients to the member before and after.
     /// </summary>
-    private static Scenario WithAcceptedCopy(Scenario scenario) => WithClients(scenario with
+    public static Scenario WithAcceptedCopy(Scenario scenario) => WithClients(scenario with
     {
         Members = 3,
         Observers = 0,
@@ -37,7 +37,7 @@ internal static partial class SpecialWorlds
     /// Leaves a damaged voter, a voter that is behind, and an observer. No voter can be elected until the observer has repaired the damaged
     /// voter.
     /// </summary>
-    private static Scenario WithRepairByObserver(Scenario scenario) => scenario with
+    public static Scenario WithRepairByObserver(Scenario scenario) => scenario with
     {
         Members = 3,
         Observers = 1,
@@ -45,21 +45,21 @@ internal static partial class SpecialWorlds
         Others = OthersState.Down,
         Faults =
         [
-            Parse($"at 3s enable 4 for {1 + scenario.Seed % 2 * 3000}ms evictEntries"),
+            Parse($"at 3s enable 4 for {1 + scenario.Choice("swarm observer evicts").Below(2) * 3000}ms evictEntries"),
             Parse("at 3s rot 1 journal"), Parse("at 3.1s kill 2 for 4s"),
             Parse("at 6.5s pause c1 for 1s"), Parse("at 6.9s kill 1,3 for 1s"),
         ],
     };
 
     /// <summary>Lets the observer delete its journal, so that it has the lost entries only in its snapshot.</summary>
-    private static Scenario WithRepairBySnapshot(Scenario scenario) => scenario with
+    public static Scenario WithRepairBySnapshot(Scenario scenario) => scenario with
     {
         Settings = scenario.Settings with { SnapshotsKept = 1, SegmentBytes = 8192 },
         Faults = [Parse("at 2.5s enable 4 for 5s evictEntries"), .. scenario.Faults, Parse("at 6.6s snapshot 4")],
     };
 
     /// <summary>Damages a member that is cut off, and again before it is repaired. The same leader must send it entries twice.</summary>
-    private static Scenario WithRepeatedDamage(Scenario scenario) => scenario with
+    public static Scenario WithRepeatedDamage(Scenario scenario) => scenario with
     {
         Core = [],
         Limits = scenario.Limits with { InflightFrames = 1 },
@@ -72,7 +72,7 @@ internal static partial class SpecialWorlds
     };
 
     /// <summary>Cuts the power during the first write of a repair. The damaged member is then needed for a majority.</summary>
-    private static Scenario WithInterruptedRepair(Scenario scenario) => scenario with
+    public static Scenario WithInterruptedRepair(Scenario scenario) => scenario with
     {
         Members = 3,
         Observers = 0,
@@ -89,7 +89,7 @@ internal static partial class SpecialWorlds
     /// Leaves a single voter, and damages its only snapshot, which is older or newer than the change. It must refuse to start until the
     /// operator restores a copy of its disk.
     /// </summary>
-    private static Scenario WithDamageAfterShrinking(Scenario scenario)
+    public static Scenario WithDamageAfterShrinking(Scenario scenario)
     {
         var chance = scenario.Choice("swarm shrinking");
         return WithSingleVoter(
@@ -101,7 +101,7 @@ internal static partial class SpecialWorlds
     /// Lets a single voter grow to an ensemble, and damages its snapshot or its journal. The others must repair it, also after a second
     /// start.
     /// </summary>
-    private static Scenario WithDamageAfterGrowing(Scenario scenario)
+    public static Scenario WithDamageAfterGrowing(Scenario scenario)
     {
         var chance = scenario.Choice("swarm growing");
         return WithSingleVoter(
@@ -111,7 +111,7 @@ internal static partial class SpecialWorlds
     }
 
     /// <summary>Starts a member so often that only a snapshot keeps the number of its segments bounded. No other snapshot is due.</summary>
-    private static Scenario WithManyStarts(Scenario scenario) => scenario with
+    public static Scenario WithManyStarts(Scenario scenario) => scenario with
     {
         Members = 1,
         Core = [],
@@ -132,7 +132,7 @@ internal static partial class SpecialWorlds
     };
 
     /// <summary>Damages a cut-off leader with entries that no other member has. A later term without them repairs it.</summary>
-    private static Scenario WithDamageOfFormerLeader(Scenario scenario) => WithClients(scenario with
+    public static Scenario WithDamageOfFormerLeader(Scenario scenario) => WithClients(scenario with
     {
         Core = [],
         Storm = TimeSpan.FromSeconds(6),
@@ -140,18 +140,22 @@ internal static partial class SpecialWorlds
     }, Writer.Name, 4);
 
     /// <summary>Restarts a member while it replaces its journal by a snapshot, or before it has begun the next journal.</summary>
-    private static Scenario WithRestartAtInstall(Scenario scenario) => scenario with
+    public static Scenario WithRestartAtInstall(Scenario scenario)
     {
-        Settings = scenario.Settings with { SnapshotsKept = 1, SegmentBytes = 4096 },
-        Limits = scenario.Limits with { LogRingEntries = 16 },
-        Faults = [Parse("at 2s kill follower for 1s"), Parse("at 2.8s snapshot others"),
-            Parse($"at 3s crash others for 9ms on {(scenario.Seed % 3 == 0 ? "snapshotReceived" : "snapshotInstalled")}")],
-    };
+        var moment = scenario.Choice("swarm install moment").Below(3) == 0 ? "snapshotReceived" : "snapshotInstalled";
+        return scenario with
+        {
+            Settings = scenario.Settings with { SnapshotsKept = 1, SegmentBytes = 4096 },
+            Limits = scenario.Limits with { LogRingEntries = 16 },
+            Faults = [Parse("at 2s kill follower for 1s"), Parse("at 2.8s snapshot others"),
+                Parse($"at 3s crash others for 9ms on {moment}")],
+        };
+    }
 
     /// <summary>Damages the snapshot that a leader must send, or that of a follower which then crashes during its repair.</summary>
-    private static Scenario WithDamageAtCatchUp(Scenario scenario)
+    public static Scenario WithDamageAtCatchUp(Scenario scenario)
     {
-        string[] faults = scenario.Seed / 64 % 2 == 0
+        string[] faults = scenario.Choice("swarm damaged snapshot").Below(2) == 0
             ? ["at 2s pause c1 for 400ms", "at 2.1s enable 3 for 300ms campaignNow", "at 2.5s kill 1 for 1.5s",
                 "at 3.5s snapshot others", "at 3.9s rot 3 snapshot"]
             : ["at 2s enable others for 3s evictEntries", "at 2.5s snapshot others", "at 3.5s rot 3 snapshot",
@@ -160,7 +164,7 @@ internal static partial class SpecialWorlds
     }
 
     /// <summary>Stops members before they flush batches that span segments. A kill leaves these batches in the page cache.</summary>
-    private static Scenario WithStopsBetweenSegments(Scenario scenario) => scenario with
+    public static Scenario WithStopsBetweenSegments(Scenario scenario) => scenario with
     {
         Settings = new() { SegmentBytes = 4096 },
         Disk = new() { Flush = TimeSpan.FromMilliseconds(5), Stalls = 0 },

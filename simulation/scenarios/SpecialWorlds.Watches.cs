@@ -7,11 +7,11 @@ namespace Quorate.Simulation;
 internal static partial class SpecialWorlds
 {
     /// <summary>Breaks connections after half of all watch events. A client then often has only some of the events of a write.</summary>
-    private static Scenario WithBreaksBetweenEvents(Scenario scenario) =>
+    public static Scenario WithBreaksBetweenEvents(Scenario scenario) =>
         WithClients(WithClients(scenario with { Network = new() { EventBreaks = 500_000 } }, "watchers", 4), "sleepers", 2);
 
     /// <summary>Cuts off each member for long enough to need a snapshot, and too briefly to lose its idle clients.</summary>
-    private static Scenario WithSnapshotsUnderListeners(Scenario scenario) => scenario with
+    public static Scenario WithSnapshotsUnderListeners(Scenario scenario) => scenario with
     {
         Storm = TimeSpan.FromSeconds(6),
         Settings = scenario.Settings with { SnapshotEveryEntries = 3, SnapshotsKept = 1, SegmentBytes = 4096 },
@@ -25,7 +25,7 @@ internal static partial class SpecialWorlds
     };
 
     /// <summary>Cuts off members so briefly that they still have delayed events when their snapshot arrives.</summary>
-    private static Scenario WithSnapshotsUnderDelayedEvents(Scenario scenario) => scenario with
+    public static Scenario WithSnapshotsUnderDelayedEvents(Scenario scenario) => scenario with
     {
         Network = new() { Datagrams = true },
         Limits = scenario.Limits with { PacedListBytes = 1, PacedWatchers = 1, PacedBytesPerSecond = 1 },

@@ -4,23 +4,22 @@ namespace Quorate.Simulation;
 /// Expands a seed to a scenario: members, settings, clients and faults. Each seed omits about half of the kinds of faults, so that each
 /// kind also occurs without others that might hide its effect.
 /// </summary>
-/// <remarks>Each choice uses a random stream of its own name. A choice that is added later therefore does not change the others.</remarks>
+/// <remarks>
+/// Each choice uses a random stream of its own name, so a choice that is added later does not change the others. None may use a remainder
+/// of the seed: remainders exclude each other, and a shard has only some of them.
+/// </remarks>
 internal static class Swarm
 {
-    /// <summary>Expands a seed to a scenario.</summary>
+    /// <summary>Expands a seed to a scenario of the world that it draws. To pin a seed, use <see cref="WorldKind.Expand"/>.</summary>
     /// <param name="seed">The seed. Any number is valid.</param>
     /// <param name="members">The number of voters, or null to let the seed decide.</param>
-    public static Scenario Expand(ulong seed, int? members = null)
-    {
-        var scenario = DrawPlain(seed, members);
-        if (AutopilotWorld.IsDrawn(seed))
-            return AutopilotWorld.Draw(scenario);
-        if (Migrations.IsDrawn(seed))
-            return Migrations.Vary(DrawOrdinary(scenario));
-        return SpecialWorlds.Draw(scenario) ?? SwarmWorlds.WithMonitoring(DrawOrdinary(scenario));
-    }
+    public static Scenario Expand(ulong seed, int? members = null) => WorldKinds.Of(seed, members).Expand(seed, members);
 
-    private static Scenario DrawOrdinary(Scenario scenario)
+    /// <summary>Returns whether a campaign runs a seed twice, to check that both runs have the same digest. One seed in 16 does.</summary>
+    public static bool RunsTwice(ulong seed) => new RandomStream(seed, "second run").Below(16) == 0;
+
+    /// <summary>Adds the ordinary faults and their variations to a scenario without faults.</summary>
+    public static Scenario DrawOrdinary(Scenario scenario)
     {
         var regular = SwarmClients.Vary(WithFaults(scenario));
         if (scenario.Members > 1 && scenario.Choice("swarm priorities") is var priorities && priorities.Below(3) == 0)
@@ -33,9 +32,7 @@ internal static class Swarm
     /// <summary>Returns the members, settings and ordinary clients of a seed, without faults.</summary>
     public static Scenario DrawPlain(ulong seed, int? members)
     {
-        var size = new RandomStream(seed, "swarm size");
-        var voters = members ?? Weighted(ref size, (1, 10), (3, 60), (5, 30));
-        var observers = voters > 1 && size.Below(4) == 0 ? 1 + size.Below(2) : 0;
+        var (voters, observers) = DrawSize(seed, members);
         var core = Core(seed, voters);
         var times = new RandomStream(seed, "swarm times");
         return new()
@@ -56,6 +53,15 @@ internal static class Swarm
             Core = core,
             Others = voters == 1 ? OthersState.Well : Pick(ref times, Enum.GetValues<OthersState>()),
         };
+    }
+
+    /// <summary>Returns the size of a seed's cluster. A given number of members replaces the seed's number of voters.</summary>
+    public static (int Voters, int Observers) DrawSize(ulong seed, int? members)
+    {
+        var size = new RandomStream(seed, "swarm size");
+        var voters = members ?? Weighted(ref size, (1, 10), (3, 60), (5, 30));
+        var observers = voters > 1 && size.Below(4) == 0 ? 1 + size.Below(2) : 0;
+        return (voters, observers);
     }
 
     /// <summary>Adds special clients and the ordinary faults.</summary>
@@ -151,8 +157,15 @@ internal static class Swarm
     /// <summary>Returns one of the values, each with the same probability.</summary>
     internal static T Pick<T>(ref RandomStream chance, params ReadOnlySpan<T> values) => values[chance.Below(values.Length)];
 
-    private static int Weighted(ref RandomStream chance, params (int Value, int Weight)[] values) =>
-        Pick(ref chance, values.SelectMany(static it => Enumerable.Repeat(it.Value, it.Weight)).ToArray());
+    /// <summary>Returns one of the values, with a probability in proportion to its weight.</summary>
+    internal static T Weighted<T>(ref RandomStream chance, params (T Value, int Weight)[] values)
+    {
+        var rest = chance.Below(values.Sum(static it => it.Weight));
+        var index = 0;
+        while (rest >= values[index].Weight)
+            rest -= values[index++].Weight;
+        return values[index].Value;
+    }
 
     /// <summary>Returns a random majority of the smallest size.</summary>
     private static List<ServerId> Core(ulong seed, int voters)
@@ -200,7 +213,7 @@ internal static class Swarm
             ZxidCounter = Pick(ref chance, 60u, 255u, uint.MaxValue, uint.MaxValue),
             CachedListBytes = Pick(ref chance, 1, 16, 1024),
             WriteWindowFloor = Pick(ref chance, 64, 4096, 32_768, 32_768),
-            HoldsOneState = seed % 16 == 12,
+            HoldsOneState = new RandomStream(seed, "swarm one state").Below(16) == 0,
         };
     }
 

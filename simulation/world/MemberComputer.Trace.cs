@@ -7,7 +7,7 @@ internal sealed partial class MemberComputer : ITrace
 
     bool ITrace.SeesCommits => true;
 
-    bool ITrace.SeesRequests => World.Seed % 4 == 1;
+    bool ITrace.SeesRequests => World.Scenario.HasAuditLog;
 
     void ITrace.Requested(in AuditedRequest request)
     {

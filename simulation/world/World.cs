@@ -27,9 +27,6 @@ internal sealed class World : IEventTarget
     private readonly ClientComputer[] _actors;
     private readonly Nemesis _nemesis;
     private readonly Fleets _fleets;
-    private readonly LogAgreement _logAgreement = new();
-    private readonly TreeAgreement _treeAgreement;
-    private readonly TouchReportRule? _touchReportRule;
     private readonly WallTime _wallStart;
     private MemberComputer? _elected;
     private int _calmChecks;
@@ -50,8 +47,6 @@ internal sealed class World : IEventTarget
         (Events, Pool) = (host?.Events ?? new(), host?.Pool ?? new());
         (Cutovers, Export, FormatRule) = (new(this), new(this), new(this));
         ZooKeeper = scenario.ZooKeeper is { } zooKeeper ? new(scenario, zooKeeper) : null;
-        _treeAgreement = new(ZooKeeper);
-        TakeoverRule = ZooKeeper is null || checkers is not null ? null : new(this, ZooKeeper, _treeAgreement);
         OtherEnsemble = scenario.HasStrangers ? new(this) : null;
         // A cutover needs a clock that gives terms, which it does since July 2026 (kernel/docs/design/tools.md#cutover).
         _wallStart = scenario.HasCutovers ? new(1_800_000_000_000) : UsualWallStart;
@@ -66,21 +61,13 @@ internal sealed class World : IEventTarget
                 IsSilentAt = (member, session) => Members[NodeOf(member)].Server!.Machine is { WritesAreStopped: false, Sessions: var all }
                     && all.Find(session) is var row and not Kernel.StateMachine.Sessions.None && all[row].SilentMilliseconds > 0,
                 HasMajorityRespondedSince = since => QuorumRule?.HasMajorityRespondedSince(since) != false,
-                HasReportedAsMajoritySince = (member, since) => _touchReportRule?.HasReportedAsMajoritySince(member, since) == true,
+                HasReportedAsMajoritySince = (member, since) => TouchReportRule?.HasReportedAsMajoritySince(member, since) == true,
                 TouchTime = TouchTimeOf(scenario),
                 Service = ServiceRules.Of(scenario),
             });
         HistoryCheckers.CommittedHistory.Model.FirstSequenceNumber = scenario.FirstSequenceNumber;
-        DiskFirst = checkers is null ? new(this) : null;
-        QuorumRule = DiskFirst is null ? null : new(this, DiskFirst);
-        _touchReportRule = QuorumRule is null ? null : new(this, QuorumRule);
-        (RecoveryRule, PriorityRule) = checkers is null ? (new RecoveryRule(this), new PriorityRule(this)) : default;
-        HandoverRule = checkers is null ? new(this) : null;
-        LastCopy = checkers is null ? new(this, _logAgreement) : null;
-        EventDelay = checkers is null ? new(this) : null;
         FaultAtlas = new(this);
         Orchestrator = scenario.Settings.Autopilot ? new(this) : null;
-        AutopilotRule = scenario.Settings.Autopilot && checkers is null ? new(this) : null;
         ReconfigQueue = new(this);
         LockHistory = new(this);
         MemberIds = [.. scenario.Ids];
@@ -95,9 +82,11 @@ internal sealed class World : IEventTarget
                 ?? throw new FormatException($"The scenario has the program {plan.Program}. Replay it in its chaos test."))];
         Computers = [.. _members, .. _actors.Take(scenario.Clients.Count)];
         _fleets = new(this);
-        ActiveCheckers = checkers ?? [.. FirstCheckers(isOtherEnsemble: host is not null), .. StandardCheckers()];
-        Checkers.Add(diagramData is null ? [FaultAtlas, .. ActiveCheckers] : [FaultAtlas, .. ActiveCheckers, diagramData]);
-        MemberCheckers = NewMemberCheckers();
+        ActiveCheckers = checkers ?? NewCheckers(isOtherEnsemble: host is not null);
+        Checker[] listeners = diagramData is null ? [FaultAtlas, .. ActiveCheckers] : [FaultAtlas, .. ActiveCheckers, diagramData];
+        Checkers.Add(listeners);
+        // The world itself consults these three, so they follow the members even if other checkers were given.
+        MemberCheckers = new([.. listeners.OfType<MemberChecker>().Union([FormatRule, Liveness, StoppedWrites])]);
         _nemesis = new(this);
         _nemesis.Add(scenario.Faults);
     }
@@ -154,23 +143,12 @@ internal sealed class World : IEventTarget
     public HistoryCheckers HistoryCheckers { get; }
 
     /// <summary>The checker that compares disk requests and messages of members, or null if other checkers were given.</summary>
-    public DiskFirst? DiskFirst { get; }
+    public DiskFirst? DiskFirst => field ??= Find<DiskFirst>();
 
     /// <summary>The checker that counts votes and acknowledgements, or null if other checkers were given.</summary>
-    public QuorumRule? QuorumRule { get; }
+    public QuorumRule? QuorumRule => field ??= Find<QuorumRule>();
 
-    /// <summary>The checker of what members know after a restart, or null if other checkers were given.</summary>
-    private RecoveryRule? RecoveryRule { get; }
-
-    private PriorityRule? PriorityRule { get; }
-
-    private HandoverRule? HandoverRule { get; }
-
-    /// <summary>The checker of deletions, or null if other checkers were given.</summary>
-    private LastCopy? LastCopy { get; }
-
-    /// <summary>The checker of delayed events, or null if other checkers were given.</summary>
-    private EventDelay? EventDelay { get; }
+    private TouchReportRule? TouchReportRule => field ??= Find<TouchReportRule>();
 
     public Network Network { get; }
 
@@ -181,7 +159,7 @@ internal sealed class World : IEventTarget
     public Orchestrator? Orchestrator { get; }
 
     /// <summary>The checker of the autopilot, or null if there is none or other checkers were given.</summary>
-    public AutopilotRule? AutopilotRule { get; }
+    public AutopilotRule? AutopilotRule => field ??= Find<AutopilotRule>();
 
     public Cutovers Cutovers { get; }
 
@@ -193,7 +171,7 @@ internal sealed class World : IEventTarget
     public ZooKeeperEnsemble? ZooKeeper { get; }
 
     /// <summary>The checker of the takeover, or null if there is none or other checkers were given.</summary>
-    public TakeoverRule? TakeoverRule { get; }
+    public TakeoverRule? TakeoverRule => ZooKeeper is null ? null : field ??= Find<TakeoverRule>();
 
     /// <summary>The ensemble whose members connect by mistake, or null.</summary>
     public OtherEnsemble? OtherEnsemble { get; }
@@ -301,7 +279,7 @@ internal sealed class World : IEventTarget
             _nemesis.IneffectiveFaults)
         {
             Excuse = FaultAtlas.Loss ?? (HistoryCheckers.WingGong.Count.Undecided == 0 ? null
-                : new(ExcuseReason.LongSearch, "The search for a linearization of a subtree gave up. All other properties were checked.")),
+                : new(ExcuseReason.LongSearch, "The search for a linearization of a subtree gave up.")),
             StormLoad = StormLoad,
         };
     }
@@ -494,39 +472,32 @@ internal sealed class World : IEventTarget
             ? TrueTime.Later(newest.ThrottledSince, TrueTime.Later(QuorumHealth.Since, QuorumHealth.ElectedAt)) + 4 * Liveness.Hop
             : null;
 
-    /// <summary>Returns the checkers that come first. The checker of a takeover prepares the model for the first entry.</summary>
-    private IEnumerable<Checker> FirstCheckers(bool isOtherEnsemble)
+    /// <summary>Creates all checkers, in the order in which they are notified. This is the only place that registers a checker.</summary>
+    private List<Checker> NewCheckers(bool isOtherEnsemble)
     {
-        if (TakeoverRule is not null)
-            yield return TakeoverRule;
-        if (ZooKeeper is not null)
-            yield return new TrialImport(ZooKeeper, Scenario);
+        var logs = new LogAgreement();
+        var trees = new TreeAgreement(ZooKeeper);
+        var disks = new DiskFirst(this);
+        var quorums = new QuorumRule(this, disks);
+        var checkers = new List<Checker>();
+        if (ZooKeeper is not null)   // first, because the takeover prepares the model for the first entry
+            checkers.AddRange(new TakeoverRule(this, ZooKeeper, trees), new TrialImport(ZooKeeper, Scenario));
         if (OtherEnsemble is not null || isOtherEnsemble)
-            yield return new StrangerRule(OtherEnsemble?.World.Checkers);
-        if (AutopilotRule is not null)
-            yield return AutopilotRule;
-        yield return StoppedWrites;
-    }
-
-    private List<Checker> StandardCheckers() =>
-    [
-        new ElectionSafety(), new CommitRule(), _logAgreement, _treeAgreement, new ZxidOrder(Scenario.Limits.ZxidCounter),
-        new OwnProposals(), new BoundedMemory(this), new SpuriousFailure(this), DiskFirst!, Liveness,
-        QuorumRule!, _touchReportRule!, RecoveryRule!, LastCopy!, new Rest(this), FormatRule, new RestoreOrder(),
-        PriorityRule!, HandoverRule!, new TrialRecovery(this, _treeAgreement), new LoadRecovery(this),
-        .. HistoryCheckers.All, .. LockHistory.ActiveCheckers, _fleets, new Expectations(this), new FinalTree(this), EventDelay!,
-    ];
-
-    /// <summary>Lists the checkers of inputs and effects. Some are called even with other checkers, because the world asks them.</summary>
-    private MemberCheckers NewMemberCheckers()
-    {
-        MemberChecker?[] checkers =
+            checkers.Add(new StrangerRule(OtherEnsemble?.World.Checkers));
+        if (Scenario.Settings.Autopilot)
+            checkers.Add(new AutopilotRule(this));
+        return
         [
-            DiagramData, DiskFirst, FormatRule, LastCopy, Liveness, QuorumRule, RecoveryRule, PriorityRule, HandoverRule, AutopilotRule,
-            TakeoverRule, EventDelay, StoppedWrites, _touchReportRule,
+            .. checkers, StoppedWrites, new ElectionSafety(), new CommitRule(), logs, trees, new ZxidOrder(Scenario.Limits.ZxidCounter),
+            new OwnProposals(), new BoundedMemory(this), new SpuriousFailure(this), disks, Liveness, quorums,
+            new TouchReportRule(this, quorums), new RecoveryRule(this), new LastCopy(this, logs), new Rest(this), FormatRule,
+            new RestoreOrder(), new PriorityRule(this), new HandoverRule(this), new TrialRecovery(this, trees), new LoadRecovery(this),
+            .. HistoryCheckers.All, .. LockHistory.ActiveCheckers, _fleets, new Expectations(this), new FinalTree(this),
+            new EventDelay(this),
         ];
-        return new([.. checkers.OfType<MemberChecker>()]);
     }
+
+    private T? Find<T>() where T : Checker => ActiveCheckers.OfType<T>().FirstOrDefault();
 
     private int NodeOf(ClientPlan plan) => _members.Length + (plan.Number - 1) % Scenario.Clients.Count;
 

@@ -39,6 +39,9 @@ public sealed partial class CommandTests : IDisposable
     [InlineData("--minutes", "--minutes 1e300")]
     [InlineData("--members", "--members 0")]
     [InlineData("--members", "--members 300")]
+    [InlineData("--members 3 or more", "--world hung-disk --members 1")]
+    [InlineData("at most --members 1", "--world growth --members 3")]
+    [InlineData("--world", "--world growth --replay x.scenario")]
     [InlineData("--jobs", "--jobs 0")]
     [InlineData("--shard", "--shard 0/3")]
     [InlineData("--shard", "--seed 100 --shard 2/3")]
@@ -71,6 +74,52 @@ public sealed partial class CommandTests : IDisposable
     }
 
     [Fact]
+    public async Task An_unknown_world_lists_all_worlds_with_their_purposes()
+    {
+        var (code, _, errors) = await Simulate("--world", "mars");
+        Assert.Equal(Refused, code);
+        Assert.All(WorldKinds.All, world => Assert.Matches($"\n  {world} +{Regex.Escape(world.Purpose)}", errors));
+    }
+
+    [Theory]
+    [InlineData(1), InlineData(3)]
+    public async Task A_named_world_replaces_that_of_each_seed(int count)
+    {
+        var (code, output, errors) = await Simulate("--world", "growth", "--seeds", $"{count}");
+        Assert.True(code == 0, output + errors);
+        var sum = UInt128.Zero;
+        for (ulong seed = 1; seed <= (ulong)count; seed++)
+            sum += UInt128.Parse(
+                Outcome.Of(WorldKinds.Named("growth").Expand(seed)).Digest, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
+        Assert.Contains($"{sum:x32}", output, StringComparison.Ordinal);
+        Assert.Matches("world +growth", output);
+    }
+
+    [Fact]
+    public async Task A_campaign_lists_the_worlds_that_never_ran()
+    {
+        var (_, output, _) = await Simulate("--seed", "5", "--seeds", "2", "--members", "1");
+        var missed = WorldKinds.All.Where(static world => world.Allows(1)).Except([WorldKinds.Of(5, 1), WorldKinds.Of(6, 1)]);
+        Assert.Contains($"worlds that never ran: {string.Join(", ", missed)}", output.Split(Environment.NewLine));
+        Assert.Matches("worlds that --members 1 excludes: .*hung-disk", output);
+    }
+
+    [Fact]
+    public async Task An_excused_run_says_why_and_that_safety_was_checked()
+    {
+        var (code, output, errors) = await Simulate("--replay", _folder.Write("lost.scenario", """
+            client 1 workload=writer
+            storm 5s
+            at 3.5s rot 1,2 journal
+            at 4s cut 3 | 1,2 for 3s
+            at 6s crash 1,2 for 300ms lose
+            """));
+        Assert.True(code == 0, output + errors);
+        Assert.Contains("exceeded what any cluster can survive", output, StringComparison.Ordinal);
+        Assert.Contains("Safety was still checked.", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task At_least_one_seed_runs_however_short_the_time_is()
     {
         var (code, output, errors) = await Simulate("--minutes", "0.00001", "--members", "1", "--jobs", "1");
@@ -90,6 +139,14 @@ public sealed partial class CommandTests : IDisposable
         Assert.Equal(0, again);
         Assert.Equal(Digest().Match(output).Value, Digest().Match(replayed).Value);
         Assert.NotEmpty(Digest().Match(output).Value);
+    }
+
+    [Fact]
+    public async Task The_command_that_repeats_a_seed_names_its_world()
+    {
+        await Simulate("--seed", "5", "--members", "1", "--draw", _folder["run.html"]);
+        var page = await File.ReadAllTextAsync(_folder["run.html"], Cancel);
+        Assert.Contains($"quorate simulate --seed 5 --world {WorldKinds.Of(5, 1)} --members 1", page, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -173,7 +230,6 @@ public sealed partial class CommandTests : IDisposable
         Assert.Contains("Seeds 31000000 to 31000001, shard 2/2", output, StringComparison.Ordinal);
         Assert.Contains("Seeds 33000000 to 33000011, shard 2/2", output, StringComparison.Ordinal);
         Assert.Contains("Seeds 35000000 to 35000005, shard 2/2", output, StringComparison.Ordinal);
-        Assert.Contains("Seeds 1000000030000000 to 1000000030000002, shard 2/2", output, StringComparison.Ordinal);
     }
 
     private static Task<(int Code, string Output, string Errors)> Simulate(params string[] arguments) =>

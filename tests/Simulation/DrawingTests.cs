@@ -12,10 +12,10 @@ public class DrawingTests
 
     /// <summary>Streams and datagrams, with losses, duplicates, crashes and partitions.</summary>
     [Theory]
-    [InlineData(3, 3), InlineData(66, 3), InlineData(2, 1)]
-    public void Drawing_a_run_does_not_change_its_digest(int seed, int members)
+    [InlineData("queued-inputs", 3, 3), InlineData("ordinary", 66, 3), InlineData("ordinary", 2, 1)]
+    public void Drawing_a_run_does_not_change_its_digest(string world, int seed, int members)
     {
-        var scenario = Swarm.Expand((ulong)seed, members);
+        var scenario = WorldKinds.Named(world).Expand((ulong)seed, members);
         var plain = Outcome.Of(scenario);
         var (_, drawn) = SpaceTimeDiagram.Draw(scenario, violation: null, Command);
         Assert.Equal((plain.Digest, plain.Events, plain.Violation), (drawn.Digest, drawn.Events, drawn.Violation));
@@ -24,7 +24,7 @@ public class DrawingTests
     [Fact]
     public void The_page_needs_no_other_files_and_has_at_most_a_few_megabytes()
     {
-        var (page, _) = SpaceTimeDiagram.Draw(Swarm.Expand(12, members: 3), violation: null, Command);
+        var (page, _) = SpaceTimeDiagram.Draw(WorldKinds.Ordinary.Expand(12, members: 3), violation: null, Command);
         Assert.True(page.Length < 6_000_000, $"{page.Length} characters");
         Assert.StartsWith("<!doctype html>", page, StringComparison.Ordinal);
         Assert.DoesNotContain("{{", page, StringComparison.Ordinal);
@@ -37,7 +37,7 @@ public class DrawingTests
     public void Messages_arrive_after_they_were_sent_or_are_lost()
     {
         // Datagrams that are lost, duplicated and reordered.
-        var scenario = Swarm.Expand(3, members: 3);
+        var scenario = WorldKinds.Named("queued-inputs").Expand(3, members: 3);
         scenario = scenario with
         {
             Network = scenario.Network with { Datagrams = true, Loss = 50_000, Duplication = 50_000, Reordering = 50_000 },
@@ -97,7 +97,7 @@ public class DrawingTests
     [Fact]
     public void The_page_shows_the_roles_of_members_and_the_operations_of_clients()
     {
-        var scenario = Swarm.Expand(12, members: 3);
+        var scenario = WorldKinds.Ordinary.Expand(12, members: 3);
         var (page, outcome) = SpaceTimeDiagram.Draw(scenario, violation: null, Command);
         using var run = JsonDocument.Parse(Between(page, "<script id=\"run\" type=\"application/json\">", "</script>"));
         var root = run.RootElement;

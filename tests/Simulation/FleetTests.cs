@@ -111,10 +111,9 @@ public class FleetTests
     [Fact]
     public void The_swarm_draws_small_fleets_now_and_then_and_large_ones_rarely()
     {
-        var sizes = Enumerable.Range(1, 32_000).Select(static seed => SpecialWorlds.Draw(Swarm.DrawPlain((ulong)seed, 3)))
-            .Where(static world => world?.Clients.Any(static it => it.Workload == FleetClient.Consumer) == true)
-            .Select(static world => world!.Processes.Count()).ToList();
-        Assert.InRange(sizes.Count, 500, 1500);
+        var fleets = WorldKinds.Named("fleets");
+        Assert.InRange(Enumerable.Range(1, 32_000).Count(seed => WorldKinds.Of((ulong)seed, 3) == fleets), 500, 1500);
+        var sizes = Enumerable.Range(1, 1000).Select(seed => fleets.Expand((ulong)seed, 3).Processes.Count()).ToList();
         Assert.InRange(sizes.Count(static size => size >= 1000), 5, 30);
         Assert.Equal(10_000, sizes.Max());
     }

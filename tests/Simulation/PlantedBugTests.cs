@@ -35,6 +35,14 @@ public sealed class PlantedBugTests(PlantedBugTests.Replay replay) : IClassFixtu
     }
 
     [Fact]
+    public void No_checker_loses_its_last_planted_bug()
+    {
+        var news = string.Join('\n', replay.Lines.Where(static line => !line.Contains(" caught by ", StringComparison.Ordinal)));
+        TestContext.Current.TestOutputHelper!.WriteLine(news);
+        Assert.True(replay.Code == 0, news + replay.Errors);
+    }
+
+    [Fact]
     public void At_least_twenty_five_bugs_are_planted_and_every_one_is_recorded()
     {
         var planted = File.ReadAllLines(Path.Combine(Root.FullName, "tests", "planted-bugs", "Bug.cs"))
@@ -92,13 +100,16 @@ public sealed class PlantedBugTests(PlantedBugTests.Replay replay) : IClassFixtu
         /// <summary>The lines of the output, one for each planted bug.</summary>
         public List<string> Lines { get; } = [];
 
+        /// <summary>The exit code.</summary>
+        public int Code { get; private set; }
+
         /// <summary>The error output.</summary>
         public string Errors { get; private set; } = "";
 
         /// <inheritdoc/>
         public async ValueTask InitializeAsync()
         {
-            (_, var output, Errors) = await Run("--replay", "--jobs", "2");
+            (Code, var output, Errors) = await Run("--replay", "--jobs", "2");
             Lines.AddRange(output.Split('\n', StringSplitOptions.RemoveEmptyEntries));
         }
 

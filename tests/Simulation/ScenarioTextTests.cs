@@ -114,6 +114,10 @@ public class ScenarioTextTests
     }
 
     [Fact]
+    public void The_bugs_of_all_fails_with_lines_are_kept() => Assert.EndsWith(
+        "\nfails-with A B C\n", ScenarioText.Print(ScenarioText.Parse("fails-with A B\nfails-with C")), StringComparison.Ordinal);
+
+    [Fact]
     public void A_scripted_request_with_another_result_fails_the_run()
     {
         var outcome = Outcome.Of(ScenarioText.Parse("members 1\nclient 1 workload=script\nsend 1s delete /a -1 -> ok\nstorm 1s"));
@@ -127,11 +131,12 @@ public class ScenarioTextTests
     [Fact]
     public void A_scenario_run_from_its_text_has_the_digest_of_the_seed()
     {
-        var scenario = Swarm.Expand(7, members: 1);
+        var scenario = WorldKinds.Ordinary.Expand(7, members: 1);
         Assert.Equal(Outcome.Of(scenario).Digest, Outcome.Of(ScenarioText.Parse(ScenarioText.Print(scenario))).Digest);
     }
 
     [Theory]
+    [InlineData("fails-with", "line 1: fails-with needs the name of a planted bug")]
     [InlineData("members 3\nmember 1", "line 2: unknown keyword 'member'")]
     [InlineData("members three", "line 1: 'three' is not a whole number")]
     [InlineData("members 0", "line 1: only 1 to 32 are allowed")]

@@ -51,7 +51,7 @@ public class ShrinkerTests
     [Fact]
     public void Clients_are_removed_and_faults_name_the_others_by_their_new_numbers()
     {
-        var scenario = Swarm.Expand(12, members: 3) with
+        var scenario = WorldKinds.Ordinary.Expand(12, members: 3) with
         {
             Faults = [Cut(FaultTarget.Client(2), FaultTarget.Client(4)), Cut(FaultTarget.Client(5), FaultTarget.Client(1))],
         };
@@ -80,7 +80,8 @@ public class ShrinkerTests
     [Fact]
     public void Members_are_removed_and_the_core_stays_an_undamaged_majority()
     {
-        var scenario = Swarm.Expand(38, members: 5) with { Core = [new(3), new(4), new(5)], Observers = 2, Faults = [] };
+        var scenario = WorldKinds.Named("hung-disk").Expand(38, members: 5);
+        scenario = scenario with { Core = [new(3), new(4), new(5)], Observers = 2, Faults = [] };
         var shrunk = Shrunk(scenario, new Rule(static tried => tried.Members >= 3));
         Assert.Equal((3, 0), (shrunk.Members, shrunk.Observers));
         Assert.All(shrunk.Core, static id => Assert.True(id.Value <= 3));
@@ -89,10 +90,10 @@ public class ShrinkerTests
     [Fact]
     public void Unusual_settings_become_usual_and_varying_ones_constant()
     {
-        var shrunk = Shrunk(Swarm.Expand(12),
-            new Rule(static tried => tried.Settings.SnapshotEveryEntries == Swarm.Expand(12).Settings.SnapshotEveryEntries));
+        var scenario = WorldKinds.Ordinary.Expand(12);
+        var shrunk = Shrunk(scenario, new Rule(tried => tried.Settings.SnapshotEveryEntries == scenario.Settings.SnapshotEveryEntries));
         var text = ScenarioText.Print(shrunk).Split('\n', StringSplitOptions.RemoveEmptyEntries);
-        Assert.Contains($"settings snapshotEntries={Swarm.Expand(12).Settings.SnapshotEveryEntries}", text);
+        Assert.Contains($"settings snapshotEntries={scenario.Settings.SnapshotEveryEntries}", text);
         Assert.DoesNotContain(text, static line => line.StartsWith("limits", StringComparison.Ordinal));
         Assert.Equal((0, TimeSpan.Zero, TimeSpan.Zero), (shrunk.Drift, shrunk.Network.Tail, shrunk.TimerLateness));
         Assert.True(shrunk.Storm < TimeSpan.FromMilliseconds(5));
@@ -101,7 +102,7 @@ public class ShrinkerTests
     [Fact]
     public void Everything_after_the_violation_is_removed_at_once()
     {
-        var scenario = Swarm.Expand(12, members: 3);
+        var scenario = WorldKinds.Ordinary.Expand(12, members: 3);
         var shrunk = Shrunk(scenario, new Rule(static _ => true, most: 1));
         Assert.True(shrunk.Faults.Count < scenario.Faults.Count);
         Assert.All(shrunk.Faults, static fault => Assert.True(fault.At <= Broken.At - TrueTime.Start));
@@ -112,14 +113,15 @@ public class ShrinkerTests
     public void Shrinking_ends_after_the_maximum_number_of_runs()
     {
         var rule = new Rule(static tried => tried.Faults.Count > 3, most: 10);
-        Shrunk(Swarm.Expand(12, members: 3), rule);
+        Shrunk(WorldKinds.Ordinary.Expand(12, members: 3), rule);
         Assert.Equal(10, rule.Runs);
     }
 
     [Fact]
     public void A_shrunk_scenario_can_be_printed_and_parsed()
     {
-        var shrunk = Shrunk(Swarm.Expand(12, members: 3), new Rule(static tried => tried.Faults.Count >= 3 && tried.Clients.Count >= 1));
+        var shrunk = Shrunk(
+            WorldKinds.Ordinary.Expand(12, members: 3), new Rule(static tried => tried.Faults.Count >= 3 && tried.Clients.Count >= 1));
         Assert.Equal(ScenarioText.Print(shrunk), ScenarioText.Print(ScenarioText.Parse(ScenarioText.Print(shrunk))));
     }
 

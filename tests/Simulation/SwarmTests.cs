@@ -4,44 +4,44 @@ using Quorate.Simulation;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>The swarm: three hundred seeds in each test run. Some of them run twice, and some also in another process.</summary>
+/// <summary>The swarm: three hundred seeds, and one of each world. Some run twice, and some also in another process.</summary>
 [Slow]
 public class SwarmTests
 {
-    private const ulong Seeds = 100, AgainEvery = 10;
+    private const ulong Seeds = 100;
+
+    public static TheoryData<string> Worlds => [.. WorldKinds.All.Select(static world => world.Name)];
 
     [Theory]
     [InlineData(1), InlineData(3), InlineData(5)]
-    public void No_seed_breaks_a_property_every_tenth_has_the_same_digest_twice_and_no_kind_of_input_is_missing(int members)
+    public void No_seed_breaks_a_property_a_second_run_has_the_same_digest_and_no_kind_of_input_is_missing(int members)
     {
         var found = new List<string>();
         var missing = Enum.GetValues<InputKind>().ToList();
         for (ulong seed = 1; seed <= Seeds; seed++)
         {
             TestContext.Current.CancellationToken.ThrowIfCancellationRequested();
+            var command = $"quorate simulate --seed {seed} --world {WorldKinds.Of(seed, members)} --members {members}";
             var world = new World(Swarm.Expand(seed, members));
             var outcome = world.Run();
             missing.RemoveAll(kind => world.Inputs[(int)kind] > 0);
             if (outcome.Violation is { } violation)
-                found.Add($"quorate simulate --seed {seed} --members {members}: {violation}");
-            if (seed % AgainEvery == 0 && Outcome.Of(Swarm.Expand(seed, members)).Digest != outcome.Digest)
-                found.Add($"quorate simulate --seed {seed} --members {members}: a second run has another digest.");
+                found.Add($"{command}: {violation}");
+            if (Swarm.RunsTwice(seed) && Outcome.Of(Swarm.Expand(seed, members)).Digest != outcome.Digest)
+                found.Add($"{command}: a second run has another digest.");
         }
         Assert.True(found.Count == 0, string.Join('\n', found));
         if (members > 1)
             Assert.Equal(InputsLeftOut(), missing);
     }
 
-    [Fact]
-    public void No_seed_of_the_autopilot_breaks_a_property_and_its_text_runs_the_same_way()
+    [Theory]
+    [MemberData(nameof(Worlds))]
+    public void A_world_breaks_no_property_and_its_text_runs_the_same_way(string name)
     {
-        for (var seed = AutopilotWorld.FirstSeed; seed < AutopilotWorld.FirstSeed + 12; seed++)
-        {
-            var outcome = Outcome.Of(Swarm.Expand(seed));
-            Assert.True(outcome.Violation is null, $"quorate simulate --seed {seed}: {outcome.Violation}");
-            if (seed % AgainEvery == 0)
-                Assert.Equal(outcome.Digest, Outcome.Of(ScenarioText.Parse(ScenarioText.Print(outcome.Scenario))).Digest);
-        }
+        var outcome = Outcome.Of(WorldKinds.Named(name).Expand(seed: 1));
+        Assert.True(outcome.Violation is null, $"quorate simulate --seed 1 --world {name}: {outcome.Violation}");
+        Assert.Equal(outcome.Digest, Outcome.Of(ScenarioText.Parse(ScenarioText.Print(outcome.Scenario))).Digest);
     }
 
     [Theory]

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.IO.Enumeration;
-using Quorate.Simulation;
 
 namespace Quorate.Mutation;
 
@@ -8,7 +7,7 @@ namespace Quorate.Mutation;
 internal static class MutationCommand
 {
     /// <summary>As in simulation/nightly, each number has its own range of seeds, and a twentieth of them have an autopilot.</summary>
-    private const ulong SeedsPerSample = 10_000_000, AutopilotEvery = 20;
+    private const ulong SeedsPerSample = 10_000_000;
 
     private static readonly TimeSpan ProcessorLimit = TimeSpan.FromMinutes(1);
 
@@ -65,11 +64,7 @@ internal static class MutationCommand
         return true;
     }
 
-    private static ulong SeedAt(ulong sample, ulong number)
-    {
-        var seed = sample * SeedsPerSample + number;
-        return number % AutopilotEvery == 0 ? AutopilotWorld.FirstSeed + seed : seed;
-    }
+    private static ulong SeedAt(ulong sample, ulong number) => sample * SeedsPerSample + number;
 
     private static Option<T> WithDefault<T>(string name, T value, string description) =>
         new(name) { Description = description, DefaultValueFactory = _ => value };

@@ -1,5 +1,3 @@
-using Quorate.Simulation;
-
 namespace Quorate.PlantedBugs;
 
 /// <summary>
@@ -718,9 +716,6 @@ internal sealed class PlantedAttribute(string after, int members, string what) :
 
     /// <summary>The number of members needed to reproduce the bug.</summary>
     public int Members => members;
-
-    /// <summary>The first seed whose world can reveal the bug.</summary>
-    public ulong FirstSeed => after == "Autopilot" ? AutopilotWorld.FirstSeed : 1;
 
     /// <summary>What the bug does, in a sentence.</summary>
     public string What => what;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.IO;
 using System.Text;
+using Quorate.Simulation;
 
 namespace Quorate.PlantedBugs;
 
@@ -11,10 +12,13 @@ namespace Quorate.PlantedBugs;
 internal static class CatchRecord
 {
     private const string Heading =
-        "# What the swarm caught, where: bug, checker, seed, members. Written by quorate-planted-bugs --record.";
-    private const string TableHead = "| planted bug | after | caught by | seed (members) |\n|---|---|---|---|\n";
+        "# What the swarm caught, where: bug, checker, world, seed, members. Written by quorate-planted-bugs --record.";
+    private const string TableHead = "| planted bug | after | caught by | world |\n|---|---|---|---|\n";
+    private const string NoWorld = "-";
     private static readonly Lock Gate = new();
-    private static readonly string Root = FindRoot();
+
+    /// <summary>The root of the repository.</summary>
+    public static string Root { get; } = FindRoot();
 
     private static string Catches => Path.Combine(Root, "tests", "planted-bugs", "catches.txt");
 
@@ -51,19 +55,21 @@ internal static class CatchRecord
             text.Append(
                 CultureInfo.InvariantCulture,
                 $"| `{caught.Bug}`: {caught.Bug.Planted().What} | {caught.Bug.Planted().After} | `{caught.Checker}` | "
-                + $"{caught.Seed} ({caught.Members}) |\n");
+                + $"{caught.World?.Name ?? NoWorld} |\n");
         return text.ToString();
     }
 
     private static string Print(Catch caught) => string.Create(
-        CultureInfo.InvariantCulture, $"{caught.Bug} {caught.Checker} {caught.Seed} {caught.Members}");
+        CultureInfo.InvariantCulture, $"{caught.Bug} {caught.Checker} {caught.World?.Name ?? NoWorld} {caught.Seed} {caught.Members}");
 
     private static Catch Parse(string line)
     {
-        var words = line.Split(' ');
+        if (line.Split(' ') is not [var bug, var checker, var name, var seed, var members])
+            throw new FormatException($"A line of {Catches} needs a bug, a checker, a world, a seed and the members: {line}");
+        var world = name == NoWorld ? null : WorldKinds.Named(name);
         return new(
-            Enum.Parse<Bug>(words[0]), words[1], ulong.Parse(words[2], CultureInfo.InvariantCulture),
-            int.Parse(words[3], CultureInfo.InvariantCulture));
+            Enum.Parse<Bug>(bug), checker, world, ulong.Parse(seed, CultureInfo.InvariantCulture),
+            int.Parse(members, CultureInfo.InvariantCulture));
     }
 
     private static string FindRoot()

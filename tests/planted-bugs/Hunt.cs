@@ -13,7 +13,9 @@ namespace Quorate.PlantedBugs;
 /// </remarks>
 /// <param name="bugs">The bugs.</param>
 /// <param name="members">The number of members; 0 for the search for expensive requests in place of the swarm.</param>
-internal sealed class Hunt(IEnumerable<Bug> bugs, int members)
+/// <param name="world">The world of all seeds; null to let each seed decide.</param>
+/// <param name="checker">The only checker whose reports count; null for any.</param>
+internal sealed class Hunt(IEnumerable<Bug> bugs, int members, WorldKind? world, string? checker = null)
 {
     private readonly List<Bug> _remaining = [.. bugs];
 
@@ -36,18 +38,20 @@ internal sealed class Hunt(IEnumerable<Bug> bugs, int members)
                 SearchCosts(seed);
                 continue;
             }
-            var scenario = Swarm.Expand(seed, members);
+            var scenario = WorldOf(seed).Expand(seed, members);
             var outcome = Run(scenario, [.. _remaining]);
             Log = outcome.Log;
-            if (outcome.Violation is null)
+            if (outcome.Violation is null || (checker is not null && outcome.Violation.Checker != checker))
                 continue;
             if (_remaining is not [Bug.None] && Run(scenario, []).Violation is { } own)
-                Console.WriteLine($"Seed {seed} with {members} members fails without a planted bug: {own}");
+                Console.WriteLine($"Seed {seed} of {WorldOf(seed)} with {members} members fails without a planted bug: {own}");
             else
                 Narrow([.. _remaining], outcome.Violation, scenario, seed);
         }
         return _remaining.Count == 0;
     }
+
+    private WorldKind WorldOf(ulong seed) => world ?? WorldKinds.Of(seed, members);
 
     private void SearchCosts(ulong seed)
     {
@@ -63,7 +67,7 @@ internal sealed class Hunt(IEnumerable<Bug> bugs, int members)
                 continue;
             }
             _remaining.Remove(bug);
-            Catches.Add(new(bug, nameof(CostSearch), seed, members));
+            Catches.Add(new(bug, nameof(CostSearch), World: null, seed, members));
             Console.WriteLine($"{bug} caught by {nameof(CostSearch)} at seed {seed}: {cost}");
         }
     }
@@ -73,9 +77,9 @@ internal sealed class Hunt(IEnumerable<Bug> bugs, int members)
         if (suspects is [var bug])
         {
             _remaining.Remove(bug);
-            Catches.Add(new(bug, violation.Checker, seed, members));
-            Console.WriteLine(
-                $"{bug} caught by {violation.Checker} at seed {seed} with {members} members, at {violation.At}: {violation.Text}");
+            Catches.Add(new(bug, violation.Checker, WorldOf(seed), seed, members));
+            Console.WriteLine($"{bug} caught by {violation.Checker} at seed {seed} of {WorldOf(seed)} with {members} members, "
+                + $"at {violation.At}: {violation.Text}");
             return;
         }
         foreach (var half in suspects.Chunk((suspects.Length + 1) / 2))
@@ -83,7 +87,8 @@ internal sealed class Hunt(IEnumerable<Bug> bugs, int members)
                 Narrow(half, found, scenario, seed);
     }
 
-    private static Outcome Run(Scenario scenario, Bug[] active)
+    /// <summary>Runs a scenario with these bugs, and no others.</summary>
+    public static Outcome Run(Scenario scenario, Bug[] active)
     {
         Bugs.Activate(active);
         return Outcome.Of(scenario);
@@ -93,9 +98,10 @@ internal sealed class Hunt(IEnumerable<Bug> bugs, int members)
 /// <summary>The record of a found bug.</summary>
 /// <param name="Bug">The bug.</param>
 /// <param name="Checker">The checker that reported it.</param>
+/// <param name="World">The world of the seed; null in the search for expensive requests.</param>
 /// <param name="Seed">The seed that revealed it.</param>
 /// <param name="Members">The number of members.</param>
-internal sealed record Catch(Bug Bug, string Checker, ulong Seed, int Members);
+internal sealed record Catch(Bug Bug, string Checker, WorldKind? World, ulong Seed, int Members);
 
 /// <summary>Reads the attributes of planted bugs.</summary>
 internal static class BugExtensions

@@ -15,16 +15,21 @@ internal static class PlantedBugRun
     public static Command ShrinkCommand()
     {
         var (name, seed, file, page) = (Name(), new Argument<ulong>("SEED"), Output("SCENARIO"), Output("PAGE"));
+        var world = new Argument<string>("WORLD").AcceptOnlyFromAmong([.. WorldKinds.All.Select(static kind => kind.Name)]);
         var members = new Argument<int>("MEMBERS") { Description = "With 0, the seed decides." };
         var runs = new Argument<int>("RUNS") { Description = "With 0, the scenario is not shrunk." };
         var command = new Command("shrink", "Shrinks and draws the scenario in which a seed reveals a bug.")
         {
-            name, seed, members, runs, file, page,
+            name, world, seed, members, runs, file, page,
         };
-        command.SetAction(parsed => Shrink(
-            parsed.GetValue(name), Swarm.Expand(parsed.GetValue(seed), parsed.GetValue(members) is > 0 and var count ? count : null),
-            parsed.GetValue(runs), parsed.GetValue(file), parsed.GetValue(page),
-            $"quorate-planted-bugs {string.Join(' ', parsed.Tokens)}"));
+        command.SetAction(parsed =>
+        {
+            int? voters = parsed.GetValue(members) > 0 ? parsed.GetValue(members) : null;
+            var scenario = WorldKinds.Named(parsed.GetRequiredValue(world)).Expand(parsed.GetValue(seed), voters);
+            return Shrink(
+                parsed.GetValue(name), scenario, parsed.GetValue(runs), parsed.GetValue(file), parsed.GetValue(page),
+                $"quorate-planted-bugs {string.Join(' ', parsed.Tokens)}");
+        });
         return command;
     }
 

@@ -1,4 +1,6 @@
 using System.CommandLine;
+using Quorate.Simulation;
+using Command = System.CommandLine.Command;
 
 namespace Quorate.PlantedBugs;
 
@@ -17,26 +19,43 @@ internal static class Program
         HelpName = "NAME",
     };
 
-    private static readonly Option<ulong?> First = new("--first") { Description = "The first seed, instead of that of the bug's world." };
+    private static readonly Option<ulong?> First = new("--first") { Description = "The first seed, instead of 1." };
+    private static readonly Option<string> World = new("--world") { Description = "The world of all seeds.", HelpName = "WORLD" };
     private static readonly Option<ulong?> Seeds = new("--seeds") { Description = "The most seeds to try: 2000, with --replay 300." };
     private static readonly Option<byte?> Members = new("--members") { Description = "Number of members, instead of the bug's." };
     private static readonly Option<ushort> Jobs = new("--jobs") { Description = "Parallel searches.", DefaultValueFactory = static _ => 1 };
     private static readonly Option<bool> Log = new("--log") { Description = "Prints the log of the last seed." };
-    private static readonly Option<bool> Record = new("--record") { Description = "Records the seeds of these bugs, or of all." };
-    private static readonly Option<bool> Replay = new("--replay") { Description = "Runs each bug at its recorded seed." };
+    private static readonly Option<bool> Record = new("--record") { Description = "Records the seeds that reveal the bugs." };
+    private static readonly Option<bool> Replay = new("--replay") { Description = "Runs these bugs, or all, at their recorded seeds." };
     private static readonly Option<bool> Table = new("--table") { Description = "Prints the table of planted-bugs.md." };
 
     private static int Main(string[] arguments)
     {
+        World.AcceptOnlyFromAmong([.. WorldKinds.All.Select(static world => world.Name)]);
         var command = new RootCommand("Searches for planted bugs with the swarm.")
         {
-            Names, First, Seeds, Members, Jobs, Log, Record, Replay, Table, PlantedBugRun.PlayCommand(), PlantedBugRun.ShrinkCommand(),
+            Names, First, Seeds, World, Members, Jobs, Log, Record, Replay, Table,
+            ClaimsCommand(), PlantedBugRun.PlayCommand(), PlantedBugRun.ShrinkCommand(),
         };
         command.SetAction(Run);
         var parsed = command.Parse(arguments);
         var code = parsed.Invoke();
         return parsed.Errors.Count > 0 ? Refused : code;
     }
+
+    private static Command ClaimsCommand()
+    {
+        var files = new Argument<string[]>("SCENARIO") { Description = "The files to check; by default all of the tests." };
+        var command = new Command("claims", "Checks that scenarios fail with the bugs in their fails-with lines.") { files, Jobs };
+        command.SetAction(parsed =>
+        {
+            var chosen = parsed.GetValue(files) is [_, ..] given ? given : Claims.AllFiles();
+            return ParallelJobs.Run(JobsOf(parsed), chosen, Claims.Check) ? 0 : 1;
+        });
+        return command;
+    }
+
+    private static int JobsOf(ParseResult parsed) => Math.Max(1, (int)parsed.GetValue(Jobs));
 
     private static int Run(ParseResult parsed)
     {
@@ -45,25 +64,22 @@ internal static class Program
             Console.Write(CatchRecord.Table(CatchRecord.Read()));
             return 0;
         }
-        var jobs = Math.Max(1, (int)parsed.GetValue(Jobs));
-        if (parsed.GetValue(Replay))
-            return ParallelJobs.Run(jobs, CatchRecord.Read(), caught => FindAgain(caught, parsed)) ? 0 : 1;
         var names = parsed.GetValue(Names) ?? [];
-        if (names.Length == 0 && parsed.GetValue(Record))
-            names = Array.FindAll(Enum.GetValues<Bug>(), static bug => bug != Bug.None);
+        if (parsed.GetValue(Replay))
+            return RunReplay(names, parsed);
         if (names.Length == 0)
-        {
-            Console.Error.WriteLine("No bug is named. Name one of those that --table prints, or use --record or --replay.");
-            return Refused;
-        }
-        var groups = names.GroupBy(bug => (Members: parsed.GetValue(Members) ?? bug.Planted().Members, bug.Planted().FirstSeed)).ToList();
-        return ParallelJobs.Run(jobs, groups, bugs => Search(new(bugs, bugs.Key.Members), parsed)) ? 0 : 1;
+            return Refuse("No bug is named. Name one of those that --table prints, or use --replay.");
+        var world = parsed.GetValue(World) is { } name ? WorldKinds.Named(name) : null;
+        var groups = names.GroupBy(bug => parsed.GetValue(Members) ?? bug.Planted().Members).ToList();
+        if (groups.Find(bugs => world?.Allows(bugs.Key) == false) is { } unfit)
+            return Refuse($"The world {world} does not allow {unfit.Key} members. Choose another number with --members.");
+        return ParallelJobs.Run(JobsOf(parsed), groups, bugs => Search(new(bugs, bugs.Key, world), parsed)) ? 0 : 1;
     }
 
     private static bool Search(Hunt hunt, ParseResult parsed)
     {
-        var seeds = parsed.GetValue(Seeds) ?? (parsed.GetValue(Replay) ? 300u : 2000u);
-        var isComplete = hunt.Run(parsed.GetValue(First) ?? hunt.Remaining[0].Planted().FirstSeed, seeds);
+        var seeds = parsed.GetValue(Seeds) ?? 2000;
+        var isComplete = hunt.Run(parsed.GetValue(First) ?? 1, seeds);
         if (parsed.GetValue(Log))
             foreach (var line in hunt.Log)
                 Console.WriteLine(line);
@@ -74,12 +90,23 @@ internal static class Program
         return isComplete;
     }
 
-    /// <summary>
-    /// Runs a recorded seed. If it no longer reveals the bug, because the kernel or the swarm has changed, searches for another seed.
-    /// </summary>
-    private static bool FindAgain(Catch caught, ParseResult parsed)
+    private static int RunReplay(Bug[] names, ParseResult parsed)
     {
-        var hunt = new Hunt([caught.Bug], caught.Members);
-        return hunt.Run(caught.Seed, 1) || Search(hunt, parsed);
+        var record = CatchRecord.Read();
+        if (names.Except(record.Select(static pin => pin.Bug)).ToList() is [var unrecorded, ..])
+            return Refuse($"{unrecorded} has no recorded seed. Search for one with --record {unrecorded}.");
+        var pins = record.FindAll(pin => names.Length == 0 || names.Contains(pin.Bug));
+        var replay = new CatchReplay(record, parsed.GetValue(Seeds) ?? 300);
+        var hasPassed = replay.Run(pins, JobsOf(parsed));
+        if (parsed.GetValue(Record))
+            foreach (var caught in replay.Replacements)
+                CatchRecord.Add(caught);
+        return hasPassed ? 0 : 1;
+    }
+
+    private static int Refuse(string reason)
+    {
+        Console.Error.WriteLine(reason);
+        return Refused;
     }
 }

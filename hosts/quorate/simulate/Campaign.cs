@@ -6,9 +6,6 @@ namespace Quorate.Cli;
 /// <summary>Runs many seeds on several threads, until a seed violates a property, the time is over, or all have run.</summary>
 internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation)
 {
-    /// <summary>Each seed at this interval is run twice, to check that both runs have the same digest.</summary>
-    private const ulong RepeatEvery = 16;
-
     private readonly Lock _gate = new();
     private readonly Stopwatch _clock = new();
     private ulong _handedOut;
@@ -22,6 +19,9 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
 
     /// <summary>The number of seeds that have run.</summary>
     public ulong Done { get; private set; }
+
+    /// <summary>The worlds in which at least one seed has run.</summary>
+    public HashSet<WorldKind> Worlds { get; } = [];
 
     /// <summary>The sum of the digests of all runs, which does not depend on their order.</summary>
     public UInt128 Digest { get; private set; }
@@ -59,12 +59,14 @@ internal sealed class Campaign(CampaignPlan plan, CancellationToken cancellation
     {
         while (TryTake(out var seed))
         {
-            var scenario = Swarm.Expand(seed, plan.Members);
+            var world = plan.WorldOf(seed);
+            var scenario = world.Expand(seed, plan.Members);
             var outcome = Outcome.Of(scenario);
-            var repeats = seed % RepeatEvery != 0 || Outcome.Of(scenario).Digest == outcome.Digest;
+            var repeats = !Swarm.RunsTwice(seed) || Outcome.Of(scenario).Digest == outcome.Digest;
             lock (_gate)
             {
                 Done++;
+                Worlds.Add(world);
                 Digest += UInt128.Parse(outcome.Digest, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
                 if (outcome.Excuse is { } excuse)
                     Excused.Add((excuse.Reason, seed));

@@ -9,7 +9,9 @@ namespace Quorate.Cli;
 /// <param name="Jobs">The number of concurrent simulations.</param>
 /// <param name="Shard">The index of this shard, from 0, and the number of shards. Seeds are assigned to the shards in turn.</param>
 /// <param name="Members">The number of voting members; null to let the seed decide.</param>
-internal sealed record CampaignPlan(ulong First, double? Minutes, ulong Count, int Jobs, (ulong Index, ulong Of) Shard, int? Members)
+/// <param name="World">The world of all seeds; null to let each seed decide.</param>
+internal sealed record CampaignPlan(
+    ulong First, double? Minutes, ulong Count, int Jobs, (ulong Index, ulong Of) Shard, int? Members, WorldKind? World)
 {
     private const double MinutesMax = 60 * 24 * 366;
 
@@ -20,6 +22,8 @@ internal sealed record CampaignPlan(ulong First, double? Minutes, ulong Count, i
     /// <summary>Returns the seed at an index within the shard.</summary>
     public ulong SeedAt(ulong turn) => First + Shard.Index + turn * Shard.Of;
 
+    public WorldKind WorldOf(ulong seed) => World ?? WorldKinds.Of(seed, Members);
+
     /// <summary>Returns this plan if it is valid.</summary>
     /// <exception cref="StartRefusedException">The plan contains no seeds, or a value is out of range.</exception>
     public CampaignPlan Validated() => FindProblem() is { } problem ? throw new StartRefusedException(problem) : this;
@@ -29,10 +33,12 @@ internal sealed record CampaignPlan(ulong First, double? Minutes, ulong Count, i
     {
         var range = Minutes is null ? $"Seeds {First} to {First + (Count - 1)}" : $"Seeds from {First} on, for {Minutes:0.##} minutes";
         var shard = Shard.Of == 1 ? "" : $", shard {Shard.Index + 1}/{Shard.Of}";
-        return $"{range}{shard}, {Jobs} in parallel";
+        var world = World is null ? "" : $", world {World}";
+        return $"{range}{world}{shard}, {Jobs} in parallel";
     }
 
-    public string RepeatCommand(ulong seed) => $"quorate simulate --seed {seed}{MembersOption}";
+    /// <summary>Returns the command that repeats a seed. It names the world, so that it stays valid when worlds are added.</summary>
+    public string RepeatCommand(ulong seed) => $"quorate simulate --seed {seed} --world {WorldOf(seed)}{MembersOption}";
 
     /// <summary>Returns the command that continues after some of the shard's seeds and some of its time.</summary>
     public string ContinueCommand(ulong turns, TimeSpan elapsed)
@@ -42,7 +48,8 @@ internal sealed record CampaignPlan(ulong First, double? Minutes, ulong Count, i
         var left = Limit is { } limit
             ? $"--minutes {Math.Max(0.1, (limit - elapsed).TotalMinutes):0.0}"
             : $"--seeds {Count - turns * Shard.Of}";
-        return $"quorate simulate --seed {first} {left}{shard}{MembersOption}";
+        var world = World is null ? "" : $" --world {World}";
+        return $"quorate simulate --seed {first} {left}{shard}{world}{MembersOption}";
     }
 
     private string MembersOption => Members is { } members ? $" --members {members}" : "";
@@ -50,6 +57,8 @@ internal sealed record CampaignPlan(ulong First, double? Minutes, ulong Count, i
     private string? FindProblem() => this switch
     {
         { Members: < 1 or > Scenario.MembersMax } => $"--members {Members} is not allowed: 1 to {Scenario.MembersMax}.",
+        { World: { } world } when Members < world.MembersMin => $"--world {world} needs --members {world.MembersMin} or more.",
+        { World: { } world } when Members > world.MembersMax => $"--world {world} allows at most --members {world.MembersMax}.",
         { Jobs: < 1 } => $"--jobs {Jobs} is not allowed: 1 or more are needed.",
         { Minutes: not null and not (> 0 and <= MinutesMax) } =>
             $"--minutes {Minutes} is not allowed. Use more than 0 and at most {MinutesMax} (a year), or --seeds N.",

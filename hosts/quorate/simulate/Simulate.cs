@@ -29,6 +29,7 @@ internal static class Simulate
         var jobs = ValueOption.Of<int>("--jobs", "N", "Number of seeds to run in parallel.", static () => Environment.ProcessorCount);
         var shard = ValueOption.Of<string?>("--shard", "I/N", "Runs only every N-th seed, starting with the I-th. I is 1 to N.");
         var members = ValueOption.Of<int?>("--members", "N", "Number of voting members, instead of the seed's.");
+        var world = ValueOption.Of<string?>("--world", "NAME", "Runs all seeds in one kind of world. An unknown name lists them all.");
         var replay = new Option<string[]>("--replay")
         {
             Description = "Runs scenarios from files instead of seeds.",
@@ -55,16 +56,21 @@ internal static class Simulate
 
             Exit code 0: all checks passed. 1: a check failed; the last line is the command that repeats the run. 2: an argument is not
             valid. 130 (128 plus the number of the signal): interrupted; the last line is the command that runs the remaining seeds.
-            """) { seed, seeds, minutes, jobs, shard, members, replay, save, shrink, draw, drawFrom, log };
+            """) { seed, seeds, minutes, jobs, shard, members, world, replay, save, shrink, draw, drawFrom, log };
         command.SetAction((parsed, _) => Task.FromResult(Guarded(() =>
         {
+            var worldName = parsed.GetValue(world);
+            var kind = worldName is null ? null : WorldKinds.Find(worldName);
+            if (worldName is not null && kind is null)
+                return RefuseWorld(worldName);
             var plan = new CampaignPlan(
                 parsed.GetValue(seed),
                 parsed.GetValue(minutes),
                 parsed.GetValue(seeds),
                 parsed.GetValue(jobs),
                 Shard(parsed.GetValue(shard)),
-                parsed.GetValue(members)).Validated();
+                parsed.GetValue(members),
+                kind).Validated();
             var files = parsed.GetValue(replay) ?? [];
             var options = new SimulateOptions(
                 parsed.GetValue(save),
@@ -74,13 +80,13 @@ internal static class Simulate
                 parsed.GetValue(log)).Validated();
             if (files.Length > 0)
             {
-                Refuse(parsed, "--replay takes its settings from the file", seed, seeds, shard, members);
+                Refuse(parsed, "--replay takes its settings from the file", seed, seeds, shard, members, world);
                 return files.Select(file =>
                     RunOne(() => ScenarioText.Parse(ReadScenario(file)), ReplayCommand(file), plan, options, plan.Minutes ?? 0.5))
                     .FirstOrDefault(static code => code != 0);
             }
             if (plan.Minutes is null && plan.Count == 1)
-                return RunOne(() => Swarm.Expand(plan.First, plan.Members), plan.RepeatCommand(plan.First), plan, options);
+                return RunSeed(plan, options);
             if (options.Log)
                 throw new StartRefusedException("--log works for a single run only. Remove --log, or remove --seeds and --minutes.");
             return RunMany(plan, options);
@@ -93,6 +99,15 @@ internal static class Simulate
         foreach (var option in options)
             if (parsed.GetResult(option) is { Implicit: false })
                 throw new StartRefusedException($"{why}. Remove {option.Name}.");
+    }
+
+    private static int RefuseWorld(string name)
+    {
+        var code = CommandLines.Fail($"--world {name} is unknown. Choose one of these worlds:", Refused);
+        var width = WorldKinds.All.Max(static world => world.Name.Length);
+        foreach (var world in WorldKinds.All)
+            Console.Error.WriteLine($"  {world.Name.PadRight(width)}  {world.Purpose}");
+        return code;
     }
 
     public static int Guarded(Func<int> run)
@@ -131,6 +146,13 @@ internal static class Simulate
             : throw new StartRefusedException($"--shard {text} is not valid. Use I/N with I from 1 to N, as in --shard 1/4.");
     }
 
+    private static int RunSeed(CampaignPlan plan, SimulateOptions options)
+    {
+        var world = plan.WorldOf(plan.First);
+        Console.WriteLine($"world        {world}: {world.Purpose}");
+        return RunOne(() => world.Expand(plan.First, plan.Members), plan.RepeatCommand(plan.First), plan, options);
+    }
+
     /// <summary>Runs one scenario twice, and checks that both runs are identical.</summary>
     /// <remarks>A file can ask for endless work in too many ways to list them, so the time of the first run has a limit.</remarks>
     private static int RunOne(Func<Scenario> read, string repeating, CampaignPlan plan, SimulateOptions options, double? minutesMax = null)
@@ -159,7 +181,7 @@ internal static class Simulate
         foreach (var fault in outcome.IneffectiveFaults)
             Console.WriteLine($"no effect    {fault}");
         if (outcome.Excuse is { } excuse)
-            Console.WriteLine($"excused      {excuse.Proof}");
+            WriteLabeled("excused      ", $"{excuse.Proof}\n{excuse.Reason.Explanation}");
         return Conclude(outcome, Outcome.Of(scenario).Digest == outcome.Digest, repeating, plan, options);
     }
 
@@ -182,20 +204,24 @@ internal static class Simulate
             .Concat(campaign.Faults.UnreachedFailpoints).ToArray();
         if (never.Length > 0)
             Console.WriteLine($"never fired: {string.Join(", ", never)}");
+        if (plan.World is null)
+            WriteWorlds(campaign.Worlds, plan.Members);
         var excused = campaign.Excused.OrderBy(static run => run.Seed).GroupBy(static run => run.Reason, static run => run.Seed).ToList();
         foreach (var runs in excused)
-            Console.WriteLine($"excused: {runs.Count()} because {runs.Key.Name}, first seed "
-                + $"{runs.First()}: {(double)runs.Count() / campaign.Done:P2}, recorded {runs.Key.RecordedShare:P2}");
+            WriteLabeled("excused: ", $"""
+                {runs.Count():N0} of {campaign.Done:N0} runs (usually up to {runs.Key.RecordedShare:P2}), first at seed {runs.First()}.
+                {runs.Key.Explanation}
+                """);
         if (campaign.Found is { } found)
         {
             // A scenario that is shrunk and saved may have another seed.
             var seed = found.Outcome.Scenario.Seed;
-            Console.WriteLine($"Seed {seed} has failed.");
+            Console.WriteLine($"Seed {seed} has failed in the world {plan.WorldOf(seed)}.");
             return Conclude(found.Outcome, found.Repeats, plan.RepeatCommand(seed), plan, options);
         }
         if (excused.Find(runs => runs.Key.IsTooFrequent((ulong)runs.Count(), campaign.Done)) is { } frequent)
         {
-            Console.WriteLine($"Too many runs are excused because {frequent.Key.Name}. A fault may hide there. Look at the first:");
+            Console.WriteLine($"Too many runs were excused for the same reason ({frequent.Count():N0}), which may hide a bug. The first:");
             Console.WriteLine(plan.RepeatCommand(frequent.First()));
             return Violated;
         }
@@ -210,6 +236,21 @@ internal static class Simulate
         Console.WriteLine("All checks passed.");
         return 0;
     }
+
+    private static void WriteWorlds(HashSet<WorldKind> ran, int? members)
+    {
+        Console.WriteLine($"worlds run: {ran.Count} of {WorldKinds.All.Count}");
+        var missed = WorldKinds.All.Except(ran).ToList();
+        var excluded = missed.FindAll(world => !world.Allows(members));
+        if (missed.Count > excluded.Count)
+            Console.WriteLine($"worlds that never ran: {string.Join(", ", missed.Except(excluded))}");
+        if (excluded.Count > 0)
+            Console.WriteLine($"worlds that --members {members} excludes: {string.Join(", ", excluded)}");
+    }
+
+    /// <summary>Prints a label and a text, whose further lines are aligned with the first.</summary>
+    private static void WriteLabeled(string label, string text) =>
+        Console.Out.WriteLines(label + text.ReplaceLineEndings(Environment.NewLine + new string(' ', label.Length)));
 
     /// <summary>Prints the result. If requested, shrinks the scenario, draws it, and prints the command that repeats it.</summary>
     private static int Conclude(Outcome outcome, bool repeats, string repeating, CampaignPlan plan, SimulateOptions options)

@@ -34,8 +34,8 @@ internal sealed class Liveness(World world) : MemberChecker
     /// <summary>The time that the core has to come to rest. Each election may wait for two raised timeouts.</summary>
     public TimeSpan RestLimit => world.Scenario.Calm + 6 * (AllowedTimeout - _settings.ElectionTimeout);
 
-    /// <summary>The shortest calm phase. In every 16th seed it lasts until raised timeouts must have come down.</summary>
-    public TimeSpan CalmMin => world.Seed % 16 == 5 && world.Scenario.Members > 1 ? 1.3 * Memory : TimeSpan.Zero;
+    /// <summary>The shortest calm phase. A long calm lasts until raised timeouts must have come down.</summary>
+    public TimeSpan CalmMin => world.Scenario.HasLongCalm && world.Scenario.Members > 1 ? 1.3 * Memory : TimeSpan.Zero;
 
     /// <summary>The time in which a leader that cannot apply must be replaced, also if its first transfer fails.</summary>
     public TimeSpan HandoverLimit => OnAnyClock(6 * AllowedTimeout) + Slack;

@@ -74,7 +74,7 @@ internal static class Reductions
                 Network = ResetAll(Knobs.Network, scenario.Network, defaults.Network),
                 Disk = ResetAll(Knobs.Disk, scenario.Disk, defaults.Disk),
             },
-            scenario with { Others = OthersState.Well }, scenario with { Core = [] },
+            scenario with { Others = OthersState.Well }, scenario with { Core = [] }, scenario with { HasLongCalm = false },
             scenario with { NextSettings = null }, scenario with { NextLimits = null },
             scenario with { Links = [] }, .. scenario.Links.Select(link => scenario with { Links = [.. scenario.Links.Except([link])] }),
             scenario with { Zones = [] }, WithClients(scenario, static client => client with { Zone = 1 }),

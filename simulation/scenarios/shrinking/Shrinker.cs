@@ -77,7 +77,7 @@ internal sealed class Shrinker(
     private void DropExpectations()
     {
         if (Violation.Checker != nameof(Expectations))
-            Try([Scenario with { Expectations = [] }]);
+            Try([Scenario with { Expectations = [], FailsWith = [] }]);
     }
 
     private void DropFaults()

@@ -1,0 +1,36 @@
+namespace Quorate.Simulation;
+
+/// <summary>A named family of scenarios with one purpose. Commands and documents call it a world.</summary>
+/// <param name="Name">The name in commands and pinned seeds: lowercase words with hyphens.</param>
+/// <param name="Weight">How often seeds draw this world, relative to the others that allow their number of voters. At least 1.</param>
+/// <param name="Draw">Turns the result of <see cref="Swarm.DrawPlain"/> into a scenario. It may set its own number of voters.</param>
+/// <param name="Purpose">What the world tests, in one line.</param>
+/// <param name="MembersMin">The fewest voters for which the world is drawn.</param>
+/// <param name="MembersMax">The most voters for which the world is drawn.</param>
+internal sealed record WorldKind(
+    string Name, int Weight, Func<Scenario, Scenario> Draw, string Purpose, int MembersMin = 1, int MembersMax = Scenario.MembersMax)
+{
+    /// <summary>Returns whether the world is drawn for a number of voters. Null lets the seed decide, and is always allowed.</summary>
+    public bool Allows(int? members) => members is null || (members >= MembersMin && members <= MembersMax);
+
+    /// <summary>Expands a seed to a scenario of this world. The result does not depend on which other worlds exist.</summary>
+    /// <param name="seed">Any seed. One that draws this world by itself gives the same scenario as <see cref="Swarm.Expand"/>.</param>
+    /// <param name="members">The number of voters, or null to let the seed decide.</param>
+    /// <exception cref="ArgumentOutOfRangeException">The world does not allow that number of voters.</exception>
+    public Scenario Expand(ulong seed, int? members = null)
+    {
+        if (!Allows(members))
+            throw new ArgumentOutOfRangeException(nameof(members), $"The world {Name} does not allow {members} members.");
+        var plain = Swarm.DrawPlain(seed, members);
+        if (!Allows(plain.Members))
+            plain = Swarm.DrawPlain(seed, Math.Clamp(plain.Members, MembersMin, MembersMax));
+        // These come last, because many worlds keep little of the plain scenario.
+        return Draw(plain) with
+        {
+            HasAuditLog = plain.Choice("swarm audit log").Below(4) == 0,
+            HasLongCalm = plain.Choice("swarm long calm").Below(16) == 0,
+        };
+    }
+
+    public override string ToString() => Name;
+}

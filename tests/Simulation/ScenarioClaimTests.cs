@@ -1,0 +1,29 @@
+namespace Quorate.Tests.Simulation;
+
+/// <summary>A scenario that no longer reaches its incident still passes. So it must fail with each bug in its fails-with line.</summary>
+[Slow]
+public sealed class ScenarioClaimTests
+{
+    private const string Small = "members 1\nclient 1\nwarm-up 1s\nstorm 1s\n";
+
+    [Fact]
+    public async Task Each_scenario_fails_with_the_bugs_that_it_names()
+    {
+        var (code, output, errors) = await PlantedBugTests.Run("claims", "--jobs", "2");
+        var holds = output.Split('\n').ToLookup(static line => line.Contains(" fails with ", StringComparison.Ordinal));
+        Assert.True(code == 0, string.Join('\n', holds[false]) + errors);
+        Assert.Equal(PlantedBugRecordTests.Scenarios().Sum(static it => it.Scenario.FailsWith.Count), holds[true].Count());
+    }
+
+    [Theory]
+    [InlineData("fails-with Unheard", "is not a planted bug")]
+    [InlineData("fails-with RepliesBeforeFlush TokensIgnored", "does not reveal TokensIgnored")]
+    [InlineData("expect elections 100\nfails-with TokensIgnored", "does not reveal TokensIgnored")]   // fails without the bug, too
+    public async Task A_false_claim_fails(string lines, string message)
+    {
+        using var folder = new TempFolder();
+        var (code, output, _) = await PlantedBugTests.Run("claims", folder.Write("false.scenario", Small + lines));
+        Assert.Equal(1, code);
+        Assert.Contains(message, output, StringComparison.Ordinal);
+    }
+}

@@ -1,0 +1,48 @@
+using System.IO;
+using Quorate.Simulation;
+
+namespace Quorate.PlantedBugs;
+
+/// <summary>The check of the <c>fails-with</c> lines in scenario files.</summary>
+internal static class Claims
+{
+    /// <summary>The seeds to try, from the scenario's own on. With only one, any change of timing could break a claim.</summary>
+    private const ulong Seeds = 20;
+
+    /// <summary>The seeds that must miss an expectation. One can do so by chance, because any bug also shifts the timing.</summary>
+    private const int MissedExpectationsMin = 3;
+
+    /// <summary>Returns the paths of all scenario files of the tests.</summary>
+    public static string[] AllFiles() =>
+        [.. Directory.GetFiles(Path.Combine(CatchRecord.Root, "tests", "Simulation", "scenarios"), "*.scenario").Order()];
+
+    /// <summary>Prints a line for each bug that a file names. Returns whether the scenario fails with each of them.</summary>
+    public static bool Check(string file)
+    {
+        var name = Path.GetFileNameWithoutExtension(file);
+        var scenario = ScenarioText.Parse(File.ReadAllText(file));
+        return scenario.FailsWith.Count(bug => Check(name, scenario, bug)) == scenario.FailsWith.Count;
+    }
+
+    private static bool Check(string name, Scenario scenario, string bugName)
+    {
+        if (!Enum.IsDefined(typeof(Bug), bugName))
+        {
+            Console.WriteLine($"{name} names {bugName}, which is not a planted bug");
+            return false;
+        }
+        var missedExpectations = 0;
+        for (ulong offset = 0; offset < Seeds; offset++)
+        {
+            var trial = scenario with { Seed = scenario.Seed + offset };
+            if (Hunt.Run(trial, [Enum.Parse<Bug>(bugName)]).Violation is not { } violation || Hunt.Run(trial, []).Violation is not null)
+                continue;
+            if (violation.Checker == nameof(Expectations) && ++missedExpectations < MissedExpectationsMin)
+                continue;
+            Console.WriteLine($"{name} fails with {bugName} at seed {trial.Seed}: {violation.Checker}: {violation.Text}");
+            return true;
+        }
+        Console.WriteLine($"{name} does not reveal {bugName} in {Seeds} seeds. Repair the scenario, or withdraw its claim.");
+        return false;
+    }
+}
