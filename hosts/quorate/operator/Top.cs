@@ -34,7 +34,7 @@ internal static class Top
         output.Line("");
         output.Table(
             [
-                ["", "PER SECOND", "AVERAGE", "99% SINCE START"],
+                ["", "PER SECOND", "AVERAGE", "RECENT P99"],
                 // The kernel's clock stands still during a batch, so it measures a latency of 0 for most reads.
                 ["reads", Rate(sample, sample.Reads.Count), "-", "-"],
                 ["writes", Rate(sample, sample.Writes.Count), Time(sample.Writes.Average), Time(sample.Writes.P99)],

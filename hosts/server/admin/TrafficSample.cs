@@ -9,5 +9,5 @@ internal sealed record TrafficSample(
 /// <summary>The number of requests of a kind, with their latencies in milliseconds.</summary>
 /// <param name="Count">The number of requests in the sample.</param>
 /// <param name="Average">The average latency in the sample.</param>
-/// <param name="P99">The latency that 99 of 100 requests since the start of the server did not exceed.</param>
+/// <param name="P99">The latency that 99 of 100 requests in the last two to four minutes did not exceed.</param>
 internal sealed record RequestTimes(long Count, double Average, double P99);

@@ -219,6 +219,7 @@ internal sealed class Front
     public void Tick(ClockReading now, Effects effects)
     {
         Connections.Now = now;
+        Statistics.Tick(now.Instant);
         Connections.Tick(effects);
         _throttle.Tick();
     }

@@ -5,7 +5,8 @@ namespace Quorate.Kernel.Frontend;
 /// <summary>A latency histogram of fixed size, with minimum, maximum, average and percentiles.</summary>
 /// <remarks>
 /// It has log-linear buckets in microseconds, 32 for each power of two. So a percentile is at most 1/32 too high, and exact below 64
-/// microseconds. It uses only integers, and allocates only when the first value is added.
+/// microseconds. It uses only integers, and allocates only when the first value is added. Percentiles cover the current
+/// and the previous window. The count, the sum, the minimum and the maximum are cumulative.
 /// </remarks>
 internal sealed class Latencies
 {
@@ -17,7 +18,8 @@ internal sealed class Latencies
 
     private static readonly int BucketCount = BucketOf(MicrosecondsMax) + 1;
 
-    private long[] _buckets = [];   // empty until the first value is added
+    private long[] _current = [], _previous = [];   // empty until the first value is added
+    private long _currentCount, _previousCount;
     private long _min, _max;
 
     public long Count { get; private set; }
@@ -38,20 +40,34 @@ internal sealed class Latencies
         _max = Math.Max(_max, microseconds);
         Count++;
         Sum += microseconds;
-        if (_buckets.Length == 0)
-            _buckets = new long[BucketCount];
-        _buckets[BucketOf(microseconds)]++;
+        if (_current.Length == 0)
+        {
+            _current = new long[BucketCount];
+            _previous = new long[BucketCount];
+        }
+        _current[BucketOf(microseconds)]++;
+        _currentCount++;
     }
 
-    /// <summary>Returns the shortest time that at least this many thousandths of the values do not exceed; zero without values.</summary>
+    /// <summary>Starts a new window. The values of the previous window no longer count for percentiles.</summary>
+    public void Rotate()
+    {
+        (_current, _previous) = (_previous, _current);
+        Array.Clear(_current);
+        _previousCount = _currentCount;
+        _currentCount = 0;
+    }
+
+    /// <summary>Returns the shortest time that this many thousandths of the recent values do not exceed; zero if there are none.</summary>
     public TimeSpan Percentile(int thousandths)
     {
         Invariant.Holds(thousandths is > 0 and <= 1000);
-        if (Count == 0)
+        var recent = _currentCount + _previousCount;
+        if (recent == 0)
             return TimeSpan.Zero;
-        var rank = (long)(((Int128)Count * thousandths + 999) / 1000);
+        var rank = (long)(((Int128)recent * thousandths + 999) / 1000);
         var bucket = 0;
-        for (var passed = _buckets[0]; passed < rank; passed += _buckets[bucket])
+        for (var passed = _current[0] + _previous[0]; passed < rank; passed += _current[bucket] + _previous[bucket])
             bucket++;
         return TimeSpan.FromMicroseconds(Math.Min(LastOf(bucket), _max));
     }
@@ -64,8 +80,9 @@ internal sealed class Latencies
     /// <summary>Removes all values.</summary>
     public void Reset()
     {
-        Array.Clear(_buckets);
-        Count = Sum = _min = _max = 0;
+        Array.Clear(_current);
+        Array.Clear(_previous);
+        Count = Sum = _currentCount = _previousCount = _min = _max = 0;
     }
 
     /// <summary>Returns the bucket of a value. Values below 64 have a bucket each; above, the six leading bits select the bucket.</summary>

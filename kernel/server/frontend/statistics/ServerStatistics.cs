@@ -33,6 +33,11 @@ internal sealed class ServerStatistics
     public readonly Latencies SnapshotTimes = new();
     public readonly Latencies Elections = new();
 
+    /// <summary>Percentiles cover between one and two of these windows.</summary>
+    private static readonly TimeSpan LatencyWindow = TimeSpan.FromMinutes(2);
+
+    private long _window;
+
     /// <summary>The last report of the host's admission gate.</summary>
     public AdmissionReport Admission { get; private set; }
 
@@ -42,5 +47,26 @@ internal sealed class ServerStatistics
         ConnectionsAbandoned += report.Abandoned - Admission.Abandoned;
         HandshakesExpired += report.TimedOut - Admission.TimedOut;
         Admission = report;
+    }
+
+    /// <summary>Drops old latencies from the percentiles. It needs no deadline, because a step precedes each query.</summary>
+    public void Tick(Instant now)
+    {
+        var window = now.Ticks / LatencyWindow.Ticks;
+        if (window > _window)
+            RotateLatencies();
+        if (window > _window + 1)
+            RotateLatencies();
+        _window = window;
+    }
+
+    private void RotateLatencies()
+    {
+        Requests.Rotate();
+        Reads.Rotate();
+        Updates.Rotate();
+        Flushes.Rotate();
+        SnapshotTimes.Rotate();
+        Elections.Rotate();
     }
 }

@@ -51,6 +51,25 @@ public class StatisticsTests
         Assert.Equal((1, TimeSpan.FromMilliseconds(250)), (flushes.Count - before, flushes.Max));
     }
 
+    [Theory]
+    [InlineData(1, 119, 9), InlineData(240, 1, 0), InlineData(1, 240, 0)]
+    public void Quantiles_cover_the_last_minutes_and_totals_stay(int steps, int secondsEach, int quantileSeconds)
+    {
+        var world = SoloWorld.Serving();
+        world.Wait(100);
+        var statistics = world.Server.Admin.Statistics;
+        var all = typeof(ServerStatistics).GetFields().Select(one => one.GetValue(statistics)).OfType<Latencies>().ToList();
+        all.ForEach(static latencies => latencies.Add(TimeSpan.FromSeconds(9)));
+        var totals = all.ConvertAll(static latencies => (latencies.Count, latencies.Sum, latencies.Max));
+        for (var step = 0; step < steps; step++)
+        {
+            world.Sleep(secondsEach);
+            world.Tick();
+        }
+        Assert.All(all, latencies => Assert.Equal(TimeSpan.FromSeconds(quantileSeconds), latencies.Summary().P999));
+        Assert.Equal(totals, all.ConvertAll(static latencies => (latencies.Count, latencies.Sum, latencies.Max)));
+    }
+
     [Fact]
     public void A_snapshot_is_counted_and_timed_and_the_bytes_on_disk_are_those_of_the_files()
     {
