@@ -67,7 +67,7 @@ internal sealed class TcpLink(
             _closed.Token.Register(polled.CloseAfterSending);
             _stream = tls is null ? polled : new SslStream(polled);
             if (_stream is SslStream secure)
-                secure.AuthenticateAsClient(ForServer(tls!));
+                Authenticate(secure);
             _closed.Token.ThrowIfCancellationRequested();
             return polled;
         }
@@ -77,6 +77,13 @@ internal sealed class TcpLink(
             socket.Dispose();
             throw;
         }
+    }
+
+    private void Authenticate(SslStream stream)
+    {
+        var options = ForServer(tls!);
+        (tls as PemTlsOptions)?.ReloadInto(options);
+        stream.AuthenticateAsClient(options);
     }
 
     private async Task Receive()
@@ -101,6 +108,8 @@ internal sealed class TcpLink(
 
     private void ReportEnd(string reason)
     {
+        if (tls is PemTlsOptions { Problem: { } problem })
+            reason = $"{reason.TrimEnd('.')}. The previous TLS files are still in use, because {problem}";
         if (!_closed.IsCancellationRequested)
             owner.Closed(reason);
     }

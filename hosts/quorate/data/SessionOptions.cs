@@ -140,6 +140,7 @@ internal sealed class SessionOptions
         Array.ForEach<string?>([authority, certificate, key], SafePaths.RefusePlanted);   // the environment can name them, too
         if (certificate is null && key is not null)
             throw new ArgumentException($"The key '{key}' has no certificate. Name its file with --tls-cert.");
-        return (authority ?? certificate) is null && !parsed.GetValue(_tls) ? null : ClientTls.FromPem(authority, certificate, key);
+        var usesTls = (authority ?? certificate) is not null || parsed.GetValue(_tls);
+        return usesTls ? new PemTlsOptions(authority, certificate, key, SafePaths.OpenRead) : null;
     }
 }
