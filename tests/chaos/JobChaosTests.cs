@@ -60,6 +60,33 @@ public class JobChaosTests
         RunOnTime("at 30s jump 1 by -2000000s\nat 100s jump 1 by 2000000s", delayMax: Seconds(130));
 
     [Fact]
+    public void A_run_that_always_crashes_its_process_backs_off_and_yields_to_the_next_run() => Chaos.Check(seeds: 1, async world =>
+    {
+        var ensemble = world.Ensemble(members: 1);
+        List<DateTimeOffset> attempts = [];
+        foreach (var name in Names)
+            RunJob(world.Computer(name), ensemble, "*/5 * * * *", startup: TimeSpan.Zero, (run, _) =>
+            {
+                attempts.Add(run.DueTime);
+                if (run.DueTime == attempts[0])
+                    Environment.Exit(134);
+            });
+        await world.CalmAsync(Seconds(660));
+        Assert.InRange(attempts.Count(due => due == attempts[0]), 5, 8);
+        Assert.NotEqual(attempts[0], attempts[^1]);
+    });
+
+    [Fact]
+    public void No_run_begins_before_the_host_has_started() => Chaos.Check(seeds: 1, async world =>
+    {
+        var ensemble = world.Ensemble(members: 1);
+        HashSet<bool> hadStarted = [];
+        RunJob(world.Computer("job-1"), ensemble, "* * * * * *", startup: Seconds(20), (_, hasStarted) => hadStarted.Add(hasStarted));
+        await world.CalmAsync(Seconds(30));
+        Assert.True(Assert.Single(hadStarted));
+    });
+
+    [Fact]
     public void The_default_data_of_a_lock_name_the_simulated_process() => RunAlone(static async () =>
     {
         await using var connection = new QuorateConnection("member-1");
@@ -94,6 +121,33 @@ public class JobChaosTests
             });
         world.RequireAlways(ledger.Database.NeverTwoActors, Requirement.That("EachRunOnce", () => ledger.Violation));
         return ledger;
+    }
+
+    private static void RunJob(ChaosComputer computer, ChaosEnsemble ensemble, string schedule, TimeSpan startup, Work work) =>
+        computer.RunApplication(async _ =>
+        {
+            var builder = Host.CreateEmptyApplicationBuilder(new());
+            builder.AddQuorateClient("quorate", options => options.ConnectionString = ensemble.ConnectionString);
+            builder.Services.AddSingleton(work).AddScheduledJob<GivenJob>("/job", schedule).AddHostedService(_ => new Migration(startup));
+            await builder.Build().RunAsync();
+        });
+
+    private delegate void Work(ScheduledRun run, bool hasHostStarted);
+
+    private sealed class GivenJob(Work work, IHostApplicationLifetime lifetime) : IScheduledJob
+    {
+        public ValueTask RunAsync(ScheduledRun run, CancellationToken cancellationToken)
+        {
+            work(run, lifetime.ApplicationStarted.IsCancellationRequested);
+            return ValueTask.CompletedTask;
+        }
+    }
+
+    private sealed class Migration(TimeSpan duration) : IHostedService
+    {
+        public Task StartAsync(CancellationToken cancellationToken) => Task.Delay(duration, cancellationToken);
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
     }
 
     private sealed class QuickJob(Ledger ledger) : IScheduledJob

@@ -21,21 +21,29 @@ internal sealed partial class HostedLeader(
         public TimeSpan Pause => TimeSpan.FromTicks(Math.Min(FirstPause.Ticks << Math.Min(Count - 1, 16), LongestPause.Ticks));
     }
 
+    /// <summary>Whether the service is a scheduled job, which waits for the host to start and never makes it unhealthy.</summary>
+    public bool IsJob { get; init; }
+
+    /// <summary>What goes wrong with a job moves from instance to instance, and a load balancer would remove them all.</summary>
+    private HealthStatus WorstStatus => IsJob ? HealthStatus.Degraded : HealthStatus.Unhealthy;
+
     /// <summary>The last failure, until the candidate has led or waited for a while without another.</summary>
     private Failure? RecentFailure => _failure is { } last && time.GetElapsedTime(last.At) < last.Pause + LongestPause ? last : null;
 
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
         Task.FromResult(
             _running is { Resignation: { } reason }
-                ? HealthCheckResult.Unhealthy($"{service} has resigned from {election.Path}, and still runs. {reason.Message}", reason)
+                ? new(WorstStatus, $"{service} has resigned from {election.Path}, and still runs. {reason.Message}", reason)
             : RecentFailure is { } last
-                ? new(last.Count < FailuresOfALoop ? HealthStatus.Degraded : HealthStatus.Unhealthy,
+                ? new(last.Count < FailuresOfALoop ? HealthStatus.Degraded : WorstStatus,
                     $"{service} failed as the leader of {election.Path} ({last.Count} in a row): {last.Problem.Message}", last.Problem)
             : HealthCheckResult.Healthy($"{service} leads {election.Path}, or is a candidate."));
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         await using var withdrawing = election.ConfigureAwait(false);
+        if (IsJob)
+            await WaitForHostStart(stoppingToken).ConfigureAwait(false);
         Waits(service, election.Path);
         while (!stoppingToken.IsCancellationRequested)
         {
@@ -57,6 +65,14 @@ internal sealed partial class HostedLeader(
                 await pausing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
+    }
+
+    private async Task WaitForHostStart(CancellationToken stopping)
+    {
+        if (services.GetService<IHostApplicationLifetime>() is not { } lifetime)
+            return;
+        using var startedOrStopping = CancellationTokenSource.CreateLinkedTokenSource(lifetime.ApplicationStarted, stopping);
+        await Task.Delay(Timeout.InfiniteTimeSpan, startedOrStopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private async ValueTask Lead(Leadership leadership, CancellationToken ending, CancellationToken stopping)

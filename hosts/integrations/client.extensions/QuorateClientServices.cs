@@ -49,7 +49,7 @@ public static class QuorateClientServices
 
     /// <summary>
     /// Adds a job that runs on a schedule, on one instance of the application at a time. A run that is interrupted or fails is repeated,
-    /// and the latest missed run is made up. The first start runs nothing from the past.
+    /// and the latest missed run is made up. The first start runs nothing from the past. No run begins before the host has started.
     /// </summary>
     /// <typeparam name="TJob">The job. Each attempt resolves it from a new scope.</typeparam>
     /// <param name="services">The services of the application.</param>
@@ -77,7 +77,8 @@ public static class QuorateClientServices
         services.TryAddScoped<TJob>();
         services.AddKeyedSingleton(name, (provider, _) => new JobMonitor(job, registration.Connection(provider)));
         services.AddHostedCheck<JobMonitor>(name, key: name, registration);
-        return services.AddCandidate(job.Name, Lead, job.ElectionPath, options.ConnectionKey, options.Lease, options.HealthCheck);
+        return services.AddCandidate(
+            job.Name, Lead, job.ElectionPath, options.ConnectionKey, options.Lease, options.HealthCheck, isJob: true);
 
         JobLeader Lead(IServiceProvider scope) =>
             new(job, registration.Connection(scope).Time, scope, scope.GetRequiredService<ILogger<IScheduledJob>>());
@@ -182,7 +183,7 @@ public static class QuorateClientServices
 
     private static IServiceCollection AddCandidate(
         this IServiceCollection services, string name, Func<IServiceProvider, ILeaderService> resolve, string path, string? connectionKey,
-        LeaseOptions? options, string? healthCheck)
+        LeaseOptions? options, string? healthCheck, bool isJob = false)
     {
         var key = new object();
         var registration = new ConnectionRegistration(connectionKey);
@@ -193,7 +194,10 @@ public static class QuorateClientServices
                 name, resolve, connection.Election(path, options),
                 healthCheck is null ? null : HealthProbe.Named(healthCheck, provider, connection.Time),
                 registration.Options(provider).HealthCheckPeriod, connection.Time, provider,
-                provider.GetRequiredService<ILogger<LeaderElection>>());
+                provider.GetRequiredService<ILogger<LeaderElection>>())
+            {
+                IsJob = isJob,
+            };
         });
         return services.AddHostedCheck<HostedLeader>($"quorate_leader:{connectionKey}{path}", key, registration);
     }

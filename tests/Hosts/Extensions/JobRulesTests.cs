@@ -27,7 +27,7 @@ public sealed class JobRulesTests
         from outcome in Gen.Enum<Outcome>()
         select new Visit(TimeSpan.FromMinutes(minutes), TimeSpan.FromMinutes(error), isInstanceWrong, outcome)).Array[1, 30];
 
-    private enum Outcome { Completes, Fails, IsInterrupted }
+    private enum Outcome { Completes, Fails, IsInterrupted, Crashes }
 
     [Fact]
     public void Without_failures_and_within_the_limit_each_run_completes_once_and_in_order() =>
@@ -35,7 +35,10 @@ public sealed class JobRulesTests
         {
             var job = new Job(cron, new() { TimeZone = Zone(place.Zone), CatchUpLimit = int.MaxValue }, place.Start);
             foreach (var visit in history)
-                job.Visit(visit.Outcome == Outcome.Fails ? visit with { Outcome = Outcome.IsInterrupted } : visit);
+            {
+                var wouldFail = visit.Outcome == Outcome.Fails || (visit.Outcome == Outcome.Crashes && job.CrashesOfPendingRun == 3);
+                job.Visit(wouldFail ? visit with { Outcome = Outcome.IsInterrupted } : visit);
+            }
             job.Settle();
             Assert.Equal(job.AllDue, job.Completed);
         });
@@ -135,6 +138,22 @@ public sealed class JobRulesTests
         Assert.Equal([10, 20, 40, 640, 900, 900], pauses.Select(static pause => pause!.Value.TotalSeconds));
     }
 
+    [Theory]
+    [InlineData(null, false, 8, true)]   // at 0, 1, 2, 3, 14, 35, 76 and 157 s; the next run is due at 300 s
+    [InlineData(2, false, 5, true)]
+    [InlineData(null, true, 9, false)]
+    public void From_its_fourth_crash_a_run_backs_off_and_is_given_up_like_any_failure(int? failures, bool blocks, int crashes, bool yields)
+    {
+        var job = new Job("*/5 * * * *", new() { MaxFailures = failures, FailureBlocksLaterRuns = blocks }, Noon.AddSeconds(-1));
+        var seen = 0;
+        for (var second = 0; second < 400 && job.GivenUp.Count == 0; second++)
+        {
+            seen = job.CrashesOfPendingRun;
+            job.Visit(new(TimeSpan.FromSeconds(1), Outcome: Outcome.Crashes));
+        }
+        Assert.Equal((crashes, yields), (seen, job.GivenUp.Contains(Noon)));
+    }
+
     [Fact]
     public void A_clock_that_goes_back_does_not_prolong_the_pause_after_a_failure()
     {
@@ -220,6 +239,7 @@ public sealed class JobRulesTests
     {
         private readonly ScheduledJobOptions _options;
         private readonly DateTimeOffset _start;
+        private readonly List<DateTimeOffset> _crashed = [];
         private JobSchedule _schedule;
         private DateTimeOffset _now;
 
@@ -240,6 +260,8 @@ public sealed class JobRulesTests
         public List<DateTimeOffset> Skipped { get; } = [];
 
         public IEnumerable<DateTimeOffset> AllDue => _schedule.Between(_start, _now);
+
+        public int CrashesOfPendingRun => _crashed.Count(due => due == Record.Pending?.Due);
 
         private JobRules Rules => new(_schedule, _options);
 
@@ -273,6 +295,10 @@ public sealed class JobRulesTests
                     case JobStep.Reschedule reschedule:
                         Save(reschedule.Record);
                         break;
+                    case JobStep.PresumeFailure failure:
+                        Assert.True(CrashesOfPendingRun > 3);
+                        Save(failure.Record);
+                        break;
                     case JobStep.GiveUp giveUp:
                         Assert.NotEqual(0, giveUp.Run.Failures);
                         GivenUp.Add(giveUp.Run.Due);
@@ -302,6 +328,10 @@ public sealed class JobRulesTests
             Assert.DoesNotContain(due, Completed);
             if (outcome == Outcome.Fails)
                 Save(Rules.Fail(Record, now));
+            if (outcome == Outcome.IsInterrupted)
+                Save(JobRules.Interrupt(Record));
+            if (outcome == Outcome.Crashes)
+                _crashed.Add(due);
             if (outcome != Outcome.Completes)
                 return;
             Completed.Add(due);

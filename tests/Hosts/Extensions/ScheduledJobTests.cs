@@ -220,6 +220,45 @@ public sealed class ScheduledJobTests : IDisposable
     }
 
     [Theory]
+    [InlineData("{}", "'through'")]
+    [InlineData("""{"schedule":{"cron":"0 2 * * *","timeZone":"UTC"},"through":"yesterday"}""", "$.through")]
+    [InlineData("""{"schedule":{"cron":"0 2 * * *","timeZone":"UTC"},"through":"9999-12-31T23:59:59Z"}""", "'through' is 9999")]
+    public async Task An_invalid_record_only_degrades_the_application_and_its_mistake_is_named(string record, string mistake)
+    {
+        await using var connection = new QuorateConnection(_ensemble.ConnectionString);
+        await connection.EnsureExistsAsync(_path, Cancel);
+        await connection.CreateAsync($"{_path}/record", Encoding.UTF8.GetBytes(record), cancellationToken: Cancel);
+        using var host = await Start();
+        await AdvanceUntil(() => IsLogged("a candidate again in 4 s"));
+        await AdvanceUntilHealth(host, mistake);
+        Assert.Equal(HealthStatus.Degraded, (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Cancel)).Status);
+    }
+
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public async Task Shutdowns_never_count_as_failures_even_if_the_job_outlasts_them(bool stopsInTime)
+    {
+        await using var connection = new QuorateConnection(_ensemble.ConnectionString);
+        using (var first = await StartAndWait(Two))
+            await first.StopAsync(Cancel);
+        _ensemble.Advance(TimeSpan.FromSeconds(2));
+        for (var attempt = 1; attempt <= JobRules.UnrecordedMax + 2; attempt++)
+        {
+            using var host = await Start(configure: static options => options.MaxFailures = 1);
+            var call = await NextCall();
+            Assert.Equal(attempt, call.Run.Attempt);
+            var (_, recorded) = await (await connection.GetSessionAsync(Cancel)).WatchDataAsync($"{_path}/record", Cancel);
+            if (stopsInTime)
+                call.Token.Register(call.End.SetResult);
+            using var patience = new CancellationTokenSource();
+            var stopping = host.StopAsync(patience.Token);
+            await recorded.WaitAsync(TimeSpan.FromMinutes(2), Cancel);
+            await patience.CancelAsync();
+            await stopping;
+        }
+    }
+
+    [Theory]
     [InlineData("jobs", Nightly, "does not begin with a slash")]
     [InlineData("/", Nightly, "a path of its own")]
     [InlineData("/taken", Nightly, "Another job has the path /taken")]

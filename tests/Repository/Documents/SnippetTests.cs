@@ -46,6 +46,26 @@ public sealed partial class SnippetTests
             Assert.Equal(Promised(program), await SnippetProcess.Run(program, server.Port, Cancel));
     }
 
+    [Fact]
+    public async Task The_recipes_of_the_job_guide_test_a_job_and_add_a_run()
+    {
+        const string Path = "/jobs/billing/record";
+        using var folder = new TempFolder();
+        await using var server = await RunningServer.Start(folder.Path, Cancel);
+        await using var connection = new QuorateConnection($"127.0.0.1:{server.Port}");
+        var schedule = JobSchedule.Parse("0 2 * * *", TimeZoneInfo.Utc);
+        var now = DateTimeOffset.UtcNow;
+        await connection.EnsureExistsAsync(Path, Cancel);
+        await connection.SetDataAsync(Path, new JobRecord(schedule.Text, Through: now).ToBytes(), cancellationToken: Cancel);
+
+        foreach (var recipe in MarkdownFile.Of("hosts/docs/dotnet/jobs-and-partitions.md").Snippets.Take(1..3))
+            Assert.Equal(Promised(recipe), await SnippetProcess.Run(recipe, server.Port, Cancel));
+
+        var record = JobRecord.Parse((await connection.GetDataAsync(Path, Cancel)).Data, Path);
+        var attempt = Assert.IsType<JobStep.Attempt>(new JobRules(schedule, new()).Decide(record, new(now, now)));
+        Assert.Equal((1, now), (attempt.Record.Pending!.Attempts, attempt.Record.Through));
+    }
+
     [Theory(Timeout = 300_000), MemberData(nameof(PackagePages))]
     public async Task Snippets_of_package_pages_run(string document)
     {

@@ -8,7 +8,9 @@ public interface IScheduledJob
     /// possibly on another instance, so the work must be idempotent.
     /// </summary>
     /// <param name="run">The due time and the leadership.</param>
-    /// <param name="cancellationToken">Cancelled before the leadership ends, at the timeout of the job, and when the host stops.</param>
+    /// <param name="cancellationToken">
+    /// Cancelled before the leadership ends, at the timeout of the job, and when the host stops. After a process pause it can be late.
+    /// </param>
     ValueTask RunAsync(ScheduledRun run, CancellationToken cancellationToken);
 }
 

@@ -29,12 +29,17 @@ internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IS
                 case JobStep.Reschedule reschedule:
                     await store.TrySave(reschedule.Record, cancellationToken).ConfigureAwait(false);
                     break;
+                case JobStep.PresumeFailure failure:
+                    if (await store.TrySave(failure.Record, cancellationToken).ConfigureAwait(false))
+                        PresumedFailed(job.Name, failure.Record.Pending!.Due, failure.Record.Pending.Attempts);
+                    break;
                 case JobStep.GiveUp giveUp:
                     if (await store.TrySave(giveUp.Record, cancellationToken).ConfigureAwait(false))
                         ReportGivenUp(giveUp.Run);
                     break;
                 case JobStep.Attempt attempt:
-                    if (await store.TrySave(attempt.Record, cancellationToken).ConfigureAwait(false))
+                    // A shutdown must not cancel this write, which would leave an attempt without an outcome.
+                    if (await store.TrySave(attempt.Record, leadership.CancellationToken).ConfigureAwait(false))
                         await Attempt(attempt, clocks.Now, store, leadership, cancellationToken).ConfigureAwait(false);
                     break;
                 case JobStep.Wait wait:
@@ -69,6 +74,11 @@ internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IS
         // A job may block its thread, and must time out all the same.
         var token = cancellation.Token;
         var running = Task.Run(() => RunJob(run, token), CancellationToken.None);
+        await ((Task)running).WaitAsync(token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        // A job that is slow to stop may outlast its lease or be killed, so its interruption is saved first.
+        var isStopping = ending.IsCancellationRequested && !running.IsCompleted;
+        if (isStopping)
+            await SaveInterruption(step, store, leadership).ConfigureAwait(false);
         await ((Task)running).WaitAsync(late.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var problem = running.IsCompleted ? await running.ConfigureAwait(false) : new OperationCanceledException(token);
         var now = begun + measured.Elapsed;
@@ -85,6 +95,8 @@ internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IS
             if (ending.IsCancellationRequested || !leadership.MayAct)
             {
                 Interrupted(job.Name, run.DueTime, problem is OperationCanceledException ? null : problem);
+                if (!isStopping)
+                    await SaveInterruption(step, store, leadership).ConfigureAwait(false);
                 return;
             }
             if (late.IsCancellationRequested)
@@ -101,6 +113,13 @@ internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IS
         await leadership.DisposeAsync().ConfigureAwait(false);
     }
 
+    /// <summary>Records that an attempt did not crash, if the lease still allows it. Never throws: the job may still be running.</summary>
+    private static async Task SaveInterruption(JobStep.Attempt step, JobStore store, Leadership leadership)
+    {
+        Task saving = store.TrySave(JobRules.Interrupt(step.Record), leadership.CancellationToken);
+        await saving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
     /// <summary>Runs the job in a new scope. Returns why the run is not complete; null if it is.</summary>
     private async Task<Exception?> RunJob(ScheduledRun run, CancellationToken cancellationToken)
     {
@@ -114,7 +133,8 @@ internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IS
                 return new OperationCanceledException(cancellationToken);
             await service.RunAsync(run, cancellationToken).ConfigureAwait(false);
             // Many loops just end at a cancellation, with their work half done.
-            return cancellationToken.IsCancellationRequested ? new OperationCanceledException(cancellationToken) : null;
+            var wasCutShort = cancellationToken.IsCancellationRequested || !run.Leadership.MayAct;
+            return wasCutShort ? new OperationCanceledException(cancellationToken) : null;
         }
         catch (Exception problem)
         {
@@ -188,4 +208,9 @@ internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IS
 
     [LoggerMessage(70, LogLevel.Warning, "{Job} skips the missed runs from {First:u} to {Last:u}, because its CatchUpLimit is {Limit}.")]
     private partial void Skips(string job, DateTimeOffset first, DateTimeOffset last, int limit);
+
+    [LoggerMessage(71, LogLevel.Error,
+        "{Job} keeps ending without an outcome in the run of {DueTime:u}, so attempt {Attempt} counts as a failure. " +
+        "Check whether the job crashes its process, for example by running out of memory.")]
+    private partial void PresumedFailed(string job, DateTimeOffset dueTime, int attempt);
 }

@@ -8,6 +8,8 @@ namespace Quorate;
 /// <param name="Through">No run that is due at or before this time will begin, except <see cref="Pending"/>. It never decreases.</param>
 internal sealed record JobRecord(ScheduleText Schedule, DateTimeOffset Through)
 {
+    private const int YearMin = 1900, YearMax = 2499;
+
     /// <summary>When a leader with another schedule came. <see cref="Schedule"/> stays until its runs up to then have begun.</summary>
     public DateTimeOffset? ScheduleEnd { get; init; }
 
@@ -24,17 +26,28 @@ internal sealed record JobRecord(ScheduleText Schedule, DateTimeOffset Through)
     {
         try
         {
-            return JsonSerializer.Deserialize(data, JobRecordJson.Default.JobRecord) ?? throw new JsonException("The data are null.");
+            var record = JsonSerializer.Deserialize(data, JobRecordJson.Default.JobRecord) ?? throw new JsonException("It is null.");
+            return record.FindFault() is { } fault ? throw new JsonException(fault) : record;
         }
         catch (JsonException problem)
         {
             throw new InvalidDataException(
-                $"{path} is not the record of a scheduled job. Give the job a path of its own, or delete this znode to start anew.",
-                problem);
+                $"{path} is not the record of a scheduled job. {problem.Message} " +
+                "Correct it, give the job a path of its own, or delete this znode to start anew.", problem);
         }
     }
 
     public byte[] ToBytes() => JsonSerializer.SerializeToUtf8Bytes(this, JobRecordJson.Default.JobRecord);
+
+    /// <summary>Returns a mistake that the rules cannot compute with, as a sentence; null if there is none.</summary>
+    private string? FindFault()
+    {
+        if (Through.Year is < YearMin or > YearMax)
+            return $"'through' is {Through:u}, but must be in the years {YearMin} to {YearMax}.";
+        if (Pending is { Attempts: < 0 } or { Failures: < 0 } or { Interruptions: < 0 })
+            return "'pending' has a negative count.";
+        return null;
+    }
 }
 
 /// <summary>A cron expression, and the id of its time zone.</summary>
@@ -48,7 +61,16 @@ internal sealed record ScheduleText(string Cron, string TimeZone)
 /// <param name="Attempts">How many attempts have begun.</param>
 /// <param name="Failures">How many attempts have failed.</param>
 /// <param name="RetryAt">When the next attempt is due; null unless the last attempt has failed.</param>
-internal sealed record PendingRun(DateTimeOffset Due, int Attempts, int Failures = 0, DateTimeOffset? RetryAt = null);
+internal sealed record PendingRun(DateTimeOffset Due, int Attempts, int Failures = 0, DateTimeOffset? RetryAt = null)
+{
+    /// <summary>How many attempts were recorded as cancelled by a shutdown or by the end of their leadership.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public int Interruptions { get; init; }
+
+    /// <summary>How many attempts have no recorded outcome, as after a crash. That includes an attempt that is still running.</summary>
+    [JsonIgnore]
+    public int Unrecorded => Attempts - Failures - Interruptions;
+}
 
 /// <summary>When a run was due, and when it was complete.</summary>
 internal sealed record CompletedRun(DateTimeOffset Due, DateTimeOffset Completed);

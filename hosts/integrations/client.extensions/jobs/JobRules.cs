@@ -12,6 +12,9 @@ internal sealed class JobRules(JobSchedule schedule, ScheduledJobOptions options
     /// <summary>The ensemble's time can stand still just before a due time.</summary>
     public static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>How many attempts of a run may end without an outcome, before the run is presumed to crash its process.</summary>
+    public const int UnrecordedMax = 3;
+
     private const int AttemptsOfALoop = 4;
 
     private static readonly TimeSpan ToleratedDelay = TimeSpan.FromMinutes(5);
@@ -45,6 +48,10 @@ internal sealed class JobRules(JobSchedule schedule, ScheduledJobOptions options
         return record with { Pending = run with { Failures = run.Failures + 1, RetryAt = now + RetryDelay(run.Failures + 1) } };
     }
 
+    /// <summary>Returns the record after a shutdown or the end of the leadership has cancelled an attempt at the pending run.</summary>
+    public static JobRecord Interrupt(JobRecord record) =>
+        record with { Pending = record.Pending! with { Interruptions = record.Pending.Interruptions + 1 } };
+
     /// <summary>Returns the due time of the first run that has not begun; null if the recorded schedule has no more runs.</summary>
     public DateTimeOffset? NextDue(JobRecord record)
     {
@@ -72,7 +79,7 @@ internal sealed class JobRules(JobSchedule schedule, ScheduledJobOptions options
     {
         var again = new JobStep.Attempt(record with { Pending = run with { Attempts = run.Attempts + 1, RetryAt = null } });
         if (run.RetryAt is not { } retryAt)
-            return again;   // the last attempt was interrupted
+            return run.Unrecorded > UnrecordedMax ? new JobStep.PresumeFailure(Fail(record, clocks.Now)) : again;
 
         var giveUpAt = options.FailureBlocksLaterRuns ? null : next;
         if (run.Failures >= options.MaxFailures || giveUpAt <= clocks.Now)

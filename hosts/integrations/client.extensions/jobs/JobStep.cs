@@ -12,6 +12,9 @@ internal abstract record JobStep
     /// <summary>Makes an attempt at the pending run of the record.</summary>
     public sealed record Attempt(JobRecord Record, SkippedRuns? Skipped = null) : JobStep;
 
+    /// <summary>Counts the last attempt as failed, because too many attempts of its run have ended without a recorded outcome.</summary>
+    public sealed record PresumeFailure(JobRecord Record) : JobStep;
+
     /// <summary>Brings a retry forward that a clock has postponed by going back.</summary>
     public sealed record Reschedule(JobRecord Record) : JobStep;
 

@@ -21,7 +21,10 @@ public sealed class ScheduledJobOptions
     /// <summary>The longest pause after a failure; 15 minutes by default.</summary>
     public TimeSpan MaxRetryDelay { get; set; } = TimeSpan.FromMinutes(15);
 
-    /// <summary>The number of failures after which a run is given up; null for no limit. An interruption is no failure.</summary>
+    /// <summary>
+    /// The number of failures after which a run is given up; null for no limit. Attempts that end without a recorded outcome, as in a
+    /// crash, are failures from the fourth on.
+    /// </summary>
     public int? MaxFailures { get; set; }
 
     /// <summary>Whether later runs wait for a run that fails. By default, such a run is given up when the next run is due.</summary>
