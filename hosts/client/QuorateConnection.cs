@@ -28,10 +28,10 @@ public sealed partial class QuorateConnection : IAsyncDisposable
     private Task? _loop;
     private bool _isDisposed;
 
-    /// <summary>A session, and the link to the next one.</summary>
+    /// <summary>A session, and a signal for the next one. A link would let a slow reader retain all later sessions.</summary>
     private sealed record SessionNode(ZooClient? Client)
     {
-        public TaskCompletionSource<SessionNode> Next { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        public TaskCompletionSource<bool> Next { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 
     /// <summary>Creates a connection. It does not connect yet.</summary>
@@ -76,6 +76,9 @@ public sealed partial class QuorateConnection : IAsyncDisposable
 
     /// <summary>Why the last attempt to open a session failed; null if it succeeded.</summary>
     public Exception? LastError { get; private set; }
+
+    /// <summary>Why the last connection to a server failed, as a sentence; empty if none has failed.</summary>
+    internal string LastFault => _lastFault.TrimStart();
 
     /// <summary>The application's callbacks, also for services built on this connection.</summary>
     internal Callbacks Callbacks { get; }
@@ -123,7 +126,8 @@ public sealed partial class QuorateConnection : IAsyncDisposable
         {
             if (session.Client is { Ended.IsCompleted: false } client)
                 yield return client;
-            session = await session.Next.Task.WaitFor(cancellationToken).ConfigureAwait(IsSimulated);
+            await session.Next.Task.WaitFor(cancellationToken).ConfigureAwait(IsSimulated);
+            session = Volatile.Read(ref _session);
         }
     }
 
@@ -227,7 +231,7 @@ public sealed partial class QuorateConnection : IAsyncDisposable
             Volatile.Write(ref _session, session);
         }
         attempt.TrySetResult(client);   // before the handlers run, which may take time
-        former.Next.TrySetResult(session);
+        former.Next.TrySetResult(true);
         client.StateChanged += ReportState;
         ReportState(client.State);
     }

@@ -3,7 +3,7 @@ namespace Quorate;
 // Watches. The kernel's client session keeps the set of watches; this part maps the servers' paths to the callers that wait.
 public sealed partial class ZooClient
 {
-    private readonly Dictionary<(string Path, ClientWatchKinds Kind), TaskCompletionSource<ZnodeEvent>> _once = [];
+    private readonly Dictionary<(string Path, ClientWatchKinds Kind), OneShotWatch> _once = [];
     private readonly Dictionary<(string Path, bool IsRecursive), List<ZnodeWatch>> _lasting = [];
 
     /// <summary>Returns the data of a znode, and watches for its first change or deletion.</summary>
@@ -11,20 +11,20 @@ public sealed partial class ZooClient
     /// The znode does not exist, and no watch is set. Use <see cref="WatchExistsAsync"/> to wait for its creation.
     /// </exception>
     public ValueTask<Watched<ZnodeData>> WatchDataAsync(string path, CancellationToken cancellationToken = default) =>
-        WatchOnce(Content(path, watch: true), Absolute(path), ClientWatchKinds.Data, ErrorCode.Ok, cancellationToken);
+        WatchOnce(Content(path, watch: true), new(Absolute(path), WatcherType.Data), scope: null, cancellationToken);
 
     /// <summary>Returns the children of a znode, and watches for the first child created or deleted, or the znode's deletion.</summary>
     /// <exception cref="NoNodeException">The znode does not exist, and no watch is set.</exception>
     public ValueTask<Watched<ZnodeChildren>> WatchChildrenAsync(string path, CancellationToken cancellationToken = default) =>
-        WatchOnce(Listing(path, watch: true), Absolute(path), ClientWatchKinds.Child, ErrorCode.Ok, cancellationToken);
+        WatchChildren(path, scope: null, cancellationToken);
 
     /// <summary>Returns the Stat of a znode, null if it does not exist, and watches for its creation or first change.</summary>
     public ValueTask<Watched<Stat?>> WatchExistsAsync(string path, CancellationToken cancellationToken = default) =>
-        WatchOnce(Existence(path, watch: true), Absolute(path), ClientWatchKinds.Data, ErrorCode.NoNode, cancellationToken);
+        WatchExists(path, scope: null, cancellationToken);
 
     /// <summary>Returns the members of the ensemble, and watches for their first change.</summary>
     public ValueTask<Watched<EnsembleConfig>> WatchConfigAsync(CancellationToken cancellationToken = default) =>
-        WatchOnce(Config(watch: true), EnsembleConfig.Path, ClientWatchKinds.Data, ErrorCode.Ok, cancellationToken);
+        WatchOnce(Config(watch: true), new(EnsembleConfig.Path, WatcherType.Data), scope: null, cancellationToken);
 
     /// <summary>
     /// Watches a znode, whether it exists or not, until the watch is disposed. If <paramref name="isRecursive"/> is true, its descendants
@@ -132,6 +132,8 @@ public sealed partial class ZooClient
         var type = watch.IsRecursive ? WatcherType.Recursive : WatcherType.Persistent;
         if (!RemoveWatch(watch))
             return;
+        RemoveIfUnused(new(watch.Absolute, WatcherType.Data));
+        RemoveIfUnused(new(watch.Absolute, WatcherType.Children));
         while (BeginRemoval(watch, type) is { } removing)
             try
             {
@@ -170,40 +172,24 @@ public sealed partial class ZooClient
             if (IsOver(State)
                 || (type == WatcherType.Any ? IsWatched(watch.Absolute) : _lasting.ContainsKey((watch.Absolute, watch.IsRecursive))))
                 return null;
-            var operation = _plainOperations.Rent(
-                OpCode.RemoveWatches, watch.Path, static (in _, ref _) => default, acceptedError: ErrorCode.NoWatcher);
-            ZnodePath.Write(operation.Writer, _servers.Chroot, watch.Path);   // not Named, which refuses once disposal has begun
-            operation.Writer.Int((int)type);
+            var operation = Removal(watch.Absolute, type);
             return CallTime.WithoutTimeout(() => Begin(operation, CancellationToken.None).AsTask());
         }
     }
 
-    private async ValueTask<Watched<T>> WatchOnce<T>(
-        ClientOperation<T> operation, string absolute, ClientWatchKinds kind, ErrorCode alsoWatches, CancellationToken cancellationToken)
+    private ClientOperation<Nothing> Removal(string absolute, WatcherType type)
     {
-        Task<ZnodeEvent>? changed = null;
-        operation.Granted = error =>
-        {
-            if (error == ErrorCode.Ok || error == alsoWatches)
-                changed = Keep(absolute, error == ErrorCode.NoNode ? ClientWatchKinds.Exist : kind);
-        };
-        var value = await Begin(operation, cancellationToken).ConfigureAwait(IsSimulated);
-        return new(value, changed!);
+        var operation = _plainOperations.Rent(
+            OpCode.RemoveWatches, Relative(absolute), static (in _, ref _) => default, acceptedError: ErrorCode.NoWatcher);
+        ZnodePath.Write(operation.Writer, "", absolute);   // not Named, which refuses once disposal has begun
+        operation.Writer.Int((int)type);
+        return operation;
     }
 
     private string Absolute(string path) => _servers.Chroot.Length == 0 ? path : path == "/" ? _servers.Chroot : _servers.Chroot + path;
 
-    private Task<ZnodeEvent> Keep(string absolute, ClientWatchKinds kind)
-    {
-        if (!_once.TryGetValue((absolute, kind), out var waiting))
-            _once.Add((absolute, kind), waiting = new());
-        return waiting.Task;
-    }
-
     private bool IsWatched(string absolute) =>
-        _once.ContainsKey((absolute, ClientWatchKinds.Data)) || _once.ContainsKey((absolute, ClientWatchKinds.Exist))
-        || _once.ContainsKey((absolute, ClientWatchKinds.Child))
-        || _lasting.ContainsKey((absolute, true)) || _lasting.ContainsKey((absolute, false));
+        IsNeeded(new(absolute, WatcherType.Data)) || IsNeeded(new(absolute, WatcherType.Children));
 
     /// <summary>Ends the waits for watches that the server has removed.</summary>
     private void Forget(string absolute, WatcherType type)

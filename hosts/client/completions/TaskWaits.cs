@@ -9,14 +9,14 @@ internal static class TaskWaits
     /// </summary>
     public static async Task<T> WaitFor<T>(this Task<T> task, CancellationToken cancellationToken)
     {
-        await Completion(task).WaitAsync(cancellationToken).ConfigureAwait(IsSimulated);
+        await Completion(task, cancellationToken).ConfigureAwait(IsSimulated);
         return await task.ConfigureAwait(IsSimulated);
     }
 
     /// <inheritdoc cref="WaitFor{T}(Task{T}, CancellationToken)"/>
     public static async Task WaitFor(this Task task, CancellationToken cancellationToken)
     {
-        await Completion(task).WaitAsync(cancellationToken).ConfigureAwait(IsSimulated);
+        await Completion(task, cancellationToken).ConfigureAwait(IsSimulated);
         await task.ConfigureAwait(IsSimulated);
     }
 
@@ -36,6 +36,16 @@ internal static class TaskWaits
         }
     }
 
+    /// <summary>Waits for the first change of either of two watched znodes, as <see cref="WaitForChange"/> does for one.</summary>
+    public static async Task WaitForEitherChange(Task one, Task other, CancellationToken cancellationToken)
+    {
+        // WhenAny detaches from its tasks only when it completes, so the cancellation must be one of them.
+        var cancelled = new TaskCompletionSource();
+        using var registration = cancellationToken.Register(() => cancelled.SetCanceled(cancellationToken));
+        var first = await Task.WhenAny(one, other, cancelled.Task).ConfigureAwait(IsSimulated);
+        await first.WaitForChange(cancellationToken).ConfigureAwait(IsSimulated);
+    }
+
     /// <summary>Fails a task that its caller may have abandoned, and marks its exception as observed.</summary>
     public static void FailObserved<T>(this TaskCompletionSource<T> waiting, Exception problem)
     {
@@ -43,16 +53,12 @@ internal static class TaskWaits
         _ = waiting.Task.Exception;
     }
 
-    /// <summary>Completes when a task has ended in any way. An exception after the caller has cancelled counts as observed.</summary>
-    private static async Task Completion(Task task)
+    /// <summary>Completes when a task has ended in any way. Unlike an await, it detaches from the task when it is cancelled.</summary>
+    private static Task Completion(Task task, CancellationToken cancellationToken)
     {
-        try
-        {
-            await task.ConfigureAwait(IsSimulated);
-        }
-        catch (Exception)
-        {
-            // A caller that still waits gets the exception from the task itself.
-        }
+        if (task.IsCompleted)
+            return Task.CompletedTask;
+        var scheduler = IsSimulated ? TaskScheduler.FromCurrentSynchronizationContext() : TaskScheduler.Default;
+        return task.ContinueWith(static _ => { }, cancellationToken, TaskContinuationOptions.ExecuteSynchronously, scheduler);
     }
 }

@@ -59,7 +59,8 @@ public sealed class DistributedBarrier
     /// <exception cref="SessionExpiredException">The session of a <see cref="ZooClient"/> has ended.</exception>
     public ValueTask WaitAsync(CancellationToken cancellationToken = default) => new(_sessions.Run(async client =>
     {
-        while (await RecipeRetries.Retry(() => client.WatchExistsAsync(_path, cancellationToken)).ConfigureAwait(IsSimulated)
+        using var watches = new WatchScope();
+        while (await RecipeRetries.Retry(() => client.WatchExists(_path, watches, cancellationToken)).ConfigureAwait(IsSimulated)
             is { Value: not null } closed)
             await closed.Changed.WaitForChange(cancellationToken).ConfigureAwait(IsSimulated);
         return true;

@@ -31,13 +31,14 @@ public sealed class DistributedDoubleBarrier(ZooClient client, string path, int 
     {
         if (_round is not null)
             throw new InvalidOperationException($"This party has already entered {path}. Leave before entering again.");
+        using var watches = new WatchScope();
         try
         {
             while (_round is null)
             {
-                await UntilOver(round: null, cancellationToken).ConfigureAwait(IsSimulated);
+                await UntilOver(round: null, watches, cancellationToken).ConfigureAwait(IsSimulated);
                 var own = await client.CreateOwn(_own, cancellationToken).ConfigureAwait(IsSimulated);
-                _round = await UntilReady(own, cancellationToken).ConfigureAwait(IsSimulated);
+                _round = await UntilReady(own, watches, cancellationToken).ConfigureAwait(IsSimulated);
             }
         }
         catch
@@ -62,43 +63,41 @@ public sealed class DistributedDoubleBarrier(ZooClient client, string path, int 
             _ = client.Abandon(_own);
             throw;
         }
-        await UntilOver(round, cancellationToken).ConfigureAwait(IsSimulated);
+        using var watches = new WatchScope();
+        await UntilOver(round, watches, cancellationToken).ConfigureAwait(IsSimulated);
     }
 
     /// <summary>
     /// Waits until a round has ended; if <paramref name="round"/> is null, the current one. The first client to see that all have left ends
     /// the round.
     /// </summary>
-    private async Task UntilOver(Zxid? round, CancellationToken cancellationToken)
+    private async Task UntilOver(Zxid? round, WatchScope watches, CancellationToken cancellationToken)
     {
         while (true)
         {
-            var (ready, ended) = await Watch(Ready, cancellationToken).ConfigureAwait(IsSimulated);
+            var (ready, ended) = await Watch(Ready, watches, cancellationToken).ConfigureAwait(IsSimulated);
             if (ready is not { } on || (round is { } ours && on.Czxid != ours))
                 return;
             var (inside, version) = await Parties(cancellationToken).ConfigureAwait(IsSimulated);
             if (inside.Count == 0)
                 await End(version, cancellationToken).ConfigureAwait(IsSimulated);
-            else if (await Watch(inside[0], cancellationToken).ConfigureAwait(IsSimulated) is { Value: not null } first)
-            {
-                var changed = await Task.WhenAny(ended, first.Changed).WaitAsync(cancellationToken).ConfigureAwait(IsSimulated);
-                await changed.WaitForChange(cancellationToken).ConfigureAwait(IsSimulated);
-            }
+            else if (await Watch(inside[0], watches, cancellationToken).ConfigureAwait(IsSimulated) is { Value: not null } first)
+                await TaskWaits.WaitForEitherChange(ended, first.Changed, cancellationToken).ConfigureAwait(IsSimulated);
         }
     }
 
-    private Task<Watched<Stat?>> Watch(string child, CancellationToken cancellationToken) =>
-        RecipeRetries.Retry(() => client.WatchExistsAsync(ZnodePath.Child(path, child), cancellationToken));
+    private Task<Watched<Stat?>> Watch(string child, WatchScope watches, CancellationToken cancellationToken) =>
+        RecipeRetries.Retry(() => client.WatchExists(ZnodePath.Child(path, child), watches, cancellationToken));
 
     /// <summary>
     /// Waits until a round begins that includes this client. Returns null, after leaving again, if the round began before this client had
     /// entered.
     /// </summary>
-    private async Task<Zxid?> UntilReady(Stat own, CancellationToken cancellationToken)
+    private async Task<Zxid?> UntilReady(Stat own, WatchScope watches, CancellationToken cancellationToken)
     {
         while (true)
         {
-            var (ready, changed) = await Watch(Ready, cancellationToken).ConfigureAwait(IsSimulated);
+            var (ready, changed) = await Watch(Ready, watches, cancellationToken).ConfigureAwait(IsSimulated);
             if (ready is { } on && on.Czxid > own.Czxid)
                 return on.Czxid;
             if (ready is not null)

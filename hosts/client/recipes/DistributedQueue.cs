@@ -83,9 +83,10 @@ public sealed class DistributedQueue
             return first;
         var turn = await client.Lock(_line).AcquireAsync(cancellationToken: cancellationToken).ConfigureAwait(IsSimulated);
         await using var disposingTurn = turn.ConfigureAwait(IsSimulated);
+        using var watches = new WatchScope();
         while (true)
         {
-            var changed = await RecipeRetries.Retry(() => WatchItems(client, cancellationToken)).ConfigureAwait(IsSimulated);
+            var changed = await RecipeRetries.Retry(() => WatchItems(client, watches, cancellationToken)).ConfigureAwait(IsSimulated);
             if (await TryDequeue(client, cancellationToken).ConfigureAwait(IsSimulated) is { } item)
                 return item;
             await changed.WaitForChange(cancellationToken).ConfigureAwait(IsSimulated);
@@ -120,12 +121,12 @@ public sealed class DistributedQueue
     }
 
     /// <summary>Watches the list of items. Creates it if necessary, since the servers delete empty containers.</summary>
-    private async ValueTask<Task> WatchItems(ZooClient client, CancellationToken cancellationToken)
+    private async ValueTask<Task> WatchItems(ZooClient client, WatchScope watches, CancellationToken cancellationToken)
     {
         while (true)
             try
             {
-                return (await client.WatchChildrenAsync(_items, cancellationToken).ConfigureAwait(IsSimulated)).Changed;
+                return (await client.WatchChildren(_items, watches, cancellationToken).ConfigureAwait(IsSimulated)).Changed;
             }
             catch (NoNodeException)
             {

@@ -22,17 +22,17 @@ internal static class RecipeRetries
 
     /// <summary>Returns the children of a znode that need not exist, and watches for their first change.</summary>
     public static async Task<Watched<IReadOnlyList<string>>> WatchChildrenOrCreation(
-        this ZooClient client, string path, CancellationToken cancellationToken)
+        this ZooClient client, string path, WatchScope? scope, CancellationToken cancellationToken)
     {
         while (true)
             try
             {
-                var (children, changed) = await client.WatchChildrenAsync(path, cancellationToken).ConfigureAwait(IsSimulated);
+                var (children, changed) = await client.WatchChildren(path, scope, cancellationToken).ConfigureAwait(IsSimulated);
                 return new(children.Names, changed);
             }
             catch (NoNodeException)
             {
-                var (stat, created) = await client.WatchExistsAsync(path, cancellationToken).ConfigureAwait(IsSimulated);
+                var (stat, created) = await client.WatchExists(path, scope, cancellationToken).ConfigureAwait(IsSimulated);
                 if (stat is null)
                     return new([], created);
             }

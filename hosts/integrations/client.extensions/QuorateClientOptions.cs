@@ -56,7 +56,7 @@ public sealed class QuorateClientOptions
     /// <summary>A folder for the last known instances and settings, for a start during an outage. Null for none.</summary>
     public string? ServicesCacheDirectory { get; set; }
 
-    /// <summary>The age from which a list in <see cref="ServicesCacheDirectory"/> is ignored.</summary>
+    /// <summary>The age from which a list in <see cref="ServicesCacheDirectory"/> is ignored, and later deleted.</summary>
     public TimeSpan ServicesCacheMaxAge { get; set; } = TimeSpan.FromDays(1);
 
     /// <summary>Whether to connect to suspects if TLS does not check the service's name. Another program may have their address.</summary>

@@ -59,9 +59,9 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
     {
         if (options.ServicesCacheDirectory is not { } directory)
             return null;
-        return new(directory, options.ConnectionString, $"settings {options.ConnectionName} {path}", transport?.Time ?? TimeProvider.System)
+        var store = new CacheStore(directory, options.ServicesCacheMaxAge, transport?.Time ?? TimeProvider.System);
+        return new(store, options.ConnectionString, $"settings {options.ConnectionName} {path}")
         {
-            MaxAge = options.ServicesCacheMaxAge,
             IsCurrent = () => _followed is { IsCurrent: true },
             Report = Log.CacheMessage,
         };

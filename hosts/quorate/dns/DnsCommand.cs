@@ -68,7 +68,7 @@ internal sealed class DnsCommand
             _ = _session.IdentitiesOf(parsed);   // a malformed one fails at once
             await using var connection = new QuorateConnection(
                 _session.OptionsOf(parsed), (client, cancel) => _session.Authenticate(client, parsed, cancel));
-            connection.AttemptFailed += static problem => Console.Error.WriteLine($"quorate: {problem.Reason()} Retrying.");
+            using var outages = new OutageMonitor(connection, static line => Console.Error.WriteLine($"quorate: {line}"));
             var layout = parsed.GetValue(_layout);
             var root = parsed.GetValue(_root) ?? (layout == ServiceLayout.Dubbo ? "/dubbo" : ServiceRegistry.DefaultRoot);
             var registry = new ServiceRegistry(connection, root) { Layout = layout, CacheDirectory = parsed.GetValue(_cache) };

@@ -35,7 +35,7 @@ internal sealed partial class DnsZone(ServiceDirectory directory)
     };
 
     private static async Task<(ReturnCode, IEnumerable<DnsTarget>)> Find(
-        string[] labels, IEnumerable<string>? names, Func<string, Task<IReadOnlyList<ServiceInstance>?>> read)
+        string[] labels, NameIndex? names, Func<string, Task<IReadOnlyList<ServiceInstance>?>> read)
     {
         if (names is null)
             return (ReturnCode.ServerFailure, []);
@@ -46,12 +46,12 @@ internal sealed partial class DnsZone(ServiceDirectory directory)
             _ => (string.Join('.', labels), (string?)null),
         };
         // Of names that differ only in case, the last in ordinal order is the one in lower case.
-        if (names.LastOrDefault(name => name.Equals(wanted, StringComparison.OrdinalIgnoreCase)) is { } found)
+        if (names.Spellings(wanted).LastOrDefault() is { } found)
             return await read(found) is { } instances
                 ? (ReturnCode.NoError, instances.SelectMany(instance => TargetsOf(instance, endpoint)))
                 : (ReturnCode.ServerFailure, []);
         // NXDOMAIN denies all names below (RFC 8020), and some resolvers ask for one label after the other.
-        var isParent = labels[0] == Tcp || names.Any(name => name.EndsWith($".{wanted}", StringComparison.OrdinalIgnoreCase));
+        var isParent = labels[0] == Tcp || names.IsParent(wanted);
         return (isParent ? ReturnCode.NoError : ReturnCode.NxDomain, []);
     }
 

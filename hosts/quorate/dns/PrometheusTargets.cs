@@ -18,7 +18,8 @@ internal sealed class PrometheusTargets(ServiceDirectory directory)
             return Unknown("the services");
         var wanted = request.Query["service"];
         var groups = new JsonArray();
-        foreach (var service in services.Where(name => wanted.Count == 0 || wanted.Contains(name, StringComparer.OrdinalIgnoreCase)))
+        var selected = wanted.Count == 0 ? services.All : wanted.OfType<string>().SelectMany(services.Spellings).Distinct();
+        foreach (var service in selected.Order(StringComparer.Ordinal))
         {
             if (await directory.Registered(service, isOptional: wanted.Count == 0) is not { } instances)
                 return Unknown($"the instances of {service}");

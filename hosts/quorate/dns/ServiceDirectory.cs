@@ -12,12 +12,26 @@ internal sealed class ServiceDirectory(ServiceRegistry registry, Dictionary<stri
     /// <summary>Shorter than the timeout of common resolvers, so that these learn of the failure and do not ask again and again.</summary>
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(0.9);
 
+    private readonly Lock _gate = new();
+    private NameIndex? _index;
     private int _waiting;
 
     /// <summary>The names of the services, sorted; null until they are known.</summary>
-    public IReadOnlyList<string>? Services => registry.WatchServices().Names;
+    public NameIndex? Services
+    {
+        get
+        {
+            lock (_gate)
+            {
+                var names = registry.WatchServices().Names;
+                if (!ReferenceEquals(names, _index?.All))
+                    _index = names is null ? null : new(names);
+                return _index;
+            }
+        }
+    }
 
-    public IEnumerable<string> Elections => elections.Keys;
+    public NameIndex Elections { get; } = new([.. elections.Keys]);
 
     /// <summary>Follows every service, so that it is known when its first query comes during an outage.</summary>
     /// <exception cref="ZooException">A server has refused to list the services.</exception>

@@ -65,7 +65,7 @@ internal static class Register
                 job.Guard(client);
                 return options.Session.Authenticate(client, parsed, cancel);
             });
-        connection.AttemptFailed += static problem => JobOptions.Print($"{problem.Reason()} Retrying.");
+        using var outages = new OutageMonitor(connection, static line => JobOptions.Print(line));
         var registry = new ServiceRegistry(connection);
         registry.Check(instance);
         connection.Open();

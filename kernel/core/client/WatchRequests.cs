@@ -23,16 +23,19 @@ internal static class WatchRequests
                 watches.Add(request.Path, KindOf((AddWatchMode)request.Value));
             return;
         }
-        var kind = op switch
-        {
-            OpCode.Exists when error == ErrorCode.NoNode => ClientWatchKinds.Exist,
-            _ when error != ErrorCode.Ok => ClientWatchKinds.None,
-            OpCode.Exists or OpCode.GetData => ClientWatchKinds.Data,
-            _ => ClientWatchKinds.Child,
-        };
+        var kind = KindSetBy(op, error);
         if (kind != ClientWatchKinds.None)
             watches.Add(ReadRequest.Read(ref reader).Path, kind);
     }
+
+    /// <summary>Returns the one-shot watch that a read with the watch flag has set, by the error code of its reply.</summary>
+    public static ClientWatchKinds KindSetBy(OpCode op, ErrorCode error) => op switch
+    {
+        OpCode.Exists when error == ErrorCode.NoNode => ClientWatchKinds.Exist,
+        _ when error != ErrorCode.Ok => ClientWatchKinds.None,
+        OpCode.Exists or OpCode.GetData => ClientWatchKinds.Data,
+        _ => ClientWatchKinds.Child,
+    };
 
     private static ClientWatchKinds KindOf(AddWatchMode mode) =>
         mode == AddWatchMode.Recursive ? ClientWatchKinds.Recursive : ClientWatchKinds.Persistent;

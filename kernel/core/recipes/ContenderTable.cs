@@ -33,6 +33,9 @@ internal sealed class ContenderTable<TOwner>
 
     public bool HasHolders => _holders > 0;
 
+    /// <summary>Whether a contender queues below this znode, and so may watch any of its children.</summary>
+    public bool HasQueue(ReadOnlySpan<byte> path) => _queues.ContainsKey(Key(path));
+
     /// <summary>Returns when the next tick of a contender is due, if the session's fence is at <paramref name="fenceAt"/>.</summary>
     public Instant DueAt(Instant fenceAt) => HasHolders ? Instant.Earlier(_timers.Earliest, fenceAt) : _timers.Earliest;
 

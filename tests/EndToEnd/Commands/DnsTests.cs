@@ -376,6 +376,22 @@ public sealed partial class DnsTests : IAsyncLifetime
         Assert.Contains("Answering DNS", second.Output, StringComparison.Ordinal);
     }
 
+    [Fact(Timeout = 300_000)]
+    public async Task Dns_and_register_log_an_outage_and_the_recovery()
+    {
+        using var dns = Start();
+        using var register = new CommandProcess(
+            "register", "--server", _server.Endpoint, "orders", $"tcp://127.0.0.1:{_port}", "--", "sleep", "300");
+        await Becomes("127.0.0.1", "orders.service.quorate", "A");
+        await _server.Kill();
+        await BothLog("Connection refused");
+        await _server.Start(TestContext.Current.CancellationToken);
+        await BothLog("Connected again");
+
+        Task BothLog(string words) => Until(() => Task.FromResult(
+            dns.Output.Contains(words, StringComparison.Ordinal) && register.Output.Contains(words, StringComparison.Ordinal)));
+    }
+
     /// <summary>Returns the only name besides localhost that every machine resolves, and its IPv4 address.</summary>
     private static async Task<(string Name, IPAddress Address)> OwnHost(CancellationToken cancel) =>
         (Dns.GetHostName(), (await Dns.GetHostAddressesAsync(Dns.GetHostName(), AddressFamily.InterNetwork, cancel))[0]);

@@ -7,31 +7,24 @@ namespace Quorate;
 internal sealed class CacheFile : IDisposable
 {
     private readonly Lock _gate = new();
-    private readonly string _directory, _file;
-    private readonly TimeProvider _time;
+    private readonly CacheStore _store;
+    private readonly string _file;
     private readonly ITimer _timer;
     private Dictionary<string, byte[]>? _confirmed;
     private bool _isUnsaved, _isSaving, _hasFailed, _isDisposed;
 
-    /// <param name="directory">The folder. It is created if necessary.</param>
+    /// <param name="store">The directory. It is created if necessary.</param>
     /// <param name="connectionString">The ensemble and the chroot. The order of the servers does not matter.</param>
     /// <param name="list">What tells this list from the others of that ensemble.</param>
-    /// <param name="time">The clock.</param>
-    public CacheFile(string directory, string connectionString, string list, TimeProvider time)
+    public CacheFile(CacheStore store, string connectionString, string list)
     {
-        _directory = directory;
-        _time = time;
+        _store = store;
         // The file is read when no server answers, so only their addresses can tell staging from production.
         var (servers, chroot) = ConnectionString.Parse(connectionString);
         var addresses = servers.Select(static server => server.ToString().ToUpperInvariant()).Distinct().Order(StringComparer.Ordinal);
-        var key = $"{string.Join(',', addresses)}{chroot}\n{list}";
-        // A hash, because paths can be too long for a file name, or differ only in case.
-        _file = Path.Combine(directory, $"{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(key)), 0, 16)}.json");
-        _timer = time.CreateTimer(_ => Save(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _file = store.FileOf($"{string.Join(',', addresses)}{chroot}\n{list}");
+        _timer = store.Time.CreateTimer(_ => Save(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
-
-    /// <summary>The age from which the file is ignored.</summary>
-    public required TimeSpan MaxAge { get; init; }
 
     /// <summary>Returns whether the last confirmed list still follows changes.</summary>
     public required Func<bool> IsCurrent { get; init; }
@@ -42,16 +35,23 @@ internal sealed class CacheFile : IDisposable
     /// <summary>Saves a list that the servers have confirmed, in the background.</summary>
     public void Confirmed(Dictionary<string, byte[]> list)
     {
-        lock (_gate)
-            (_confirmed, _isUnsaved) = (list, true);
         // The age of a list counts from when it was last current, so an unchanged one is saved again now and then.
-        _timer.Change(TimeSpan.Zero, TimeSpan.FromSeconds(Math.Clamp(MaxAge.TotalSeconds / 10, 0.1, 600)));
+        var period = TimeSpan.FromSeconds(Math.Clamp(_store.MaxAge.TotalSeconds / 10, 0.1, 600));
+        lock (_gate)
+        {
+            _confirmed = list;
+            _isUnsaved = true;
+            _timer.Change(TimeSpan.Zero, _isDisposed ? Timeout.InfiniteTimeSpan : period);
+        }
     }
 
     public void Dispose()
     {
-        Volatile.Write(ref _isDisposed, true);
-        _timer.Change(TimeSpan.Zero, Timeout.InfiniteTimeSpan);   // the last list may be unsaved
+        lock (_gate)
+        {
+            _isDisposed = true;
+            _timer.Change(TimeSpan.Zero, Timeout.InfiniteTimeSpan);   // the last list may be unsaved
+        }
     }
 
     /// <summary>Returns the saved list; null if there is none, or it is too old or damaged.</summary>
@@ -59,28 +59,17 @@ internal sealed class CacheFile : IDisposable
     {
         try
         {
-            if (!File.Exists(_file) || new FileInfo(_file) is not { LinkTarget: null, Length: > 0 })   // a pipe has no length
+            if (CacheStore.Read(_file) is not { } saved)
                 return null;
-            var saved = JsonSerializer.Deserialize(ReadOwnFile(), SavedLists.Default.SavedList);
-            if (saved is null || saved.Children.Any(child => child.Value is null || !isName(child.Key)))
+            if (saved.Children.Any(child => child.Value is null || !isName(child.Key)))
                 throw new JsonException("It contains null, or a name that no znode can have.");
-            return (_time.GetUtcNow() - saved.CurrentAt).Duration() <= MaxAge ? saved.Children : null;
+            return (_store.Time.GetUtcNow() - saved.CurrentAt).Duration() <= _store.MaxAge ? saved.Children : null;
         }
         catch (Exception problem) when (problem is IOException or UnauthorizedAccessException or JsonException)
         {
             Report($"Cannot read the saved list {_file}. {problem.Message} It is replaced when a server answers.");
             return null;
         }
-    }
-
-    /// <summary>Reads the file, unless another user has put it there, as anybody can in a folder below /tmp.</summary>
-    private byte[] ReadOwnFile()
-    {
-        if (!OperatingSystem.IsLinux())
-            return File.ReadAllBytes(_file);
-        if (Linux.StatusOf(_file) is not { } status || status.User != Linux.User())
-            throw new IOException("It belongs to another user.");
-        return Linux.Read(_file, status);
     }
 
     /// <summary>Writes the newest list. A slow disk holds up one thread, and no change of the view.</summary>
@@ -100,22 +89,23 @@ internal sealed class CacheFile : IDisposable
                 _isUnsaved = false;
             }
             Write(list);
+            _store.SweepIfDue();
         }
     }
 
     private void Write(Dictionary<string, byte[]> list)
     {
-        var temporary = $"{_file}.{Guid.NewGuid():n}";   // several processes may share the directory
+        var temporary = CacheStore.NewTemporary(_file);
         try
         {
-            _ = OperatingSystem.IsWindows() ? Directory.CreateDirectory(_directory) : Directory.CreateDirectory(
-                _directory, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+            _ = OperatingSystem.IsWindows() ? Directory.CreateDirectory(_store.Root) : Directory.CreateDirectory(
+                _store.Root, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
             var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
             if (!OperatingSystem.IsWindows())
                 options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;   // an ACL may protect the znodes
             using (var stream = new FileStream(temporary, options))
             {
-                JsonSerializer.Serialize(stream, new(_time.GetUtcNow(), list), SavedLists.Default.SavedList);
+                JsonSerializer.Serialize(stream, new(_store.Time.GetUtcNow(), list, _store.MaxAge), SavedLists.Default.SavedList);
                 stream.Flush(flushToDisk: true);
             }
             File.Move(temporary, _file, overwrite: true);
@@ -140,7 +130,8 @@ internal sealed class CacheFile : IDisposable
 /// <summary>The file of a list.</summary>
 /// <param name="CurrentAt">When the list was last known to be current.</param>
 /// <param name="Children">The data of each child, by its name.</param>
-internal sealed record SavedList(DateTimeOffset CurrentAt, Dictionary<string, byte[]> Children);
+/// <param name="MaxAge">How long its writer uses it. Another program in the same directory does not delete it earlier.</param>
+internal sealed record SavedList(DateTimeOffset CurrentAt, Dictionary<string, byte[]> Children, TimeSpan? MaxAge = null);
 
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]

@@ -27,7 +27,7 @@ public sealed class TreeCache : IAsyncDisposable
     private readonly int _depth;
     private readonly IObserver? _observer;
     private readonly CancellationTokenSource _disposing = new();
-    private readonly TaskCompletionSource<SnapshotNode> _first = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<bool> _first = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Task _loop;
     private readonly SortedSet<string> _due = new(StringComparer.Ordinal);
     private readonly HashSet<string> _rewritten = [];   // due because their data have changed
@@ -57,10 +57,10 @@ public sealed class TreeCache : IAsyncDisposable
         void Failed(Exception problem);
     }
 
-    /// <summary>A snapshot, and the link to the next one.</summary>
+    /// <summary>A snapshot, and a signal for the next one. A link would let a slow reader retain all later snapshots.</summary>
     private sealed record SnapshotNode(TreeSnapshot Snapshot)
     {
-        public TaskCompletionSource<SnapshotNode> Next { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        public TaskCompletionSource<bool> Next { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 
     internal TreeCache(QuorateConnection connection, string path, int depth, IObserver? observer)
@@ -407,7 +407,7 @@ public sealed class TreeCache : IAsyncDisposable
         Volatile.Write(ref _latest, new(snapshot));
         Volatile.Write(ref _followed, followed ?? _followed);
         _observer?.Published(snapshot);
-        page.Next.TrySetResult(_latest);
-        _first.TrySetResult(_latest);
+        page.Next.TrySetResult(true);
+        _first.TrySetResult(true);
     }
 }

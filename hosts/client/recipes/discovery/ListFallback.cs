@@ -25,11 +25,8 @@ internal sealed class ListFallback : IDisposable
     {
         _registry = registry;
         _use = use;
-        if (registry.CacheDirectory is { } directory)
-        {
-            var servers = registry.Connection.Options.ConnectionString;
-            _file = new(directory, servers, path, Time) { MaxAge = registry.CacheMaxAge, IsCurrent = isCurrent, Report = Report };
-        }
+        if (registry.CacheStore is { } store)
+            _file = new(store, registry.Connection.Options.ConnectionString, path) { IsCurrent = isCurrent, Report = Report };
         _ = Search(path, hasData);
     }
 

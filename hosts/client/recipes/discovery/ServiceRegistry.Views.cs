@@ -6,10 +6,11 @@ public sealed partial class ServiceRegistry
     private static readonly TimeSpan OverloadPause = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _gate = new();
-    private readonly SortedDictionary<string, SharedView> _views = new(StringComparer.Ordinal);
-    private IEnumerable<string>? _listedNames;
+    private readonly Dictionary<string, SharedView> _views = [];
+    private readonly ServiceNames _serviceNames = new();
     private Published<string[]?>? _names;   // null while the names are not followed
     private ReadOnlyMembers? _readOnlyMembers;
+    private CacheStore? _cacheStore;
 
     /// <summary>The zone of this caller. <see cref="ServiceView.BeginCall"/> prefers its instances. Null for no preference.</summary>
     public string? Zone { get; init; }
@@ -28,7 +29,7 @@ public sealed partial class ServiceRegistry
     /// </summary>
     public string? CacheDirectory { get; init; }
 
-    /// <summary>How long a list in <see cref="CacheDirectory"/> is used for a start, from when it was last known to be current.</summary>
+    /// <summary>How long a list in <see cref="CacheDirectory"/> is used and kept, from when it was last known to be current.</summary>
     public TimeSpan CacheMaxAge { get; init; } = TimeSpan.FromDays(1);
 
     /// <summary>
@@ -38,6 +39,10 @@ public sealed partial class ServiceRegistry
     public Action<string> CacheFailed { get; init; } = static message => Console.Error.WriteLine($"Quorate: {message}");
 
     internal QuorateConnection Connection => connection;
+
+    internal CacheStore? CacheStore => CacheDirectory is { } directory
+        ? LazyInitializer.EnsureInitialized(ref _cacheStore, () => new(directory, CacheMaxAge, connection.Time))
+        : null;
 
     internal ReadOnlyMembers ReadOnlyMembers => LazyInitializer.EnsureInitialized(ref _readOnlyMembers, () => new(connection));
 
@@ -108,7 +113,9 @@ public sealed partial class ServiceRegistry
             var isOver = view.Latest.Changed.IsFaulted || (view.Handles == 0 && view.Latest.Value is { IsKnown: true, IsEmpty: true });
             if (isOver && _views.GetValueOrDefault(view.Service) == view && _views.Remove(view.Service))
                 view.Dispose();
-            PublishNames();
+            var isInUse = _views.GetValueOrDefault(view.Service) is { Latest.Value.IsEmpty: false };
+            if (_serviceNames.SetInUse(view.Service, isInUse) && _names is { Value: not null })
+                Published<string[]?>.Replace(ref _names, _serviceNames.ToArray());
         }
     }
 
@@ -117,7 +124,7 @@ public sealed partial class ServiceRegistry
     {
         SharedView[] others;
         lock (_gate)
-            others = [.. _views.Values.Where(view => view != by)];
+            others = [.. _views.Values.Where(view => view.HasUnlisted && view != by)];
         foreach (var view in others)
             view.Reused(addresses);
     }
@@ -135,7 +142,8 @@ public sealed partial class ServiceRegistry
                     try
                     {
                         followed = null;
-                        var (names, changed) = await client.WatchChildrenOrCreation(_root, default).ConfigureAwait(IsSimulated);
+                        var (names, changed) = await client.WatchChildrenOrCreation(_root, scope: null, default)
+                            .ConfigureAwait(IsSimulated);
                         followed = client;
                         fallback.Confirmed(names.ToDictionary(static name => name, static _ => Array.Empty<byte>()));
                         UseNames(names);
@@ -149,7 +157,7 @@ public sealed partial class ServiceRegistry
                     {
                         break;
                     }
-                    catch (ZooException refusal) when (_listedNames is not null)
+                    catch (ZooException refusal) when (_names is { Value: not null })
                     {
                         fallback.Refused(refusal);
                         await Task.Delay(TreeCache.RefusalPause, connection.Time).ConfigureAwait(IsSimulated);
@@ -161,7 +169,6 @@ public sealed partial class ServiceRegistry
             {
                 _names!.Fail(problem);
                 _names = null;
-                _listedNames = null;
             }
         }
     }
@@ -170,19 +177,10 @@ public sealed partial class ServiceRegistry
     {
         lock (_gate)
         {
-            _listedNames = names;
-            PublishNames();
+            var hasChanged = _serviceNames.SetListed(names);
+            if (_names is not null && (hasChanged || _names.Value is null))
+                Published<string[]?>.Replace(ref _names, _serviceNames.ToArray());
         }
-    }
-
-    private void PublishNames()
-    {
-        if (_names is null || _listedNames is null)
-            return;
-        var inUse = _views.Values.Where(static view => !view.Latest.Value.IsEmpty).Select(static view => view.Service);
-        string[] names = [.. _listedNames.Union(inUse).Order(StringComparer.Ordinal)];
-        if (_names.Value?.SequenceEqual(names) != true)
-            Published<string[]?>.Replace(ref _names, names);
     }
 }
 

@@ -28,7 +28,7 @@ internal sealed class SharedView : TreeCache.IObserver, IDisposable
     private Published<ServiceLists> _latest = new(new(IsKnown: false, [], [], IsEmpty: true));
     private TreeCache? _cache;
     private ListFallback? _fallback;
-    private volatile bool _isConfirmed;
+    private volatile bool _isConfirmed, _hasUnlisted;
 
     public SharedView(ServiceRegistry registry, string service, string path)
     {
@@ -50,6 +50,9 @@ internal sealed class SharedView : TreeCache.IObserver, IDisposable
     public Published<ServiceLists> Latest => Volatile.Read(ref _latest);
 
     public bool IsCurrent => _isConfirmed && _cache is { IsCurrent: true };
+
+    /// <summary>Whether the view remembers instances that have vanished. Only these are affected by <see cref="Reused"/>.</summary>
+    public bool HasUnlisted => _hasUnlisted;
 
     private Instant Now => ZooClient.NowOf(_registry.Connection.Time);
 
@@ -125,8 +128,11 @@ internal sealed class SharedView : TreeCache.IObserver, IDisposable
 
     private void Drained(string path)
     {
+        // An instance that came and went between two snapshots causes no new list, which would clear its entry.
+        var id = ZnodePath.Name(path);
         lock (_gate)
-            _drained.Add(ZnodePath.Name(path));
+            if (_table.Callees.Any(callee => callee.Listing.Id == id))
+                _drained.Add(id);
     }
 
     private (ServiceInstance? Instance, string? Fault) Decode(string id, byte[] data) =>
@@ -185,6 +191,7 @@ internal sealed class SharedView : TreeCache.IObserver, IDisposable
         var lists = new ServiceLists(
             IsKnown: true, Where(static callee => callee.Presence == Presence.Listed),
             Where(static callee => callee is { Presence: Presence.Suspect, IsEjected: false }), _table.Callees.Count == 0);
+        _hasUnlisted = _table.Callees.Count > lists.Instances.Length;
         if (isNewList || lists.IsEmpty != _latest.Value.IsEmpty || !lists.Suspects.SequenceEqual(_latest.Value.Suspects))
             Published<ServiceLists>.Replace(ref _latest, lists);
         // Timers count whole milliseconds.

@@ -106,6 +106,7 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
         var revision = _newest;
         var registration = new Registration(client.Session, revision.Data);
         var isReleased = false;
+        using var watches = new WatchScope();
         try
         {
             while (registration.State is not RegistrationState.Released)
@@ -119,7 +120,7 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
                     registration.Release();
                 }
                 if (registration.Request != RegistrationRequest.None)
-                    await Ask(client, registration).ConfigureAwait(IsSimulated);
+                    await Ask(client, registration, watches).ConfigureAwait(IsSimulated);
                 else if (registration.State == RegistrationState.Refused && (isReleased || client.Ended.IsCompleted))
                     return;
                 else if (registration.State == RegistrationState.Refused)
@@ -155,11 +156,11 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
     }
 
     /// <summary>Sends the requests of the registration, and passes the outcomes to it.</summary>
-    private async Task Ask(ZooClient client, Registration registration)
+    private async Task Ask(ZooClient client, Registration registration, WatchScope watches)
     {
         try
         {
-            var (stat, data) = await CallTime.WithoutTimeout(() => Perform(client, registration)).ConfigureAwait(IsSimulated);
+            var (stat, data) = await CallTime.WithoutTimeout(() => Perform(client, registration, watches)).ConfigureAwait(IsSimulated);
             registration.Answered(RequestOutcome.Answered, stat is null ? ErrorCode.NoNode : ErrorCode.Ok, stat.GetValueOrDefault(), data);
         }
         catch (ZooException loss) when (loss.Code == ErrorCode.ConnectionLoss)
@@ -176,12 +177,12 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
         }
     }
 
-    private async Task<(Stat? Stat, byte[]? Data)> Perform(ZooClient client, Registration registration)
+    private async Task<(Stat? Stat, byte[]? Data)> Perform(ZooClient client, Registration registration, WatchScope watches)
     {
         switch (registration.Request)
         {
             case RegistrationRequest.Exists:
-                (var stat, _changed) = await client.WatchExistsAsync(Path).ConfigureAwait(IsSimulated);
+                (var stat, _changed) = await client.WatchExists(Path, watches, CancellationToken.None).ConfigureAwait(IsSimulated);
                 return (stat, null);
             case RegistrationRequest.GetData:
                 var read = await client.GetDataAsync(Path).ConfigureAwait(IsSimulated);

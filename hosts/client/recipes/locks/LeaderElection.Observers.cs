@@ -36,9 +36,11 @@ public sealed partial class LeaderElection
     {
         while (true)
         {
-            var (client, leader, changed) = await _queue.Sessions.Run(Confirm, cancellationToken).ConfigureAwait(IsSimulated);
+            using var watches = new WatchScope();
+            var (client, leader, changed) = await _queue.Sessions.Run(session => Confirm(session, watches), cancellationToken)
+                .ConfigureAwait(IsSimulated);
             yield return new(leader, IsConfirmed: true);
-            while (await NextWhileConnected(client, changed, cancellationToken).ConfigureAwait(IsSimulated) is { } next)
+            while (await NextWhileConnected(client, changed, watches, cancellationToken).ConfigureAwait(IsSimulated) is { } next)
             {
                 changed = next.Changed;
                 if (next.Value?.FencingToken != leader?.FencingToken)
@@ -47,12 +49,12 @@ public sealed partial class LeaderElection
             yield return new(leader, IsConfirmed: false);
         }
 
-        async Task<(ZooClient, ElectedLeader?, Task)> Confirm(ZooClient client)
+        async Task<(ZooClient, ElectedLeader?, Task)> Confirm(ZooClient client, WatchScope watches)
         {
             while (true)
                 try
                 {
-                    var (leader, changed) = await WatchLeader(client, cancellationToken).ConfigureAwait(IsSimulated);
+                    var (leader, changed) = await WatchLeader(client, watches, cancellationToken).ConfigureAwait(IsSimulated);
                     return (client, leader, changed);
                 }
                 catch (ZooException passing) when (IsPassing(passing))
@@ -66,7 +68,8 @@ public sealed partial class LeaderElection
         problem.Code is ErrorCode.ConnectionLoss or ErrorCode.NotReadOnly or ErrorCode.ThrottledOp;
 
     /// <summary>Waits for a change of the queue, and reads the leader again. Returns null if the connection is lost first.</summary>
-    private async Task<Watched<ElectedLeader?>?> NextWhileConnected(ZooClient client, Task changed, CancellationToken cancellationToken)
+    private async Task<Watched<ElectedLeader?>?> NextWhileConnected(
+        ZooClient client, Task changed, WatchScope watches, CancellationToken cancellationToken)
     {
         var lost = new TaskCompletionSource();
         void Lose(SessionState state)
@@ -97,13 +100,13 @@ public sealed partial class LeaderElection
         async Task<Watched<ElectedLeader?>> Read()
         {
             await changed.WaitForChange(leaving.Token).ConfigureAwait(IsSimulated);
-            return await WatchLeader(client, leaving.Token).ConfigureAwait(IsSimulated);
+            return await WatchLeader(client, watches, leaving.Token).ConfigureAwait(IsSimulated);
         }
     }
 
-    private async Task<Watched<ElectedLeader?>> WatchLeader(ZooClient client, CancellationToken cancellationToken)
+    private async Task<Watched<ElectedLeader?>> WatchLeader(ZooClient client, WatchScope watches, CancellationToken cancellationToken)
     {
-        var (_, changed) = await client.WatchChildrenOrCreation(Path, cancellationToken).ConfigureAwait(IsSimulated);
+        var (_, changed) = await client.WatchChildrenOrCreation(Path, watches, cancellationToken).ConfigureAwait(IsSimulated);
         return new(await ReadLeader(client, cancellationToken).ConfigureAwait(IsSimulated), changed);
     }
 

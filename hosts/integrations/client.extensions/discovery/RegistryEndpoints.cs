@@ -1,12 +1,13 @@
-using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using System.Net;
+using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Primitives;
 using Microsoft.Extensions.ServiceDiscovery;
 
 namespace Quorate;
 
-/// <summary>The registry as a source for Microsoft.Extensions.ServiceDiscovery. That disposes idle providers, so state is here.</summary>
+/// <summary>The registry as a source for Microsoft.Extensions.ServiceDiscovery.</summary>
+/// <remarks>That library disposes idle providers. The registry then keeps their view for as long as the service has instances.</remarks>
 internal sealed partial class RegistryEndpoints(
     ServiceRegistry registry, IOptions<QuorateClientOptions> client, IOptions<ServiceDiscoveryOptions> discovery,
     ILogger<ServiceRegistry> logger) : IServiceEndpointProviderFactory, IHostedService
@@ -15,15 +16,14 @@ internal sealed partial class RegistryEndpoints(
     private static readonly TimeSpan Moment = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan RefusalPause = TimeSpan.FromSeconds(2);
 
-    private readonly ConcurrentDictionary<string, ServiceView> _views = new();
-    private readonly ConcurrentDictionary<string, Task> _timeouts = new();   // by service; "" for the list of services
+    private readonly ConditionalWeakTable<Task, Task> _timeouts = [];   // by the answer that is awaited
 
     /// <summary>Begins to follow the listed services, so that they are known if an outage comes before their first call.</summary>
     public Task StartAsync(CancellationToken cancellationToken)
     {
         _ = registry.WatchServices();
         foreach (var service in client.Value.Services)
-            _views.GetOrAdd(service, registry.GetView);
+            _ = registry.GetView(service);   // never disposed, so it is followed even without instances
         return Task.CompletedTask;
     }
 
@@ -33,7 +33,7 @@ internal sealed partial class RegistryEndpoints(
     {
         // Whoever may register must not capture the calls to a public host.
         var isHost = query.ServiceName == "localhost" || query.ServiceName.AsSpan().ContainsAny("./:");
-        provider = isHost && Spelling(client.Value.Services, query) is null ? null : new Provider(this, query);
+        provider = isHost && Spelling(client.Value.Services, query) is null ? null : new Provider(this, registry, query);
         return provider is not null;
     }
 
@@ -42,12 +42,13 @@ internal sealed partial class RegistryEndpoints(
         names?.Where(name => string.Equals(name, query.ServiceName, StringComparison.OrdinalIgnoreCase))
             .MinBy(name => name != query.ServiceName);
 
-    private async ValueTask Populate(ServiceEndpointQuery query, IServiceEndpointBuilder endpoints, CancellationToken cancellationToken)
+    private async ValueTask Populate(
+        Provider provider, ServiceEndpointQuery query, IServiceEndpointBuilder endpoints, CancellationToken cancellationToken)
     {
         var (names, changed) = registry.WatchServices();
         if (names is null)
         {
-            await Await("", Moment, changed, cancellationToken).ConfigureAwait(false);
+            await Await(Moment, changed, cancellationToken).ConfigureAwait(false);
             (names, changed) = registry.WatchServices();
         }
         var registered = Spelling(names, query);
@@ -55,12 +56,10 @@ internal sealed partial class RegistryEndpoints(
             endpoints.AddChangeToken(TokenOf(changed, cancellationToken));
         if ((registered ?? Spelling(client.Value.Services, query)) is not { } service)
             return;
-        var view = _views.GetOrAdd(service, registry.GetView);
-        if (view.Watch().Changed.IsFaulted && !view.IsKnown)
-            view = _views[service] = registry.GetView(service);   // a server has refused the first list
+        var view = await provider.Follow(service).ConfigureAwait(false);
         var first = view.Watch().Changed;
         if (!view.IsKnown)
-            await Await(service, client.Value.SessionTimeout, first, cancellationToken).ConfigureAwait(false);
+            await Await(client.Value.SessionTimeout, first, cancellationToken).ConfigureAwait(false);
         endpoints.AddChangeToken(TokenOf(view.Watch().Changed, cancellationToken));
         if (ServiceRoute.Of(view, query, discovery.Value) is { } route)
             Add(route, endpoints);
@@ -80,8 +79,8 @@ internal sealed partial class RegistryEndpoints(
     }
 
     /// <summary>Waits for the first answer about something. The time runs once, so during an outage later calls do not wait.</summary>
-    private Task<Task> Await(string subject, TimeSpan limit, Task known, CancellationToken cancellationToken) =>
-        Task.WhenAny(known, _timeouts.GetOrAdd(subject, static (_, limit) => Task.Delay(limit), limit)).WaitAsync(cancellationToken);
+    private Task<Task> Await(TimeSpan limit, Task known, CancellationToken cancellationToken) =>
+        Task.WhenAny(known, _timeouts.GetValue(known, _ => Task.Delay(limit))).WaitAsync(cancellationToken);
 
     /// <summary>Returns a change token that fires when a task has completed, or some time after it has failed.</summary>
     private CancellationChangeToken TokenOf(Task happening, CancellationToken disposing)
@@ -106,14 +105,23 @@ internal sealed partial class RegistryEndpoints(
 
     private sealed record ServiceHost(string HostName) : IHostNameFeature;
 
-    private sealed class Provider(RegistryEndpoints source, ServiceEndpointQuery query) : IServiceEndpointProvider
+    private sealed class Provider(RegistryEndpoints source, ServiceRegistry registry, ServiceEndpointQuery query) : IServiceEndpointProvider
     {
+        private readonly CancellationTokenSource _disposed = new();
+        private ServiceView? _view;
+        private CancellationTokenSource? _superseded;
+
         public async ValueTask PopulateAsync(IServiceEndpointBuilder endpoints, CancellationToken cancellationToken)
         {
+            EndChangeTokens();
+            if (endpoints.Endpoints.Count > 0)
+                return;   // an earlier provider, such as the configuration, overrides the registry
+            // The library's composite token stays registered with the configuration until one of its parts fires.
+            endpoints.AddChangeToken(new CancellationChangeToken(_disposed.Token));
+            _superseded = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             try
             {
-                if (endpoints.Endpoints.Count == 0)   // an earlier provider, such as the configuration, overrides the registry
-                    await source.Populate(query, endpoints, cancellationToken).ConfigureAwait(false);
+                await source.Populate(this, query, endpoints, _superseded.Token).ConfigureAwait(false);
             }
             catch (ObjectDisposedException)
             {
@@ -121,6 +129,31 @@ internal sealed partial class RegistryEndpoints(
             }
         }
 
-        public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+        /// <summary>Returns the registry's view, which is a new one if a server has rejected the first list of the previous one.</summary>
+        public async ValueTask<ServiceView> Follow(string service)
+        {
+            if (_view is { IsKnown: true } && _view.Service == service)
+                return _view;
+            var previous = _view;
+            _view = registry.GetView(service);
+            if (previous is not null)
+                await previous.DisposeAsync().ConfigureAwait(false);
+            return _view;
+        }
+
+        public ValueTask DisposeAsync()
+        {
+            EndChangeTokens();
+            _disposed.Cancel();
+            return _view?.DisposeAsync() ?? default;
+        }
+
+        /// <summary>Ends the waits behind the tokens of the last result. Only one of them has fired, and the others may never.</summary>
+        private void EndChangeTokens()
+        {
+            _superseded?.Cancel();
+            _superseded?.Dispose();
+            _superseded = null;
+        }
     }
 }

@@ -1,0 +1,21 @@
+namespace Quorate;
+
+/// <summary>The lifetime of a recipe's one-shot watches. Not thread-safe.</summary>
+internal sealed class WatchScope : IDisposable
+{
+    private readonly HashSet<(ZooClient Client, ZooClient.WatchKey Key)> _watches = [];
+
+    public void Add(ZooClient client, ZooClient.WatchKey key)
+    {
+        if (_watches.Add((client, key)))
+            client.AddWatchUser(key);
+    }
+
+    /// <summary>Removes the watches that have not fired and have no other user. Does not wait for the server.</summary>
+    public void Dispose()
+    {
+        foreach (var (client, key) in _watches)
+            client.RemoveWatchUser(key);
+        _watches.Clear();
+    }
+}

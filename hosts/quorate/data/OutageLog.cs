@@ -1,0 +1,46 @@
+namespace Quorate.Cli.Data;
+
+/// <summary>The lines that a long-running command logs about an outage: its start, ever rarer reminders, and the recovery.</summary>
+internal sealed class OutageLog
+{
+    /// <summary>A failover takes less time, and is not worth a line.</summary>
+    private static readonly TimeSpan Tolerated = TimeSpan.FromSeconds(2);
+
+    private static readonly TimeSpan ReminderMin = TimeSpan.FromMinutes(1), ReminderMax = TimeSpan.FromHours(1);
+
+    private TimeSpan? _since;
+    private TimeSpan _nextLineAt;
+    private bool _isLogged, _isErrorLogged;
+
+    /// <summary>Records that the command is connected. Returns the line to log, or null.</summary>
+    /// <param name="now">The time on a monotonic clock.</param>
+    public string? Connected(TimeSpan now)
+    {
+        var line = _isLogged ? $"Connected again after {(now - _since!.Value).TotalSeconds:0} s." : null;
+        _since = null;
+        _isLogged = _isErrorLogged = false;
+        return line;
+    }
+
+    /// <summary>Records that the command is not connected. Returns the line to log, or null.</summary>
+    /// <param name="now">The time on a monotonic clock.</param>
+    /// <param name="fault">Why the last connection failed, as a sentence; empty if none has failed.</param>
+    /// <param name="error">Why no new session could be opened, or null. It names a remedy, so the first one is logged immediately.</param>
+    public string? Disconnected(TimeSpan now, string fault, string? error)
+    {
+        if (_since is null)
+        {
+            _since = now;
+            _nextLineAt = now + Tolerated;
+        }
+        var reason = error ?? fault;
+        var isFirstError = error is not null && !_isErrorLogged;
+        if (reason.Length == 0 || (now < _nextLineAt && !isFirstError))
+            return null;
+        var duration = now - _since.Value;
+        _nextLineAt = now + TimeSpan.FromTicks(Math.Clamp(duration.Ticks, ReminderMin.Ticks, ReminderMax.Ticks));
+        _isLogged = true;
+        _isErrorLogged |= isFirstError;
+        return $"No connection for {duration.TotalSeconds:0} s. {reason} Retrying.";
+    }
+}

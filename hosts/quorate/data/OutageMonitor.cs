@@ -1,0 +1,25 @@
+namespace Quorate.Cli.Data;
+
+/// <summary>A background loop that prints the <see cref="OutageLog"/> of a connection until it is disposed.</summary>
+internal sealed class OutageMonitor : IDisposable
+{
+    private readonly PeriodicTimer _timer = new(TimeSpan.FromSeconds(1));
+
+    public OutageMonitor(QuorateConnection connection, Action<string> print) => _ = Run(connection, print);
+
+    public void Dispose() => _timer.Dispose();
+
+    private async Task Run(QuorateConnection connection, Action<string> print)
+    {
+        var log = new OutageLog();
+        var clock = Stopwatch.StartNew();
+        while (await _timer.WaitForNextTickAsync())
+        {
+            var line = connection.Current is { State: SessionState.Connected }
+                ? log.Connected(clock.Elapsed)
+                : log.Disconnected(clock.Elapsed, connection.LastFault, connection.LastError?.Reason());
+            if (line is not null)
+                print(line);
+        }
+    }
+}
