@@ -7,6 +7,7 @@ using BenchmarkDotNet.Running;
 using BenchmarkDotNet.Toolchains.InProcess.Emit;
 using Quorate.Bench;
 using Quorate.Bench.Discovery;
+using Quorate.Bench.Soak;
 
 // dotnet run -c Release --project bench -- --filter '*Codec*' [--in-process]
 //
@@ -24,6 +25,8 @@ switch (args.FirstOrDefault())
         return await FailedCalls.Run(args[1..]);
     case OrdersInstance.Verb:
         return await OrdersInstance.Run(args[1..]);
+    case SoakApplication.Verb:
+        return await SoakApplication.Run(args[1..]);
     case "writer":
         return await RoundTripWriter.Run(args[1..]);
     case "flood":

@@ -52,6 +52,25 @@ jobs:
       - run: dotnet build Kernel.sln -c Release
       - run: tests/EndToEnd/FaultRuns/run --members ${{ matrix.members }} --minutes 60
 
+  soak:
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-dotnet@v5
+        with:
+          dotnet-version: 10.0.x
+      - run: .ci/install --only clang openssl
+      - run: bench/soak/run --minutes 90
+      - uses: actions/upload-artifact@v4
+        if: always()
+        with:
+          name: soak
+          path: |
+            artifacts/soak/soak.svg
+            artifacts/soak/samples.jsonl
+            artifacts/soak/*/log
+
   applications:
     runs-on: ubuntu-latest
     container: *debian

@@ -26,6 +26,7 @@ KEYS = 10_000  # KEYS_PER_PARENT of load/load.h
 # Without a limit on the size of a log file, a restart would read all writes since the last periodic snapshot.
 TUNING = ['-Xms2g', '-Xmx2g', '-XX:+UseG1GC', '-XX:MaxGCPauseMillis=50', '-XX:+UseTransparentHugePages', '-XX:+PerfDisableSharedMem',
           '-Dzookeeper.txnLogSizeLimitInKb=131072']
+NEW_CERTIFICATE = ['openssl', 'req', '-x509', '-nodes', '-days', '90', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256']
 FAILURES = (subprocess.CalledProcessError, OSError)
 
 
@@ -111,15 +112,21 @@ def cpu_seconds(process):
     return time.clock_gettime(~process.pid << 3 | 2)
 
 
-def make_certificates():
+def make_certificates(folder=OUT):
     """Makes an authority, and a certificate for servers and clients, with keys on P-256. Returns the trust store and the key store."""
-    authority, authority_key, key_store = OUT / 'authority.pem', OUT / 'authority.key', OUT / 'key.pem'
-    request = ['openssl', 'req', '-x509', '-nodes', '-days', '90', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256']
-    subprocess.run([*request, '-subj', '/CN=authority', '-keyout', authority_key, '-out', authority], capture_output=True, check=True)
-    key_store.write_bytes(subprocess.run(
-        [*request, '-subj', '/CN=localhost', '-CA', authority, '-CAkey', authority_key, '-addext', 'basicConstraints=CA:FALSE',
-         '-addext', 'subjectAltName=IP:127.0.0.1', '-keyout', '-'], capture_output=True, check=True).stdout)
-    return authority, key_store
+    authority = folder / 'authority.pem'
+    subprocess.run([*NEW_CERTIFICATE, '-subj', '/CN=authority', '-keyout', folder / 'authority.key', '-out', authority],
+                   capture_output=True, check=True)
+    return authority, issue_certificate(folder, 'localhost')
+
+
+def issue_certificate(folder, name):
+    """Replaces the key store of make_certificates atomically, and returns it."""
+    issued = folder / 'key.new'
+    issued.write_bytes(subprocess.run(
+        [*NEW_CERTIFICATE, '-subj', f'/CN={name}', '-CA', folder / 'authority.pem', '-CAkey', folder / 'authority.key', '-keyout', '-',
+         '-addext', 'basicConstraints=CA:FALSE', '-addext', 'subjectAltName=IP:127.0.0.1'], capture_output=True, check=True).stdout)
+    return issued.replace(folder / 'key.pem')
 
 
 def leader_last(members):
