@@ -55,7 +55,7 @@ public class JournalBench
         superblock.Write(new() { Ensemble = 7, DiskId = DiskId, Starts = 1 }, _effects);
         Settle((ticket, _) => superblock.Completed(ticket, DiskOutcome.Done, _effects));
         _journal = new(SegmentBytes, tickets, DiskId, JournalStart.Empty);
-        while (_last.Index.Value < RecoveredEntries)
+        while (_journal.FlushedIndex.Value < RecoveredEntries)
         {
             Append(BatchEntries);
             _journal.Submit(_now, _effects);

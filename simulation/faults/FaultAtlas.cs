@@ -69,10 +69,20 @@ internal sealed class FaultAtlas(World world) : Checker
         if (file.Name.Kind == DiskFileKind.Snapshot)
             return durable.EndOf(file.Name.Number) is not { } end
                 || IsMajority(others.Count(other => DurableLog.Of(other.Disk).HasAllUpTo(end)));
+        var offset = sector * SimFile.SectorBytes;
+        if (file.Name.Kind != DiskFileKind.Journal)
+            return offset >= TailMarkState.SlotDistance;   // the first slot stays intact
+        if (offset < SegmentHeader.RecordsAt)
+            return IsRedundantHeader(file, offset);
         var elsewhere = others.ConvertAll(HasEntry);
-        // All records of a segment depend on its header.
-        return sector * SimFile.SectorBytes >= SegmentHeader.RecordsAt
-            && durable.EntriesIn(file.Name.Number, sector).All(entry => IsMajority(elsewhere.Count(has => has(entry))));
+        return durable.EntriesIn(file.Name.Number, sector).All(entry => IsMajority(elsewhere.Count(has => has(entry))));
+    }
+
+    /// <summary>Returns whether an offset is that of one of two intact headers. Without both, a member may not know its loss.</summary>
+    private static bool IsRedundantHeader(SimFile segment, int offset)
+    {
+        var preamble = SegmentPreamble.Read(segment.Flushed(), segment.Name.Number);
+        return offset % SegmentHeader.PageBytes == 0 && preamble is { Condition: BlockCondition.Valid, CorruptCopyAt: null };
     }
 
     /// <summary>

@@ -54,7 +54,7 @@ internal static partial class SpecialWorlds
     /// <summary>Lets the observer delete its journal, so that it has the lost entries only in its snapshot.</summary>
     public static Scenario WithRepairBySnapshot(Scenario scenario) => scenario with
     {
-        Settings = scenario.Settings with { SnapshotsKept = 1, SegmentBytes = 8192 },
+        Settings = scenario.Settings with { SnapshotsKept = 1, SegmentBytes = 12 << 10 },
         Faults = [Parse("at 2.5s enable 4 for 5s evictEntries"), .. scenario.Faults, Parse("at 6.6s snapshot 4")],
     };
 
@@ -163,7 +163,7 @@ internal static partial class SpecialWorlds
         return scenario with { Members = 3, Core = [new(1), new(2)], Faults = [.. faults.Select(Parse)] };
     }
 
-    /// <summary>Stops members before they flush batches that span segments. A kill leaves these batches in the page cache.</summary>
+    /// <summary>Stops members before they flush a header or a batch. A kill leaves those writes in the page cache.</summary>
     public static Scenario WithStopsBetweenSegments(Scenario scenario) => scenario with
     {
         Settings = new() { SegmentBytes = 4096 },

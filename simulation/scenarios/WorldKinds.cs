@@ -52,7 +52,7 @@ internal static class WorldKinds
         new("hung-disk", Weight: 29, static plain => HungDisks.Draw(Quiet(plain)),
             "A disk hangs; the leadership must move only if another member could do better.", MembersMin: 3),
         new("stops-between-segments", Weight: 14, static plain => WithStopsBetweenSegments(Quiet(plain)),
-            "Members stop before they flush a batch that spans journal segments."),
+            "Members stop before they flush the header or the batch of a new segment."),
         new("many-starts", Weight: 3, static plain => WithManyStarts(Quiet(plain)),
             "A single server restarts 40 times, and must not pile up journal segments."),
         new("restart-at-install", Weight: 13, static plain => WithRestartAtInstall(Quiet(plain)),

@@ -4,8 +4,8 @@ namespace Quorate.Tests;
 internal static class JournalFiles
 {
     /// <summary>
-    /// Waits until a new server needs no further file. It creates the tail mark after it has begun to serve, and stops if a test has taken
-    /// its folder away by then.
+    /// Waits until a new server needs no further file. It may create the tail mark after it has begun to listen, and stops if a test has
+    /// taken its folder away by then.
     /// </summary>
     public static async Task Created(string folder)
     {

@@ -33,8 +33,14 @@ internal enum Bug
     [Planted("S-70", 3, "After a truncation, new entries count as flushed up to the old end of the log.")]
     TruncatedCountsAsFlushed,
 
-    [Planted("Truncation", 3, "The tail mark is not lowered when the log is truncated.")]
-    MarkNotLowered,
+    [Planted("Truncation", 3, "After a truncation, new entries follow the truncated ones in the same segment.")]
+    TruncationKeepsSegment,
+    [Planted("Segments", 1, "The header of a segment is written before the earlier entries are flushed.")]
+    HeaderBeforeEarlierFlush,
+    [Planted("Segments", 1, "The tail mark names a segment before its header is flushed.")]
+    SegmentNamedBeforeHeader,
+    [Planted("Segments", 1, "A segment gets records before the tail mark that names it is flushed.")]
+    RecordsBeforeSegmentNamed,
 
     [Planted("S-09, S-16, Failed disk requests", 1, "A failed write or flush counts as successful.")]
     FailuresIgnored,
@@ -423,7 +429,7 @@ internal enum Bug
     [Planted("Damaged members", 3, "A member whose journal no longer has the lost entries of another sends nothing.")]
     RepairWithoutSnapshot,
 
-    [Planted("Lost targets", 3, "A crash during the first write of a repair makes the repair target unknown.")]
+    [Planted("Lost targets", 3, "A restart before the first write of a repair makes the repair target unknown.")]
     InterruptedRepairLosesTarget,
     [Planted("Failed reads", 3, "A snapshot that cannot be read counts as damaged.")]
     FailedReadIsDamage,
@@ -553,10 +559,10 @@ internal enum Bug
     CloseReplyDropped,
     [Planted("Damaged members", 3, "A received snapshot clears the repair target in the superblock, even if it ends before it.")]
     InstallClearsRepairTarget,
-    [Planted("Durable before it counts", 1, "Recovery takes a segment for flushed because a later one exists.")]
-    RecoveryTrustsFollowedSegments,
-    [Planted("Torn tail or damage", 1, "The header of a new segment names the last written entry as flushed.")]
-    SegmentHeaderMarksWritten,
+    [Planted("Durable before it counts", 1, "Recovery does not flush the newest segment.")]
+    RecoverySkipsFlush,
+    [Planted("Torn tail or damage", 1, "The flush mark of a segment covers the batch with which it is written.")]
+    SegmentMarkAheadOfFlush,
     [Planted("Catching up", 3, "A leader forgets that its snapshot was unreadable, and begins to send it again.")]
     DamagedSnapshotOfferedAgain,
     [Planted("Confirmed pongs", 3, "A sync whose touch was postponed does not get the number of its round.")]
@@ -591,8 +597,8 @@ internal enum Bug
     ReconfigStopsProposalsForEver,
     [Planted("Confirmation rounds", 1, "In a joint membership, a majority of the old voters alone confirms a round.")]
     OldMajorityConfirms,
-    [Planted("Torn tail or damage", 3, "Recovery takes each damaged segment header for a torn one, and ends the log before it.")]
-    DamagedHeaderCutAsTorn,
+    [Planted("Segments", 3, "Recovery ignores the second copy of a segment header.")]
+    SecondHeaderCopyIgnored,
     [Planted("Damaged members", 3, "A member that finds damage forgets for whom it has voted.")]
     DamageForgetsVote,
     [Planted("Members without a leader", 3, "A member answers a sync on a read-only connection as if a leader had confirmed it.")]

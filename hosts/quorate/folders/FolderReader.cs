@@ -32,8 +32,11 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
             RecordSlot("superblock", slot.Slot, slot.Condition);
         foreach (var slot in marks)
             RecordSlot("tail mark", slot.Slot, slot.Condition);
-        var journal = Journal(found, newest);
+        var journal = Journal(found, newest, namedSegment: marks.MaxBy(static slot => slot.Sequence)!.Segment);
         var snapshots = Snapshots(found, newest);
+        // A missing or truncated segment leaves no corrupt bytes to list.
+        if (_damage.Count == 0 && _inspection.Loss is { } loss)
+            _damage.Add(loss);
         return new(
             folder, _damage.Count == 0 && _inspection.Refusal is null, _inspection.Refusal, _damage, [.. _inspection.Notes, .. _notes],
             [.. superblock.Select(View)], [.. marks.Select(View)], journal, snapshots, View(_inspection.State),
@@ -46,15 +49,15 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
             _damage.Add($"{file}, slot {slot}: {Word(condition)}.");
     }
 
-    private List<SegmentView> Journal(List<(DiskFile File, long Length)> found, SuperblockSlotReport? newest)
+    private List<SegmentView> Journal(List<(DiskFile File, long Length)> found, SuperblockSlotReport? newest, ulong namedSegment)
     {
         var segments = found.FindAll(static it => it.File.Kind == DiskFileKind.Journal);
         var reports = segments.ConvertAll(it =>
-            DataFolderReport.Segment(it.File.Number, newest?.State.DiskId ?? 0, Bytes(it.File, SegmentHeader.PreambleBytes)));
+            DataFolderReport.Segment(it.File.Number, diskId: 0, Bytes(it.File, SegmentHeader.RecordsAt)) with { Bytes = it.Length });
         // Without a superblock, use the ids in the headers of the segments.
-        var diskId = newest?.State.DiskId ?? reports.Find(static it => it.Condition == BlockCondition.Valid)?.DiskId ?? 0;
+        var diskId = newest?.State.DiskId ?? reports.Find(static it => it.Condition == BlockCondition.Valid)?.Preamble.Header.DiskId ?? 0;
         var classifier = new JournalClassifier(
-            reports, newest?.State.FirstSegment ?? 0, _inspection.State?.Index ?? LogIndex.Zero, _inspection.TornAt);
+            reports, newest?.State.FirstSegment ?? 0, namedSegment, _inspection.State?.Index ?? LogIndex.Zero, _inspection.TornAt);
         return [.. segments.Select(it => Segment(it.File, it.Length, diskId, classifier))];
     }
 
@@ -64,9 +67,10 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
         var bytes = Bytes(file, length);
         var report = DataFolderReport.Segment(file.Number, diskId, bytes);
         var header = classifier.ClassifyHeader(report);
-        if (header == RecordStatus.Damaged)
-            _damage.Add($"{name}, offset 0: the header is damaged.");
-        var statuses = classifier.ClassifyRecords(report);
+        var isOtherVersion = report.Condition is BlockCondition.Newer or BlockCondition.Older;
+        if (header == RecordStatus.Damaged && !isOtherVersion)
+            _damage.Add($"{name}, offset {report.Preamble.CorruptCopyAt ?? 0}: the header is damaged.");
+        var statuses = isOtherVersion ? [] : classifier.ClassifyRecords(report);
         var shown = new List<RecordView>();
         for (var i = 0; i < statuses.Length; i++)
         {
@@ -76,10 +80,9 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
             if (allRecords || statuses[i] is RecordStatus.Damaged or RecordStatus.Torn || i >= statuses.Length - RecordsShown)
                 shown.Add(View(record, statuses[i], bytes));
         }
-        return new(
-            file.Number, name, length, report.Condition == BlockCondition.Newer ? Word(report.Condition) : Word(header),
-            report.Before.Index.Next.Value,
-            report.Flushed.Value, report.Marked.Value, statuses.Length, shown);
+        var condition = isOtherVersion ? Word(report.Condition) : Word(header);
+        var marked = report.Preamble.Marked?.Index.Value ?? 0;
+        return new(file.Number, name, length, condition, report.First.Value, marked, statuses.Length, shown);
     }
 
     private List<SnapshotView> Snapshots(List<(DiskFile File, long Length)> found, SuperblockSlotReport? newest)

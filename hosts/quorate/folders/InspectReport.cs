@@ -30,7 +30,7 @@ internal sealed record MarkView(int Slot, string Condition, ulong Sequence, ulon
 
 /// <summary>A journal segment. The list of records may be incomplete.</summary>
 internal sealed record SegmentView(
-    ulong Number, string File, long Bytes, string Header, ulong FirstIndex, ulong Flushed, ulong Marked, int RecordCount,
+    ulong Number, string File, long Bytes, string Header, ulong FirstIndex, ulong Marked, int RecordCount,
     IReadOnlyList<RecordView> Records);
 
 /// <summary>A record, or a range of bytes that contains none.</summary>

@@ -35,8 +35,8 @@ internal static class InspectTables
                 ? [it.Slot, it.Condition]
                 : [it.Slot, it.Condition, it.Sequence, it.Index, it.Term, it.Chain, it.Segment]);
         yield return Table(
-            "journal", ["file", "bytes", "header", "first index", "flushed before", "marked", "records"], report.Journal,
-            static it => [it.File, it.Bytes, it.Header, it.FirstIndex, it.Flushed, it.Marked, it.RecordCount]);
+            "journal", ["file", "bytes", "header", "first index", "marked", "records"], report.Journal,
+            static it => [it.File, it.Bytes, it.Header, it.FirstIndex, it.Marked, it.RecordCount]);
         foreach (var segment in report.Journal.Where(static it => it.Records.Count > 0))
             yield return Records(segment);
         yield return Table(

@@ -42,6 +42,9 @@ internal static class Restore
         var backup = BackupFile.Read(file);
         if (backup.Summary is not { } summary)
             throw new StartRefusedException($"{file}, {backup.Refusal}");
+        if (summary.LacksAcknowledged && !unconfirmed)
+            throw new StartRefusedException(
+                $"{file} comes from a server that had lost acknowledged writes. To accept this data loss, add --unconfirmed.");
         if (!summary.IsConfirmed && !summary.IsEarlier && !unconfirmed)
             throw new StartRefusedException(
                 $"{file} comes from the stopped member {summary.Member} of the ensemble {summary.Members}. Writes that the others "

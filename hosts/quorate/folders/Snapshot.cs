@@ -67,7 +67,7 @@ internal static class Snapshot
             else if (isRunning)
                 await OfRunning(folder, file, timeout, cancel);
             else
-                Write(StoppedMember.Read(folder, logs ?? dataLogDir), file);
+                Write(ReadStopped(folder, logs ?? dataLogDir, replacesFile: pipe is null && File.Exists(to)), file);
             var summary = file.Finish();
             pipe?.Send();
             // The user of the server can read these data anyway, and needs the backup that root has put into a folder of that user.
@@ -99,6 +99,18 @@ internal static class Snapshot
         var ready = await member.Backup(cancel);
         file.WriteHeader(ready.Header);
         file.CopySnapshot(DiskFiles.PathOf(new(DiskFileKind.Snapshot, ready.Snapshot), folder, folder));
+    }
+
+    // A nightly job must not overwrite the last good backup with the remains of a corrupt directory.
+    private static FolderInspection ReadStopped(string folder, string? logs, bool replacesFile)
+    {
+        var inspection = StoppedMember.Read(folder, logs, acceptsLoss: true);
+        if (inspection.Loss is not { } loss)
+            return inspection;
+        if (replacesFile)
+            throw new StartRefusedException($"{folder} is corrupt: {loss} The existing backup may hold more. Name a new file after --to.");
+        Console.Error.WriteLine($"Warning: {folder} is corrupt, so this backup lacks acknowledged writes: {loss}");
+        return inspection;
     }
 
     private static void Write(FolderInspection inspection, BackupFile file)

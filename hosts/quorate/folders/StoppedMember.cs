@@ -12,16 +12,17 @@ internal static class StoppedMember
     /// <summary>Recovers the state of the member without changing its folder.</summary>
     /// <param name="folder">The data folder.</param>
     /// <param name="logs">The folder of the journal; null if the operator has not given one.</param>
+    /// <param name="acceptsLoss">Whether to return the intact part of a single server's corrupt data.</param>
     /// <exception cref="StartRefusedException">
     /// There is no state, it is damaged or incomplete, or a server has been started on the folder.
     /// </exception>
-    public static FolderInspection Read(string folder, string? logs)
+    public static FolderInspection Read(string folder, string? logs, bool acceptsLoss = false)
     {
         using var files = new ReadOnlyFiles(folder, Path.GetFullPath(logs ?? folder));
         var found = files.Found;
         if (found.Count == 0)
             throw new StartRefusedException($"{folder} holds no data of a Quorate server.");
-        var inspection = new FolderInspection();
+        var inspection = new FolderInspection { AcceptsLoss = acceptsLoss };
         new DirectDisk(files).Run(inspection.Begin, inspection.Completed);
         // No lock is held, since it would prevent a server from starting. So check that none has started.
         if (DataFolder.HolderOf(folder) is { } holder)

@@ -26,6 +26,7 @@ internal sealed class DataFolder : IDisposable
     private static readonly byte[] ProcessId = Encoding.ASCII.GetBytes(Environment.ProcessId.ToString(CultureInfo.InvariantCulture));
 
     private readonly List<IDisposable> _locks = [];
+    private readonly List<ConfigNote> _notes = [];
     private readonly List<(SafeFileHandle File, string Path)> _holderFiles = [];
 
     /// <summary>Opens and locks the folders.</summary>
@@ -62,7 +63,7 @@ internal sealed class DataFolder : IDisposable
                 RefuseMisplacedData();
                 JournalLocation.CheckAndRemember(Path, LogPath);
             }
-            Notes = [.. folders.Select(static it => PrivateFiles.Tighten(it.Path, it.Key)).OfType<ConfigNote>()];
+            _notes.AddRange(folders.Select(static it => PrivateFiles.Tighten(it.Path, it.Key)).OfType<ConfigNote>());
         }
         catch
         {
@@ -141,7 +142,7 @@ internal sealed class DataFolder : IDisposable
     }
 
     /// <summary>Notes about the folders, such as permissions that were too wide.</summary>
-    public IReadOnlyList<ConfigNote> Notes { get; } = [];
+    public IReadOnlyList<ConfigNote> Notes => _notes;
 
     /// <summary>Tests the device of each folder: writes the process id again, and flushes it. It may block for ever.</summary>
     public bool TryWrite()
@@ -336,7 +337,11 @@ internal sealed class DataFolder : IDisposable
             var lockFile = System.IO.Path.Combine(folder, LockName);
             if (OperatingSystem.IsLinux())
                 _locks.Add(new FolderLock(folder, isShared: false));
-            _locks.Add(PrivateFiles.Open(lockFile, FileMode.OpenOrCreate, FileShare.None));
+            var held = PrivateFiles.Open(lockFile, FileMode.OpenOrCreate, FileShare.None);
+            _locks.Add(held);
+            if (FolderLock.LockFile(held.SafeFileHandle) is { } error)
+                _notes.Add(new(LogLevel.Warning, $"{key}={folder}: cannot lock the directory ({error}). A second server could start on it "
+                    + "and corrupt the data. Use a file system that supports file locks; for NFS, start its lock service."));
             FolderAccess.Inherit(lockFile);
             var file = PrivateFiles.Replace(System.IO.Path.Combine(folder, HolderName), FileShare.Read);
             _locks.Add(file);

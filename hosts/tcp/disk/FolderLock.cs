@@ -29,6 +29,11 @@ internal sealed partial class FolderLock : IDisposable
     /// <summary>Whether the path no longer leads to the locked folder.</summary>
     public bool IsLost => FileStatus.Of(Path)?.Identity != _identity;
 
+    /// <summary>Locks a file that was opened without sharing. .NET tries that too, but ignores a file system that cannot lock.</summary>
+    /// <returns>The error of the system; null if the file is locked.</returns>
+    public static string? LockFile(SafeFileHandle file) =>
+        OperatingSystem.IsWindows() || Lock(file, Exclusive | NoWait) == 0 ? null : Marshal.GetLastPInvokeErrorMessage();
+
     public void Dispose()
     {
         _ = Lock(_folder, Unlock);   // a child process has the descriptor, too, until its program begins

@@ -16,7 +16,7 @@ internal sealed class FolderBackup
     private readonly WallTime _taken;
 
     /// <summary>Prepares a backup.</summary>
-    /// <param name="inspection">The inspection of an undamaged folder, completed.</param>
+    /// <param name="inspection">A completed inspection that has a state and no refusal.</param>
     /// <param name="taken">When the backup is taken.</param>
     public FolderBackup(FolderInspection inspection, WallTime taken)
     {

@@ -61,6 +61,12 @@ internal sealed class FolderInspection : IRecoverySink
 
     public ZnodeHistory? History { get; }
 
+    /// <summary>Whether the intact part of a single server's corrupt data is accepted, although that server refuses to start.</summary>
+    public bool AcceptsLoss { get; init; }
+
+    /// <summary>Which entries the journal has lost, as a text for operators; null if it has lost none.</summary>
+    public string? Loss => _recovery.Damage?.Text;
+
     /// <summary>Which entry cannot be applied, and the way out; null if there is none. The folder has no state then.</summary>
     public string? FailedEntry { get; private set; }
 
@@ -138,7 +144,9 @@ internal sealed class FolderInspection : IRecoverySink
         Membership.TryDecode(slot.State.Membership, out var membership) ? membership.ToString() : "?";
 
     /// <summary>Whether the state certainly holds everything ever acknowledged, as far as the folder of one member can show.</summary>
-    internal bool IsComplete => !_superblock.IsOutdated && _superblock.RepairTarget.IsNone && IsOnlyMember(Members(out var self), self);
+    internal bool IsComplete => !HasLostEntries && IsOnlyMember(Members(out var self), self);
+
+    private bool HasLostEntries => _superblock.IsOutdated || !_superblock.RepairTarget.IsNone || Loss is not null;
 
     /// <summary>The newest term in the folder, also after the target. Fencing tokens after a restore must exceed its zxids.</summary>
     internal Term NewestTerm => _newestEntryTerm > _superblock.Term ? _newestEntryTerm : _superblock.Term;
@@ -153,8 +161,7 @@ internal sealed class FolderInspection : IRecoverySink
 
     internal BackupHeader Header(in SnapshotPointer snapshot, long bytes, Digest digest, WallTime taken)
     {
-        var membership = Members(out var member);
-        var hasLostEntries = _superblock.IsOutdated || !_superblock.RepairTarget.IsNone || _recovery.Damage is not null;
+        Members(out var member);
         return new()
         {
             Ensemble = _superblock.Ensemble,
@@ -163,8 +170,8 @@ internal sealed class FolderInspection : IRecoverySink
             Term = NewestTerm,
             Taken = taken,
             IsEarlier = _target is not null,
-            IsConfirmed = _target is null && IsOnlyMember(membership, member),
-            LacksAcknowledged = _target is null && hasLostEntries,
+            IsConfirmed = _target is null && IsComplete,
+            LacksAcknowledged = _target is null && HasLostEntries,
             Snapshot = snapshot,
             SnapshotBytes = bytes,
             Zxid = Machine.Zxid,
@@ -200,7 +207,7 @@ internal sealed class FolderInspection : IRecoverySink
         _newestMembership = new(state);
     }
 
-    bool IRecoverySink.IsAlone => _newestMembership.IsSoleVoter;
+    bool IRecoverySink.IsAlone => _newestMembership.IsSoleVoter && !AcceptsLoss;
 
     void IRecoverySink.Record(in JournalEntry entry, ReadOnlySpan<byte> body)
     {

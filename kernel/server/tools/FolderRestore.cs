@@ -26,6 +26,12 @@ internal sealed class FolderRestore
                 + "Leave out --keep-sessions.";
             return;
         }
+        if (keepsSessions && backup.Summary.LacksAcknowledged)
+        {
+            Refusal = "It lacks acknowledged writes, so its sessions could get back locks that have passed to others since. "
+                + "Leave out --keep-sessions.";
+            return;
+        }
         Cutover = Cutover.From(backup.Machine, backup.Summary.NewestTerm, now, _ => keepsSessions);
         if (Cutover is null)
             Refusal = Cutover.TermsUsedUp;

@@ -4,9 +4,10 @@ namespace Quorate.Simulation.Checking;
 /// The checker of disk writes. Whatever a member sends or does must rest on flushed data, no matter which unflushed sectors a crash would
 /// lose. An acknowledged entry has been flushed since the log was last truncated (S-70). Both slots of the superblock hold the term in
 /// which the member votes or leads (kernel/docs/design.md#durable-before-it-counts). Both refer to a received snapshot before it is
-/// installed (S-11), and neither refers to a snapshot that is deleted (S-42). Before the member writes after a truncation, its tail mark
-/// has been lowered (kernel/docs/design/storage.md#truncation). The journal keeps all entries after the oldest snapshot that is kept,
-/// and has flushed the last entry of a snapshot of its own member before the superblock names that snapshot.
+/// installed (S-11), and neither refers to a snapshot that is deleted (S-42). A segment is opened in order: the earlier entries, its header
+/// and a tail mark that names it are each flushed before the next is written, and then its records follow without a gap or an overlap
+/// (kernel/docs/design/storage.md#segments). The journal keeps all entries after the oldest snapshot that is kept, and has flushed the last
+/// entry of a snapshot of its own member before the superblock names that snapshot.
 /// </summary>
 /// <remarks>
 /// The checker sees disk requests, their results and messages to other members. It knows nothing about data from before a restart until
@@ -15,7 +16,7 @@ namespace Quorate.Simulation.Checking;
 internal sealed class DiskFirst(World world) : MemberChecker
 {
     /// <summary>A flush of the journal that is in progress, or that waits for an earlier one.</summary>
-    private readonly record struct Batch(DiskTicket Ticket, LogIndex Through);
+    private readonly record struct Batch(DiskTicket Ticket, ulong Segment, LogIndex Through);
 
     /// <summary>The known state of a member's disk. For files with two slots it holds the last written and flushed content.</summary>
     private sealed class Member
@@ -33,8 +34,12 @@ internal sealed class DiskFirst(World world) : MemberChecker
         public LogIndex Written { get; set; } = LogIndex.Max;
         /// <summary>The last entry of each segment that was written since the last start, truncation or received snapshot.</summary>
         public Dictionary<ulong, LogIndex> SegmentEnds { get; } = [];
-        /// <summary>The end of the truncated log, until the member writes after it.</summary>
-        public LogIndex? Cut { get; set; }
+        /// <summary>The segment that was created last; 0 if there is none since the start.</summary>
+        public ulong NewestSegment { get; set; }
+        /// <summary>The last entry of that segment, or the entry before its first record.</summary>
+        public LogPosition NewestSegmentEnd { get; set; }
+        /// <summary>The segment that was flushed last.</summary>
+        public ulong FlushedSegment { get; set; }
     }
 
     private readonly Member?[] _members = new Member?[byte.MaxValue + 1];   // by id
@@ -56,7 +61,6 @@ internal sealed class DiskFirst(World world) : MemberChecker
         var known = _members[member.Value]!;
         known.Flushed = Earlier(known.Flushed, keep);
         known.Written = Earlier(known.Written, keep);
-        known.Cut = Earlier(known.Cut ?? keep, keep);
         known.SegmentEnds.Clear();
         for (var i = 0; i < known.Batches.Count; i++)
             known.Batches[i] = known.Batches[i] with { Through = Earlier(known.Batches[i].Through, keep) };
@@ -66,7 +70,7 @@ internal sealed class DiskFirst(World world) : MemberChecker
     public override void Installed(ServerId member, LogIndex index, Zxid zxid, Digest digest)
     {
         var known = _members[member.Value]!;
-        (known.Flushed, known.Written, known.Cut) = (index, index, null);
+        known.Flushed = known.Written = index;
         known.Batches.Clear();
         known.SegmentEnds.Clear();
         foreach (var state in known.States)
@@ -85,7 +89,8 @@ internal sealed class DiskFirst(World world) : MemberChecker
 
     public override void DiskRequested(MemberComputer member, in Effect request, ReadOnlySpan<byte> bytes)
     {
-        if (!member.IsImporting)
+        // The segment of an import stays open afterwards, so its tail mark must be known.
+        if (!member.IsImporting || request.Place.File.Kind == DiskFileKind.TailMark)
             CheckRequest(member.Id, request, bytes);
     }
 
@@ -113,11 +118,14 @@ internal sealed class DiskFirst(World world) : MemberChecker
         switch (request.Kind, request.Place.File.Kind)
         {
             case (EffectKind.DiskWrite, DiskFileKind.Journal) when request.Place.Offset >= SegmentHeader.RecordsAt:
-                Wrote(member, known, bytes);
+                Wrote(member, known, request.Place.File.Number, bytes);
                 known.SegmentEnds[request.Place.File.Number] = known.Written;
                 break;
+            case (EffectKind.DiskWrite, DiskFileKind.Journal) when request.Place.Offset == 0:
+                Creates(member, known, SegmentPreamble.Read(bytes, request.Place.File.Number).Header);
+                break;
             case (EffectKind.DiskFlush, DiskFileKind.Journal):
-                known.Batches.Add(new(request.Ticket, known.Written));
+                known.Batches.Add(new(request.Ticket, request.Place.File.Number, known.Written));
                 break;
             case (EffectKind.DiskWrite, DiskFileKind.Superblock)
                 when SuperblockImage.Read(bytes, 0, out var image, FormatVersion.ForTests) == BlockCondition.Valid:
@@ -135,6 +143,8 @@ internal sealed class DiskFirst(World world) : MemberChecker
                 known.StateFlush = request.Ticket;
                 break;
             case (EffectKind.DiskWrite, DiskFileKind.TailMark) when TailMarkState.Read(bytes, out var mark) == BlockCondition.Valid:
+                if (mark.Segment == known.NewestSegment && mark.Segment > known.FlushedSegment)
+                    Report($"Member {member} names journal segment {mark.Segment} in its tail mark before the header is flushed.");
                 known.WrittenMark = mark;
                 break;
             case (EffectKind.DiskFlush, DiskFileKind.TailMark):
@@ -169,11 +179,21 @@ internal sealed class DiskFirst(World world) : MemberChecker
         while (known.Batches.Count > 0 && known.Ended.Contains(known.Batches[0].Ticket))
         {
             known.Flushed = known.Batches[0].Through;
+            known.FlushedSegment = known.Batches[0].Segment;
             known.Batches.RemoveAt(0);
         }
     }
 
-    private void Wrote(ServerId member, Member known, ReadOnlySpan<byte> records)
+    private void Creates(ServerId member, Member known, SegmentHeader header)
+    {
+        if (header.Before.Index > known.Flushed)
+            Report($"Member {member} begins journal segment {header.Number} after entry {header.Before.Index}; "
+                + $"its disk has flushed the log up to entry {known.Flushed}.");
+        known.NewestSegment = header.Number;
+        known.NewestSegmentEnd = header.Before;
+    }
+
+    private void Wrote(ServerId member, Member known, ulong segment, ReadOnlySpan<byte> records)
     {
         var first = JournalRecord.Read(records);
         if (known.Written == LogIndex.Max)
@@ -183,11 +203,14 @@ internal sealed class DiskFirst(World world) : MemberChecker
             rest = rest[JournalRecord.SizeOf(last.BodyLength)..])
             last = JournalRecord.Read(rest);
         known.Written = last.Index;
-        Holds(member, new(last.Index, last.Term, last.Chain));
-        if (known.Cut is { } cut && known.Mark.Position.Index > cut)
-            Report($"Member {member} writes after entry {cut}, where its log was truncated, "
-                + $"but its tail mark is at entry {known.Mark.Position.Index}.");
-        known.Cut = null;
+        Holds(member, last.Position);
+        if (known.Mark.Segment != segment || known.Mark.Position.Index >= first.Index)
+            Report($"Member {member} writes entry {first.Index} to journal segment {segment}; "
+                + $"its flushed tail mark names entry {known.Mark.Position.Index} and segment {known.Mark.Segment}.");
+        // An import is not checked, so a segment from that time is unknown.
+        if (segment == known.NewestSegment && !JournalRecord.Continues(first, known.NewestSegmentEnd))
+            Report($"Member {member} writes entry {first.Index} to journal segment {segment}, which ends with another history.");
+        known.NewestSegmentEnd = last.Position;
     }
 
     /// <summary>Returns whether a file belongs to an import that the member has given up, and has a copy that was set aside.</summary>

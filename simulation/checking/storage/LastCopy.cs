@@ -98,7 +98,7 @@ internal sealed class LastCopy(World world, LogAgreement log) : MemberChecker
     /// <summary>Returns whether a disk has the history up to an entry. A snapshot contains only the committed history.</summary>
     private bool Holds(DurableLog disk, LogPosition entry) => disk.IsInSnapshot(entry.Index)
         ? log.IsCommitted(entry) != false
-        : disk.HasAllUpTo(entry) || disk.HasSegmentWithoutHeader;
+        : disk.HasAllUpTo(entry);
 
     /// <summary>Returns whether the disk has lost data that its server has no reason to doubt.</summary>
     private static bool IsDeceived(MemberComputer member) =>

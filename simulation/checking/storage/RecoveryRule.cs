@@ -14,8 +14,8 @@ internal sealed class RecoveryRule(World world) : MemberChecker
     /// <summary>Checks a server that has read its disk. After a kill, it also reads data that only the operating system has.</summary>
     public override void Recovered(MemberComputer member)
     {
-        if (!member.Disk.HasFailed && member.Server!.Flushed is var end
-            && DurableLog.Of(member.Disk) is { HasSegmentWithoutHeader: false } durable && !durable.HasAllUpTo(end))
+        var end = member.Server!.Flushed;
+        if (!member.Disk.HasFailed && !DurableLog.Of(member.Disk).HasAllUpTo(end))
             Report($"Member {member.Id} starts with a log up to entry {end.Index}, of which a loss of power would take a part.");
     }
 

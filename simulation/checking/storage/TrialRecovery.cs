@@ -107,6 +107,8 @@ internal sealed class TrialRecovery(World world, TreeAgreement states) : Checker
         var (name, bytes) = candidates[Swarm.Pick(ref _chance, candidates.Length - 1, _chance.Below(candidates.Length))];
         var end = bytes.AsSpan().LastIndexOfAnyExcept((byte)0);
         var at = Swarm.Pick(ref _chance, Math.Max(0, end - _chance.Below(EndBytes)), _chance.Below(bytes.Length));
+        if (kind == DiskFileKind.Journal && at < SegmentHeader.RecordsAt)
+            at = DiskDamage.AnyUsedByteOfPreamble(ref _chance) % bytes.Length;
         if (kind == DiskFileKind.Journal && !sound.IsProven(name.Number, at / SimFile.SectorBytes))
             return "";   // no server could tell it from a torn tail
         bytes[at] ^= (byte)(1 << _chance.Below(8));

@@ -10,10 +10,16 @@ namespace Quorate.Simulation.Disks;
 /// </remarks>
 internal sealed class DiskDamage(EventQueue events, FaultCounts counts, RandomStream chance)
 {
+    private const int PreambleBlockBytes = 60;
+
     /// <summary>
     /// The time after which the journal has a flush mark for all earlier flushes. The tail mark follows after 10 idle milliseconds.
     /// </summary>
     private static readonly TimeSpan FlushMarkDelay = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>The offsets of the headers and flush marks of a segment. The rest of its preamble is never read.</summary>
+    private static readonly int[] PreambleBlocks =
+        [0, SegmentHeader.MarkAt, SegmentHeader.PageBytes, SegmentHeader.PageBytes + SegmentHeader.MarkAt];
 
     private RandomStream _chance = chance;
     private DiskFileKind? _misdirected;
@@ -49,7 +55,9 @@ internal sealed class DiskDamage(EventQueue events, FaultCounts counts, RandomSt
         if (candidates.Count == 0)
             return;
         var (file, sector) = isAtEnd ? (candidates[^1], (candidates[^1].Length - 1) / SimFile.SectorBytes) : AnySector(candidates);
-        if (may?.Invoke(file, sector) == false || !file.Rot(sector, ref _chance))
+        var isInPreamble = kind == DiskFileKind.Journal && sector * SimFile.SectorBytes < SegmentHeader.RecordsAt;
+        var usedBytes = isInPreamble ? PreambleBlockBytes : SimFile.SectorBytes;
+        if (may?.Invoke(file, sector) == false || !file.Rot(sector, ref _chance, usedBytes))
             return;
         Happened(FaultClass.BitRot, kind);
     }
@@ -76,12 +84,23 @@ internal sealed class DiskDamage(EventQueue events, FaultCounts counts, RandomSt
         bool IsCandidate(SimFile one) => one.Name.Kind == kind && one is { Length: > 0, Unflushed: 0 };
     }
 
+    /// <summary>Returns a random offset within the headers and flush marks of a segment.</summary>
+    public static int AnyUsedByteOfPreamble(ref RandomStream chance) =>
+        Swarm.Pick(ref chance, PreambleBlocks) + chance.Below(PreambleBlockBytes);
+
     private (SimFile File, int Sector) AnySector(List<SimFile> files)
     {
-        var (at, sector) = (0, _chance.Below(files.Sum(static file => file.Length / SimFile.SectorBytes)));
-        for (; sector >= files[at].Length / SimFile.SectorBytes; at++)
-            sector -= files[at].Length / SimFile.SectorBytes;
-        return (files[at], sector);
+        var sectors = files.SelectMany(SectorsInUse, static (file, sector) => (file, sector)).ToList();
+        return sectors[_chance.Below(sectors.Count)];
+    }
+
+    private static IEnumerable<int> SectorsInUse(SimFile file)
+    {
+        var sectors = Enumerable.Range(0, file.Length / SimFile.SectorBytes);
+        if (file.Name.Kind != DiskFileKind.Journal)
+            return sectors;
+        return sectors.Where(static sector =>
+            sector * SimFile.SectorBytes >= SegmentHeader.RecordsAt || PreambleBlocks.Contains(sector * SimFile.SectorBytes));
     }
 
     /// <summary>Returns the offset at which a write takes place. It differs from the requested one if the write is misdirected.</summary>

@@ -22,11 +22,11 @@ internal sealed class DurableLog
             _snapshots[pointer.Number] = pointer.Position;
             _snapshot = pointer.Position.Index > _snapshot ? pointer.Position.Index : _snapshot;
         }
-        ReadJournal(disk, superblock, without);
-        var marks = disk.Files.Where(static file => file.Name.Kind == DiskFileKind.TailMark)
-            .SelectMany(static file => DataFolderReport.TailMark(file.Flushed()));
-        if (marks.Where(static slot => slot.Condition == BlockCondition.Valid).MaxBy(static slot => slot.Sequence) is { } mark
-            && mark.Segment >= superblock.State.FirstSegment)   // an older mark belongs to a journal that a snapshot has replaced
+        var mark = disk.Files.Where(static file => file.Name.Kind == DiskFileKind.TailMark)
+            .SelectMany(static file => DataFolderReport.TailMark(file.Flushed())).MaxBy(static slot => slot.Sequence);
+        ReadJournal(disk, superblock, mark?.Segment ?? 0, without);
+        // An older mark may belong to entries that a snapshot or a later segment has replaced.
+        if (mark?.Segment >= superblock.State.FirstSegment && _records.TrueForAll(one => one.Segment <= mark.Segment))
             RecordFlushMark(mark.Position.Index);
     }
 
@@ -38,9 +38,6 @@ internal sealed class DurableLog
     /// <summary>The intact records whose flush a flush mark proves.</summary>
     public IEnumerable<(ulong Segment, LogPosition Entry)> ProvenRecords =>
         _records.Where(one => one.Record.Position.Index <= _proven).Select(static one => (one.Segment, one.Record.Position));
-
-    /// <summary>Whether a segment has no valid header. A server may find entries in it that are not known here.</summary>
-    public bool HasSegmentWithoutHeader { get; private set; }
 
     /// <summary>Reads the current content of a disk.</summary>
     /// <param name="disk">The disk.</param>
@@ -71,13 +68,12 @@ internal sealed class DurableLog
             .Select(static one => one.Record.Position);
     }
 
-    /// <summary>
-    /// Returns whether the disk would still prove that the entries of a sector existed. All entries depend on the header of their segment.
-    /// </summary>
+    /// <summary>Returns whether the disk would still prove that the contents of a journal sector existed.</summary>
     public bool IsProven(ulong segment, int sector)
     {
-        var entries = sector * SimFile.SectorBytes >= SegmentHeader.RecordsAt ? EntriesIn(segment, sector)
-            : _records.Where(one => one.Segment == segment).Select(static one => one.Record.Position);
+        if (sector * SimFile.SectorBytes < SegmentHeader.RecordsAt)
+            return true;   // the tail mark names each segment before it gets records
+        var entries = EntriesIn(segment, sector);
         return entries.Any() && entries.All(entry => entry.Index <= _proven);
     }
 
@@ -108,13 +104,11 @@ internal sealed class DurableLog
         return false;
     }
 
-    /// <summary>Reads the journal. Segments without a header are ignored here, although a server may recover data from them.</summary>
-    private void ReadJournal(SimDisk disk, SuperblockSlotReport superblock, DiskFile without)
+    private void ReadJournal(SimDisk disk, SuperblockSlotReport superblock, ulong namedSegment, DiskFile without)
     {
         var segments = disk.Files.Where(file => file.Name.Kind == DiskFileKind.Journal && file.Name != without)
             .Select(file => DataFolderReport.Segment(file.Name.Number, superblock.State.DiskId, file.Flushed())).ToList();
-        HasSegmentWithoutHeader = segments.Exists(static segment => segment is { Condition: not BlockCondition.Valid, Records.Count: > 0 });
-        var classifier = new JournalClassifier(segments, superblock.State.FirstSegment, LogIndex.Max, tornTail: null);
+        var classifier = new JournalClassifier(segments, superblock.State.FirstSegment, namedSegment, LogIndex.Max, tornTail: null);
         foreach (var segment in segments.Where(static segment => segment.Condition == BlockCondition.Valid))
             foreach (var (record, counts) in segment.Records.Zip(classifier.ClassifyRecords(segment)))
                 if (counts == RecordStatus.Valid)

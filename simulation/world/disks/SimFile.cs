@@ -160,13 +160,13 @@ internal sealed class SimFile(DiskFile name, BytePool pool, SimFile.SharedPools 
         return lost;
     }
 
-    /// <summary>Flips a bit of flushed data. Returns false if the sector is not completely flushed.</summary>
-    public bool Rot(int sector, ref RandomStream chance)
+    /// <summary>Flips a bit in the first bytes of a sector. Returns false if the sector is not completely flushed.</summary>
+    public bool Rot(int sector, ref RandomStream chance, int usedBytes = SectorBytes)
     {
         var start = sector * SectorBytes;
         if (start >= _durableLength || _sectors[sector].IsUnflushed)
             return false;
-        var length = Math.Min(SectorBytes, _durableLength - start);
+        var length = Math.Min(usedBytes, _durableLength - start);
         WritableBytes(ref _sectors[sector])[chance.Below(length)] ^= (byte)(1 << chance.Below(8));
         return true;
     }

@@ -43,6 +43,50 @@ public sealed class DamagedFolderTests
     }
 
     [Fact(Timeout = 300_000)]
+    public async Task A_single_server_without_its_newest_segment_continues_only_from_a_backup_of_the_rest()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var folder = new TempFolder();
+        await using var server = new QuorateProcess(ServerSettings.LongSessions);
+        foreach (var name in (string[])["/kept", "/lost"])   // each start begins a segment
+        {
+            await server.Start(cancel);
+            using var client = await RawClient.Connect(server.Port, 60_000, cancel);
+            Assert.Equal(0, (await client.Create(name, new byte[1], 0, cancel)).Error);
+            await server.Kill();
+        }
+        File.Delete(Directory.GetFiles(server.Data, "journal-*").Max()!);
+
+        server.Launch();
+        Assert.NotEqual(0, await server.Ended(cancel));
+        Assert.Contains("journal segment 2 is missing", server.Output, StringComparison.Ordinal);
+        Assert.Equal(3, (await QuorateProcess.Run(cancel, "inspect", server.Data)).Code);
+
+        Assert.Equal(0, (await QuorateProcess.Run(cancel, "snapshot", server.Data, "--to", folder["backup"])).Code);
+        Assert.Equal(1, (await QuorateProcess.Run(cancel, "snapshot", server.Data, "--to", folder["backup"], "--force")).Code);
+        string[] restore = ["restore", folder["backup"], "--to", folder["new"], "--no-wait"];
+        Assert.Contains("add --unconfirmed", (await QuorateProcess.Run(cancel, restore)).Errors, StringComparison.Ordinal);
+        var withSessions = await QuorateProcess.Run(cancel, [.. restore, "--unconfirmed", "--keep-sessions"]);
+        Assert.Contains("Leave out --keep-sessions", withSessions.Errors, StringComparison.Ordinal);
+        Assert.Equal(0, (await QuorateProcess.Run(cancel, [.. restore, "--unconfirmed"])).Code);
+        Assert.Contains("/kept", (await QuorateProcess.Run(cancel, "inspect", folder["new"], "--tree")).Output, StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task A_server_without_its_journal_and_its_tail_mark_warns()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var server = new QuorateProcess(ServerSettings.LongSessions);
+        await server.Start(cancel);
+        await JournalFiles.Created(server.Data);
+        await server.Kill();
+        foreach (var file in Directory.GetFiles(server.Data, "journal-*").Append(Path.Combine(server.Data, "tailmark")))
+            File.Delete(file);
+        await server.Start(cancel);
+        Assert.True(await server.Prints("neither a journal nor a tail mark", TimeSpan.FromMinutes(1), cancel), server.Output);
+    }
+
+    [Fact(Timeout = 300_000)]
     public async Task Status_names_the_copy_and_its_whole_journal_is_restored_without_a_snapshot()
     {
         var cancel = TestContext.Current.CancellationToken;

@@ -20,7 +20,7 @@ public class DeterminismTests
     {
         var random = new SeededRandom(inputs);
         var world = new SoloWorld(
-            new() { SnapshotEveryEntries = 20, SegmentBytes = 8192, ContainerCheckInterval = TimeSpan.FromSeconds(1) },
+            new() { SnapshotEveryEntries = 20, SegmentBytes = 12 << 10, ContainerCheckInterval = TimeSpan.FromSeconds(1) },
             new() { SnapshotBytesInFlight = 1, RequestsPerConnection = 8, ZxidCounter = 100, LogRingBytes = 8 << 20, LogRingEntries = 64 },
             seed, hashesEffects: true);
         world.Start();

@@ -148,15 +148,18 @@ internal sealed class CrashingDisk
         bytes.CopyTo(image.Written, (int)offset);
     }
 
-    private byte[] List()
+    private byte[] List() => Listing([.. _files.Select(file => (new DiskFile(file.Key.Item1, file.Key.Item2), file.Value.Written.Length))]);
+
+    /// <summary>Encodes the result of a request for the list of files.</summary>
+    public static byte[] Listing((DiskFile File, int Length)[] files)
     {
-        var listing = new byte[17 * _files.Count];
+        var listing = new byte[17 * files.Length];
         var at = 0;
-        foreach (var ((kind, number), image) in _files)
+        foreach (var ((kind, number), length) in files)
         {
             listing[at] = (byte)kind;
             BinaryPrimitives.WriteUInt64LittleEndian(listing.AsSpan(at + 1), number);
-            BinaryPrimitives.WriteInt64LittleEndian(listing.AsSpan(at + 9), image.Written.Length);
+            BinaryPrimitives.WriteInt64LittleEndian(listing.AsSpan(at + 9), length);
             at += 17;
         }
         return listing;

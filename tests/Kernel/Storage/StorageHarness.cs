@@ -153,6 +153,14 @@ internal sealed class StorageHarness
         return this;
     }
 
+    /// <summary>Appends entries, and flushes each in a batch of its own.</summary>
+    public StorageHarness FlushEach(uint term, params ReadOnlySpan<string> bodies)
+    {
+        foreach (var body in bodies)
+            Append(term, body).Settle();
+        return this;
+    }
+
     /// <summary>Truncates the log after one of its positions.</summary>
     public StorageHarness TruncateAfter(LogPosition position)
     {

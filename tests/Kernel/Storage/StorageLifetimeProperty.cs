@@ -110,7 +110,7 @@ public class StorageLifetimeProperty
     [Fact]
     public void After_any_faults_all_flushed_records_are_recovered_and_none_is_invented()
     {
-        var segments = Gen.OneOf(Gen.Const(4184L), Gen.Const(6000L), Gen.Const(1L << 20));
+        var segments = Gen.OneOf(Gen.Const(8280L), Gen.Const(10096L), Gen.Const(1L << 20));
         Gen.Select(segments, Gen.ULong, GenDeed.Array[1, 40]).Sample((segmentBytes, seed, operations) =>
         {
             var life = new StorageRun(segmentBytes, seed);

@@ -63,16 +63,16 @@ public class BackupTests
             folders.Length);
     }
 
-    /// <summary>A build with format version 6 has made this backup, while a session had an ephemeral.</summary>
-    [Fact]
-    public void A_backup_of_format_version_6_is_restored_in_the_present_format()
+    /// <summary>A build with that format version has made each backup, while a session had an ephemeral.</summary>
+    [Theory, InlineData(6u), InlineData(7u)]
+    public void A_backup_of_an_older_format_version_is_restored_in_the_current_format(uint version)
     {
-        using var file = new GZipStream(
-            File.OpenRead(Path.Combine(AppContext.BaseDirectory, "Kernel/Tools/vectors/format-6.backup.gz")), CompressionMode.Decompress);
+        var path = Path.Combine(AppContext.BaseDirectory, $"Kernel/Tools/vectors/format-{version}.backup.gz");
+        using var file = new GZipStream(File.OpenRead(path), CompressionMode.Decompress);
         using var bytes = new MemoryStream();
         file.CopyTo(bytes);
         var backup = bytes.ToArray();
-        Assert.Equal(6u, SealedBlock.VersionOf(backup));
+        Assert.Equal(version, SealedBlock.VersionOf(backup));
 
         using var ensemble = Start([Backups.Restore(backup), new(), new()]);
         foreach (var server in ensemble.Members.Select(static member => member.Server))

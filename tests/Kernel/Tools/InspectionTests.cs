@@ -11,7 +11,7 @@ namespace Quorate.Tests.FolderTools;
 /// <summary>An inspection finds the same state as a start, and changes nothing.</summary>
 public class InspectionTests
 {
-    private static readonly Settings SmallSegments = new() { SegmentBytes = 8192, SnapshotsKept = 2 };
+    private static readonly Settings SmallSegments = new() { SegmentBytes = 12_288, SnapshotsKept = 2 };
 
     [Fact]
     public void The_inspected_state_is_that_of_the_server()
@@ -192,7 +192,7 @@ public class InspectionTests
 
     private static JournalClassifier Worth(CrashingDisk disk, FolderInspection inspection) => new(
         [.. disk.Files.Where(file => file.Kind == DiskFileKind.Journal).Select(file => Segment(disk, file.Number))],
-        firstSegment: 0, inspection.State!.Index, inspection.TornAt);
+        firstSegment: 0, namedSegment: 0, inspection.State!.Index, inspection.TornAt);
 
     private static void Flip(CrashingDisk disk, ulong segment, long offset)
     {

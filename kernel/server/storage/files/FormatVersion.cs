@@ -4,7 +4,7 @@ namespace Quorate.Kernel.Storage;
 internal static class FormatVersion
 {
     /// <summary>The oldest version of folders and members that this program accepts. It can restore older backups.</summary>
-    public const uint First = 7;
+    public const uint First = 8;
 
     /// <summary>The newest version that this program reads and writes.</summary>
     public const uint Newest = First;

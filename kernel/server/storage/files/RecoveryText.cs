@@ -12,6 +12,10 @@ internal static class RecoveryText
         + "A member of an ensemble must rejoin as a new one, but only while a majority of the others serves. Its steps follow. "
         + $"A dataLogDir counts as a part of its data folder. {Replace}";
 
+    private const string CheckDevice = "Check the device and the system log.";
+
+    private const string AfterRestore = "After a restore, move only journal-* and tailmark out of dataLogDir.";
+
     public const string ThenStart = ", then start the server again.";
 
     public const string SetAsideFolder = "the folder set-aside";
@@ -33,7 +37,16 @@ internal static class RecoveryText
     public const string Replace = "Move everything but myid out of its data folder and start it again. "
         + "Then accept it on the machine of another member: quorate members replace ID.";
 
-    public const string TailMarkReplaced = "Both slots of the tail mark are damaged; the journal ends cleanly, so a new one is written.";
+    public const string TailMarkReplaced = "The tail mark is missing or corrupt, so a new one is written. The journal ends cleanly, "
+        + "but if its newest segment was lost too, acknowledged writes are missing.";
+
+    public const string TailMarkSlotCorrupt = $"One slot of the tail mark is corrupt. The other slot is used. {CheckDevice}";
+
+    public const string NoJournal = "This server has run before, but has neither a journal nor a tail mark. "
+        + "If these files were deleted, all writes since its last snapshot are lost.";
+
+    public const string SegmentNotNeeded =
+        "If the file stays unreadable, move it out of the directory: the snapshot contains all its entries.";
 
     public static string OtherId(ServerId owner, ServerId id) =>
         $"This data folder belongs to member {owner}, but this server has the id {id} (without server lines, it is always 1). If it is "
@@ -66,18 +79,19 @@ internal static class RecoveryText
 
     public static string OtherMember(ulong segment, ulong diskId, ulong expected) =>
         $"journal segment {segment} was written by another member (disk id {diskId:x16}, the superblock says {expected:x16}). "
-        + "Put the files of one member into this folder. After a restore, move only journal-* and tailmark out of dataLogDir.";
+        + $"Put the files of one member into this folder. {AfterRestore}";
+
+    public static string OlderSegment(ulong segment, uint version) =>
+        $"journal segment {segment} has format version {version}, so it does not belong to this superblock. {AfterRestore}";
 
     public static string OtherPosition(ulong snapshot, LogIndex found, LogIndex expected) =>
         $"snapshot {snapshot}, offset 0: it ends at entry {found}, the superblock says {expected}.";
 
     public static string NoSnapshot(IEnumerable<string> problems) => $"{string.Join(' ', problems)} No older snapshot is intact. {Restore}";
 
-    public static string TornWithoutMark(string torn) =>
-        $"Both slots of the tail mark are damaged, and {torn} Without the mark, it is unknown whether that write was acknowledged.";
-
-    public static string Undecided(string what) =>
-        $"{what} Delete the tail mark to accept the loss, or restore a backup into a new folder: quorate restore.";
+    public static string TornWithoutMark(ulong segment, long offset) =>
+        $"journal segment {segment}, offset {offset}: the log ends with an incomplete write. "
+        + "The tail mark is missing or corrupt, so it is unknown whether that write was acknowledged.";
 
     public static string NeedsRepair(LogIndex last, RepairTarget repairTarget) => $"Entries up to {last} are intact and kept. "
         + "The other members supply the rest. Until this member holds "
@@ -95,19 +109,27 @@ internal static class RecoveryText
         $"journal segment {segment}, offset {offset}: the log ends with an incomplete write from a crash. "
         + $"The write was never acknowledged. The log now ends at entry {last}.";
 
-    public static string Damage(string what, LogIndex last) => $"{what} The journal is intact up to entry {last}. {Restore}";
+    public static string Damage(string what, LogIndex last) => $"{what} The journal is intact up to entry {last}. "
+        + "Keep this directory: quorate inspect shows what is readable, and quorate snapshot backs that up. "
+        + "Then restore the backup with the highest zxid into a new directory: quorate restore.";
 
     public static string InvalidEntry(ulong segment, long offset, LogIndex entry, string flaw) =>
         $"journal segment {segment}, offset {offset}: entry {entry} is intact, but cannot be applied: {flaw}. Nothing was changed. "
         + "Keep this folder: quorate inspect shows how to save the state before the entry.";
 
-    public static string HeaderDamaged(ulong segment, LogIndex missing, LogIndex proven) =>
-        $"journal segment {segment}, offset 0: the header is damaged, so entry {missing} cannot be read, "
-        + $"although all entries up to {proven} had been flushed.";
+    public static string HeaderCopyCorrupt(ulong segment, long offset) =>
+        $"journal segment {segment}, offset {offset}: one copy of the header is corrupt. The other copy is used. {CheckDevice}";
 
-    public static string HeaderAmbiguous(ulong segment, LogIndex entry) =>
-        $"journal segment {segment}, offset 0: the header is damaged, "
-        + $"so it is unknown whether entry {entry} is valid here or in an older segment.";
+    public static string HeaderLost(ulong segment) =>
+        $"journal segment {segment}, offset 0: both copies of the header are corrupt, so the segment cannot be used. {CheckDevice}";
+
+    public static string NewestSegmentLost(ulong segment, bool exists) => exists
+        ? $"journal segment {segment}, offset 0: the header is corrupt or truncated. This segment held the newest writes."
+        : $"journal segment {segment} is missing. This segment held the newest writes.";
+
+    public static string CorruptBeforeSnapshot(ulong segment, long offset, LogIndex entry) =>
+        $"journal segment {segment}, offset {offset}: the record of entry {entry} is corrupt or missing. "
+        + $"The snapshot contains that entry. {CheckDevice}";
 
     public static string SegmentMissing(LogIndex missing, LogIndex proven) =>
         $"the journal segment with entry {missing} is missing, although all entries up to {proven} had been flushed.";
@@ -116,9 +138,6 @@ internal static class RecoveryText
         $"journal segment {segment}, offset {offset}: the record of entry {missing} is {(isDamaged ? "damaged" : "missing")}, "
         + $"although all entries up to {proven} had been flushed.";
 
-    public static string Discontinued(ulong segment, LogIndex first) =>
-        $"journal segment {segment}, offset 0: it does not continue the previous segment at entry {first}.";
-
-    public static string Contradicted(ulong segment, LogIndex entry, string who) =>
-        $"journal segment {segment}: entry {entry} contradicts {who}.";
+    public static string Contradicted(ulong segment, LogIndex entry) =>
+        $"journal segment {segment}: entry {entry} contradicts the snapshot or a flush mark.";
 }

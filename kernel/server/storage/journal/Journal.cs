@@ -9,13 +9,13 @@ namespace Quorate.Kernel.Storage;
 /// slow. An entry counts as flushed when all requests of its batch have succeeded. If the log was truncated during a flush, the flush
 /// covers only the entries that were kept, and none that replaced the others.
 /// <para>
-/// A batch takes several writes only where a segment ends. The header of a segment is written together with its first records, so opening a
-/// segment needs no flush of its own.
+/// A batch never spans segments. A new segment is opened in steps, each of which waits for the flush of the one before: the earlier
+/// entries, its header, a tail mark that names it, and then its records (docs/design/storage.md#segments).
 /// </para>
 /// <para>
 /// Recovery distinguishes a torn tail from damage by flush marks, of which there are three kinds. Each record says how far
 /// the log had been flushed when it was written. That costs nothing, but small batches share a sector with the next one, which could be
-/// lost together with them. Therefore a batch also writes a mark into the first page of its segment, at most once per
+/// lost together with them. Therefore a batch also writes a mark into the preamble of its segment, at most once per
 /// <see cref="MarkInterval"/> and under the same flush. And when the journal has been idle for <see cref="IdleMarkDelay"/>, the tail mark
 /// is written and flushed. The delay keeps that flush from slowing down a client that sends its next write when it has the last reply.
 /// Corruption can therefore look like a torn tail only in what was flushed within one of these intervals and two flushes before the crash
@@ -37,7 +37,7 @@ internal sealed class Journal
     private readonly TailMark _mark;
     private readonly Arena _pending = new(initial: 4096, kept: 8 << 20);
     private readonly List<SegmentSpan> _segments = [];
-    private readonly List<ulong> _replaced = [];   // segments to delete when no writes to them are outstanding
+    private readonly Queue<ulong> _obsolete = [];   // segments to delete, oldest first
 
     private LogPosition _last;        // the last appended entry
     private LogPosition _written;     // the last entry that was submitted to the disk
@@ -46,16 +46,15 @@ internal sealed class Journal
     private int _inFlightBytes;
     private ulong _nextSegment;
     private bool _segmentIsOpen;
-    private bool _supersedes;      // the next segment supersedes truncated entries in older ones
+    private ulong _namedSegment;   // the newest segment that may have records
     private long _offset;
     private ulong _segmentMarks;   // number of marks written to the open segment
     private Instant _nextSegmentMark = Instant.Origin;
     private Instant _markAt = Instant.Never;
     private Instant _earliestMarkAt = Instant.Never;   // while a flush is outstanding
-    private LogIndex _markCeiling = LogIndex.Max;   // a mark above it must be lowered before anything is written
 
     /// <summary>Creates a journal that continues after recovery.</summary>
-    /// <param name="segmentBytes">The maximum size of a segment, unless a single record is larger.</param>
+    /// <param name="segmentBytes">The maximum size of a segment, unless a single batch is larger.</param>
     /// <param name="tickets">Issues the tickets.</param>
     /// <param name="diskId">The disk id of the member.</param>
     /// <param name="start">What recovery found.</param>
@@ -68,12 +67,10 @@ internal sealed class Journal
         _drops = new(tickets, DiskFileKind.Journal);
         _mark = new(tickets, start.Mark);
         _segments.AddRange(start.Segments);
+        _namedSegment = start.NewestSegment;
         _nextSegment = start.NextSegment;
         _verifiedAfter = start.VerifiedAfter;
         _last = _written = _inFlight = Flushed = start.Last;
-        // A mark above the recovered end belongs to a discarded history. It must not seem to cover new entries.
-        if (_mark.Highest > _last.Index)
-            _markCeiling = _last.Index;
     }
 
     /// <summary>The position of the last flushed entry.</summary>
@@ -86,7 +83,7 @@ internal sealed class Journal
     public Term FlushedTerm => Flushed.Term;
 
     /// <summary>The position that the durable tail mark names.</summary>
-    public LogPosition Marked => _mark.Durable;
+    public LogPosition Marked => _mark.Durable.Position;
 
     /// <summary>The time at which the newest batch was submitted to the disk.</summary>
     public Instant SubmittedAt { get; private set; }
@@ -118,7 +115,7 @@ internal sealed class Journal
     public long PendingBytes => (long)_pending.Length + _inFlightBytes;
 
     /// <summary>Whether everything appended is flushed and covered by the tail mark, and no requests are outstanding.</summary>
-    public bool Idle => IsAtRest && !_mark.IsBusy && _drops.IsIdle && _replaced.Count == 0 && _mark.Durable == Flushed;
+    public bool Idle => IsAtRest && !_mark.IsBusy && _drops.IsIdle && _obsolete.Count == 0 && Marked == Flushed;
 
     /// <summary>The time at which <see cref="Submit"/> must be called even without another input.</summary>
     /// <remarks>
@@ -132,7 +129,7 @@ internal sealed class Journal
 
     private bool IsAtRest => _pending.Length == 0 && _batch.IsIdle;
 
-    /// <summary>Appends an entry. It is written by the next <see cref="Submit"/> without an outstanding flush.</summary>
+    /// <summary>Appends an entry. A later <see cref="Submit"/> writes it.</summary>
     /// <param name="index">The index after the last one.</param>
     /// <param name="term">The term of the entry.</param>
     /// <param name="time">The leader's time stamp.</param>
@@ -154,14 +151,8 @@ internal sealed class Journal
         if (Failure is not null)
             return;
         _earliestMarkAt = Instant.Never;
-        DropReplaced(effects);
-        if (_mark.Highest > _markCeiling)
-        {
-            LowerMark(effects);
-            return;
-        }
-        _markCeiling = LogIndex.Max;
-        if (_pending.Length > 0 && _batch.IsIdle)
+        DropOldest(effects);
+        if (_pending.Length > 0 && _batch.IsIdle && TryPrepareSegment(now, effects))
             WritePending(now, effects);
         if (!_batch.IsIdle && now < SubmittedAt + IdleMarkDelay)
             _earliestMarkAt = SubmittedAt + IdleMarkDelay;
@@ -183,10 +174,8 @@ internal sealed class Journal
 
     /// <summary>Truncates the log after one of its positions, where another leader's log differs.</summary>
     /// <remarks>
-    /// Before the first new entry is written, the tail mark is lowered and flushed, and a new segment begins whose header names its first
-    /// index. Bytes of older segments from there on are no evidence any more, so a torn first write of the new history cannot be taken for
-    /// damage in the old one (docs/design/storage.md#truncation). A second segment begins only after the first is flushed. If only the
-    /// second survived a crash, it would contradict the old entries, and recovery could not tell that the first had never been flushed.
+    /// The next entry opens a new segment, whose header supersedes the truncated records. Until the tail mark names that segment, a crash
+    /// brings back the log as it was before (docs/design/storage.md#truncation).
     /// </remarks>
     public void TruncateAfter(in LogPosition position)
     {
@@ -197,13 +186,10 @@ internal sealed class Journal
             return;
         _written = position;
         _segmentIsOpen = false;
-        _supersedes = true;
         if (_inFlight.Index > position.Index)
             _inFlight = position;
         if (Flushed.Index > position.Index)
             Flushed = position;
-        if (_markCeiling > position.Index)
-            _markCeiling = position.Index;
     }
 
     /// <summary>Continues after an installed snapshot. The present segments hold another history and are deleted.</summary>
@@ -218,9 +204,8 @@ internal sealed class Journal
         _verifiedAfter = position.Index;
         _segmentIsOpen = false;
         foreach (var segment in _segments)
-            _replaced.Add(segment.Number);
+            _obsolete.Enqueue(segment.Number);
         _segments.Clear();
-        _markCeiling = position.Index;   // also replaces a lower ceiling of the old history, which no mark could reach any more
     }
 
     /// <summary>
@@ -235,11 +220,12 @@ internal sealed class Journal
         var count = Droppable(index, pinned, bytes);
         Invariant.Holds(count == 0 || count < _segments.Count);
         for (var i = 0; i < count; i++)
-            _drops.Drop(effects, new(DiskFileKind.Journal, _segments[i].Number));
+            _obsolete.Enqueue(_segments[i].Number);
         _segments.RemoveRange(0, count);
+        DropOldest(effects);
     }
 
-    /// <summary>Counts the segments that begin after an entry and were ended less than half full, by a start or a truncation.</summary>
+    /// <summary>Counts the segments that begin after an entry and were ended less than half full, as by a start.</summary>
     public int ShortSegmentsAfter(LogIndex index)
     {
         var count = 0;
@@ -277,7 +263,9 @@ internal sealed class Journal
         var (least, kept) = (LogIndex.Max, 0L);
         for (var i = _segments.Count - 1; i > 0; i--)
         {
-            least = _segments[i].First < least ? _segments[i].First : least;
+            // Recovery may discard a segment without flushed records, so such a segment cannot take the place of older ones.
+            if (_segments[i].First <= FlushedIndex && _segments[i].First < least)
+                least = _segments[i].First;
             kept += _segments[i].Bytes;
             if (least <= index && (least <= pinned || kept + _segments[i - 1].Bytes > bytes))
                 return i;
@@ -285,120 +273,84 @@ internal sealed class Journal
         return 0;
     }
 
-    private void WritePending(Instant now, Effects effects)
+    /// <summary>Returns true if the open segment can take the pending entries. Otherwise takes the next step to open one.</summary>
+    private bool TryPrepareSegment(Instant now, Effects effects)
     {
-        Invariant.Holds(_batch.IsIdle && Flushed.Index <= _written.Index);
-        _markAt = Instant.Never;
-        var start = 0;   // the offset in the pending bytes of the records for the open segment
-        var at = 0;
-        var hasOvertaken = false;
-        while (at < _pending.Length)
+        var isFull = _offset > SegmentHeader.RecordsAt && _offset + _pending.Length > _segmentBytes;
+        if (!_segmentIsOpen || isFull)
         {
-            var record = _pending[new(at, _pending.Length - at)];
-            var entry = JournalRecord.Read(record);
-            var size = JournalRecord.SizeOf(entry.BodyLength);
-            if (!_segmentIsOpen || _offset + at - start + size > _segmentBytes)   // a record larger than a segment gets its own
-            {
-                if (hasOvertaken)
-                    break;
-                (hasOvertaken, _supersedes) = (_supersedes, false);
-                WriteGroup(start, at, now, effects);
-                OpenSegment(now, effects);
-                start = at;
-            }
-            JournalRecord.Seal(record, _nextSegment - 1, Flushed.Index, Salt);
-            _written = new(entry.Index, entry.Term, entry.Chain);
-            at += size;
+            OpenSegment(now, effects);
+            return false;
         }
-        WriteGroup(start, at, now, effects);
-        _inFlight = _written;
-        SubmittedAt = now;
-        _inFlightBytes = at;
-        KeepPending(at);
-        Invariant.Holds(_written.Index <= _last.Index && _inFlightBytes > 0);
-    }
-
-    private void WriteGroup(int start, int end, Instant now, Effects effects)
-    {
-        if (start == end)
-            return;
-        if (now >= _nextSegmentMark)
-            WriteSegmentMark(now, effects);
-        Invariant.Holds(_segmentIsOpen && _segments[^1].Number == _nextSegment - 1);
-        var file = new DiskFile(DiskFileKind.Journal, _nextSegment - 1);
-        _batch.Write(effects, file, _offset, _pending[new(start, end - start)]);
-        _batch.Flush(effects, file);
-        _offset += end - start;
-        _segments[^1] = _segments[^1] with { Bytes = _offset };
+        _namedSegment = _segments[^1].Number;
+        if (_mark.Durable.Segment == _namedSegment)
+            return true;
+        if (!_mark.IsBusy)
+            _mark.Write(Flushed, _namedSegment, effects);
+        return false;
     }
 
     private void OpenSegment(Instant now, Effects effects)
     {
-        Invariant.Holds(_segments.Count == 0 || _segments[^1].Number < _nextSegment);
-        var header = new SegmentHeader(_nextSegment++, _diskId, _written, Flushed.Index);
-        Span<byte> sector = stackalloc byte[SegmentHeader.Bytes];
-        header.Write(sector);
-        _batch.Write(effects, new(DiskFileKind.Journal, header.Number), 0, sector);
+        Invariant.Holds(Flushed == _written && _nextSegment > _mark.Durable.Segment);
+        var header = new SegmentHeader(_nextSegment++, _diskId, _written);
+        header.WritePreamble(_batch, effects);
         _segments.Add(new(header.Number, header.Before, SegmentHeader.RecordsAt));
         _segmentIsOpen = true;
         _offset = SegmentHeader.RecordsAt;
         _segmentMarks = 0;
-        _nextSegmentMark = now + MarkInterval;   // the header has the same flush mark
+        _nextSegmentMark = now + MarkInterval;   // the preamble has the first mark
+    }
+
+    private void WritePending(Instant now, Effects effects)
+    {
+        var records = _pending[new(0, _pending.Length)];
+        for (var rest = records; !rest.IsEmpty; rest = rest[JournalRecord.SizeOf(JournalRecord.Read(rest).BodyLength)..])
+            JournalRecord.Seal(rest, _namedSegment, Flushed.Index, Salt);
+        if (now >= _nextSegmentMark)
+            WriteSegmentMark(now, effects);
+        var file = new DiskFile(DiskFileKind.Journal, _namedSegment);
+        _batch.Write(effects, file, _offset, records);
+        _batch.Flush(effects, file);
+        _offset += records.Length;
+        _segments[^1] = _segments[^1] with { Bytes = _offset };
+        _inFlight = _written = _last;
+        _inFlightBytes = records.Length;
+        SubmittedAt = now;
+        _pending.Clear();
     }
 
     private void WriteSegmentMark(Instant now, Effects effects)
     {
         _nextSegmentMark = now + MarkInterval;
-        if (_mark.Durable == Flushed)
+        if (Marked == Flushed)
             return;   // after a pause, the tail mark says the same
-        var mark = new TailMarkState(++_segmentMarks, Flushed, _nextSegment - 1);
+        var mark = new TailMarkState(++_segmentMarks, Flushed, _namedSegment);
         Span<byte> slot = stackalloc byte[TailMarkState.SlotBytes];
         mark.Write(slot);
-        var at = SegmentHeader.MarksAt + (int)(mark.Sequence & 1) * TailMarkState.SlotBytes;
+        var at = (int)(mark.Sequence & 1) * SegmentHeader.PageBytes + SegmentHeader.MarkAt;
         _batch.Write(effects, new(DiskFileKind.Journal, mark.Segment), at, slot);
     }
 
     private void MarkWhenIdle(Instant now, Effects effects)
     {
-        if (!IsAtRest || _mark.IsBusy || _mark.Durable == Flushed)
+        if (!IsAtRest || _mark.IsBusy || Marked == Flushed)
             _markAt = Instant.Never;
         else if (_markAt == Instant.Never)
             _markAt = now + IdleMarkDelay;
         else if (_markAt <= now)
         {
             _markAt = Instant.Never;
-            _mark.Write(Flushed, _nextSegment - 1, effects);
+            _mark.Write(Flushed, _namedSegment, effects);
         }
     }
 
-    // A write that completes after the deletion would create the file again.
-    private void DropReplaced(Effects effects)
+    // One at a time, so that no truncated record outlives the header that supersedes it. And not during a write, which could create the
+    // file again.
+    private void DropOldest(Effects effects)
     {
-        if (!_batch.IsIdle)
-            return;
-        foreach (var number in _replaced)
+        if (_drops.IsIdle && _batch.IsIdle && _obsolete.TryDequeue(out var number))
             _drops.Drop(effects, new(DiskFileKind.Journal, number));
-        _replaced.Clear();
-    }
-
-    private void LowerMark(Effects effects)
-    {
-        Invariant.Holds(Flushed.Index <= _markCeiling);
-        _markAt = Instant.Never;
-        if (!_mark.IsBusy)
-            _mark.Write(Flushed, _nextSegment - 1, effects);
-    }
-
-    private void KeepPending(int from)
-    {
-        var rest = _pending[new(from, _pending.Length - from)];
-        if (rest.IsEmpty)
-        {
-            _pending.Clear();
-            return;
-        }
-        rest.CopyTo(_pending[new(0, rest.Length)]);
-        _pending.CutTo(rest.Length);
     }
 
     private void CutPending(LogIndex last)

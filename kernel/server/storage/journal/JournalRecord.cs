@@ -12,7 +12,10 @@ namespace Quorate.Kernel.Storage;
 /// The last entry that had been flushed when this record was written. This is the flush mark of the record.
 /// </param>
 internal readonly record struct JournalEntry(
-    LogIndex Index, Term Term, WallTime Time, LogIndex Commit, ulong Chain, int BodyLength, uint BodyChecksum, LogIndex Flushed);
+    LogIndex Index, Term Term, WallTime Time, LogIndex Commit, ulong Chain, int BodyLength, uint BodyChecksum, LogIndex Flushed)
+{
+    public LogPosition Position => new(Index, Term, Chain);
+}
 
 /// <summary>The layout of a record: a 64-byte header with its own checksum, the body, and zeros up to a multiple of eight bytes.</summary>
 /// <remarks>

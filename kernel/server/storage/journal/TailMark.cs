@@ -1,12 +1,9 @@
 namespace Quorate.Kernel.Storage;
 
-/// <summary>The contents of a tail mark: a position up to which everything had been flushed, and the last segment at that time.</summary>
+/// <summary>The contents of a tail mark: a position up to which everything had been flushed, and the newest segment.</summary>
 /// <param name="Sequence">The number of the mark. The higher of two slots is the newer. 0 if there is none.</param>
 /// <param name="Position">The last flushed position.</param>
-/// <param name="Segment">
-/// The segment that was written last. A later segment that begins at or before the position makes the mark invalid
-/// (docs/design/storage.md#truncation).
-/// </param>
+/// <param name="Segment">The newest segment that may have records. Its header had been flushed.</param>
 internal readonly record struct TailMarkState(ulong Sequence, LogPosition Position, ulong Segment)
 {
     private const ulong Magic = 0x4C49_4154_524F_5551;   // "QUORTAIL"
@@ -32,6 +29,15 @@ internal readonly record struct TailMarkState(ulong Sequence, LogPosition Positi
         SealedBlock.Seal(slot, Magic, fields.Length);
     }
 
+    /// <summary>Writes this mark to its slot in the tail mark file, and flushes it.</summary>
+    public void WriteSlot(DiskRequests disk, Effects effects)
+    {
+        Span<byte> slot = stackalloc byte[SlotBytes];
+        Write(slot);
+        disk.Write(effects, TailMark.File, Offset, slot);
+        disk.Flush(effects, TailMark.File);
+    }
+
     public static BlockCondition Read(ReadOnlySpan<byte> slot, out TailMarkState state)
     {
         state = default;
@@ -47,24 +53,22 @@ internal readonly record struct TailMarkState(ulong Sequence, LogPosition Positi
     public static ReadOnlySpan<byte> Slot(ReadOnlySpan<byte> file, int slot) => SealedBlock.At(file, slot * SlotDistance, SlotBytes);
 }
 
-/// <summary>A small file that records how far the log had been flushed, if the log itself cannot show it.</summary>
+/// <summary>A file that records what the segments cannot show: which is the newest, and that its last batch was flushed.</summary>
 /// <remarks>
+/// A mark names each segment before it gets a record, so that recovery notices if the file is lost.
 /// While the journal is busy, the flush marks of later records and of the segment cover the earlier batches. Only the last batch before a
 /// pause has no successor, so a damaged record in it would look like a torn write (docs/design.md#torn-tail-or-damage). A tail mark is
-/// therefore written when the journal is idle. Marks alternate between two slots, so a torn mark leaves the previous one intact.
+/// therefore also written when the journal is idle. Marks alternate between two slots, so a torn mark leaves the previous one intact.
 /// </remarks>
 internal sealed class TailMark(DiskTickets tickets, TailMarkState durable)
 {
-    private static readonly DiskFile File = new(DiskFileKind.TailMark, 0);
+    public static readonly DiskFile File = new(DiskFileKind.TailMark, 0);
 
     private readonly DiskRequests _disk = new(tickets, DiskFileKind.TailMark);
     private TailMarkState _newest = durable;
 
-    /// <summary>The position in the last flushed mark.</summary>
-    public LogPosition Durable { get; private set; } = durable.Position;
-
-    /// <summary>The highest index that the file may name, whether or not its flush has ended.</summary>
-    public LogIndex Highest => Durable.Index > _newest.Position.Index ? Durable.Index : _newest.Position.Index;
+    /// <summary>The last flushed mark.</summary>
+    public TailMarkState Durable { get; private set; } = durable;
 
     /// <summary>Whether a write of a mark is outstanding.</summary>
     public bool IsBusy => !_disk.IsIdle;
@@ -77,10 +81,7 @@ internal sealed class TailMark(DiskTickets tickets, TailMarkState durable)
     {
         Invariant.Holds(!IsBusy);
         _newest = new(_newest.Sequence + 1, position, segment);
-        Span<byte> slot = stackalloc byte[TailMarkState.SlotBytes];
-        _newest.Write(slot);
-        _disk.Write(effects, File, _newest.Offset, slot);
-        _disk.Flush(effects, File);
+        _newest.WriteSlot(_disk, effects);
     }
 
     /// <summary>Processes a completion. Returns false if the request was not made here.</summary>
@@ -89,7 +90,7 @@ internal sealed class TailMark(DiskTickets tickets, TailMarkState durable)
         if (!_disk.Completed(ticket, outcome))
             return false;
         if (_disk.IsIdle && _disk.Failure is null)
-            Durable = _newest.Position;
+            Durable = _newest;
         return true;
     }
 }

@@ -16,7 +16,7 @@ internal sealed record SuperblockSlotReport(int Slot, BlockCondition Condition, 
 /// <param name="Condition">The condition of the slot. The other values are meaningful only if it is valid.</param>
 /// <param name="Sequence">The number of the write. The slot with the higher one is in force.</param>
 /// <param name="Position">The position up to which the log had been flushed.</param>
-/// <param name="Segment">The segment that was written last.</param>
+/// <param name="Segment">The newest segment that may have records.</param>
 internal sealed record TailMarkSlotReport(int Slot, BlockCondition Condition, ulong Sequence, LogPosition Position, ulong Segment);
 
 /// <summary>One record of a journal segment, or a range of bytes that is no record.</summary>
@@ -34,15 +34,18 @@ internal readonly record struct JournalRecordReport(
 
 /// <summary>A journal segment.</summary>
 /// <param name="Number">The number of the segment.</param>
-/// <param name="Condition">The condition of the header.</param>
-/// <param name="DiskId">The disk id of the member that wrote it.</param>
-/// <param name="Before">The position before the first record.</param>
-/// <param name="Flushed">The last entry that had been flushed when the segment was opened.</param>
-/// <param name="Marked">The last entry that had been flushed according to the newest segment mark.</param>
+/// <param name="Bytes">The length of the file.</param>
+/// <param name="Preamble">The header and the flush marks.</param>
 /// <param name="Records">The records in file order, without the zeros at the end.</param>
 internal sealed record JournalSegmentReport(
-    ulong Number, BlockCondition Condition, ulong DiskId, LogPosition Before, LogIndex Flushed, LogIndex Marked,
-    IReadOnlyList<JournalRecordReport> Records);
+    ulong Number, long Bytes, SegmentPreamble Preamble, IReadOnlyList<JournalRecordReport> Records)
+{
+    /// <summary>The condition of the header.</summary>
+    public BlockCondition Condition => Preamble.Condition;
+
+    /// <summary>The index of the first record; meaningful only if the header is valid.</summary>
+    public LogIndex First => Preamble.Header.First;
+}
 
 /// <summary>One chunk of a snapshot.</summary>
 /// <param name="Offset">The offset in the file.</param>
@@ -85,10 +88,10 @@ internal static class DataFolderReport
     /// <param name="file">The whole file.</param>
     public static JournalSegmentReport Segment(ulong number, ulong diskId, ReadOnlySpan<byte> file)
     {
-        var condition = SegmentHeader.Read(file, number, out var header);
+        var preamble = SegmentPreamble.Read(file, number);
         var salt = JournalRecord.SaltOf(diskId);
         var records = new List<JournalRecordReport>();
-        LogPosition? previous = condition == BlockCondition.Valid ? header.Before : null;
+        LogPosition? previous = preamble.Condition == BlockCondition.Valid ? preamble.Header.Before : null;
         var end = file.LastIndexOfAnyExcept((byte)0) + 1;
         var at = SegmentHeader.RecordsAt;
         while (at < end)
@@ -113,8 +116,7 @@ internal static class DataFolderReport
             records.Add(new(start, at - start, BlockCondition.Damaged, default, default, 0, default, default));
             previous = null;
         }
-        var marked = SegmentHeader.ReadMark(file, number).Position.Index;
-        return new(number, condition, header.DiskId, header.Before, header.Flushed, marked, records);
+        return new(number, file.Length, preamble, records);
     }
 
     public static ReadOnlySpan<byte> Body(ReadOnlySpan<byte> file, in JournalRecordReport record) =>

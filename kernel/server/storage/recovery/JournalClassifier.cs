@@ -16,29 +16,31 @@ internal enum RecordStatus : byte
 /// <summary>Determines the status of records from the result of recovery. Changes nothing.</summary>
 /// <param name="segments">All segments, sorted by number. Their records are not used.</param>
 /// <param name="firstSegment">The first segment of the log, from the superblock.</param>
+/// <param name="namedSegment">The segment that the tail mark names.</param>
 /// <param name="last">The last entry that recovery delivered.</param>
 /// <param name="tornTail">The position of the torn tail, if there is one.</param>
 internal sealed class JournalClassifier(
-    IReadOnlyList<JournalSegmentReport> segments, ulong firstSegment, LogIndex last, TornTail? tornTail)
+    IReadOnlyList<JournalSegmentReport> segments, ulong firstSegment, ulong namedSegment, LogIndex last, TornTail? tornTail)
 {
-    /// <summary>Returns the status of a segment's header. A torn header precedes a first batch that was never acknowledged.</summary>
+    private readonly ulong _newest = NewestOf(segments, namedSegment);
+
+    /// <summary>Returns the status of a segment's header. It is torn if a crash interrupted the opening of the segment.</summary>
     public RecordStatus ClassifyHeader(JournalSegmentReport segment)
     {
         if (segment.Number < firstSegment)
             return RecordStatus.Superseded;
-        if (segment.Condition == BlockCondition.Valid)
-            return segment.Before.Index.Next >= CeilingOf(segment.Number) ? RecordStatus.Superseded : RecordStatus.Valid;
-        foreach (var record in segment.Records)
-            if (record.Condition == BlockCondition.Valid && record.Position.Index <= last)
-                return RecordStatus.Damaged;
-        return RecordStatus.Torn;
+        if (segment.Number > _newest)
+            return RecordStatus.Torn;
+        if (segment.Preamble is not { Condition: BlockCondition.Valid, CorruptCopyAt: null, Marked: not null })
+            return RecordStatus.Damaged;
+        return segment.First >= CeilingOf(segment.Number) ? RecordStatus.Superseded : RecordStatus.Valid;
     }
 
     public RecordStatus[] ClassifyRecords(JournalSegmentReport segment)
     {
         var ceiling = segment.Number < firstSegment ? LogIndex.Zero : CeilingOf(segment.Number);
         var statuses = new RecordStatus[segment.Records.Count];
-        var expected = segment.Condition == BlockCondition.Valid ? segment.Before.Index.Next : LogIndex.Zero;
+        var expected = segment.Condition == BlockCondition.Valid ? segment.First : LogIndex.Zero;
         for (var i = 0; i < statuses.Length; i++)
         {
             var record = segment.Records[i];
@@ -57,15 +59,27 @@ internal sealed class JournalClassifier(
         var isInLog = index != LogIndex.Zero && index <= last;
         if (isInLog || tornTail is not { } tear)
             return false;
-        return segment == tear.Segment ? offset >= tear.Offset : segment > tear.Segment;
+        return segment == tear.Segment && offset >= tear.Offset;
     }
 
     private LogIndex CeilingOf(ulong segment)
     {
         var ceiling = LogIndex.Max;
         foreach (var later in segments)
-            if (later.Number > segment && later.Condition == BlockCondition.Valid && later.Before.Index.Next < ceiling)
-                ceiling = later.Before.Index.Next;
+        {
+            var counts = later.Condition == BlockCondition.Valid && later.Number <= _newest;
+            if (counts && later.Number > segment && later.First < ceiling)
+                ceiling = later.First;
+        }
         return ceiling;
+    }
+
+    private static ulong NewestOf(IReadOnlyList<JournalSegmentReport> segments, ulong named)
+    {
+        var newest = named;
+        foreach (var segment in segments)
+            if (segment.Bytes > SegmentHeader.RecordsAt)
+                newest = Math.Max(newest, segment.Number);
+        return newest;
     }
 }

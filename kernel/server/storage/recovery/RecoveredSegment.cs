@@ -1,30 +1,21 @@
 namespace Quorate.Kernel.Storage;
 
 /// <summary>A journal segment as recovery found it.</summary>
-internal sealed class RecoveredSegment(ulong number, long length, BlockCondition condition, SegmentHeader header, LogPosition marked)
+internal sealed class RecoveredSegment(ulong number, long length, SegmentPreamble preamble)
 {
     public ulong Number => number;
     public long Length => length;
-    public SegmentHeader Header => header;
-    public LogPosition Marked => marked;
-    public bool HeaderIsValid => condition == BlockCondition.Valid;
+    public SegmentPreamble Preamble => preamble;
+    public bool HasHeader => preamble.Condition == BlockCondition.Valid;
 
-    /// <summary>The index of the first record. If the header is damaged, the index of the first record that continues the log.</summary>
-    public LogIndex First { get; private set; } = condition == BlockCondition.Valid ? header.First : LogIndex.Max;
+    /// <summary>The index of the first record.</summary>
+    public LogIndex First => preamble.Header.First;
 
     /// <summary>The position before the first record.</summary>
-    public LogPosition Before { get; private set; } = header.Before;
+    public LogPosition Before => preamble.Header.Before;
 
-    /// <summary>The index at which a later segment begins. Records from this index on are evidence of nothing.</summary>
+    /// <summary>The index at which a later segment begins. Records from this index on are superseded.</summary>
     public LogIndex Ceiling { get; set; } = LogIndex.Max;
-
-    /// <summary>
-    /// Whether a later segment proves that all valid records of this one had been flushed. It then need not be flushed before it is read.
-    /// </summary>
-    public bool IsFlushed { get; set; }
-
-    /// <summary>Sets the position before the first record of a segment whose header is damaged.</summary>
-    public void BeginsAfter(in LogPosition before) => (First, Before) = (before.Index.Next, before);
 }
 
 /// <summary>The position of a write that a crash interrupted.</summary>

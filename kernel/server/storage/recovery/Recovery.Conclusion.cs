@@ -7,6 +7,7 @@ internal sealed partial class Recovery
 
     private readonly List<DiskFile> _toSetAside = [];   // without the superblock
     private byte[] _manifest = [];                      // empty if nothing is set aside
+    private SegmentHeader? _emptySegment;               // takes the place of a newest segment that does not show where the log ends
 
     private void Conclude(Effects effects)
     {
@@ -15,19 +16,19 @@ internal sealed partial class Recovery
             Refuse(RecoveryText.NoSnapshot(_notes));
             return;
         }
-        Damage = _journal!.Damage();
-        var torn = _journal.DescribeTornTail();
-        var what = Damage?.Text ?? (torn is not null && _markIsLost ? RecoveryText.TornWithoutMark(torn) : null);
-        if (what is not null && IsAlone)
+        _notes.AddRange(_journal!.Notes);
+        Damage = _journal.Damage();
+        if (Damage is not null && IsAlone)
         {
-            var why = Damage is null ? RecoveryText.Undecided(what) : RecoveryText.Damage(what, _journal.Last.Index);
-            Refuse(string.Join(' ', [.. _notes, why]));
+            Refuse(string.Join(' ', [.. _notes, RecoveryText.Damage(Damage.Text, _journal.Last.Index)]));
             return;
         }
-        _isDamaged = what is not null || _snapshotIsLost;
-        if (what is not null || torn is not null)
-            _notes.Add(what ?? torn!);
-        if (_markIsLost && !_isDamaged)
+        _isDamaged = Damage is not null || _snapshotIsLost;
+        if (Damage is not null)
+            _notes.Add(Damage.Text);
+        else if (_journal.TornAt is { } torn)
+            _notes.Add(RecoveryText.Torn(torn.Segment, torn.Offset, _journal.Last.Index));
+        if (_journal.IsMarkLost && !_isDamaged)
             _notes.Add(RecoveryText.TailMarkReplaced);
         if (_isDamaged && !TryPrepareSetAside())
         {
@@ -40,6 +41,9 @@ internal sealed partial class Recovery
             SetRepairTarget();
         else if (_image!.State.RepairTarget.IsReachedAt(_journal.Last))
             _image = _image with { State = _image.State with { RepairTarget = RepairTarget.None } };
+        // Such a repair may end without a write to the journal, and the next start must not find the same loss.
+        if (Damage is { ExpectedEnd: null } && !_snapshotIsLost)
+            _emptySegment = new(NextSegmentNumber, _image!.State.DiskId, End);
         if (_isRewritten)
             _otherSlot = SlotBytes();
         WriteConclusion(effects);
@@ -53,9 +57,9 @@ internal sealed partial class Recovery
     {
         get
         {
-            if (_markIsLost)
+            if (_journal!.IsMarkLost)
                 return null;
-            return Damage is null ? _journal!.Last : Damage.ExpectedEnd;
+            return Damage is null ? _journal.Last : Damage.ExpectedEnd;
         }
     }
 
@@ -63,7 +67,7 @@ internal sealed partial class Recovery
     private bool TryPrepareSetAside()
     {
         if (_hasTailMark)
-            _toSetAside.Add(new(DiskFileKind.TailMark, 0));
+            _toSetAside.Add(TailMark.File);
         foreach (var number in _replaced)
             _toSetAside.Add(new(DiskFileKind.Journal, number));
         foreach (var (number, _) in _journals)
@@ -93,22 +97,12 @@ internal sealed partial class Recovery
         Rewrite(state);
     }
 
-    private RepairTarget TargetOfDamage
-    {
-        get
-        {
-            if (UndamagedEnd is { } known)
-                return RepairTarget.Until(known);
-            // An earlier start may have taken the target from the tail mark, and lowered the mark. The same damage now has less evidence.
-            var earlier = _image!.State.RepairTarget;
-            var isCovered = !earlier.IsNone && !_markIsLost && _journal!.EndsWithin(earlier.Position);
-            return isCovered ? earlier : RepairTarget.Unknown;
-        }
-    }
+    private RepairTarget TargetOfDamage => UndamagedEnd is { } known ? RepairTarget.Until(known) : RepairTarget.Unknown;
 
     private LogPosition End => _snapshotIsLost ? LogPosition.Start : _journal!.Last;
 
-    // Each step begins when the requests of the previous one have succeeded: the copies, the superblock slot by slot, then deletions.
+    // Each step begins when the requests of the previous one have succeeded. So the evidence of a loss stays until the copies and both
+    // slots of the superblock record it.
     private void WriteConclusion(Effects effects)
     {
         while (_step != Step.Drop && _disk.IsIdle)
@@ -133,6 +127,13 @@ internal sealed partial class Recovery
                 case Step.RepairOwnSlot when _isRewritten:
                     WriteSlot(_image!.Slot, effects);
                     break;
+                case Step.OpenEmptySegment:
+                    _emptySegment?.WritePreamble(_disk, effects);
+                    break;
+                case Step.NameNewestSegment when _mark.Segment < NewestSegmentNumber:
+                    _mark = new(_mark.Sequence + 1, End, NewestSegmentNumber);
+                    _mark.WriteSlot(_disk, effects);
+                    break;
                 case Step.Drop:
                     DropLeftovers(effects);
                     break;
@@ -155,8 +156,17 @@ internal sealed partial class Recovery
         return slot;
     }
 
-    private ulong NextSegmentNumber => Math.Max(
-        _journals.Count == 0 ? _image!.State.FirstSegment : _journals[^1].Number + 1, SetAside.LastNumberOf(DiskFileKind.Journal) + 1);
+    private ulong NewestSegmentNumber => _emptySegment?.Number ?? _journal!.Newest;
+
+    private ulong NextSegmentNumber
+    {
+        get
+        {
+            var afterFiles = _journals.Count == 0 ? _image!.State.FirstSegment : _journals[^1].Number + 1;
+            var lastKnown = Math.Max(_mark.Segment, SetAside.LastNumberOf(DiskFileKind.Journal));
+            return Math.Max(afterFiles, lastKnown + 1);
+        }
+    }
 
     private void WriteSlot(int slot, Effects effects)
     {
@@ -164,21 +174,18 @@ internal sealed partial class Recovery
         _disk.Flush(effects, SuperblockFile);
     }
 
-    // Superseded segments and segments after the end of the log are leftovers. A segment that begins directly at the end is kept even if
-    // it is empty: it may keep truncated entries of an older one from reappearing (docs/design/storage.md#truncation).
-    private bool Counts(RecoveredSegment segment) =>
-        !_snapshotIsLost && segment.First < segment.Ceiling && segment.First <= _journal!.Last.Index.Next;
-
     private void DropLeftovers(Effects effects)
     {
         foreach (var number in _replaced)
             _disk.Drop(effects, new(DiskFileKind.Journal, number));
         var segments = new List<SegmentSpan>();
         foreach (var segment in _journal!.Segments)
-            if (Counts(segment))
+            if (!_snapshotIsLost && _journal.Counts(segment))
                 segments.Add(new(segment.Number, segment.Before, segment.Length));
             else
                 _disk.Drop(effects, new(DiskFileKind.Journal, segment.Number));
+        if (_emptySegment is { } empty)
+            segments.Add(new(empty.Number, empty.Before, SegmentHeader.RecordsAt));
         var state = _image!.State;
         if (_candidate > 0 && !_snapshotIsLost)
             state = state with { Snapshot = _candidates[_candidate], OlderSnapshots = _candidates[(_candidate + 1)..] };
@@ -193,7 +200,8 @@ internal sealed partial class Recovery
                 _disk.Drop(effects, new(DiskFileKind.Snapshot, number));
         }
         var commit = _journal.Commit < End.Index ? _journal.Commit : End.Index;
-        var journal = new JournalStart(End, _snapshotIsLost ? LogIndex.Zero : _journal.VerifiedAfter, NextSegmentNumber, segments, _mark);
+        var verifiedAfter = _snapshotIsLost ? LogIndex.Zero : _journal.VerifiedAfter;
+        var journal = new JournalStart(End, verifiedAfter, NewestSegmentNumber, NextSegmentNumber, segments, _mark);
         Folder = new(_image with { State = state }, End, commit, journal, kept, nextSnapshot, _notes);
     }
 }

@@ -32,11 +32,10 @@ internal sealed record RecoveredFolder(
 
 /// <summary>Reads a data folder at a start: superblock, tail mark, snapshot, journal. Then it makes the result durable.</summary>
 /// <remarks>
-/// Files may be only in the memory of the operating system: a killed process loses nothing, but a later power failure would. Each journal
-/// segment is therefore flushed before it is read, since an ensemble of one applies its entries at once. A segment needs no flush if a
-/// flush mark in a later segment covers it; with many segments, the flushes would otherwise add up. Files are deleted only after the
-/// conclusion: torn tails, incomplete snapshots, and what an installed snapshot has replaced. A refusal changes nothing. A read that
-/// fails is no damage, and always a refusal.
+/// Files may be only in the memory of the operating system: a killed process loses nothing, but a later power failure would. The
+/// superblock, the tail mark and the newest segment are therefore flushed before anything relies on them. Older segments were flushed
+/// before the next one began. Files are deleted only after the conclusion: unused segments, incomplete snapshots, and what an installed
+/// snapshot has replaced. A refusal changes nothing. A read that fails is not corruption, and always a refusal.
 /// <para>
 /// In an ensemble of one, damage is refused, since the operator may have a copy of what is missing. In a larger ensemble, a copy of the
 /// folder is set aside (docs/design/storage.md#files-set-aside). Then the folder is reduced to its intact part and repaired from the other
@@ -52,15 +51,18 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
         Superblock,
         Manifest,
         TailMark,
+        FlushSlots,
         SegmentHeaders,
         Snapshot,
-        Flush,
+        FlushNewestSegment,
         Journal,
         WriteManifest,
         SetFilesAside,
         SetSuperblockAside,
         RepairOtherSlot,
         RepairOwnSlot,
+        OpenEmptySegment,
+        NameNewestSegment,
         Drop,
     }
 
@@ -81,7 +83,6 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
     private SuperblockImage? _image;
     private byte[] _otherSlot = [];
     private TailMarkState _mark;
-    private bool _markIsLost;
     private readonly List<SnapshotPointer> _candidates = [];
     private int _candidate;
     private SnapshotReader? _snapshot;
@@ -120,12 +121,19 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
     {
         if (Result != RecoveryResult.Reading)
             return;
-        if (_step is Step.Flush or >= Step.WriteManifest)
+        if (_step is Step.FlushSlots or Step.FlushNewestSegment or >= Step.WriteManifest)
             ChangeCompleted(ticket, outcome, effects);
         else if (outcome == DiskOutcome.Done)
             ReadCompleted(ticket, bytes, effects);
         else   // only listed files are read, so even a missing one may be intact
-            Refuse(RecoveryText.Unreadable(_step == Step.List ? "The data folder" : DiskRequests.NameOf(_file), _scan.ReadOffset));
+            Refuse(DescribeFailedRead());
+    }
+
+    private string DescribeFailedRead()
+    {
+        var text = RecoveryText.Unreadable(_step == Step.List ? "The data folder" : DiskRequests.NameOf(_file), _scan.ReadOffset);
+        var isDispensable = _step == Step.Journal && !_snapshotIsLost && _journal!.IsInSnapshot(_segment!);
+        return isDispensable ? $"{text} {RecoveryText.SegmentNotNeeded}" : text;
     }
 
     private void ChangeCompleted(DiskTicket ticket, DiskOutcome outcome, Effects effects)
@@ -133,9 +141,17 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
         Invariant.Holds(_disk.Completed(ticket, outcome));
         if (_disk.Failure is { } failure)
             Refuse(failure);
-        else if (_step == Step.Flush)
-            OpenSegment(effects);
         else if (_disk.IsIdle)
+            ContinueAfterChanges(effects);
+    }
+
+    private void ContinueAfterChanges(Effects effects)
+    {
+        if (_step == Step.FlushSlots)
+            ReadNextSegmentHeader(effects);
+        else if (_step == Step.FlushNewestSegment)
+            OpenSegment(effects);
+        else
             WriteConclusion(effects);
     }
 
@@ -255,9 +271,9 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
     private void BeginTailMark(Effects effects)
     {
         if (_hasTailMark)
-            Read(Step.TailMark, new(DiskFileKind.TailMark, 0), TailMarkState.FileBytes, effects);
+            Read(Step.TailMark, TailMark.File, TailMarkState.FileBytes, effects);
         else
-            ReadNextSegmentHeader(effects);
+            FlushSlots(effects);
     }
 
     private void ReadTailMark(ReadOnlySpan<byte> file, Effects effects)
@@ -271,15 +287,24 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
             return;
         }
         _mark = first.Sequence > second.Sequence ? first : second;
-        // The first mark ever goes to the second slot. If it is torn, the first slot is blank, and there was no earlier mark to lose.
-        _markIsLost = _mark.Sequence == 0 && a == BlockCondition.Damaged;
-        ReadNextSegmentHeader(effects);
+        if (_mark.Sequence > 0 && (a == BlockCondition.Damaged || b == BlockCondition.Damaged))
+            _notes.Add(RecoveryText.TailMarkSlotCorrupt);
+        FlushSlots(effects);
+    }
+
+    // Otherwise a power failure could tear the slot that was read, together with the other one, which is overwritten next.
+    private void FlushSlots(Effects effects)
+    {
+        _step = Step.FlushSlots;
+        _disk.Flush(effects, SuperblockFile);
+        if (_hasTailMark)
+            _disk.Flush(effects, TailMark.File);
     }
 
     private void ReadNextSegmentHeader(Effects effects)
     {
         if (_reading < _journals.Count)
-            Read(Step.SegmentHeaders, new(DiskFileKind.Journal, _journals[_reading].Number), SegmentHeader.PreambleBytes, effects);
+            Read(Step.SegmentHeaders, new(DiskFileKind.Journal, _journals[_reading].Number), SegmentHeader.RecordsAt, effects);
         else
             BeginSnapshot(effects);
     }
@@ -365,7 +390,7 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
 
     private bool IsSalvaged => sink.Salvages && JournalBeginsWithLog;
 
-    private bool JournalBeginsWithLog => _journal!.Segments is [{ HeaderIsValid: true, First.Value: 1 }, ..];
+    private bool JournalBeginsWithLog => _journal!.Segments is [{ HasHeader: true, First.Value: 1 }, ..];
 
     private void BeginJournal(in LogPosition from, Effects effects)
     {
@@ -389,12 +414,12 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
             Conclude(effects);
             return;
         }
-        if (_segment.IsFlushed)
+        if (_segment.Number < _journal.Newest)
         {
             OpenSegment(effects);
             return;
         }
-        _step = Step.Flush;
+        _step = Step.FlushNewestSegment;
         _disk.Flush(effects, new(DiskFileKind.Journal, _segment.Number));
     }
 

@@ -17,7 +17,7 @@ public sealed class OlderCopyTests
     [InlineData(3, 300, false)]
     public void It_opens_sessions_although_the_log_knows_its_later_starts(int forgottenStarts, int writes, bool leads)
     {
-        var world = Ensemble(new() { SegmentBytes = 8 << 10, SnapshotEveryEntries = 100, SnapshotsKept = 1 });
+        var world = Ensemble(new() { SegmentBytes = 12 << 10, SnapshotEveryEntries = 100, SnapshotsKept = 1 });
         var copy = ForgetStarts(world, forgottenStarts);
         world.Connect("writer", 1);
         for (var i = 0; i < writes; i++)

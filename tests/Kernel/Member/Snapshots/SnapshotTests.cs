@@ -134,7 +134,7 @@ public class SnapshotTests
     [Fact]
     public void The_journal_is_bounded_by_the_snapshots()
     {
-        var world = SoloWorld.Serving(new() { SegmentBytes = 8192, SnapshotEveryEntries = 50, SnapshotsKept = 2 });
+        var world = SoloWorld.Serving(new() { SegmentBytes = 12 << 10, SnapshotEveryEntries = 50, SnapshotsKept = 2 });
         var client = world.Client();
         client.Create("/a").SendAll().Take();
         for (var i = 0; i < 2000; i++)

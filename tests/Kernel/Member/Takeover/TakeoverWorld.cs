@@ -31,7 +31,7 @@ internal sealed class TakeoverWorld(int size, ulong seed, Limits limits, int obs
             Ensemble = size + observers == 1 ? [] : [.. lines],
             ReadOnlyMode = ReadOnlyMode,
             SnapshotEveryEntries = 25,
-            SegmentBytes = 8 << 10,
+            SegmentBytes = 12 << 10,
         };
         var import = source.Import(leftToTail);
         var disk = new MemoryDisk();

@@ -46,10 +46,10 @@ public class CodecProperties
     [Fact]
     public void A_segment_header_and_a_tail_mark_are_read_back_as_written()
     {
-        Gen.Select(GenPosition, Gen.ULong[1, ulong.MaxValue], Gen.ULong, Gen.ULong).Sample((position, number, diskId, flushed) =>
+        Gen.Select(GenPosition, Gen.ULong[1, ulong.MaxValue], Gen.ULong).Sample((position, number, diskId) =>
         {
             var sector = new byte[SegmentHeader.Bytes];
-            var header = new SegmentHeader(number, diskId, position, new(flushed));
+            var header = new SegmentHeader(number, diskId, position);
             header.Write(sector);
             Assert.Equal(BlockCondition.Valid, SegmentHeader.Read(sector, number, out var read));
             Assert.Equal(header, read);

@@ -73,7 +73,7 @@ public class JournalReaderTests
     [Fact]
     public void Appended_records_are_read_from_all_segments()
     {
-        var folder = StorageHarness.Founded(segmentBytes: 4608);
+        var folder = StorageHarness.Founded(segmentBytes: 8704);
         var bodies = Enumerable.Range(0, 40).Select(i => new string((char)('a' + i % 26), i * 37 % 400)).ToArray();
         folder.Append(3, bodies).Settle();
         Assert.Equal(bodies, new Follower(folder).ReadAll().Bodies);
@@ -94,7 +94,7 @@ public class JournalReaderTests
     [Fact]
     public void Records_found_by_a_restart_can_be_read_with_those_that_follow()
     {
-        var folder = StorageHarness.Founded(segmentBytes: 4608).Append(1, "a", new string('b', 500), "c").Settle().Restarted();
+        var folder = StorageHarness.Founded(segmentBytes: 8704).Append(1, "a", new string('b', 500), "c").Settle().Restarted();
         folder.Append(2, "d").Settle();
         Assert.Equal(["a", new string('b', 500), "c", "d"], new Follower(folder).ReadAll().Bodies);
     }
@@ -118,8 +118,8 @@ public class JournalReaderTests
     [Fact]
     public void A_segment_deleted_during_a_read_is_missing_and_not_damaged()
     {
-        var folder = StorageHarness.Founded(segmentBytes: 4184);
-        folder.Append(1, "a", "b", "c").Settle();
+        var folder = StorageHarness.Founded(segmentBytes: 8280);
+        folder.FlushEach(1, "a", "b", "c");
         var follower = new Follower(folder);
         Assert.True(follower.Read());
         folder.Journal.DropBelow(new(3), pinned: LogIndex.Max, bytes: 0, folder.Effects);
@@ -156,7 +156,7 @@ public class JournalReaderTests
         var follower = new Follower(folder).ReadAll();
         Assert.Equal(["a"], follower.Bodies);
         Assert.Equal(JournalReadResult.Damaged, follower.Reading);
-        Assert.Contains("journal segment 1, offset 4168: the record of entry 2", follower.Problem);
+        Assert.Contains("journal segment 1, offset 8264: the record of entry 2", follower.Problem);
     }
 
     [Theory]
@@ -175,16 +175,16 @@ public class JournalReaderTests
     [Fact]
     public void Segments_needed_by_a_lagging_follower_are_kept_up_to_a_limit()
     {
-        var folder = StorageHarness.Founded(segmentBytes: 4184);
+        var folder = StorageHarness.Founded(segmentBytes: 8280);
         for (var i = 0; i < 10; i++)
             folder.Append(1, "entry" + i).Settle();
         folder.Journal.DropBelow(new(9), pinned: new(4), bytes: 1 << 20, folder.Effects);
         folder.Settle();
         Assert.True(folder.Journal.Holds(new(4)) && !folder.Journal.Holds(new(3)));
-        folder.Journal.DropBelow(new(9), pinned: new(4), bytes: 3 * 4184, folder.Effects);
+        folder.Journal.DropBelow(new(9), pinned: new(4), bytes: 3 * 8280, folder.Effects);
         folder.Settle();
         Assert.True(folder.Journal.Holds(new(8)) && !folder.Journal.Holds(new(7)));
-        Assert.InRange(folder.Journal.Bytes, 1, 3 * 4184);
+        Assert.InRange(folder.Journal.Bytes, 1, 3 * 8280);
         folder.Journal.DropBelow(new(9), pinned: LogIndex.Max, bytes: 0, folder.Effects);
         folder.Settle();
         Assert.False(folder.Journal.Holds(new(8)));
@@ -234,7 +234,7 @@ public class JournalReaderTests
     [Fact]
     public void Several_readers_get_exactly_the_log_despite_concurrent_changes()
     {
-        Gen.Select(Gen.OneOf(Gen.Const(4184L), Gen.Const(6000L), Gen.Const(1L << 20)), Gen.ULong, GenDeed.Array[1, 60]).Sample(
+        Gen.Select(Gen.OneOf(Gen.Const(8280L), Gen.Const(10096L), Gen.Const(1L << 20)), Gen.ULong, GenDeed.Array[1, 60]).Sample(
             (segmentBytes, seed, operations) =>
             {
                 var random = new SeededRandom(seed);

@@ -10,8 +10,8 @@ public class JournalTests
     {
         var folder = StorageHarness.Founded().Append(1, "a").Submit();
         Assert.Equal(LogIndex.Zero, folder.Journal.FlushedIndex);
-        while (folder.Disk.Waiting > 1)
-            folder.PerformOne();
+        for (var request = 0; request < 5; request++)   // header, tail mark and record, all but the last flush
+            folder.PerformOne().Submit();
         Assert.Equal(LogIndex.Zero, folder.Journal.FlushedIndex);
         Assert.True(folder.Journal.PendingBytes > 0);
         folder.PerformOne();
@@ -23,37 +23,29 @@ public class JournalTests
     [Fact]
     public void Records_appended_during_a_flush_share_one_write_and_one_flush()
     {
-        var folder = StorageHarness.Founded().Append(1, "first").Submit();
+        var folder = StorageHarness.Founded().FlushEach(1, "first").Append(1, "second").Submit();
         for (var i = 0; i < 100; i++)
             folder.Append(1, "entry" + i).Submit();
-        folder.PerformOne().PerformOne().PerformOne();   // header, record, flush
+        folder.PerformOne().PerformOne();   // record, flush
         Assert.Equal(0, folder.Disk.Waiting);
         folder.Submit();
         Assert.Equal(2, folder.Disk.Waiting);
         folder.PerformOne().PerformOne();
-        Assert.Equal(new(101), folder.Journal.FlushedIndex);
+        Assert.Equal(new(102), folder.Journal.FlushedIndex);
     }
 
     [Fact]
-    public void A_batch_across_two_segments_counts_only_when_both_files_are_flushed()
+    public void A_batch_that_does_not_fit_begins_the_next_segment()
     {
-        var folder = StorageHarness.Founded(segmentBytes: 4608);
-        folder.Append(1, new string('a', 200), new string('b', 200), new string('c', 200)).Submit();
-        while (folder.Disk.Waiting > 1)
-        {
-            folder.PerformOne();
-            Assert.Equal(LogIndex.Zero, folder.Journal.FlushedIndex);
-        }
-        folder.PerformOne();
-        Assert.Equal(new(3), folder.Journal.FlushedIndex);
-        Assert.True(folder.Disk.Has(DiskFileKind.Journal, 2));
-        Assert.Equal(3, folder.Restarted().Sink.Entries.Count);
+        var folder = StorageHarness.Founded(segmentBytes: 8704).FlushEach(1, "a");
+        folder.Append(1, new string('b', 200), new string('c', 200)).Settle();
+        Assert.Equal([1UL, 2UL], folder.Journal.Segments.Select(segment => segment.First.Value));
     }
 
     [Fact]
     public void A_record_larger_than_a_segment_has_its_own()
     {
-        var folder = StorageHarness.Founded(segmentBytes: 4608).Append(1, "a", new string('b', 5000), "c").Rest();
+        var folder = StorageHarness.Founded(segmentBytes: 8704).FlushEach(1, "a", new string('b', 5000), "c").Rest();
         Assert.Equal(["a", new string('b', 5000), "c"], folder.Restarted().Bodies);
         Assert.True(folder.Disk.Has(DiskFileKind.Journal, 3));
     }
@@ -61,7 +53,7 @@ public class JournalTests
     [Fact]
     public void Segments_below_a_snapshot_are_deleted_whole()
     {
-        var folder = StorageHarness.Founded(segmentBytes: 4608);
+        var folder = StorageHarness.Founded(segmentBytes: 8704);
         for (var i = 0; i < 12; i++)
             folder.Append(1, new string((char)('a' + i), 200)).Settle();
         var segments = folder.Disk.Files.Count(file => file.Kind == DiskFileKind.Journal);
@@ -94,8 +86,8 @@ public class JournalTests
     [Fact]
     public void A_failed_deletion_of_a_segment_stops_the_journal()
     {
-        var folder = StorageHarness.Founded(segmentBytes: 4184);
-        folder.Append(1, "a", "b", "c").Settle();
+        var folder = StorageHarness.Founded(segmentBytes: 8280);
+        folder.FlushEach(1, "a", "b", "c");
         folder.Disk.OutcomeOf = effect => effect.Kind == EffectKind.DiskDrop ? DiskOutcome.Failed : DiskOutcome.Done;
         folder.Journal.DropBelow(new(3), pinned: LogIndex.Max, bytes: 0, folder.Effects);
         folder.Settle();
@@ -123,7 +115,7 @@ public class JournalTests
     [InlineData(0), InlineData(3)]
     public void The_end_of_a_flush_only_postpones_the_deadline(int milliseconds)
     {
-        var folder = StorageHarness.Founded().Append(1, "a");
+        var folder = StorageHarness.Founded().FlushEach(1, "a").Append(1, "b");
         folder.Submit();
         var (during, flush) = (folder.Journal.Deadline, TimeSpan.FromMilliseconds(milliseconds));
         folder.Pass(flush);
@@ -135,7 +127,7 @@ public class JournalTests
     [Fact]
     public void A_flush_that_hangs_leaves_no_deadline()
     {
-        var folder = StorageHarness.Founded().Append(1, "a");
+        var folder = StorageHarness.Founded().FlushEach(1, "a").Append(1, "b");
         folder.Submit();
         folder.Journal.Submit(folder.Journal.Deadline, folder.Effects);
         Assert.Equal(Instant.Never, folder.Journal.Deadline);
@@ -153,7 +145,7 @@ public class JournalTests
     [Fact]
     public void A_busy_journal_spends_no_flush_on_marks()
     {
-        var folder = StorageHarness.Founded();
+        var folder = StorageHarness.Founded().FlushEach(1, "opens the segment");
         var before = folder.Disk.Flushes;
         for (var i = 0; i < 50; i++)
         {
@@ -186,8 +178,8 @@ public class JournalTests
         }
         Assert.Equal(10, folder.Disk.Log.Count(line => line.StartsWith("DiskFlush", StringComparison.Ordinal)));
         var marks = folder.Disk.Log.Where(line => line.EndsWith("+512", StringComparison.Ordinal)).ToArray();
-        Assert.Equal(["@1536", "@1024", "@1536", "@1024", "@1536"], marks.Select(mark => mark.Split(' ')[3].Split('+')[0]));
-        Assert.Equal(new(10), DataFolderReport.Segment(1, StorageHarness.DiskId, folder.Disk[DiskFileKind.Journal, 1]).Marked);
+        Assert.Equal(["@5120", "@1024", "@5120", "@1024", "@5120"], marks.Select(mark => mark.Split(' ')[3].Split('+')[0]));
+        Assert.Equal(new LogIndex(10), SegmentPreamble.Read(folder.Disk[DiskFileKind.Journal, 1], 1).Marked?.Index);
     }
 
     [Fact]
@@ -220,7 +212,7 @@ public class JournalTests
     }
 
     [Fact]
-    public void A_truncation_lowers_the_mark_durably_before_new_records_are_written()
+    public void After_a_truncation_the_header_and_the_tail_mark_are_flushed_before_new_records()
     {
         var folder = StorageHarness.Founded().Append(4, "a", "b").Settle();
         var kept = folder.Last;
@@ -231,10 +223,11 @@ public class JournalTests
         folder.Disk.Log.Clear();
         folder.Settle();
         Assert.Collection(folder.Disk.Log,
+            line => Assert.StartsWith("DiskWrite Journal 2 @0", line, StringComparison.Ordinal),
+            line => Assert.StartsWith("DiskFlush Journal 2", line, StringComparison.Ordinal),
             line => Assert.StartsWith("DiskWrite TailMark", line, StringComparison.Ordinal),
             line => Assert.StartsWith("DiskFlush TailMark", line, StringComparison.Ordinal),
-            line => Assert.StartsWith("DiskWrite Journal 2 @0", line, StringComparison.Ordinal),
-            line => Assert.StartsWith("DiskWrite Journal 2 @4096", line, StringComparison.Ordinal),
+            line => Assert.StartsWith("DiskWrite Journal 2 @8192", line, StringComparison.Ordinal),
             line => Assert.StartsWith("DiskFlush Journal 2", line, StringComparison.Ordinal));
         Assert.Equal(["a", "b", "C"], folder.Restarted().Bodies);
     }

@@ -24,7 +24,7 @@ public class DataFolderReportTests
         Assert.Equal(new(2), Assert.Single(slots[0].Snapshots).Position.Index);
 
         var marks = DataFolderReport.TailMark(folder.Disk[DiskFileKind.TailMark]);
-        Assert.Equal([3UL, 2UL], marks.OrderBy(mark => mark.Slot).Select(mark => mark.Position.Index.Value));
+        Assert.Equal([2UL, 3UL], marks.OrderBy(mark => mark.Slot).Select(mark => mark.Position.Index.Value));
     }
 
     [Fact]
@@ -34,16 +34,16 @@ public class DataFolderReportTests
         var file = folder.Disk[DiskFileKind.Journal, 1];
         var report = DataFolderReport.Segment(1, StorageHarness.DiskId, file);
         Assert.Equal(BlockCondition.Valid, report.Condition);
-        Assert.Equal([(4096L, 1UL), (4168L, 2UL), (4240L, 3UL)],
+        Assert.Equal([(8192L, 1UL), (8264L, 2UL), (8336L, 3UL)],
             report.Records.Select(record => (record.Offset, record.Position.Index.Value)));
         Assert.All(report.Records, record => Assert.Equal(BlockCondition.Valid, record.Condition));
         Assert.Equal("ccc"u8, DataFolderReport.Body(file, report.Records[2]));
 
-        file[4174] ^= 1;
+        file[8270] ^= 1;
         report = DataFolderReport.Segment(1, StorageHarness.DiskId, file);
         Assert.Equal([BlockCondition.Valid, BlockCondition.Damaged, BlockCondition.Valid],
             report.Records.Select(record => record.Condition));
-        Assert.Equal((4168L, 72L), (report.Records[1].Offset, report.Records[1].Bytes));
+        Assert.Equal((8264L, 72L), (report.Records[1].Offset, report.Records[1].Bytes));
         Assert.Empty(DataFolderReport.Segment(1, StorageHarness.DiskId, []).Records);
     }
 

@@ -1,12 +1,11 @@
 using CsCheck;
 using Quorate.Kernel;
-using Quorate.Kernel.Primitives;
 using Quorate.Kernel.Storage;
 
 namespace Quorate.Tests.Storage;
 
 /// <summary>
-/// The journal truncated at any place, with any incomplete write, and with any damaged sector. Recovery must never return wrong data.
+/// The journal truncated at any place, and with any damaged sector. Recovery must never return wrong data.
 /// </summary>
 public class RecoveryProperties
 {
@@ -16,7 +15,7 @@ public class RecoveryProperties
     private static readonly Gen<Batch> GenBatch =
         Gen.Select(Gen.Int[0, 700].Array[1, 5], Gen.Bool, (lengths, isIdleAfter) => new Batch(lengths, isIdleAfter));
     private static readonly Gen<long> GenSegmentBytes =
-        Gen.OneOf(Gen.Const(4184L), Gen.Const(5084L), Gen.Const(7680L), Gen.Const(1L << 20));
+        Gen.OneOf(Gen.Const(8280L), Gen.Const(9180L), Gen.Const(11776L), Gen.Const(1L << 20));
 
     private static (StorageHarness Folder, List<string> Bodies) Written(long segmentBytes, Batch[] batches)
     {
@@ -41,35 +40,6 @@ public class RecoveryProperties
             bodies.Add(new string((char)('a' + bodies.Count % 26), length));
             folder.Append(1, bodies[^1]);
         }
-    }
-
-    [Fact]
-    public void A_crash_that_tears_the_unflushed_batch_loses_no_flushed_record_and_invents_none()
-    {
-        Gen.Select(GenSegmentBytes, GenBatch.Array[0, 4], Gen.Int[0, 700].Array[1, 5], Gen.Int[0, 20], Gen.ULong).Sample(
-            (segmentBytes, batches, torn, performed, seed) =>
-            {
-                var (folder, bodies) = Written(segmentBytes, batches);
-                var flushed = bodies.Count;
-                Append(folder, bodies, torn);
-                folder.Submit();
-                for (var i = 0; i < performed && folder.Disk.Waiting > 0; i++)
-                    folder.PerformOne();
-                if (folder.Journal.FlushedIndex.Value > (ulong)flushed)
-                    flushed = bodies.Count;
-                var random = new SeededRandom(seed);
-                folder.Disk.Crash(() => random.Below(2) == 0);
-                var next = folder.Restarted();
-                Assert.True(next.Bodies.Length >= flushed);
-                Assert.Equal(bodies[..next.Bodies.Length], next.Bodies);
-
-                // The recovered entries are flushed now. Crash, write and start again.
-                var more = bodies[..next.Bodies.Length];
-                next.Disk.Crash(() => false);
-                Append(next, more, [3, 700, 0]);
-                next.Settle();
-                Assert.Equal(more, next.Restarted().Bodies);
-            });
     }
 
     [Fact]
@@ -299,11 +269,11 @@ public class RecoveryProperties
             var next = new StorageHarness(folder.Disk.Copy());
             next.Disk[DiskFileKind.Journal, 1][at] ^= 0x10;
             if (next.Recover() == RecoveryResult.Recovered)
-                Assert.Equal(bodies, next.Bodies);   // padding, or a header that the records can replace
+                Assert.Equal(bodies, next.Bodies);   // padding, or a header of which there is a copy
         }
     }
 
-    // All bytes of the records, but fewer of the first page, which contains no entries.
+    // All bytes of the records, but fewer of the preamble, which contains no entries.
     private static IEnumerable<int> Cuts(int end)
     {
         for (var cut = 0; cut < end; cut += cut < SegmentHeader.RecordsAt - 128 ? 64 : 1)

@@ -43,7 +43,8 @@ public class RecoveryTests
         var folder = StorageHarness.Founded().Append(1, "flushed").Settle().Append(1, "written").Submit();
         folder.PerformOne();
         folder.Disk.Kill();
-        folder.Disk.OutcomeOf = effect => effect.Kind == EffectKind.DiskFlush ? DiskOutcome.Failed : DiskOutcome.Done;
+        folder.Disk.OutcomeOf = effect =>
+            effect is { Kind: EffectKind.DiskFlush, Place.File.Kind: DiskFileKind.Journal } ? DiskOutcome.Failed : DiskOutcome.Done;
         var next = new StorageHarness(folder.Disk);
         Assert.Equal(RecoveryResult.Refused, next.Recover());
         Assert.Contains("flushing journal segment 1", next.Recovery.Refusal);
@@ -75,7 +76,7 @@ public class RecoveryTests
     [Fact]
     public void A_missing_segment_in_the_middle_is_damage()
     {
-        var folder = StorageHarness.Founded(segmentBytes: 4184);
+        var folder = StorageHarness.Founded(segmentBytes: 8280);
         folder.Append(1, "a").Settle().Append(1, "b").Settle().Append(1, "c").Settle().Append(1, "d").Settle();
         folder.Disk.Remove(DiskFileKind.Journal, 2);
         var next = new StorageHarness(folder.Disk);
@@ -88,7 +89,7 @@ public class RecoveryTests
     [Fact]
     public void A_missing_first_segment_is_damage()
     {
-        var folder = StorageHarness.Founded().Append(1, "a").Rest();
+        var folder = StorageHarness.Founded(segmentBytes: 8280).FlushEach(1, "a", "b");
         folder.Disk.Remove(DiskFileKind.Journal, 1);
         var next = new StorageHarness(folder.Disk);
         Assert.Equal(RecoveryResult.Refused, next.Recover());
@@ -104,7 +105,7 @@ public class RecoveryTests
         var folder = StorageHarness.Founded().Append(1, "a").Rest();
         var file = folder.Disk[kind, kind == DiskFileKind.Journal ? 1UL : 0];
         var block = file.AsSpan(offset, 512);
-        block[8] = 9;
+        block[8] = (byte)(FormatVersion.ForTests + 1);
         var length = BitConverter.ToInt32(block[12..]);
         if (kind == DiskFileKind.Superblock)
             block = file.AsSpan(offset, 4096);
@@ -119,7 +120,7 @@ public class RecoveryTests
     {
         var folder = StorageHarness.Founded().Append(1, "a").Rest();
         var sector = new byte[SegmentHeader.Bytes];
-        new SegmentHeader(1, StorageHarness.DiskId + 1, LogPosition.Start, LogIndex.Zero).Write(sector);
+        new SegmentHeader(1, StorageHarness.DiskId + 1, LogPosition.Start).Write(sector);
         sector.CopyTo(folder.Disk[DiskFileKind.Journal, 1], 0);
         var next = new StorageHarness(folder.Disk);
         Assert.Equal(RecoveryResult.Refused, next.Recover());
@@ -136,25 +137,13 @@ public class RecoveryTests
             ? DiskOutcome.Failed : DiskOutcome.Done;
         var next = new StorageHarness(folder.Disk);
         Assert.Equal(RecoveryResult.Refused, next.Recover());
-        Assert.Contains("journal segment 1 could not be read at offset 4096", next.Recovery.Refusal);
-    }
-
-    [Fact]
-    public void Data_left_unflushed_by_a_killed_process_is_flushed_before_it_is_used()
-    {
-        var folder = StorageHarness.Founded().Append(1, "a").Settle();
-        folder.Append(1, "b").Submit().PerformOne();   // written, but not flushed
-        folder.Disk.Kill();
-        var next = folder.Restarted();
-        Assert.Equal(["a", "b"], next.Bodies);
-        next.Disk.Crash(() => false);
-        Assert.Equal(["a", "b"], next.Restarted().Bodies);
+        Assert.Contains("journal segment 1 could not be read at offset 8192", next.Recovery.Refusal);
     }
 
     [Fact]
     public void Data_that_a_later_segment_confirms_as_flushed_is_not_flushed_again()
     {
-        var folder = StorageHarness.Founded(segmentBytes: 4608);
+        var folder = StorageHarness.Founded(segmentBytes: 8704);
         for (var i = 0; i < 20; i++)
             folder.Append(1, new string('x', 400)).Settle();
         var flushes = 0;
@@ -165,29 +154,6 @@ public class RecoveryTests
         };
         Assert.Equal(20, folder.Restarted().Bodies.Length);
         Assert.Equal(1, flushes);
-    }
-
-    [Fact]
-    public void After_a_cut_any_sectors_of_a_batch_across_several_segments_may_be_lost_without_damage()
-    {
-        for (var kept = 0; kept < 64; kept++)
-        {
-            var folder = StorageHarness.Founded(segmentBytes: 4608);
-            var position = folder.Append(1, "a").Settle().Last;
-            folder.Append(1, "b", "c").Settle();
-            folder.TruncateAfter(position);
-            folder.Append(2, new string('B', 400), new string('C', 400), new string('D', 400)).Submit();
-            for (var requests = folder.Disk.Waiting; requests > 0; requests--)
-                if (folder.Disk.Next.Kind == EffectKind.DiskFlush)
-                    folder.Disk.PostponeOldest(1);
-                else
-                    folder.PerformOne();
-            var sector = 0;
-            folder.Disk.Crash(() => (kept >> sector++ & 1) == 1);
-            var next = folder.Restarted();
-            Assert.Equal(RecoveryResult.Recovered, next.Recovery.Result);
-            Assert.Equal("a", next.Bodies[0]);
-        }
     }
 
     [Fact]
@@ -213,7 +179,7 @@ public class RecoveryTests
         folder.Disk[DiskFileKind.Journal, 1][SegmentHeader.RecordsAt + OneRecord + JournalRecord.HeaderBytes] ^= 1;
         var next = new StorageHarness(folder.Disk);
         Assert.Equal(RecoveryResult.Refused, next.Recover());
-        Assert.Contains("journal segment 1, offset 4168: the record of entry 2 is damaged", next.Recovery.Refusal);
+        Assert.Contains("journal segment 1, offset 8264: the record of entry 2 is damaged", next.Recovery.Refusal);
         Assert.Contains("quorate inspect", next.Recovery.Refusal);
     }
 
@@ -221,19 +187,19 @@ public class RecoveryTests
     public void A_bad_sector_before_the_last_batch_is_damage_even_without_a_mark()
     {
         var folder = StorageHarness.Founded().Append(1, "a").Settle().Append(1, "b").Settle().Append(1, "c").Settle();
-        Assert.False(folder.Disk.Has(DiskFileKind.TailMark));
+        Assert.Equal(LogPosition.Start, folder.Journal.Marked);
         folder.Disk[DiskFileKind.Journal, 1][SegmentHeader.RecordsAt + OneRecord + JournalRecord.HeaderBytes] ^= 1;
         var next = new StorageHarness(folder.Disk);
         Assert.Equal(RecoveryResult.Refused, next.Recover());
         Assert.Equal(new(2), next.Recovery.Damage!.Flushed);
-        Assert.Equal(4168, next.Recovery.Damage.Offset);
+        Assert.Equal(8264, next.Recovery.Damage.Offset);
     }
 
     [Fact]
     public void A_torn_mark_leaves_the_previous_one()
     {
         var folder = StorageHarness.Founded().Append(1, "a").Rest().Append(1, "b").Rest();
-        folder.Disk.Flip(DiskFileKind.TailMark, 0, 0);   // the second mark is in the first slot
+        folder.Disk.Flip(DiskFileKind.TailMark, 0, 8);   // the third mark is in the second slot
         Assert.Equal(["a", "b"], folder.Restarted().Bodies);
         folder.Disk[DiskFileKind.Journal, 1][SegmentHeader.RecordsAt + JournalRecord.HeaderBytes] ^= 1;
         Assert.Equal(RecoveryResult.Refused, new StorageHarness(folder.Disk).Recover());
@@ -246,101 +212,46 @@ public class RecoveryTests
         folder.Disk.Flip(DiskFileKind.TailMark, 0, 0);
         folder.Disk.Flip(DiskFileKind.TailMark, 0, 8);
         var damaged = folder.Disk.Copy();
-        Assert.Contains("Both slots of the tail mark", Assert.Single(folder.Restarted().Recovery.Folder!.Notes));
+        Assert.Contains("The tail mark is missing or corrupt", Assert.Single(folder.Restarted().Recovery.Folder!.Notes));
 
         damaged[DiskFileKind.Journal, 1][SegmentHeader.RecordsAt + OneRecord + JournalRecord.HeaderBytes] ^= 1;
         var next = new StorageHarness(damaged);
         Assert.Equal(RecoveryResult.Refused, next.Recover());
-        Assert.Contains("Delete the tail mark", next.Recovery.Refusal);
+        Assert.Contains("unknown whether that write was acknowledged", next.Recovery.Refusal);
         damaged.Remove(DiskFileKind.TailMark);
-        Assert.Equal(["a"], new StorageHarness(damaged).Restarted().Bodies);
+        Assert.Equal(RecoveryResult.Refused, new StorageHarness(damaged).Recover());
     }
 
     [Fact]
-    public void A_torn_first_write_after_a_truncation_is_a_torn_tail()
+    public void A_busy_server_that_has_lost_its_newest_segment_refuses_to_start()
     {
-        for (var kept = 0; kept < 16; kept++)
-        {
-            var folder = StorageHarness.Founded();
-            for (var i = 1; i <= 90; i++)
-                folder.Append(4, "entry" + i);
-            folder.Settle();
-            var position = folder.Last;
-            for (var i = 91; i <= 100; i++)
-                folder.Append(4, "entry" + i);
-            folder.Rest();
-            folder.TruncateAfter(position);
-            folder.Append(5, new string('N', 1200)).Settle();
-            // Simulates a power cut before the flush: the bits of kept determine the sectors of the new segment that survive.
-            var torn = folder.Disk[DiskFileKind.Journal, 2];
-            foreach (var (bit, sector) in new[] { (1, 0), (2, 8), (4, 9), (8, 10) })
-                if ((kept & bit) == 0)
-                    torn.AsSpan(sector * 512, Math.Min(512, torn.Length - sector * 512)).Clear();
-            var next = folder.Restarted();
-            var header = (kept & 1) != 0;
-            var last = next.Bodies[^1];
-            Assert.Equal(!header ? "entry100" : (kept & 14) == 14 ? new string('N', 1200) : "entry90", last);
-        }
-    }
-
-    [Fact]
-    public void Remains_of_a_torn_tail_prove_nothing_once_they_are_superseded()
-    {
-        // The first part of a batch over two segments is incomplete. The second segment is intact, but useless.
-        var folder = StorageHarness.Founded(segmentBytes: 5632).Append(1, "a").Rest();
-        folder.Append(1, new string('b', 900), new string('c', 900), new string('d', 900), new string('e', 900)).Submit();
-        while (folder.Disk.Waiting > 0)
-            folder.PerformOne();
-        folder.Disk[DiskFileKind.Journal, 1].AsSpan(4184, 512).Clear();
-        var kept = folder.Disk[DiskFileKind.Journal, 2].ToArray();
-        var next = folder.Restarted();
-        Assert.Equal(["a"], next.Bodies);
-        Assert.False(folder.Disk.Has(DiskFileKind.Journal, 2));
-        next.Append(1, "B").Settle().Append(1, "C").Rest();
-        // The deletion did not survive the crash.
-        folder.Disk[DiskFileKind.Journal, 2] = kept;
-        Assert.Equal(["a", "B", "C"], next.Restarted().Bodies);
-    }
-
-    [Fact]
-    public void Truncated_records_do_not_return_although_nothing_followed_them()
-    {
-        var folder = StorageHarness.Founded().Append(4, "a").Settle();
-        var position = folder.Last;
-        folder.Append(4, "b", "c").Settle();
-        folder.TruncateAfter(position);
-        folder.Append(5, "B").Submit().PerformOne();   // the header of the new segment is written, but not its record
-        folder.Disk.Kill();
-        for (var start = 0; start < 3; start++)
-        {
-            folder = folder.Restarted();
-            Assert.Equal(["a"], folder.Bodies);
-            folder.Disk.Crash(() => false);
-        }
-    }
-
-    [Fact]
-    public void A_damaged_header_of_a_superseding_segment_does_not_restore_old_records()
-    {
-        var folder = StorageHarness.Founded().Append(4, "a").Settle();
-        var position = folder.Last;
-        folder.Append(4, "b", "c").Settle();
-        folder.TruncateAfter(position);
-        folder.Append(5, "B").Settle().Append(5, "C").Settle();
-        folder.Disk.Flip(DiskFileKind.Journal, 2, 0);
+        var folder = StorageHarness.Founded(segmentBytes: 8280).FlushEach(1, "a", "b");
+        folder.Disk.Remove(DiskFileKind.Journal, 2);
         var next = new StorageHarness(folder.Disk);
         Assert.Equal(RecoveryResult.Refused, next.Recover());
-        Assert.Contains("journal segment 2, offset 0: the header is damaged", next.Recovery.Refusal);
+        Assert.Contains("journal segment 2 is missing", next.Recovery.Refusal);
+        Assert.Contains("quorate snapshot", next.Recovery.Refusal);
     }
 
-    [Fact]
-    public void A_damaged_header_is_reconstructed_from_the_records_after_it()
+    [Theory, InlineData(0), InlineData(SegmentHeader.Bytes)]
+    public void A_newest_segment_that_was_zeroed_is_not_taken_for_an_empty_one(int from)
     {
-        var folder = StorageHarness.Founded(segmentBytes: 4184);
-        folder.Append(1, "a").Settle().Append(1, "b").Settle().Append(1, "c").Rest();
-        folder.Disk.Flip(DiskFileKind.Journal, 2, 0);
-        Assert.Equal(["a", "b", "c"], folder.Restarted().Bodies);
-        Assert.Equal(["a", "b", "c"], folder.Restarted().Bodies);
+        var folder = StorageHarness.Founded().FlushEach(1, "a");
+        folder.Disk[DiskFileKind.Journal, 1].AsSpan(from).Clear();
+        var next = new StorageHarness(folder.Disk);
+        Assert.Equal(RecoveryResult.Refused, next.Recover());
+        Assert.Contains("journal segment 1, offset 0: the header is corrupt", next.Recovery.Refusal);
+    }
+
+    [Theory, InlineData(0), InlineData(SegmentHeader.PageBytes)]
+    public void A_corrupt_copy_of_a_header_is_logged(int offset)
+    {
+        var folder = StorageHarness.Founded(segmentBytes: 8280).FlushEach(1, "a", "b", "c");
+        folder.Disk[DiskFileKind.Journal, 2][offset] ^= 1;
+        var next = folder.Restarted();
+        Assert.Equal(["a", "b", "c"], next.Bodies);
+        var note = Assert.Single(next.Recovery.Folder!.Notes);
+        Assert.StartsWith($"journal segment 2, offset {offset}: one copy of the header is corrupt", note);
     }
 
     [Fact]
@@ -359,28 +270,6 @@ public class RecoveryTests
         Assert.Equal(RecoveryResult.Refused, next.Recover());
         Assert.Contains("journal segment 1: entry 3 contradicts the snapshot", next.Recovery.Refusal);
         Assert.Empty(next.Bodies);
-    }
-
-    [Fact]
-    public void A_crash_while_the_replaced_journal_is_deleted_leaves_no_apparent_damage()
-    {
-        for (var requests = 0; requests < 40; requests++)
-        {
-            var ours = StorageHarness.Founded(segmentBytes: 4184);
-            foreach (var body in (string[])["a", "b", "c", "d", "e", "f"])
-                ours.Append(4, body).Settle();
-            ours.Rest();
-            var theirs = StorageHarness.Founded().Append(4, "a").Append(5, "B", "C");
-            var pointer = new SnapshotPointer(ours.SnapshotFiles.Begin(), theirs.Last);
-            ours.Snapshots.Begin(pointer, "state"u8);
-            ours.Snapshots.End("sum"u8);
-            ours.Settle();
-            ours.Superblock.Write(ours.Superblock.State.Installed(pointer, ours.Journal.NextSegment, []), ours.Effects);
-            ours.Settle();
-            new StorageHarness(ours.Disk).StartAndCrash(requests, () => requests % 2 == 0);
-            // Deletions may be lost in any order.
-            Assert.Empty(ours.Restarted().Bodies);
-        }
     }
 
     [Fact]
@@ -403,16 +292,20 @@ public class RecoveryTests
         Assert.Equal(["D"], next.Restarted().Bodies);
     }
 
-    [Fact]
-    public void Damage_in_records_that_the_snapshot_includes_is_ignored()
+    [Theory]
+    [InlineData(1, 1, 2), InlineData(1, 2, 3), InlineData(2, 0, 4), InlineData(2, 1, 5)]
+    public void A_corrupt_record_that_the_snapshot_includes_is_logged(ulong segment, int record, int entry)
     {
-        var folder = StorageHarness.Founded().Append(1, "a", "b", "c").Rest();
-        folder.TakeSnapshot(1, "abc");
-        folder.Append(1, "d", "e").Rest();
-        folder.Disk[DiskFileKind.Journal, 1][SegmentHeader.RecordsAt + OneRecord + 5] ^= 1;
+        var folder = StorageHarness.Founded(SegmentHeader.RecordsAt + 3 * OneRecord).FlushEach(1, "a");
+        folder.TakeSnapshot(2, "a");
+        folder.FlushEach(1, "b", "c", "d", "e").TakeSnapshot(2, "abcde");
+        folder.FlushEach(1, "f");
+        var offset = SegmentHeader.RecordsAt + record * OneRecord;
+        folder.Disk[DiskFileKind.Journal, segment][offset + JournalRecord.HeaderBytes] ^= 1;
         var next = folder.Restarted();
-        Assert.Equal(["d", "e"], next.Bodies);
-        Assert.Empty(next.Recovery.Folder!.Notes);
+        Assert.Equal(["f"], next.Bodies);
+        var note = Assert.Single(next.Recovery.Folder!.Notes);
+        Assert.StartsWith($"journal segment {segment}, offset {offset}: the record of entry {entry} is corrupt", note);
     }
 
     [Fact]
@@ -427,17 +320,6 @@ public class RecoveryTests
         Assert.Equal(["d", "e"], folder.Restarted().Bodies);
     }
 
-    [Theory, InlineData(0), InlineData(2)]
-    public void A_damaged_header_of_a_segment_that_the_snapshot_includes_is_no_loss(int restartsBeforeWrite)
-    {
-        var folder = StorageHarness.Founded().Append(1, "a").Settle().Append(1, "b").Rest();
-        folder.TakeSnapshot(1, "ab");
-        folder.Disk.Flip(DiskFileKind.Journal, 1, 0);
-        for (var i = 0; i < restartsBeforeWrite; i++)
-            Assert.Empty((folder = folder.Restarted()).Bodies);
-        Assert.Equal(["c"], folder.Restarted().Append(1, "c").Rest().Restarted().Bodies);
-    }
-
     [Fact]
     public void An_entry_that_contains_the_bytes_of_a_record_is_not_taken_for_one()
     {
@@ -449,6 +331,43 @@ public class RecoveryTests
         Assert.False(JournalRecord.TryRead(forged, 1, JournalRecord.SaltOf(StorageHarness.DiskId), out _));
         Assert.True(JournalRecord.TryRead(forged, 1, JournalRecord.SaltOf(0), out _));
         Assert.False(JournalRecord.TryRead(forged, 2, JournalRecord.SaltOf(0), out _));
+    }
+
+    [Fact]
+    public void Entries_before_the_snapshot_are_offered_only_if_their_segments_lead_to_it()
+    {
+        var folder = StorageHarness.Founded(segmentBytes: 8280).FlushEach(1, "a");
+        folder.TakeSnapshot(2, "a");
+        folder.FlushEach(1, "b", "c", "d").TakeSnapshot(2, "abcd");
+        Assert.True(folder.Restarted().Journal.Holds(new(2)));
+        folder.Disk.Remove(DiskFileKind.Journal, 3);   // it might have superseded entry 2
+        Assert.False(folder.Restarted().Journal.Holds(new(2)));
+    }
+
+    [Fact]
+    public void A_corrupt_slot_of_the_tail_mark_is_logged_and_the_newest_segment_is_named_again()
+    {
+        var folder = StorageHarness.Founded(segmentBytes: 8280).FlushEach(1, "a", "b");
+        folder.Disk.Flip(DiskFileKind.TailMark, 0, 0);
+        Assert.Equal([RecoveryText.TailMarkSlotCorrupt], folder.Restarted().Recovery.Folder!.Notes);
+        folder.Disk.Remove(DiskFileKind.Journal, 2);
+        Assert.Equal(RecoveryResult.Refused, new StorageHarness(folder.Disk).Recover());
+    }
+
+    [Theory, InlineData(2, true), InlineData(3, false)]
+    public void An_unreadable_segment_may_be_moved_away_only_if_the_snapshot_includes_it(ulong segment, bool isIncluded)
+    {
+        var folder = StorageHarness.Founded(segmentBytes: 8280).FlushEach(1, "a");
+        folder.TakeSnapshot(2, "a");
+        folder.FlushEach(1, "b").TakeSnapshot(2, "ab");
+        folder.FlushEach(1, "c", "d");
+        var records = new DiskPlace(new(DiskFileKind.Journal, segment), SegmentHeader.RecordsAt, OneRecord);
+        folder.Disk.OutcomeOf = effect => effect.Place == records ? DiskOutcome.Failed : DiskOutcome.Done;
+        var next = new StorageHarness(folder.Disk);
+        Assert.Equal(RecoveryResult.Refused, next.Recover());
+        Assert.Equal(isIncluded, next.Recovery.Refusal!.EndsWith(RecoveryText.SegmentNotNeeded, StringComparison.Ordinal));
+        folder.Disk.Remove(DiskFileKind.Journal, segment);
+        Assert.Equal(isIncluded, next.Recover() == RecoveryResult.Recovered);
     }
 
     [Fact]

@@ -54,35 +54,17 @@ public class RepairTargetTests
     }
 
     [Fact]
-    public void The_repair_target_is_in_both_slots_before_anything_is_deleted()
+    public void A_lost_newest_segment_leaves_an_unknown_target_and_is_reported_once()
     {
-        var folder = TenEntries(segmentBytes: 4184);
-        Rot(folder, 1, segment: 5);
-        folder.Disk.Log.Clear();
-        Started(folder, RecoveryResult.Damaged);
-        var changes = folder.Disk.Log.Where(line => line.StartsWith("DiskWrite Superblock", StringComparison.Ordinal)
-            || line.StartsWith("DiskDrop", StringComparison.Ordinal) || line.StartsWith("DiskFlush Superblock", StringComparison.Ordinal))
-            .Select(line => line.Split(" @")[0]).ToArray();
-        Assert.Equal(
-            ["DiskWrite Superblock 0", "DiskFlush Superblock 0", "DiskWrite Superblock 0", "DiskFlush Superblock 0"], changes[..4]);
-        Assert.Equal(
-            ["DiskDrop Journal 6", "DiskDrop Journal 7", "DiskDrop Journal 8", "DiskDrop Journal 9", "DiskDrop Journal 10"], changes[4..]);
-    }
-
-    [Fact]
-    public void The_repair_target_survives_starts_that_are_interrupted_anywhere()
-    {
-        for (var requests = 0; requests < 60; requests++)
-        {
-            var folder = TenEntries(segmentBytes: 4184 + 3 * OneRecord);
-            var last = folder.Last;
-            Rot(folder, 2, segment: 2);
-            new StorageHarness(folder.Disk, folder.SegmentBytes) { IsAlone = false }.StartAndCrash(requests, () => requests % 2 == 0);
-            var next = new StorageHarness(folder.Disk, folder.SegmentBytes) { IsAlone = false };
-            Assert.True(next.Recover() != RecoveryResult.Refused, $"{requests}: {next.Recovery.Refusal}");
-            Assert.True(RepairTarget.Until(last) == Of(next), $"after {requests} requests: {next.Recovery.Result}, {Of(next)}");
-            Assert.Equal(["a", "b", "c", "d", "e"], next.Bodies);
-        }
+        var folder = TenEntries(segmentBytes: 8280);
+        folder.Disk.Remove(DiskFileKind.Journal, 10);
+        var next = Started(folder, RecoveryResult.Damaged);
+        Assert.Equal(RepairTarget.Unknown, Of(next));
+        Assert.Contains(next.Recovery.Folder!.Notes, note => note.Contains("it does not vote", StringComparison.Ordinal));
+        next = Started(next, RecoveryResult.Recovered);
+        // Only a leader can end this repair, whatever entries the member receives.
+        next.FlushEach(4, "j", "k").Rest();
+        Assert.Equal(RepairTarget.Unknown, Of(Started(next, RecoveryResult.Recovered)));
     }
 
     [Fact]
@@ -122,18 +104,14 @@ public class RepairTargetTests
     }
 
     [Fact]
-    public void If_a_flush_mark_has_only_an_index_the_repair_target_is_unknown()
+    public void The_header_of_a_corrupt_record_can_be_the_target()
     {
         var folder = Founded().Append(4, "a").Settle().Append(4, "b").Settle().Append(4, "c").Settle();
         folder.Disk[DiskFileKind.Journal, 1][SegmentHeader.RecordsAt + OneRecord + 20] ^= 1;   // destroys the second record
         Rot(folder, 3);                                                                        // shows that there was a second
         var next = Started(folder, RecoveryResult.Damaged);
         Assert.Equal(["a"], next.Bodies);
-        Assert.Equal(RepairTarget.Unknown, Of(next));
-        Assert.Contains(next.Recovery.Folder!.Notes, note => note.Contains("it does not vote", StringComparison.Ordinal));
-        // This remains so, whatever entries it receives.
-        next.Append(4, "b", "c", "d").Settle().Append(4, "e").Rest();
-        Assert.Equal(RepairTarget.Unknown, Of(Started(next, RecoveryResult.Recovered)));
+        Assert.Equal(RepairTarget.Until(folder.Last), Of(next));
     }
 
     /// <summary>The first start lowers the tail mark, so the second start finds the same damage with less evidence.</summary>
@@ -157,7 +135,7 @@ public class RepairTargetTests
         var segment = next.Disk[DiskFileKind.Journal, 2];
         segment[SegmentHeader.RecordsAt + OneRecord + 20] ^= 1;                              // destroys the record of c
         segment[SegmentHeader.RecordsAt + 2 * OneRecord + JournalRecord.HeaderBytes] ^= 1;   // shows only the index of c
-        Assert.Equal(RepairTarget.Unknown, Of(Started(next, RecoveryResult.Damaged)));
+        Assert.Equal(RepairTarget.Until(next.Last), Of(Started(next, RecoveryResult.Damaged)));
     }
 
     [Fact]
@@ -188,44 +166,6 @@ public class RepairTargetTests
         Assert.Equal(RecoveryResult.Damaged, next.Recover());
         Assert.Equal(RepairTarget.Unknown, Of(next));
         Assert.Equal(10, next.Bodies.Length);
-    }
-
-    [Fact]
-    public void New_entries_are_not_covered_by_old_witnesses()
-    {
-        var folder = TenEntries();
-        Rot(folder, 5);
-        var next = Started(folder, RecoveryResult.Damaged);
-        next.Append(5, new string('E', 1200)).Submit();
-        while (next.Disk.Waiting > 0 && next.Disk.Next.Kind != EffectKind.DiskFlush)
-            next.PerformOne();
-        next.Disk.Log.Clear();
-        next.Settle();
-        // The mark of the old history must be lowered and flushed before new entries are written. Otherwise an incomplete write would look
-        // like damage.
-        Assert.StartsWith("DiskFlush TailMark", next.Disk.Log[0], StringComparison.Ordinal);
-        next.Disk[DiskFileKind.Journal, 2].AsSpan(SegmentHeader.RecordsAt, 512).Clear();
-        next = Started(next, RecoveryResult.Recovered);
-        Assert.Equal(["a", "b", "c", "d"], next.Bodies);
-        Assert.Equal(new(10), Of(next).Position.Index);
-    }
-
-    [Theory]
-    [InlineData(4, 7, 10)]
-    [InlineData(4, 12, 12)]
-    [InlineData(5, 7, 7)]
-    public void A_torn_header_in_the_first_write_of_a_repair_leaves_the_newest_entry_as_target(uint term, int written, ulong target)
-    {
-        var folder = TenEntries();
-        Rot(folder, 5);
-        var next = Started(folder, RecoveryResult.Damaged);
-        for (var entry = 5; entry <= written; entry++)
-            next.Append(term, $"{(char)('a' + entry - 1)}");
-        next.Settle();
-        next.Disk[DiskFileKind.Journal, 2].AsSpan(0, SegmentHeader.RecordsAt + OneRecord).Clear();
-        next = Started(next, RecoveryResult.Damaged);
-        Assert.Equal(["a", "b", "c", "d"], next.Bodies);
-        Assert.Equal((new(term), new(target)), (Of(next).Position.Term, Of(next).Position.Index));
     }
 
     [Fact]
@@ -278,7 +218,7 @@ public class RepairTargetTests
     [Fact]
     public void A_damaged_only_snapshot_leaves_an_empty_member_with_a_repair_target()
     {
-        var folder = TenEntries(segmentBytes: 4184 + 2 * OneRecord);
+        var folder = TenEntries(segmentBytes: 8280 + 2 * OneRecord);
         folder.TakeSnapshot(1, "state of ten");
         folder.Append(4, "k", "l").Rest();
         var mark = folder.Last;
@@ -316,29 +256,12 @@ public class RepairTargetTests
     }
 
     [Fact]
-    public void A_start_that_loses_its_snapshot_may_be_interrupted_anywhere()
-    {
-        for (var requests = 0; requests < 40; requests++)
-        {
-            var folder = TenEntries(segmentBytes: 4184 + 2 * OneRecord);
-            folder.TakeSnapshot(1, "state of ten");
-            folder.Append(4, "k", "l").Rest();
-            folder.Disk.Flip(DiskFileKind.Snapshot, 1, 0);
-            new StorageHarness(folder.Disk, folder.SegmentBytes) { IsAlone = false }.StartAndCrash(requests, () => requests % 2 == 0);
-            var next = new StorageHarness(folder.Disk, folder.SegmentBytes) { IsAlone = false };
-            Assert.True(next.Recover() != RecoveryResult.Refused, $"{requests}: {next.Recovery.Refusal}");
-            Assert.Equal(RepairTarget.Until(folder.Last), Of(next));
-            Assert.Empty(next.Bodies);
-        }
-    }
-
-    [Fact]
     public void An_older_snapshot_with_a_gap_before_the_journal_is_kept_and_the_member_needs_repair()
     {
-        var folder = Founded(segmentBytes: 4184);
-        folder.Append(1, "a", "b").Settle();
+        var folder = Founded(segmentBytes: 8280);
+        folder.FlushEach(1, "a", "b");
         folder.TakeSnapshot(2, "ab");
-        folder.Append(1, "c", "d", "e").Settle();
+        folder.FlushEach(1, "c", "d", "e");
         folder.TakeSnapshot(2, "abcde");
         folder.Append(1, "f").Rest();
         folder.Disk.Flip(DiskFileKind.Snapshot, 2, 0);
@@ -399,7 +322,7 @@ public class RepairTargetTests
     [Fact]
     public void Entries_that_may_not_be_applied_yet_fit_into_the_memory_of_the_writer()
     {
-        var folder = Founded(segmentBytes: 6000);
+        var folder = Founded(segmentBytes: 10096);
         for (var i = 0; i < 60; i++)
         {
             folder.Append(1, [.. Enumerable.Range(0, 1 + i % 7).Select(n => $"{i}.{n}")]);

@@ -10,7 +10,7 @@ public class SetAsideTests
     /// <summary>Returns a folder with a snapshot of ten entries, and two more entries in segments of their own.</summary>
     private static StorageHarness WithSnapshot()
     {
-        var folder = TenEntries(segmentBytes: 4184);
+        var folder = TenEntries(segmentBytes: 8280);
         folder.TakeSnapshot(1, "state of ten");
         return folder.Append(4, "k", "l").Rest();
     }
@@ -119,7 +119,7 @@ public class SetAsideTests
     [Fact]
     public void Damage_during_the_repair_adds_to_the_copy_and_replaces_nothing()
     {
-        var folder = TenEntries(segmentBytes: 4184);
+        var folder = TenEntries(segmentBytes: 8280);
         Rot(folder, 1, segment: 5);
         var before = folder.Disk.Contents();
         Started(folder, RecoveryResult.Damaged);

@@ -154,7 +154,7 @@ public class SnapshotTests
     [Fact]
     public void A_damaged_snapshot_is_replaced_by_an_older_one_and_the_journal_after_it()
     {
-        var folder = StorageHarness.Founded(segmentBytes: 5632);
+        var folder = StorageHarness.Founded(segmentBytes: 9728);
         for (var i = 1; i <= 20; i++)
             folder.Append(1, "entry" + i).Settle();
         folder.TakeSnapshot(2, "state at 20");
@@ -178,10 +178,10 @@ public class SnapshotTests
     [Fact]
     public void A_damaged_snapshot_is_refused_if_the_journal_does_not_begin_at_the_older_one()
     {
-        var folder = StorageHarness.Founded(segmentBytes: 4184);
-        folder.Append(1, "a", "b").Settle();
+        var folder = StorageHarness.Founded(segmentBytes: 8280);
+        folder.FlushEach(1, "a", "b");
         folder.TakeSnapshot(2, "ab");
-        folder.Append(1, "c", "d", "e").Settle();
+        folder.FlushEach(1, "c", "d", "e");
         folder.TakeSnapshot(2, "abcde");
         folder.Append(1, "f").Rest();
         folder.Disk.Flip(DiskFileKind.Snapshot, 2, 0);

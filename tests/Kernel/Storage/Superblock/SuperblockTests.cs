@@ -153,7 +153,7 @@ public class SuperblockTests
         var before = folder.Disk.Contents();
         var next = new StorageHarness(folder.Disk);
         Assert.Equal(RecoveryResult.Refused, next.Recover());
-        Assert.Contains("format version 6, which this program no longer reads", next.Recovery.Refusal);
+        Assert.Contains("format version 7, which this program no longer reads", next.Recovery.Refusal);
         Assert.Equal(before, folder.Disk.Contents());
     }
 

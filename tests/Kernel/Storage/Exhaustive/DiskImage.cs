@@ -1,0 +1,65 @@
+using Quorate.Kernel;
+using Quorate.Kernel.Storage;
+
+namespace Quorate.Tests.Storage;
+
+/// <summary>An immutable data directory. A change returns a new one, which shares the other files.</summary>
+internal sealed class DiskImage(FileImage[] files)
+{
+    public IReadOnlyList<FileImage> Files => files;
+
+    public bool IsFlushed => Array.TrueForAll(files, static file => file.IsFlushed);
+
+    public ulong Hash => files.Aggregate(0UL, static (sum, file) => sum + file.Hash);
+
+    /// <summary>Adds or replaces a file, or deletes it if <paramref name="file"/> is null.</summary>
+    public DiskImage With(DiskFile name, FileImage? file)
+    {
+        var at = IndexOf(name);
+        ReadOnlySpan<FileImage> replacement = file is null ? [] : [file];
+        return at < 0 ? new([.. files, .. replacement]) : new([.. files.AsSpan(0, at), .. replacement, .. files.AsSpan(at + 1)]);
+    }
+
+    /// <summary>Returns the directory after a request.</summary>
+    public DiskImage Perform(in Effect request, byte[] bytes)
+    {
+        var name = request.Place.File;
+        var at = IndexOf(name);
+        var file = at < 0 ? FileImage.Flushed(name, []) : files[at];
+        return request.Kind switch
+        {
+            EffectKind.DiskWrite => With(name, file.Write((int)request.Place.Offset, bytes)),
+            EffectKind.DiskFlush when !file.IsFlushed => With(name, FileImage.Flushed(name, file.Bytes)),
+            EffectKind.DiskDrop => With(name, null),
+            // Recovery reads only the names of the copies. Without their content, more histories end in the same state.
+            EffectKind.DiskSetAside => With(name.ToSetAside(), FileImage.Flushed(name.ToSetAside(), [])),
+            _ => this,
+        };
+    }
+
+    /// <summary>Returns the bytes with which a request completes.</summary>
+    public ReadOnlySpan<byte> Read(in Effect request) => request.Kind switch
+    {
+        EffectKind.DiskRead => SealedBlock.At(files[IndexOf(request.Place.File)].Bytes, (int)request.Place.Offset, request.Place.Length),
+        EffectKind.DiskList => CrashingDisk.Listing(Array.ConvertAll(files, static file => (file.Name, file.Bytes.Length))),
+        _ => [],
+    };
+
+    /// <summary>Returns every combination of what a power failure can leave of each file.</summary>
+    public IEnumerable<(DiskImage Disk, string Loss)> AfterPowerFailure()
+    {
+        if (Array.Find(files, static file => !file.IsFlushed) is not { } unflushed)
+            return [(this, "")];
+        return from torn in unflushed.AfterPowerFailure()
+               from rest in With(unflushed.Name, torn.File).AfterPowerFailure()
+               select (rest.Disk, torn.Loss + rest.Loss);
+    }
+
+    private int IndexOf(DiskFile name)
+    {
+        for (var i = 0; i < files.Length; i++)
+            if (files[i].Name == name)
+                return i;
+        return -1;
+    }
+}

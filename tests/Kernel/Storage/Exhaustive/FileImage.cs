@@ -1,0 +1,75 @@
+using System.Runtime.InteropServices;
+using Quorate.Kernel;
+using Quorate.Kernel.Primitives;
+using Quorate.Kernel.Storage;
+
+namespace Quorate.Tests.Storage;
+
+/// <summary>An immutable file: what a process reads from it, and what it held at its last flush.</summary>
+internal sealed class FileImage(DiskFile name, byte[] bytes, byte[] flushed)
+{
+    public const int SectorBytes = 512, PageBytes = 4096;
+
+    private ulong? _hash;
+
+    public DiskFile Name => name;
+
+    public byte[] Bytes => bytes;
+
+    public bool IsFlushed => bytes == flushed;
+
+    public ulong Hash => _hash ??= HashOf(bytes) + (IsFlushed ? 0 : 3 * HashOf(flushed));
+
+    /// <summary>Each single fault that this file can suffer. Many disks share the file, so the list is kept.</summary>
+    public IReadOnlyList<Corruption> Corruptions => field ??= [.. Corruption.AllOf(this)];
+
+    public static FileImage Flushed(DiskFile name, byte[] bytes) => new(name, bytes, bytes);
+
+    public FileImage Write(int offset, byte[] data)
+    {
+        var written = Padded(bytes, offset + data.Length);
+        data.CopyTo(written, offset);
+        return new(name, written, flushed);
+    }
+
+    /// <summary>Returns all that a power failure can leave: the old file, or the new length with any of the new sectors.</summary>
+    public IEnumerable<(FileImage File, string Loss)> AfterPowerFailure()
+    {
+        yield return (Flushed(name, flushed), $", {this} loses all unflushed writes");
+        var old = Padded(flushed, bytes.Length);
+        var unflushed = SectorOffsets.Where(offset => !SectorOf(old, offset).SequenceEqual(SectorOf(bytes, offset))).ToArray();
+        for (var subset = 0; subset < 1 << unflushed.Length; subset++)
+        {
+            var lost = unflushed.Where((_, bit) => (subset & (1 << bit)) != 0).ToArray();
+            byte[] torn = [.. bytes];
+            foreach (var offset in lost)
+                SectorOf(old, offset).CopyTo(torn.AsSpan(offset));
+            yield return (Flushed(name, torn), $", {this} loses the sectors at [{string.Join(' ', lost)}]");
+        }
+    }
+
+    public IEnumerable<int> SectorOffsets =>
+        Enumerable.Range(0, (bytes.Length + SectorBytes - 1) / SectorBytes).Select(static sector => sector * SectorBytes);
+
+    public static ReadOnlySpan<byte> SectorOf(byte[] file, int offset) => SealedBlock.At(file, offset, SectorBytes);
+
+    public override string ToString() => DiskRequests.NameOf(name);
+
+    private static byte[] Padded(byte[] content, int length)
+    {
+        var padded = new byte[Math.Max(content.Length, length)];
+        content.CopyTo(padded, 0);
+        return padded;
+    }
+
+    // Not a CRC: all blocks that contain their own CRC would collide.
+    private ulong HashOf(byte[] content)
+    {
+        var hash = Hash64.Bits(((ulong)content.Length << 32) | (name.Number << 8) | (byte)name.Kind);
+        var words = MemoryMarshal.Cast<byte, ulong>(content.AsSpan());
+        for (var i = 0; i < words.Length; i++)
+            if (words[i] != 0)
+                hash = Hash64.Bits((hash + (ulong)i) ^ words[i]);
+        return hash;
+    }
+}

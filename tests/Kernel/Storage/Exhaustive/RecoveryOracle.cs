@@ -1,0 +1,111 @@
+using Quorate.Kernel;
+using Quorate.Kernel.Storage;
+
+namespace Quorate.Tests.Storage;
+
+/// <summary>The promises of recovery (kernel/docs/design/storage.md#fault-model), checked on one data directory at a time.</summary>
+internal sealed class RecoveryOracle(bool isSingleServer)
+{
+    private readonly Effects _effects = new();
+
+    public long Recoveries { get; private set; }
+
+    /// <summary>Recovers a directory, and throws if a promise is broken. Returns whether the history can continue.</summary>
+    /// <param name="state">The state after a crash.</param>
+    /// <param name="corruption">The fault that has happened since that crash, if any.</param>
+    public bool Check(StorageState state, Corruption? corruption)
+    {
+        var owed = state.Owed;
+        var sink = new ModelSink(isSingleServer);
+        var recovery = Recover(state.Disk, sink);
+        if (corruption is { Name.Kind: DiskFileKind.Superblock, Result: null })
+        {
+            Assert.True(recovery.Result == RecoveryResult.Refused || state.Disk.Files.Count == 0, "A member starts without its votes.");
+            return false;
+        }
+        var isReported = recovery.Result != RecoveryResult.Recovered;
+        Assert.False(isReported && !owed.WasCorrupted, "Crashes alone are reported as corruption.");
+        Assert.False(isReported && !owed.MayReport, "Corruption is reported after a clean start or a repair.");
+        if (recovery.Folder is not { } folder)
+        {
+            Assert.True(recovery.Result == RecoveryResult.Refused, "The directory is taken for a new one.");
+            Assert.True(isSingleServer, "A member refuses to start.");
+            return false;
+        }
+
+        var log = sink.Log;
+        var target = folder.Superblock.State.RepairTarget;
+        Assert.True(log.End == folder.Last, "The log does not end with the last entry delivered.");
+        Assert.False(target.IsUnknown && !owed.MayNotKnowEnd, "The repair target is unknown, although the newest segment exists.");
+        Assert.True(Remembers(log, target, owed.Marked), "An entry before the last batch is lost silently.");
+        if (!Remembers(log, target, owed.Acknowledged))
+        {
+            // The one excused loss: a corrupt record in the last batch, before any mark covers it, looks like a torn write.
+            var hitsRecord = corruption is { Name.Kind: DiskFileKind.Journal, Offset: >= SegmentHeader.RecordsAt };
+            Assert.True(hitsRecord, "The last batch is lost silently, although its records were not corrupted.");
+            return false;
+        }
+
+        CheckOfferedEntries(state, folder.Journal, log);
+        if (corruption is { HitsHeader: true })
+            CheckWarning(folder, corruption.Name);
+        if (owed.WasCorrupted)
+            return true;
+        Assert.DoesNotContain(folder.Notes, static note => note.Contains("corrupt", StringComparison.Ordinal) && !IsOfTornSlot(note));
+        CheckOfflineHistory(state.Disk, log);
+        return true;
+    }
+
+    private static bool IsOfTornSlot(string note) => note == RecoveryText.SlotRepaired(0) || note == RecoveryText.SlotRepaired(1);
+
+    /// <summary>Returns whether a member has some entries, or knows that it must not vote as if it had never had them.</summary>
+    private static bool Remembers(ModelLog log, RepairTarget target, ModelLog entries)
+    {
+        if (log.StartsWith(entries) || target.IsUnknown)
+            return true;
+        return !target.IsReachedAt(log.End) && !entries.End.IsNewerThan(target.Position);
+    }
+
+    private static void CheckWarning(RecoveredFolder folder, DiskFile file)
+    {
+        var name = DiskRequests.NameOf(file);
+        if (folder.Journal.Segments.Any(segment => segment.Number == file.Number))
+            Assert.True(folder.Notes.Any(note => note.StartsWith(name, StringComparison.Ordinal)), "A corrupt header causes no warning.");
+    }
+
+    private void CheckOfferedEntries(StorageState state, JournalStart start, ModelLog log)
+    {
+        var tickets = new DiskTickets();
+        var reader = new JournalReader(new(1 << 20, tickets, StorageHarness.DiskId, start), tickets);
+        for (var index = new LogIndex(1); index <= log.End.Index; index = index.Next)
+        {
+            _effects.Clear();
+            reader.Read(index, _effects);
+            for (var i = 0; i < _effects.Count; i++)
+            {
+                var read = _effects[i];
+                var result = reader.Completed(read.Ticket, DiskOutcome.Done, state.Disk.Read(read), _effects, out var portion);
+                Assert.False(result == JournalReadResult.Damaged && !state.Owed.WasCorrupted, "Crashes alone make an entry unreadable.");
+                for (; portion.TryNext(out var entry, out _); index = entry.Index)
+                    Assert.True(log.StartsWith(ModelLog.Of(entry.Chain)), "A truncated entry is offered to a follower.");
+            }
+        }
+    }
+
+    private void CheckOfflineHistory(DiskImage disk, ModelLog log)
+    {
+        var history = Recover(disk, new(isAlone: true) { NeedsHistory = true, Within = log });
+        Assert.True(history.Folder?.Last == log.End, "The offline history does not reach the end of the log.");
+    }
+
+    private Recovery Recover(DiskImage disk, ModelSink sink)
+    {
+        Recoveries++;
+        var recovery = new Recovery(new(), sink);
+        _effects.Clear();
+        recovery.Begin(_effects);
+        for (var i = 0; i < _effects.Count; i++)
+            recovery.Completed(_effects[i].Ticket, DiskOutcome.Done, disk.Read(_effects[i]), _effects);
+        return recovery;
+    }
+}

@@ -1,0 +1,45 @@
+namespace Quorate.Tests.Storage;
+
+/// <summary>What Raft and the checkpointer ask of a member's storage. Unless noted, a step ends when the disk is idle.</summary>
+internal enum StorageStep
+{
+    AppendOne,
+    AppendTwo,
+    /// <summary>Appends an entry, and leaves the first disk requests in flight during the next step.</summary>
+    BeginAppend,
+    /// <summary>A new leader lacks the same entries as the member, and appends one.</summary>
+    NewLeader,
+    /// <summary>A new leader has the first of the entries that the member lacks, and appends another one.</summary>
+    NewLeaderAhead,
+    /// <summary>A new leader replaces the member's last entry.</summary>
+    ReplaceOne,
+    ReplaceOneByTwo,
+    ReplaceTwoByOne,
+    /// <summary>Nothing is written until the tail mark is flushed.</summary>
+    Idle,
+    Snapshot,
+    SnapshotBeforeLast,
+    /// <summary>The leader sends a snapshot that is ahead of the member's log.</summary>
+    Install,
+    /// <summary>A new leader sends a snapshot that contradicts the member's log.</summary>
+    InstallOtherHistory,
+}
+
+/// <summary>The bounds of a search.</summary>
+/// <param name="Depth">The maximum number of steps in a history, after the prefix.</param>
+/// <param name="Crashes">The maximum number of crashes in a history.</param>
+internal sealed record SearchScope(int Depth, int Crashes)
+{
+    public StorageStep[] Steps { get; init; } = [.. Enum.GetValues<StorageStep>().Except([StorageStep.BeginAppend])];
+
+    /// <summary>The steps with which every history begins.</summary>
+    public StorageStep[] Prefix { get; init; } = [];
+
+    /// <summary>Whether one file is also corrupted, after any one of the crashes.</summary>
+    public bool Corrupts { get; init; } = true;
+
+    public bool IsSingleServer { get; init; }
+
+    /// <summary>The size of the membership. A large one spreads each superblock slot over several sectors, so that it can tear.</summary>
+    public int MembershipBytes { get; init; }
+}

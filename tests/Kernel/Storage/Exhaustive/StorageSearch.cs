@@ -1,0 +1,103 @@
+using Quorate.Kernel;
+using Quorate.Kernel.Storage;
+
+namespace Quorate.Tests.Storage;
+
+/// <summary>
+/// Runs every history of a scope. It crashes at each disk request, by a kill and by each outcome of a power failure, and then corrupts each
+/// sector, page and file. <see cref="RecoveryOracle"/> checks every resulting directory, and the history continues from there.
+/// </summary>
+internal sealed class StorageSearch(SearchScope scope)
+{
+    private readonly RecoveryOracle _oracle = new(scope.IsSingleServer);
+    private readonly Effects _effects = new();
+    private readonly Dictionary<(ulong Disk, Obligations, ClusterModel, int Crashes), int> _depthSearched = [];
+
+    /// <summary>Throws at the first broken promise, with its history. Returns the number of recoveries that were checked.</summary>
+    public long Run()
+    {
+        var start = new StorageState(NewDirectory(), new(1, ModelLog.Empty, ModelLog.Empty), new(ModelLog.Empty, ModelLog.Empty), []);
+        Explore(start, scope.Prefix, scope.Depth, scope.Crashes);
+        return _oracle.Recoveries;
+    }
+
+    // The components cannot be copied, so each history is replayed from the last start.
+    private void Explore(StorageState start, StorageStep[] steps, int depth, int crashes)
+    {
+        var process = new StorageProcess(start, scope.IsSingleServer, _effects);
+        if (!steps.All(process.TryTake))
+            return;
+        foreach (var crashed in process.CrashPoints.SelectMany(Crashes))
+            Visit(crashed, depth, crashes - 1);
+        if (depth == 0)
+            return;
+        foreach (var step in scope.Steps)
+            Explore(start, [.. steps, step], depth - 1, crashes);
+    }
+
+    private static IEnumerable<StorageState> Crashes(StorageState state)
+    {
+        if (!state.Disk.IsFlushed)
+            yield return state.After("kill", state.Disk);
+        foreach (var (disk, loss) in state.Disk.AfterPowerFailure())
+            yield return state.After($"power failure{loss}", disk);
+    }
+
+    private void Visit(StorageState crashed, int depth, int crashes)
+    {
+        if (!TryMarkSearched(crashed, depth, crashes))
+            return;
+        Restart(crashed, corruption: null, depth, crashes);
+        if (!scope.Corrupts || crashed.Owed.WasCorrupted || !crashed.Disk.IsFlushed)
+            return;
+        foreach (var corruption in crashed.Disk.Files.SelectMany(static file => file.Corruptions))
+            Restart(Corrupt(crashed, corruption), corruption, depth, crashes);
+    }
+
+    private bool TryMarkSearched(StorageState state, int depth, int crashes)
+    {
+        // After the last crash only recovery runs, so neither the cluster nor the remaining depth matters.
+        var isLast = crashes == 0;
+        var cluster = isLast ? default : state.Cluster;
+        var key = (state.Disk.Hash, state.Owed, cluster, crashes);
+        if (_depthSearched.TryGetValue(key, out var searched) && (isLast || searched >= depth))
+            return false;
+        _depthSearched[key] = depth;
+        return true;
+    }
+
+    private void Restart(StorageState state, Corruption? corruption, int depth, int crashes)
+    {
+        bool canContinue;
+        try
+        {
+            canContinue = _oracle.Check(state, corruption);
+        }
+        catch (Exception e)
+        {
+            throw new InvalidOperationException($"{e.Message}\n{state}", e);
+        }
+        if (canContinue && crashes > 0)
+            Explore(state, [], depth, crashes);
+    }
+
+    private static StorageState Corrupt(StorageState state, Corruption corruption)
+    {
+        var losesNewestSegment = corruption.LosesSegment && !state.Disk.Files.Any(HasLaterRecords);
+        var hidesEnd = losesNewestSegment || corruption.LosesTailMark;
+        var owed = state.Owed with { WasCorrupted = true, MayReport = true, MayNotKnowEnd = hidesEnd };
+        return state.After(corruption, state.Disk.With(corruption.Name, corruption.Result)) with { Owed = owed };
+
+        bool HasLaterRecords(FileImage file) =>
+            file.Name.Kind == DiskFileKind.Journal && file.Name.Number > corruption.Name.Number
+            && file.Bytes.Length > SegmentHeader.RecordsAt;
+    }
+
+    private DiskImage NewDirectory()
+    {
+        byte[] membership = [.. Enumerable.Range(1, scope.MembershipBytes).Select(static value => (byte)value)];
+        var slot = new byte[SuperblockImage.SlotBytes];
+        new SuperblockImage(0, 1, new() { Ensemble = 7, DiskId = StorageHarness.DiskId, Starts = 1, Membership = membership }).Write(slot);
+        return new([FileImage.Flushed(new(DiskFileKind.Superblock, 0), [.. slot, .. slot])]);
+    }
+}
