@@ -8,10 +8,21 @@ internal static class AdminMetrics
     {
         Name(text, "", "version").Add(version).Line();
         Name(text, "", "server_state").Add(view.Mode).Line();
+        if (PeerStateOf(view.Mode) is { } state)
+            Name(text, "", "peer_state").Add(state).Line();
         foreach (var metric in Metrics.All)
             if (metric.Read(view) is { } value)
                 Write(text, metric, value);
     }
+
+    /// <summary>Returns ZooKeeper's words for a serving member. Standalone and read-only servers have none.</summary>
+    private static string? PeerStateOf(string mode) => mode switch
+    {
+        "leader" => "leading - broadcast",
+        "follower" => "following - broadcast",
+        "observer" => "observing - broadcast",
+        _ => null,
+    };
 
     private static void Write(AdminText text, Metric metric, MetricValue value)
     {

@@ -63,6 +63,14 @@ public class FourLetterWordsTests
     }
 
     [Theory]
+    [InlineData("leader", "leading"), InlineData("follower", "following"), InlineData("observer", "observing")]
+    public void Mntr_has_the_peer_state_that_readiness_probes_expect(string mode, string state)
+    {
+        _view.Mode = mode;
+        Assert.Contains($"\nzk_peer_state\t{state} - broadcast\n", Answer("mntr"));
+    }
+
+    [Theory]
     [InlineData("srvr")]
     [InlineData("stat")]
     public void A_member_also_shows_its_role_in_the_ensemble(string word)

@@ -76,7 +76,7 @@ public class MetricTableTests
 
     [Theory]
     [InlineData("follower", OfLeaders)]
-    [InlineData("standalone", "quorum_size term log_lag confirmation_rounds election_timeout_ms " + OfLeaders)]
+    [InlineData("standalone", "peer_state quorum_size term log_lag confirmation_rounds election_timeout_ms " + OfLeaders)]
     public void A_server_omits_metrics_that_do_not_apply_to_it(string mode, string missing)
     {
         var all = Mntr().Select(static line => line.Split('=')[0]).ToArray();
