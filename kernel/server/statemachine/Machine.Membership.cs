@@ -108,6 +108,14 @@ internal sealed partial class Machine
         _membershipDigest = Digest.Of(_membership, salt: 0x3E3B) + Digest.Of(digested, salt: 0x3E3C);
     }
 
+    /// <summary>Removes the members, from /zookeeper/config too: Curator connects to the servers that it finds there.</summary>
+    private void ForgetMembership()
+    {
+        _membership = [];
+        _membershipDigest = Digest.Empty;
+        Tree.Overwrite(Tree.Find(SystemNodes.Config), []);
+    }
+
     private void WriteMembership(Span<byte> record)
     {
         record[0] = MembershipTag;

@@ -88,8 +88,7 @@ internal sealed partial class Machine
         Zxid = new(term, 0);
         _members = new();
         WritesAreStopped = false;
-        _membership = [];
-        _membershipDigest = Digest.Empty;
+        ForgetMembership();
         var sessions = Sessions.Count;
         var ephemerals = Tree.EphemeralCount;
         var longest = 0;

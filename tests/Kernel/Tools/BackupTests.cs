@@ -110,7 +110,10 @@ public class BackupTests
         using (var again = new RawSession(new ConnectionStream(server.Connect()), Timeout, owner, password))
         {
             Assert.Equal(owner, again.Id);
-            Assert.Equal(shown.Order(StringComparer.Ordinal), again.Tree().Order(StringComparer.Ordinal));
+            var restored = again.Tree();
+            // Curator would connect to the members that it finds in the configuration.
+            Assert.StartsWith("/zookeeper/config data= ", Assert.Single(restored.Except(shown)), StringComparison.Ordinal);
+            Assert.Equal(shown.Count, restored.Count);
             Create(again, "/later");
             var epoch = server.Members[0].Server.Machine.Zxid.Epoch;
             Assert.Equal(new Term(last.Epoch.Value + Cutover.TermsLeftOut + 1), epoch);

@@ -80,7 +80,7 @@ internal sealed class Reconfigurer(
 
     /// <summary>
     /// Appends the membership of a new ensemble, which is in no log yet. Clients then find it in /zookeeper/config. A standalone server has
-    /// none to show, but clears the membership stored in a backup of an ensemble.
+    /// none to show.
     /// </summary>
     private void PublishMembership()
     {
