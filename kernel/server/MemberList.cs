@@ -4,4 +4,9 @@ namespace Quorate.Kernel;
 /// <param name="Members">The members by ascending id, including a member that is being removed.</param>
 /// <param name="IsReconfigured">Whether a reconfig has changed the members. Afterwards the list determines the addresses; before, the
 /// configuration does.</param>
-internal sealed record MemberList(IReadOnlyList<EnsembleMember> Members, bool IsReconfigured);
+/// <param name="IsRelocated">Whether the addresses may be those of another cluster, so that this server must not use them.</param>
+internal sealed record MemberList(IReadOnlyList<EnsembleMember> Members, bool IsReconfigured, bool IsRelocated = false)
+{
+    /// <summary>Whether this server takes its addresses from the list, and not from its configuration.</summary>
+    public bool SetsAddresses => IsReconfigured && !IsRelocated;
+}

@@ -129,6 +129,9 @@ public sealed record Settings
     /// <summary>Whether this server may start a new ensemble of <see cref="Ensemble"/>. Otherwise it can only join one.</summary>
     internal bool MayFoundEnsemble { get; init; } = true;
 
+    /// <summary>Whether this server's line in <see cref="Ensemble"/> is from its data directory: the configuration has none.</summary>
+    internal bool IsOwnLineStored { get; init; }
+
     /// <summary>The time for which an empty server must run at the address of a member before the autopilot accepts it.</summary>
     internal TimeSpan NewDiskStableTime { get; init; } = TimeSpan.FromSeconds(10);
 

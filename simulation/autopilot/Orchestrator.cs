@@ -71,6 +71,7 @@ internal sealed class Orchestrator
         {
             Ensemble = [.. lines.Union([machine.Own!]).OrderBy(static line => line.Id.Value)],
             MayFoundEnsemble = machine.NamesFounders && lines.Contains(machine.Own!),
+            IsOwnLineStored = !lines.Contains(machine.Own!),
             MembersFile = "members",
             TracksReadiness = true,
         };

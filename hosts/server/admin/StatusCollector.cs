@@ -106,7 +106,7 @@ internal sealed class StatusCollector(
         own = own with { ClientLoad = await queries.Ask(HostReporter.ClientLoadOf) };
         var status = Read(report, own) with { Sessions = sessions, GuessableSessions = guessable, Znodes = znodes, UsedBytes = used };
         var explained = status.Members.Select(member => member with { LastAttempt = MemberRules.LastAttempt(member, status) });
-        status = status with { Members = await Task.WhenAll(explained.Select(WithLink)) };
+        status = status with { Members = await Task.WhenAll(explained.Select(member => WithLink(member, list))) };
         var awaited = await FindAwaited(report);
 
         // The change of a member that is cut off may be its repair.
@@ -189,7 +189,7 @@ internal sealed class StatusCollector(
     private Task<MemberStatus[]> FindAwaited(EnsembleReport report) => Task.WhenAll(
         from line in options.Settings.Ensemble
         where report.Members.Count == 0 && line.Id != report.Id && links?.IsLinked(line.Id) == false
-        select WithLink(new() { Id = line.Id.Value, PeerAddress = line.PeerAddress, ClientAddress = line.ClientAddress }));
+        select WithLink(new() { Id = line.Id.Value, PeerAddress = line.PeerAddress, ClientAddress = line.ClientAddress }, list: null));
 
     /// <summary>Reads the configuration again. Returns it, and the problems of this machine with those that a restart would add.</summary>
     private async Task<(ServerOptions Next, List<Problem> Problems)> CheckRestart(
@@ -246,7 +246,7 @@ internal sealed class StatusCollector(
     }
 
     /// <summary>Adds what the links know about a member that does not take part, or is not reached.</summary>
-    private async Task<MemberStatus> WithLink(MemberStatus member)
+    private async Task<MemberStatus> WithLink(MemberStatus member, MemberList? list)
     {
         var id = new ServerId((byte)member.Id);
         var takesPart = member is { IsConnected: true, HasOtherDisk: false, HasOtherEnsemble: false };
@@ -255,7 +255,10 @@ internal sealed class StatusCollector(
             return member;
         if (member.IsConnected && !takesPart)
             return await links.FindMisplaced(id) is { } from ? member with { Obstacle = MemberRules.Misplaced(member, from) } : member;
-        if (!PeerAddress.TryParse(member.PeerAddress, out var address))
+        var contact = list is { IsRelocated: true }
+            ? options.Settings.Ensemble.FirstOrDefault(line => line.Id == id)?.PeerAddress
+            : member.PeerAddress;
+        if (!PeerAddress.TryParse(contact ?? "", out var address))
             return member;
 
         // The last attempt to connect may be older than the start or the end of that server. But only a link checks the secret.

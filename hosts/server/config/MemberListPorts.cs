@@ -76,6 +76,9 @@ internal static class MemberListPorts
             return DescribeOtherClientPort(options, list, file);
 
         var fact = $"The server lines differ from the ensemble's member list: {string.Join("; ", differences)}.";
+        if (list is { IsReconfigured: true, IsRelocated: true })
+            return $"{fact} The lines are used, because this server may be a copy. If they are right, change the list: "
+                + "quorate members add. Otherwise correct them, and restart the server.";
         if (list.IsReconfigured)
             return $"{fact} The list is used, because a reconfig has changed it. Correct the server lines. "
                 + "If they are right, change the list: quorate members add.";
@@ -136,7 +139,7 @@ internal static class MemberListPorts
     }
 
     private static EnsembleMember? Own(ServerOptions options, MemberList? list) =>
-        list is { IsReconfigured: true } ? list.Members.FirstOrDefault(member => member.Id == options.Settings.Id) : null;
+        list is { SetsAddresses: true } ? list.Members.FirstOrDefault(member => member.Id == options.Settings.Id) : null;
 
     private static EnsembleMember? LineOf(ServerOptions options, ServerId id) =>
         options.Settings.Ensemble.FirstOrDefault(line => line.Id == id);

@@ -172,6 +172,7 @@ internal sealed class ServerOptionsBuilder
             Autopilot = Ensemble.Autopilot is not null,
             MembersFile = Ensemble.MembersFile,
             MayFoundEnsemble = Ensemble.MayFoundEnsemble(),
+            IsOwnLineStored = Ensemble.IsOwnFromFolder,
             SaslEnabled = SaslScheme || JaasFile is not null,
             SuperSasl = SuperSasl,
             RequiredSchemes = EnforceAuth || IsClosed ? Schemes : [],

@@ -8,7 +8,7 @@ using Quorate.Tests.Processes;
 namespace Quorate.Tests.Hosts;
 
 /// <summary>
-/// A reconfig changes the ports of a running server. After a restart, the server uses them again, whatever its configuration says.
+/// A reconfig changes the ports of a running server. After a restart, the server uses them again, even if its own line has others.
 /// </summary>
 [Slow]
 public sealed class ReconfigPortsTests : IAsyncDisposable
@@ -108,6 +108,39 @@ public sealed class ReconfigPortsTests : IAsyncDisposable
             _members.Line(id, peers: ports[0], clients: ports[1]), _members.Line(others[id == 1 ? 1 : 0], peers: ports[2])));
         await _members.Start(id);
         await _members.Serves(ports[1]);
+    }
+
+    [Fact]
+    public async Task Copies_on_the_same_machine_neither_take_nor_call_the_ports_of_the_originals()
+    {
+        await _members.StartThree();
+        Assert.Equal(0, await _members.Change(_members.Clients[1], _members.Line(3)));
+        await _members.List(_members.Clients[2]);
+        await _members.Stop(1, 2, 3);
+        using var original = new TcpListener(IPAddress.Loopback, _members.Peers[3]);
+        original.Start();
+
+        int[] clients = [.. Enumerable.Range(0, 4).Select(static _ => ServerProcess.FreePort())];
+        string[] lines = [.. Enumerable.Range(1, 3).Select(id => _members.Line(id, peers: ServerProcess.FreePort(), clients: clients[id]))];
+        _members.Configure(1, lines);
+        _members.Configure(2, lines);
+        await _members.Start(1, 2);
+        await _members.Serves(clients[1]);
+        await _members.Server(1).Operators!.Status();
+        await _members.IsClosed(_members.Peers[1]);
+        await _members.IsClosed(_members.Clients[1]);
+        Assert.False(original.Pending());
+    }
+
+    [Fact]
+    public async Task The_status_warns_before_a_restart_with_lines_that_name_no_member()
+    {
+        await _members.StartThree();
+        string[] moved = [.. Enumerable.Range(1, 3).Select(id => _members.Line(id, peers: ServerProcess.FreePort()))];
+        Assert.Equal(0, await _members.Change(_members.Clients[1], moved));
+        await _members.Until(
+            async () => (await _members.Server(1).Operators!.Status()).Problems.Any(static it => it.Code == "restart-wrong-line"),
+            "the status reports the lines");
     }
 
     [Fact]

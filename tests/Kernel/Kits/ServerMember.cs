@@ -13,7 +13,7 @@ internal sealed class ServerMember(ServerWorld world, Settings settings) : TestH
     private ulong _starts;
     private ulong _lastConnection;
 
-    public ServerId Id => settings.Id;
+    public ServerId Id => Settings.Id;
     public CrashingDisk Disk { get; set; } = new();
     public Role Role { get; private set; }
     public ServerId Leader { get; private set; }
@@ -24,6 +24,12 @@ internal sealed class ServerMember(ServerWorld world, Settings settings) : TestH
 
     /// <summary>The kinds of files whose requests wait for <see cref="ResumeHung"/>.</summary>
     public DiskFileKind[] HungFiles { get; set; } = [];
+
+    /// <summary>The settings from the next start on.</summary>
+    public Settings Settings { get; set; } = settings;
+
+    /// <summary>Called after each input.</summary>
+    public Action? Stepped { get; set; }
 
     /// <summary>The limits from the next start on; null for those of the world.</summary>
     public Limits? Limits { get; set; }
@@ -51,7 +57,7 @@ internal sealed class ServerMember(ServerWorld world, Settings settings) : TestH
     {
         Assert.False(IsUp, $"member {Id} is up");
         (Role, Leader) = (Role.Follower, default);
-        var current = settings with { NewestFormat = NewestFormat ?? settings.NewestFormat };
+        var current = Settings with { NewestFormat = NewestFormat ?? Settings.NewestFormat };
         StartProcess(new(current, Limits ?? world.Limits, Id.Value + 1000 * ++_starts, this));
         Step(InputKind.Tick, 0, default);
     }
@@ -76,6 +82,7 @@ internal sealed class ServerMember(ServerWorld world, Settings settings) : TestH
         if (!IsUp)
             return;
         RunBatch(kind, subject, bytes, outcome);
+        Stepped?.Invoke();
         for (var turns = 0; _closed.Count > 0 || Server.NextDeadline == Now.Instant; turns++)
         {
             Assert.True(turns < 1000, "the server asks for ticks without end");

@@ -10,7 +10,7 @@ namespace Quorate.Kernel.Members;
 /// uses the same hello messages to find the ensemble again.
 /// </summary>
 internal sealed class Bootstrap(
-    ServerContext context, Lifecycle lifecycle, Contacts contacts, AddressExchange addresses, NonMembers nonMembers)
+    ServerContext context, Lifecycle lifecycle, Contacts contacts, AddressExchange addresses, NonMembers nonMembers, Relocation relocation)
 {
     private const string OnlyJoins = "This server waits until an ensemble accepts it. It starts no new one, because quorate.founders does "
         + "not name exactly the ids of its server lines. Only if there is no ensemble yet, set that key on all servers, and restart them.";
@@ -21,6 +21,7 @@ internal sealed class Bootstrap(
     private BootstrapAgreement? _agreement;   // null once this member belongs to an ensemble
     private readonly string?[] _obstacles = new string?[byte.MaxValue + 1];   // by the last hello message of each server
     private readonly bool[] _hasInitialState = new bool[byte.MaxValue + 1];
+    private bool _hasMetRelocatedMember;   // a join offer always follows a hello
     private bool _hasLoggedDecline, _hasLoggedTwoStates, _hasLoggedOtherMembers, _hasLoggedAbandoned;
 
     /// <summary>What keeps this server from an ensemble with those it is connected with, and what to do; null if nothing does.</summary>
@@ -86,11 +87,8 @@ internal sealed class Bootstrap(
         Span<byte> body = stackalloc byte[BootstrapAgreement.HelloBytesMax];
         if (lifecycle.IsInEnsemble)
         {
-            var hello = context.Links.Body;
-            hello.Clear();
-            BinaryPrimitives.WriteUInt64LittleEndian(hello[hello.Reserve(sizeof(ulong))], _raft.AnnouncedEnd.Value);
-            hello.Append(_raft.Membership.Encode());
-            context.Links.Send(to, PeerKind.Hello, hello.Written, effects);
+            new MemberHello(_raft.AnnouncedEnd, _raft.Membership, relocation.IsRelocated).Write(context.Links.Body);
+            context.Links.Send(to, PeerKind.Hello, context.Links.Body.Written, effects);
         }
         else if (context.HardState.IsDurable(HardStateChange.Start))
             effects.Send(to, PeerCodec.Write(
@@ -165,8 +163,8 @@ internal sealed class Bootstrap(
             SendHello(from, effects);
             nonMembers.OfferToJoin(from, message.Sender.DiskId, effects);
         }
-        else if (message.Body.Length >= sizeof(ulong))
-            MemberHelloReceived(from, message, effects);
+        else if (MemberHello.Read(message.Body) is { } hello)
+            MemberHelloReceived(from, message, hello, effects);
     }
 
     private void HelloReceivedWithoutEnsemble(ServerId from, in PeerMessage message, Effects effects)
@@ -178,8 +176,9 @@ internal sealed class Bootstrap(
                 BootstrapHelloReceived(from, message.Sender.DiskId, hello, effects);
             return;
         }
-        if (message.Body.Length < sizeof(ulong) || !Membership.TryDecode(message.Body[sizeof(ulong)..], out var membership))
+        if (MemberHello.Read(message.Body) is not { Membership: { } membership } ofMember)
             return;
+        _hasMetRelocatedMember |= ofMember.IsRelocated;
         var isListed = membership.Find(_settings.Id)?.DiskId == context.HardState.State.DiskId;
         if (!isListed || !MayJoin(message.Sender.Ensemble, membership))
         {
@@ -192,12 +191,11 @@ internal sealed class Bootstrap(
     }
 
     /// <summary>Processes the hello message of a server that belongs to an ensemble, as this one does.</summary>
-    private void MemberHelloReceived(ServerId from, in PeerMessage message, Effects effects)
+    private void MemberHelloReceived(ServerId from, in PeerMessage message, MemberHello hello, Effects effects)
     {
-        var heard = Membership.TryDecode(message.Body[sizeof(ulong)..], out var membership) ? membership : null;
-        _raft.RecordMembershipOf(from, heard ?? Membership.Empty);
-        _raft.OnHello(from, message, new(BinaryPrimitives.ReadUInt64LittleEndian(message.Body)), effects);
-        if (contacts.HasNoLeader && heard is not null && _raft.Recognizes(from, message.Sender))
+        _raft.RecordMembershipOf(from, hello.Membership ?? Membership.Empty);
+        _raft.OnHello(from, message, hello.LogEnd, effects);
+        if (contacts.HasNoLeader && hello is { IsRelocated: false, Membership: { } heard } && _raft.Recognizes(from, message.Sender))
             contacts.Heard(heard);
         if (EnsembleId.IsProvisional(message.Sender.Ensemble) && !_raft.IsProvisional)
             SendHello(from, effects);   // the sender accepts the final id only after a hello, and may have missed the first hello
@@ -295,7 +293,8 @@ internal sealed class Bootstrap(
 
     private void Decline(ServerId from, Membership membership)
     {
-        contacts.Add(membership);
+        if (!_hasMetRelocatedMember)
+            contacts.Add(membership);
         if (membership.Find(_settings.Id)?.DiskId == 0)
             return;   // the leader is about to append the disk id
         var howToAdd = _settings.MembersFile is { } file
@@ -328,7 +327,11 @@ internal sealed class Bootstrap(
         // A recorded wait for an initial state that was never announced does not count.
         var waitsFor = _agreement!.OwnStatus == BootstrapStatus.Empty ? RepairTarget.None : context.HardState.State.RepairTarget;
         // A restored state keeps its version, even if another member does not support it.
-        var state = context.HardState.State with { Format = Math.Max(format, context.HardState.State.Format) };
+        var state = context.HardState.State with
+        {
+            Format = Math.Max(format, context.HardState.State.Format),
+            IsRelocated = _hasMetRelocatedMember,
+        };
         context.HardState.Write(
             HardStateChange.Ensemble,
             state with { Ensemble = ensemble, Term = term, Membership = membership.Encode(), RepairTarget = waitsFor },
@@ -377,6 +380,7 @@ internal sealed class Bootstrap(
                 RepairTarget = state.RepairTarget,
             },
             context.Now);
+        relocation.Update(effects);   // the first hello needs the result
         for (var peer = context.Links.NextAfter(default); peer != default; peer = context.Links.NextAfter(peer))
             LinkChanged(peer, isUp: true, effects);
         _raft.Tick(context.Now, effects);

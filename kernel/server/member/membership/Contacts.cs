@@ -8,9 +8,9 @@ namespace Quorate.Kernel.Members;
 /// Before the first reconfig, the configuration has the addresses of the members, and they may change from one start to the next. After it,
 /// the log has them. The members connect to a server that is to join. A server that is not a member connects to the configured addresses
 /// and to the addresses it has received from members. So does a member without a leader, because addresses may have changed while it was
-/// down.
+/// down. A <see cref="Relocation">relocated</see> server connects only to addresses that an operator has given to it.
 /// </remarks>
-internal sealed class Contacts(ServerContext context, Lifecycle lifecycle, PendingReconfig reconfig)
+internal sealed class Contacts(ServerContext context, Lifecycle lifecycle, PendingReconfig reconfig, Relocation relocation)
 {
     private readonly Raft _raft = context.Raft;
     private readonly Settings _settings = context.Settings;
@@ -38,7 +38,11 @@ internal sealed class Contacts(ServerContext context, Lifecycle lifecycle, Pendi
     public void LeaderChanged(bool hasNoLeader) => HasNoLeader = hasNoLeader;
 
     /// <summary>Records the membership of another member. It counts only while this member has no leader.</summary>
-    public void Heard(Membership membership) => _heard = membership;
+    public void Heard(Membership membership)
+    {
+        if (!Relocation.SharesNoAddress(_settings, membership.Members))
+            _heard = membership;
+    }
 
     /// <summary>Records the members that the autopilot wants. With TLS, a host accepts only servers whose address it knows.</summary>
     public void Want(Membership wanted)
@@ -57,21 +61,34 @@ internal sealed class Contacts(ServerContext context, Lifecycle lifecycle, Pendi
             _heard = null;
         var heard = HasNoLeader ? _heard ?? Membership.Empty : null;
         var isCurrent = ReferenceEquals(_listed.Of, _raft.Membership) && ReferenceEquals(_listed.With, reconfig.Command)
-            && ReferenceEquals(_listed.Heard, heard);
+            && ReferenceEquals(_listed.Heard, heard) && MemberList?.IsRelocated == relocation.IsRelocated;
         if (!lifecycle.IsInEnsemble || isCurrent)
             return;
         _listed = (_raft.Membership, reconfig.Command, heard);
+        Servers = relocation.IsRelocated ? ServersFromOperator() : AllKnownServers(heard);
+        MemberList = ListOf(_raft.Membership);
+    }
+
+    private List<EnsembleMember> ServersFromOperator()
+    {
+        var contacts = new List<EnsembleMember>(_settings.Ensemble);
+        AddMembers(contacts, _wanted);
+        AddWanted(contacts);
+        AddJoiners(contacts);
+        return contacts;
+    }
+
+    private List<EnsembleMember> AllKnownServers(Membership? heard)
+    {
         var contacts = new List<EnsembleMember>();
         if (!IsReconfigured || !_raft.Membership.Includes(_settings.Id, _raft.Identity.DiskId))
             contacts.AddRange(_settings.Ensemble);
         AddMembers(contacts, _raft.Membership);
         AddWanted(contacts);
-        if (reconfig.Command is { } bytes)
-            AddJoiners(contacts, CommandCodec.Read(bytes).Body);
+        AddJoiners(contacts);
         if (heard is not null)
             AddOtherAddresses(contacts, heard);
-        Servers = contacts;
-        MemberList = ListOf(_raft.Membership);
+        return contacts;
     }
 
     /// <summary>Adds the wanted servers that are no members yet. Their lines may have been corrected since the start.</summary>
@@ -100,26 +117,31 @@ internal sealed class Contacts(ServerContext context, Lifecycle lifecycle, Pendi
     {
         var members = new List<EnsembleMember>();
         AddMembers(members, membership);
-        return new(members, IsReconfigured);
+        return new(members, IsReconfigured, relocation.IsRelocated);
     }
 
     /// <summary>Adds the members of an ensemble that an empty server has heard of. They may have joined after it was configured.</summary>
     public void Add(Membership membership)
     {
+        if (Relocation.SharesNoAddress(_settings, membership.Members))
+            return;
         var contacts = new List<EnsembleMember>(Servers);
         AddMembers(contacts, membership);
         if (contacts.Count > Servers.Count)
             Servers = contacts;
     }
 
-    private void AddJoiners(List<EnsembleMember> contacts, ReadOnlySpan<byte> record)
+    private void AddJoiners(List<EnsembleMember> contacts)
     {
-        var reader = new JuteReader(record);
+        if (reconfig.Command is not { } bytes)
+            return;
+        var reader = new JuteReader(CommandCodec.Read(bytes).Body);
         var wanted = new Reconfiguration();
         if (wanted.Read(_raft.Membership, ReconfigRequest.Read(ref reader), votersMin: 0) != ErrorCode.Ok)
             return;
         foreach (var (member, isObserver) in wanted.Servers)
-            AddMember(contacts, member, isObserver);
+            if (_raft.Membership.Find(member.Id) is null)
+                AddMember(contacts, member, isObserver);
     }
 
     private static void AddMembers(List<EnsembleMember> contacts, Membership membership)

@@ -6,13 +6,16 @@ internal sealed class MembershipParts
     public MembershipParts(ServerContext context, Lifecycle lifecycle, ProposalParts proposals)
     {
         NonMembers = new(context.Raft, context.Links, context.Clock, lifecycle);
-        Contacts = new(context, lifecycle, proposals.PendingReconfig);
+        Relocation = new(context, lifecycle);
+        Contacts = new(context, lifecycle, proposals.PendingReconfig, Relocation);
         var addresses = new AddressExchange(context.Settings, context.Raft, context.Links, lifecycle);
         Reconfigurer = new(context, lifecycle, proposals.PendingReconfig, proposals.Proposer, NonMembers, Contacts, addresses);
-        Bootstrap = new(context, lifecycle, Contacts, addresses, NonMembers);
+        Bootstrap = new(context, lifecycle, Contacts, addresses, NonMembers, Relocation);
     }
 
     public NonMembers NonMembers { get; }
+
+    public Relocation Relocation { get; }
 
     public Contacts Contacts { get; }
 
