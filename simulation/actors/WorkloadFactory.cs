@@ -10,7 +10,7 @@ internal static class WorkloadFactory
         .. LockWorkload.Special.Select(static workload => workload.Name), Registrant.SteadyName, Caller.Name, NaiveJob.Name, Writer.Name,
         LatePinger.Name, Flooder.Name, TtlRenewer.Name, Intruder.Name, Registrant.LeavingName, Registrant.ChangingName,
         FleetClient.Provider, FleetClient.Consumer, FleetClient.Waiter, ScriptedClient.Name, Registrant.FailingName, RawClient.HastyName,
-        BatchWriter.Name, ContainerUser.Name, Recycler.Name, MonitoringClient.Name,
+        BatchWriter.Name, ContainerUser.Name, TtlNodeOwner.Name, Recycler.Name, MonitoringClient.Name,
     ];
 
     /// <summary>Creates the program of a client, with the progress that it had before its computer crashed.</summary>
@@ -28,6 +28,7 @@ internal static class WorkloadFactory
             BatchWriter.Name => new BatchWriter(plan, ports),
             TtlRenewer.Name => new TtlRenewer(plan, ports),
             ContainerUser.Name => new ContainerUser(plan, ports),
+            TtlNodeOwner.Name => new TtlNodeOwner(plan, ports),
             Recycler.Name => new Recycler(plan, ports),
             MonitoringClient.Name => new MonitoringClient(plan, ports),
             Intruder.Name => new Intruder(plan, ports, world.HistoryCheckers.Expiry),

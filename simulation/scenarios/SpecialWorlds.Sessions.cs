@@ -68,6 +68,14 @@ internal static partial class SpecialWorlds
             Parse("at 3.1s pause clients for 1.6s")],
     }, Writer.Name, 6);
 
+    /// <summary>Lets TTL children expire while leaders fail. A slow disk leaves time for writes before their parents follow.</summary>
+    public static Scenario WithTtlNodes(Scenario scenario) => WithClients(scenario with
+    {
+        Settings = new() { ContainerCheckInterval = TimeSpan.FromMilliseconds(50), SnapshotEveryEntries = 20 },
+        Disk = new() { Flush = TimeSpan.FromMilliseconds(10), Stalls = 0 },
+        Faults = [Parse("at 2.5s crash leader for 100ms"), Parse("at 4s kill leader for 100ms")],
+    }, TtlNodeOwner.Name, 2);
+
     /// <summary>Lets silent sessions send syncs, while the leader often has no room for the entry that ends a silence.</summary>
     public static Scenario WithSyncsAfterSilence(Scenario scenario) => scenario with
     {

@@ -27,6 +27,8 @@ internal static class WorldKinds
             "The cluster is restored from a backup or imported while its clients keep running."),
         new("discovery", Weight: 31, DiscoveryWorld.Draw,
             "Calls to a service must continue while callers or instances lose the cluster."),
+        new("ttl-nodes", Weight: 8, static plain => WithTtlNodes(Quiet(plain)),
+            "Containers with data must follow their expired TTL children, through restarts and leader changes."),
 
         // Consensus and membership
         new("priorities", Weight: 11, static plain => WithMovesUnderPriorities(Quiet(plain)),

@@ -73,7 +73,11 @@ internal sealed class Cutovers(World world) : IEventTarget
                 _formerPasswords.TryAdd(session.Id, session.Password);
         var cutover = import.CutoverAt(target.Clock.Read(world.Now).Wall);
         Replace(target, effects => import.Begin(world.Seed + (ulong)Count, cutover, effects), import.Completed, cutover.Wait);
-        _tellCheckers = () => world.Checkers.CutOver(FolderImport.Index, losesWrites: false);
+        _tellCheckers = () =>
+        {
+            History.Model.ForgetExpiries();
+            world.Checkers.CutOver(FolderImport.Index, losesWrites: false);
+        };
     }
 
     /// <summary>Imports an export of an ensemble that has stopped all writes. Only the sessions of a rollback window continue.</summary>
@@ -101,6 +105,7 @@ internal sealed class Cutovers(World world) : IEventTarget
             // The model keeps its newest tree, whatever the export has.
             if (endsSessions)
                 History.Restored(History.Zxid, deletions);
+            History.Model.ForgetExpiries();
             History.BeginsAt(export.Summary!.LastZxid);
             world.Checkers.CutOver(FolderImport.Index, losesWrites: endsSessions);
         };

@@ -469,6 +469,12 @@ internal enum Bug
     ContainerDataNotRechecked,
     [Planted("The container cleaner", 3, "The leader proposes to delete containers to which clients have written data.")]
     WrittenContainerProposed,
+    [Planted("The container cleaner", 3, "A container with data stays although its last child has expired.")]
+    ExpiredContainerKept,
+    [Planted("The container cleaner", 3, "An expiry also ends the containers with data above the direct parent.")]
+    ExpiryReachesAncestors,
+    [Planted("The container cleaner", 3, "A container is deleted although its data was set after its last child expired.")]
+    DataAfterExpiryIgnored,
     [Planted("Lost appends", 3, "After a lost append, each answer of the follower begins another confirmation round.")]
     RoundsNeverEnd,
     [Planted("Late hosts", 1, "Each pause restarts the time to read, so a leader with regular pauses closes no session.")]

@@ -17,8 +17,12 @@ internal sealed partial class Machine
             return new(ApplyStatus.Applied, ErrorCode.NoNode, zxid, SessionId.None, 0, default);
         if (ContainerRules.KeepsData(Tree, slot) || !ContainerRules.MayDelete(Tree, slot, time))
             return new(ApplyStatus.Applied, ErrorCode.NotEmpty, zxid, SessionId.None, 0, default);
+        var parent = Tree.ParentOf(slot);
+        var isExpiry = EphemeralType.IsTtl(Tree.OwnerOf(slot));
         Tree.Begin();
         Remove(slot, zxid, changes);
+        if (isExpiry && Tree.ChildCountOf(parent) == 0 && ContainerRules.KeepsData(Tree, parent))
+            Tree.MarkExpired(parent);
         Tree.Commit();
         return new(ApplyStatus.Applied, ErrorCode.Ok, zxid, SessionId.None, 0, default);
     }

@@ -119,6 +119,7 @@ internal sealed class BackupReader(uint newestFormat = FormatVersion.Newest)
         var matchesHeader = _checks!.Position == header.Snapshot.Position
             && Machine.Digest == header.Digest
             && _offset == BackupHeader.Bytes + header.SnapshotBytes;
+        DeleteImportedOrphans();
         if (!matchesHeader)
             Refuse("the snapshot differs from the one in the header");
         else if (StateAudit.FlawOf(Machine, Machine.Zxid) is { } flaw)
@@ -129,6 +130,22 @@ internal sealed class BackupReader(uint newestFormat = FormatVersion.Newest)
                 header.Taken, header.IsConfirmed, header.LacksAcknowledged, header.Term, Machine.AppliedIndex, Machine.AppliedTerm,
                 Machine.Zxid, Machine.Digest, Machine.Tree.Count, Machine.Tree.EphemeralCount, Machine.Sessions.Count, _offset,
                 header.IsEarlier);
+    }
+
+    /// <summary>
+    /// Builds with format versions up to 7 imported ephemerals as TTL znodes if their session id begins with 0xff. So their backups can
+    /// hold such ephemerals after the end of the session.
+    /// </summary>
+    private void DeleteImportedOrphans()
+    {
+        var tree = Machine.Tree;
+        foreach (var owner in new List<SessionId>(tree.EphemeralOwners()))
+        {
+            if (owner.Value >>> 56 != 0xff || Machine.Sessions.Find(owner) != Sessions.None)
+                continue;
+            while (tree.EphemeralCountOf(owner) > 0)
+                tree.Delete(tree.FirstEphemeral(owner), Zxid.Zero);
+        }
     }
 
     private void Want(Part part, int bytes, int taken)

@@ -25,10 +25,15 @@ internal static class ContainerRules
         MayDelete(tree, slot, now) && !KeepsData(tree, slot)
         && (EphemeralType.IsTtl(tree.OwnerOf(slot)) || WasUsed(tree, slot) || IsOlder(tree, slot, now, neverUsed));
 
-    /// <summary>Whether a znode is a container whose data were set after its creation and are not empty.</summary>
-    /// <remarks>The data of the creation do not count, because some clients give every znode a default, such as their address.</remarks>
+    /// <summary>Whether a znode is a container that stays, because its data was set after its creation and is not empty.</summary>
+    /// <remarks>
+    /// The data of the creation does not count, because some clients give every znode a default, such as their address. Neither does data
+    /// that was set before the last child expired: Curator's PersistentTtlNode is such a container.
+    /// </remarks>
     public static bool KeepsData(Tree tree, int slot)
     {
+        if (tree.IsExpiredContainer(slot))
+            return false;
         // A multi can create and set with one zxid, and the version can wrap.
         var wasSet = tree.VersionOf(slot) != 0 || tree.MzxidOf(slot) != tree.CzxidOf(slot);
         return wasSet && tree.OwnerOf(slot) == EphemeralType.Container && !tree.DataOf(slot, out _).IsEmpty;

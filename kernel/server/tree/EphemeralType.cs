@@ -6,13 +6,19 @@ internal static class EphemeralType
     /// <summary>The value for a container.</summary>
     public const long Container = long.MinValue;
 
+    /// <summary>
+    /// The value for a container that the expiry of a TTL child has emptied. It is that of a TTL of 0, which no client can request. Only
+    /// the tree and its snapshots have it: <see cref="Tree.OwnerOf"/> returns <see cref="Container"/>.
+    /// </summary>
+    public const long ExpiredContainer = TtlMark;
+
     private const long TtlMark = unchecked((long)0xff00_0000_0000_0000), TtlBits = (1L << 40) - 1;
 
     /// <summary>Returns the value for a time to live.</summary>
-    public static long Ttl(long milliseconds) => TtlMark | milliseconds;
+    public static long Ttl(long milliseconds) => TtlMark | (milliseconds & TtlBits);
 
-    /// <summary>Whether the value is for a time to live.</summary>
-    public static bool IsTtl(long owner) => (owner & TtlMark) == TtlMark;
+    /// <summary>Whether the value is for a time to live. The first byte does not decide: session ids can begin with 0xff too.</summary>
+    public static bool IsTtl(long owner) => (owner & ~TtlBits) == TtlMark;
 
     /// <summary>Returns the time to live in milliseconds.</summary>
     public static long TtlOf(long owner) => owner & TtlBits;

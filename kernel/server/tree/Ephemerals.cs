@@ -173,6 +173,9 @@ internal sealed class Ephemerals
         row.Count = 0;
         foreach (var place in places)
         {
+            // In a backup, ephemerals that an earlier build has imported as TTL znodes all have the ordinal 0.
+            if (_places[place].Ordinal == 0)
+                _places[place].Ordinal = row.Count;
             _places[place].Previous = row.Last;
             _places[place].Next = Tree.None;
             Link(place);

@@ -20,6 +20,7 @@ internal sealed partial class Tree
         if (above.Cversion != int.MaxValue)   // the maximum stays: the counter of sequential names never goes back
             above.Cversion++;
         above.Pzxid = zxid;
+        ClearExpired(parent);
         AfterChange(parent, UndoKind.Children);
 
         var znode = new Znode { Parent = parent, Acl = acl, Owner = owner, Czxid = zxid, Mzxid = zxid, Pzxid = zxid };
@@ -65,8 +66,24 @@ internal sealed partial class Tree
         znode.Version = unchecked(znode.Version + 1);
         znode.Mzxid = zxid;
         znode.Mtime = time;
+        ClearExpired(slot);
         AfterChange(slot, UndoKind.Data);
         Quotas.DataSet(PathOf(slot), growth);
+    }
+
+    /// <summary>Records that the expiry of a TTL child has emptied a container. Clients see no change.</summary>
+    public void MarkExpired(int container)
+    {
+        Invariant.Holds(OwnerOf(container) == EphemeralType.Container && ChildCountOf(container) == 0);
+        BeforeChange(container, UndoKind.Children);
+        _slots[container].Owner = EphemeralType.ExpiredContainer;
+        AfterChange(container, UndoKind.Children);
+    }
+
+    private void ClearExpired(int slot)
+    {
+        if (IsExpiredContainer(slot))
+            _slots[slot].Owner = EphemeralType.Container;
     }
 
     /// <summary>Replaces the data and nothing else. The server updates its own znodes this way.</summary>
@@ -206,6 +223,7 @@ internal sealed partial class Tree
     {
         ref var znode = ref _slots[entry.Slot];
         ref readonly var before = ref entry.Before;
+        znode.Owner = before.Owner;   // new data and new children clear the mark of an expired container
         switch (entry.Kind)
         {
             case UndoKind.Children:

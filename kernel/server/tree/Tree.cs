@@ -128,7 +128,10 @@ internal sealed partial class Tree : IBlobOwners
     public int ChildrenCreatedOf(int slot) => _slots[slot].Cversion;
 
     /// <summary>Returns the stored owner; see <see cref="EphemeralType"/>.</summary>
-    public long OwnerOf(int slot) => _slots[slot].Owner;
+    public long OwnerOf(int slot) => IsExpiredContainer(slot) ? EphemeralType.Container : _slots[slot].Owner;
+
+    /// <summary>Whether a container has had no new data and no new child since <see cref="MarkExpired"/>.</summary>
+    public bool IsExpiredContainer(int slot) => _slots[slot].Owner == EphemeralType.ExpiredContainer;
 
     /// <summary>Whether a znode is ephemeral and has a sequence suffix, like the znodes in a lock's queue.</summary>
     public bool IsContender(int slot) => _slots[slot].IsEphemeral && Paths.HasSuffix(PathOf(slot));

@@ -5,6 +5,8 @@ namespace Quorate.Simulation.Checking;
 /// or is older than the setting and keeps no data, or a TTL znode whose time is over (kernel/docs/semantics.md#containers-and-ttls).
 /// </summary>
 /// <remarks>
+/// A container keeps data that was set, unless its last change is the expiry of a TTL child that left it empty. The model derives that
+/// from zxids. <see cref="FinalTree"/> checks the other direction: the leader keeps no other container.
 /// The leader decides by the entries that it has applied, so the znode may have been due at any earlier zxid of its term.
 /// </remarks>
 internal sealed class ContainerDeletion(CommittedHistory history, ServiceRules rules) : CommittedHistoryChecker(history)

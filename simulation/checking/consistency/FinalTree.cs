@@ -26,6 +26,8 @@ internal sealed class FinalTree(World world) : Checker
         if (world.HistoryCheckers.CommittedHistory.Model.Find(path, machine.Zxid) is not { } expected || expected.Stat != tree.StatOf(slot)
             || !tree.DataOf(slot, out _).SequenceEqual(expected.Data) || expected.Acl != RequestReader.Read(tree.Acls[tree.AclOf(slot)]))
             Report($"At zxid {machine.Zxid} the leader's znode {path} differs from that of the model: {tree.StatOf(slot)}.");
+        else if (ContainerRules.KeepsData(tree, slot) && !expected.IsKeptContainer)
+            Report($"At zxid {machine.Zxid} the leader keeps the container {path}, which it has to delete.");
         for (var child = tree.FirstChild(slot); child != Tree.None; child = tree.NextSibling(child))
             Compare(machine, child);
     }

@@ -34,8 +34,13 @@ internal sealed record Znode
 
     public int DataLength => Data?.Length ?? 0;
 
+    /// <summary>The zxid at which a TTL child last expired and left this znode empty; null if none has.</summary>
+    public Zxid? EmptiedByExpiry { get; init; }
+
     /// <summary>Whether this is a container that the leader must not delete, because a client has written data to it.</summary>
-    public bool IsKeptContainer => Kind == ZnodeKind.Container && Version > 0 && DataLength > 0;
+    public bool IsKeptContainer => Kind == ZnodeKind.Container && Version > 0 && DataLength > 0 && !IsUnchangedSinceExpiry;
+
+    private bool IsUnchangedSinceExpiry => EmptiedByExpiry is { } expiry && Pzxid == expiry && Mzxid < expiry;
 
     public Stat Stat => new()
     {

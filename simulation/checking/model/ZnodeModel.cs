@@ -131,6 +131,13 @@ internal sealed partial class ZnodeModel
         CollectionsMarshal.SetCount(_changes, changes);
     }
 
+    /// <summary>Forgets which containers an expiry has emptied. ZooKeeper's files do not record that.</summary>
+    public void ForgetExpiries()
+    {
+        foreach (var path in _znodes.Keys.Where(path => Current(path)?.EmptiedByExpiry is not null).ToList())
+            Put(path, Current(path)! with { EmptiedByExpiry = null });
+    }
+
     /// <summary>Gives the root the data that one of ZooKeeper's servers had, without a transaction.</summary>
     public void AdoptRootData(byte[] data) => Put(PathRules.Root, Current(PathRules.Root)! with { Data = data });
 
@@ -216,6 +223,9 @@ internal sealed partial class ZnodeModel
         if (!isDue || znode.Children.Count > 0)
             return new(ErrorCode.NotEmpty, zxid);
         Remove(path, zxid);
+        var above = PathRules.Parent(path);
+        if (znode.Kind == ZnodeKind.Ttl && Current(above) is { Kind: ZnodeKind.Container, Children.Count: 0 } parent)
+            Put(above, parent with { EmptiedByExpiry = zxid });
         return new(ErrorCode.Ok, zxid);
     }
 

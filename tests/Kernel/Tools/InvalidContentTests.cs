@@ -72,6 +72,17 @@ public class InvalidContentTests
     }
 
     [Fact]
+    public void A_backup_is_read_without_the_dead_locks_that_an_earlier_build_has_imported()
+    {
+        var world = Populated();
+        var lockNode = new Znode { Parent = Tree.Root, Owner = unchecked((long)0xffa2_f0c5_d123_0001) };
+        world.Server.Machine.Tree.Insert(lockNode, "/dead"u8, [], dataIsNull: true);
+        var backup = Backups.Read(BackupOf(world));
+        Assert.Null(backup.Refusal);
+        Assert.Equal(Tree.None, backup.Machine.Tree.Find("/dead"u8));
+    }
+
+    [Fact]
     public void A_backup_at_the_last_index_is_refused()
     {
         var machine = new Machine(hashKey: 1);

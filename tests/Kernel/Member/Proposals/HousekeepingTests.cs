@@ -1,3 +1,4 @@
+using Quorate.Kernel;
 using Quorate.Kernel.Frontend;
 using Quorate.Kernel.Members;
 using Quorate.Kernel.Wire;
@@ -9,6 +10,7 @@ namespace Quorate.Tests.Members;
 public class HousekeepingTests
 {
     private const int SystemZnodes = 4;
+    private const string Worker = "/pool/worker", Touch = "/pool/worker/touch";
 
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
@@ -175,6 +177,71 @@ public class HousekeepingTests
         world.Finish();
         Assert.InRange(Array.IndexOf(watcher.Take(), "! NodeDeleted /dead"), 0, ContainerCleaner.Window);
     }
+
+    [Theory]
+    [InlineData("nothing", false), InlineData("a restart", false), InlineData("a restart from a snapshot", false)]
+    [InlineData("a failed multi", false), InlineData("another TTL child", false)]
+    [InlineData("new data", true), InlineData("a lock", true)]
+    public void A_container_with_data_follows_its_expired_child_unless_it_is_used_again(string afterExpiry, bool stays)
+    {
+        var world = SoloWorld.Serving(new() { ContainerCheckInterval = Second, ContainerDeletesPerMinute = 1 });
+        var client = Announce(world.Client(timeout: 40_000));
+        world.Wait(2.5);
+        Assert.Equal(SystemZnodes + 2, world.Server.ZnodeCount);
+        switch (afterExpiry)
+        {
+            case "a restart":
+                world.KillAndRestart();
+                break;
+            case "a restart from a snapshot":
+                world.Execute(OperatorRequest.Snapshot);
+                world.KillAndRestart();
+                break;
+            case "a failed multi":
+                client.Multi(MultiOperations.Set(Worker, "idle"), MultiOperations.Check("/missing"));
+                client.Multi(MultiOperations.Create(Touch), MultiOperations.Check("/missing")).SendAll();
+                break;
+            case "another TTL child":
+                CreateTouch(client.Set(Worker, "idle")).SendAll();
+                break;
+            case "new data":
+                client.Set(Worker, "idle").SendAll();
+                break;
+            case "a lock":
+                client.Ephemeral(Touch).Delete(Touch).SendAll();
+                break;
+        }
+        world.CheckInvariants();
+        world.Wait(200);
+        Assert.Equal(SystemZnodes + (stays ? 2 : 1), world.Server.ZnodeCount);
+    }
+
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public void A_container_with_data_stays_if_a_client_has_deleted_its_last_child(bool isAfterExpiry)
+    {
+        var world = SoloWorld.Serving(new() { ContainerCheckInterval = Second });
+        var client = Announce(world.Client(timeout: 40_000)).Create(Worker + "/other").SendAll();
+        if (isAfterExpiry)
+            world.Wait(2.5);
+        client.Delete(Worker + "/other").Delete(Touch).SendAll();
+        world.Wait(5);
+        Assert.Equal(SystemZnodes + 2, world.Server.ZnodeCount);
+    }
+
+    /// <summary>Creates the znodes of Curator's PersistentTtlNode, below another container. The data of both containers is set.</summary>
+    private static WorldClient Announce(WorldClient client)
+    {
+        foreach (var path in (string[])["/pool", Worker])
+            client.Request("container", OpCode.CreateContainer, w => Create(w, path, 4)).Set(path, "busy");
+        return CreateTouch(client).SendAll();
+    }
+
+    private static WorldClient CreateTouch(WorldClient client) => client.Request("ttl", OpCode.CreateTtl, static w =>
+    {
+        Create(w, Touch, 5);
+        w.Long(1000);
+    });
 
     /// <summary>Adds a multi that takes and releases locks. Each path is the key with a number in place of {0}.</summary>
     private static WorldClient LockAndRelease(WorldClient client, string key, int first = 0, int count = 1)
