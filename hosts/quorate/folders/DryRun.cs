@@ -27,6 +27,8 @@ internal static class DryRun
         var options = Options(config, inJvm, problems);
         var import = Follower.Read(source, how with { Limits = options.Limits, LeftToTail = 0 });
         problems.AddRange(import.ExceededLimits);
+        if (import.LostAcls is { } lost)
+            problems.Add(lost);
         problems.AddRange(import.Summary!.UnusableIdentities
             .Where(it => !(options.Settings.SaslEnabled && it.Identity.StartsWith("sasl:", StringComparison.Ordinal)))
             .Select(static it => $"No client could use the ACL entry {it.Identity}, as in {it.Example}."));

@@ -105,7 +105,7 @@ internal static class ImportCommand
         var newest = histories.Aggregate(static (best, next) => next.IsNewerThan(best) ? next : best);
         foreach (var history in histories)
         {
-            if (newest.FirstConflict(history) is { } zxid)
+            if (history != newest && newest.FirstConflict(history) is { } zxid)
                 throw new StartRefusedException(
                     $"{newest.Name} and {history.Name} have different transactions under zxid {zxid}: "
                     + "they are not members of one ensemble. Import the folder whose data you want by itself.");

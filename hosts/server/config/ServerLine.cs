@@ -37,7 +37,8 @@ internal sealed record ServerLine(
     public static ServerLine Parse(ConfigValue line)
     {
         if (!byte.TryParse(line.Key.AsSpan(Prefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var id) || id == 0)
-            throw line.Refused("N in server.N must be a number from 1 to 255, the myid of that member");
+            throw line.Refused("N in server.N must be a number from 1 to 255, the myid of that member. To migrate a ZooKeeper cluster "
+                + "with another id, renumber that member in all server lines and in its myid: see hosts/docs/operating/migration.md");
         if (line.Value.Contains('|', StringComparison.Ordinal))
             throw line.Refused("use one address for each member; several addresses joined by | are not supported");
         var parts = line.Value.Split(';', StringSplitOptions.TrimEntries);

@@ -1,5 +1,3 @@
-using System.IO.Compression;
-
 namespace Quorate.Hosts.Tcp;
 
 /// <summary>The files of a ZooKeeper server: its snapshots, and its logs, which may be in another folder. They are only read.</summary>
@@ -7,6 +5,7 @@ namespace Quorate.Hosts.Tcp;
 internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
 {
     private const string Version2 = "version-2";
+    private const int EpochBytesMax = 4096;
     private const string CurrentEpoch = "currentEpoch";
     private static readonly string[] EpochNames = ["acceptedEpoch", CurrentEpoch];
 
@@ -117,12 +116,10 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
     /// <exception cref="StartRefusedException">A file cannot be read.</exception>
     public ZooKeeperHistory History(Zxid after = default)
     {
-        var history = new ZooKeeperHistory(DataDir, Names(_snapshots), Names(_logs));
+        var history = new ZooKeeperHistory(DataDir, new(Names(_snapshots), Names(_logs)), Open, after);
         var epochFile = Path.Combine(_snapshots, CurrentEpoch);
         if (File.Exists(epochFile))
-            history.AddEpoch(Bytes(epochFile));
-        foreach (var file in history.Logs.Where(log => log.Zxid > after))
-            history.AddLog(file, Bytes(Path.Combine(_logs, file.Name)));
+            history.AddEpoch(EpochText(epochFile));
         return history;
     }
 
@@ -135,12 +132,12 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
         {
             var path = Path.Combine(_snapshots, name);
             if (File.Exists(path))
-                import.AddEpoch(name, Bytes(path));
+                import.AddEpoch(name, EpochText(path));
         }
         while (import.Wanted is { } file)
         {
-            var folder = file.IsLog ? _logs : _snapshots;
-            import.Give(Bytes(Path.Combine(folder, file.Name), file.Compression));
+            using var bytes = Open(file);
+            import.Give(bytes);
         }
         return import;
     }
@@ -149,7 +146,7 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
     {
         if (!File.Exists(path))
             return 0;
-        return uint.TryParse(Bytes(path), CultureInfo.InvariantCulture, out var epoch) ? epoch : 0;
+        return uint.TryParse(EpochText(path), CultureInfo.InvariantCulture, out var epoch) ? epoch : 0;
     }
 
     private static string Inside(string folder)
@@ -175,42 +172,15 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
         }
     }
 
-    private static byte[] Bytes(string path, SnapshotCompression packing = SnapshotCompression.None)
+    private static byte[] EpochText(string path)
     {
-        PrivateFiles.RefuseLink(path);
-        try
-        {
-            return packing == SnapshotCompression.None ? SafePaths.ReadAll(path) : Unpack(path);
-        }
-        catch (InvalidDataException)
-        {
-            // The file is damaged: it does not end like a snapshot. An older one may be complete.
-            return [];
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or OutOfMemoryException)
-        {
-            throw new StartRefusedException($"{path} cannot be read: {e.Message}", e);
-        }
+        using var file = new StreamedFile(path, windowBytes: EpochBytesMax);
+        return file.Read(0, EpochBytesMax).ToArray();
     }
 
-    /// <summary>Measures a snapshot before it takes memory for it, because a small file can unpack to gigabytes.</summary>
-    private static byte[] Unpack(string path)
+    private StreamedFile Open(ZooKeeperFile file)
     {
-        using var measured = new GZipStream(SafePaths.OpenRead(path), CompressionMode.Decompress);
-        var buffer = new byte[64 << 10];
-        long length = measured.ReadAtLeast(buffer, buffer.Length, throwOnEndOfStream: false);
-        // Without the magic number the file is no snapshot, and its first bytes are enough to show that.
-        if (!buffer.AsSpan().StartsWith("ZKSN"u8))
-            return buffer[..(int)Math.Min(length, sizeof(int))];
-        for (var count = measured.Read(buffer); count > 0; count = measured.Read(buffer))
-        {
-            length += count;
-            if (length > Array.MaxLength)
-                throw new IOException("It unpacks to more than 2 GiB, the limit for a snapshot.");
-        }
-        using var packed = new GZipStream(SafePaths.OpenRead(path), CompressionMode.Decompress);
-        var snapshot = new byte[length];
-        packed.ReadExactly(snapshot);
-        return snapshot;
+        var folder = file.IsLog ? _logs : _snapshots;
+        return new(Path.Combine(folder, file.Name), isGzip: file.Compression == SnapshotCompression.Gzip);
     }
 }

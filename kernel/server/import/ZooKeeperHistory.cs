@@ -13,32 +13,34 @@ namespace Quorate.Kernel;
 /// </remarks>
 internal sealed class ZooKeeperHistory
 {
-    private readonly List<TxnHeader> _headers = [];
+    private readonly List<ZooKeeperFile> _logs;
+    private readonly Func<ZooKeeperFile, FileBytes> _open;
 
-    /// <summary>Creates the history of a member from the names of its files.</summary>
+    /// <summary>Reads the history of a member. Errors in its logs are ignored here; the import reports them.</summary>
     /// <param name="name">The name of the member's folder in messages.</param>
-    /// <param name="snapshotNames">The names of all files in <c>dataDir/version-2</c>.</param>
-    /// <param name="logNames">The names of all files in <c>dataLogDir/version-2</c>.</param>
-    public ZooKeeperHistory(string name, IEnumerable<string> snapshotNames, IEnumerable<string> logNames)
+    /// <param name="folder">The member's files.</param>
+    /// <param name="open">Opens a log. No transaction is kept in memory, so each comparison reads the logs again.</param>
+    /// <param name="after">Only logs that begin after this transaction are read.</param>
+    public ZooKeeperHistory(string name, ZooKeeperFolder folder, Func<ZooKeeperFile, FileBytes> open, Zxid after = default)
     {
         Name = name;
-        var folder = new ZooKeeperFolder(snapshotNames, logNames);
-        Logs = folder.Logs;
+        _logs = folder.Logs.FindAll(log => log.Zxid > after);
+        _open = open;
         if (folder.Snapshots.Count > 0)
             Last = folder.Snapshots[0].Zxid;
+        using var cursor = new Cursor(this);
+        while (cursor.NextAfter(Last) is { } header)
+            Last = header.Zxid;
     }
 
     /// <summary>The name of the member's folder in messages.</summary>
     public string Name { get; }
 
-    /// <summary>The logs, in the order in which <see cref="AddLog"/> needs them.</summary>
-    public IReadOnlyList<ZooKeeperFile> Logs { get; }
-
     /// <summary>The member's last epoch; 0 if it was never in an ensemble.</summary>
     public uint Epoch { get; private set; }
 
     /// <summary>The member's last transaction, in a log or in a snapshot.</summary>
-    public Zxid Last { get; private set; }
+    public Zxid Last { get; }
 
     /// <summary>Reads the text of <c>currentEpoch</c>. Text that is not a number is ignored, as if the file did not exist.</summary>
     public void AddEpoch(ReadOnlySpan<byte> text)
@@ -47,34 +49,58 @@ internal sealed class ZooKeeperHistory
             Epoch = (uint)epoch;
     }
 
-    /// <summary>Reads a log. Errors are ignored here; the import reports them.</summary>
-    public void AddLog(ZooKeeperFile file, ReadOnlySpan<byte> bytes)
-    {
-        var log = new ZooKeeperLog(file.Name, bytes);
-        while (log.MoveNext())
-            if (_headers.Count == 0 || log.Current.Header.Zxid > _headers[^1].Zxid)
-                _headers.Add(log.Current.Header);
-        if (_headers.Count > 0 && _headers[^1].Zxid > Last)
-            Last = _headers[^1].Zxid;
-    }
-
     /// <summary>Whether the data is newer than another member's, as in ZooKeeper's elections: by epoch, then by last transaction.</summary>
     public bool IsNewerThan(ZooKeeperHistory other) => Epoch != other.Epoch ? Epoch > other.Epoch : Last > other.Last;
 
     /// <summary>Finds the first zxid for which two members have different transactions; null if there is none.</summary>
     public Zxid? FirstConflict(ZooKeeperHistory other)
     {
-        for (int ownIndex = 0, otherIndex = 0; ownIndex < _headers.Count && otherIndex < other._headers.Count;)
+        using var ownCursor = new Cursor(this);
+        using var otherCursor = new Cursor(other);
+        var nextOwn = ownCursor.NextAfter(Zxid.Zero);
+        var nextOther = otherCursor.NextAfter(Zxid.Zero);
+        while (nextOwn is { } own && nextOther is { } their)
         {
-            var own = _headers[ownIndex];
-            var their = other._headers[otherIndex];
             if (own.Zxid == their.Zxid && own != their)
                 return own.Zxid;
             if (own.Zxid <= their.Zxid)
-                ownIndex++;
+                nextOwn = ownCursor.NextAfter(own.Zxid);
             if (their.Zxid <= own.Zxid)
-                otherIndex++;
+                nextOther = otherCursor.NextAfter(their.Zxid);
         }
         return null;
+    }
+
+    /// <summary>A position in the logs of a member, with one open file.</summary>
+    private sealed class Cursor(ZooKeeperHistory history) : IDisposable
+    {
+        private readonly Queue<ZooKeeperFile> _files = new(history._logs);
+        private FileBytes? _bytes;
+        private ZooKeeperLog? _log;
+
+        /// <summary>Advances to the next transaction that is later than a zxid; returns null at the end of the logs.</summary>
+        public TxnHeader? NextAfter(Zxid zxid)
+        {
+            do
+            {
+                while (_log is not null && _log.MoveNext())
+                    if (_log.Current.Header.Zxid > zxid)
+                        return _log.Current.Header;
+            }
+            while (TryOpenNext());
+            return null;
+        }
+
+        public void Dispose() => _bytes?.Dispose();
+
+        private bool TryOpenNext()
+        {
+            if (!_files.TryDequeue(out var file))
+                return false;
+            _bytes?.Dispose();
+            _bytes = history._open(file);
+            _log = new(file.Name, _bytes);
+            return true;
+        }
     }
 }

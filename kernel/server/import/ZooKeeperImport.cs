@@ -86,25 +86,20 @@ internal sealed class ZooKeeperImport
     /// <summary>Notes for the operator that are not errors, of one or two sentences each.</summary>
     public IReadOnlyList<string> Notes => _notes;
 
-    /// <summary>Reads the bytes of the wanted file. The bytes of a snapshot must not change afterwards; those of a log may.</summary>
-    public void Give(ReadOnlyMemory<byte> bytes)
+    /// <summary>Reads the wanted file, which is not needed afterwards.</summary>
+    public void Give(FileBytes bytes)
     {
         Invariant.Holds(Wanted is not null);
         var file = Wanted.Value;
         if (file.IsLog)
-            Replay(file, bytes.Span);
+            Replay(file, bytes);
         else
             Load(file, bytes);
         Advance();
     }
 
-    private void Load(ZooKeeperFile file, ReadOnlyMemory<byte> bytes)
+    private void Load(ZooKeeperFile file, FileBytes bytes)
     {
-        if (!ZooKeeperSnapshot.LooksComplete(bytes.Span))
-        {
-            SkipDamagedSnapshot(file, new(file.Name, bytes.Length, "The snapshot is incomplete", ImportError.AnotherCopy));
-            return;
-        }
         if (!ZooKeeperSnapshot.TryRead(file.Name, bytes, out var snapshot, out var unreadable))
         {
             SkipDamagedSnapshot(file, unreadable);
@@ -143,11 +138,11 @@ internal sealed class ZooKeeperImport
                 ImportError.AnotherCopy);
     }
 
-    private void Replay(ZooKeeperFile file, ReadOnlySpan<byte> bytes)
+    private void Replay(ZooKeeperFile file, FileBytes bytes)
     {
         var log = new ZooKeeperLog(file.Name, bytes);
         var isGrowing = _options.LeftToTail is not null && _queue.Count == 0;
-        var last = isGrowing ? LastToImport(log) : new(long.MaxValue);
+        var last = isGrowing ? LastToImport(new(file.Name, bytes)) : new(long.MaxValue);
         while (Error is null && log.MoveNext() && log.Current.Header.Zxid <= last)
         {
             _lastRecord = log.Current.Place;
@@ -203,8 +198,21 @@ internal sealed class ZooKeeperImport
             Want(next);
         else if (_state is null)
             Error = _firstError;
+        else if (_folder.Logs.Count == 0 && _firstError is null && _state.NewestKnownZxid > _snapshotZxid)
+            Error = FuzzySnapshotWithoutLogs(_state.NewestKnownZxid);
         else
             Error = _state.Finish(_notes, isForTakeover: _options.LeftToTail is not null);
+    }
+
+    private ImportError FuzzySnapshotWithoutLogs(Zxid newest)
+    {
+        var suffix = Snapshot.EndsWith(".gz", StringComparison.Ordinal) ? ".gz" : "";
+        var renamed = string.Create(CultureInfo.InvariantCulture, $"snapshot.{newest.Value:x}{suffix}");
+        return new(
+            Snapshot, null, $"The snapshot was taken under writes, and no log completes the transactions after {_snapshotZxid}",
+            "Copy the files log.* of the same server next to it, or name their directory with --dataLogDir. A snapshot from the "
+                + "AdminServer needs them too. If they are lost, and you accept that these transactions are missing or partly applied, "
+                + $"rename the file to {renamed} and add --trust-snapshot --ignore-digests.");
     }
 
     private void Want(ZooKeeperFile next)

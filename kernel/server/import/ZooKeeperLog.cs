@@ -31,7 +31,7 @@ internal readonly ref struct LogRecord
 /// <param name="file">The name of the log.</param>
 /// <param name="bytes">Its bytes.</param>
 /// <param name="start">The position of the bytes in the file: 0, or that of a record.</param>
-internal ref struct ZooKeeperLog(string file, ReadOnlySpan<byte> bytes, long start = 0)
+internal sealed class ZooKeeperLog(string file, FileBytes bytes, long start = 0)
 {
     /// <summary>The bytes of a record before its transaction: checksum and length.</summary>
     public const int FrameLength = sizeof(long) + sizeof(int);
@@ -41,15 +41,26 @@ internal ref struct ZooKeeperLog(string file, ReadOnlySpan<byte> bytes, long sta
     private const int FileHeaderLength = 2 * sizeof(int) + sizeof(long);
     private const byte EndMark = (byte)'B';
 
-    private readonly ReadOnlySpan<byte> _bytes = bytes;
-    private int _at;
+    /// <summary>The longest transaction that gets memory before its checksum has shown that its length is right.</summary>
+    private const int UncheckedBytesMax = 4 << 20;
+
+    private (long Offset, TxnHeader Header, ReadOnlyMemory<byte> Transaction) _current;
+    private long _at;
     private int _number;
     private bool _ended;
 
-    public LogRecord Current { get; private set; }
+    /// <summary>The record that <see cref="MoveNext"/> has found. It is valid until the file is read again.</summary>
+    public LogRecord Current => new()
+    {
+        File = file,
+        Offset = _current.Offset,
+        Number = _number,
+        Header = _current.Header,
+        Transaction = _current.Transaction.Span,
+    };
 
     /// <summary>The number of bytes up to the end of the current record.</summary>
-    public readonly int End => _at;
+    public long End => _at;
 
     /// <summary>The error in the file, or null. After an error there is no next record.</summary>
     public ImportError? Error { get; private set; }
@@ -70,12 +81,12 @@ internal ref struct ZooKeeperLog(string file, ReadOnlySpan<byte> bytes, long sta
     private bool ReadFileHeader()
     {
         // If a server stopped directly after creating the file, it is empty, truncated, or all zeros.
-        if (_bytes.Length < FileHeaderLength || !_bytes.ContainsAnyExcept((byte)0))
+        if (bytes.Read(0, FileHeaderLength).Length < FileHeaderLength || IsPadding(0))
         {
             HandleTornRecord();
             return false;
         }
-        var reader = new JuteReader(_bytes);
+        var reader = new JuteReader(bytes.Read(0, FileHeaderLength).Span);
         var magic = reader.Int();
         var version = reader.Int();
         var database = reader.Long();
@@ -92,109 +103,130 @@ internal ref struct ZooKeeperLog(string file, ReadOnlySpan<byte> bytes, long sta
 
     private bool ReadRecord()
     {
-        var rest = _bytes[_at..];
-        if (!rest.ContainsAnyExcept((byte)0))
+        if (IsPadding(_at))
             return false;
         _number++;
-        if (rest.Length < FrameLength || !rest[..FrameLength].ContainsAnyExcept((byte)0))
+        var frame = FrameAt(_at);
+        if (frame is { Checksum: 0, Length: 0 })
         {
             HandleTornRecord();
             return false;
         }
-        var checksum = BinaryPrimitives.ReadInt64BigEndian(rest);
-        var length = BinaryPrimitives.ReadInt32BigEndian(rest[sizeof(long)..]);
-        if (length <= 0 || length >= rest.Length - FrameLength || rest[FrameLength + length] != EndMark)
+        if (!HasEndMark(frame))
         {
-            HandleMissingEndMark(rest, checksum, length);
+            HandleMissingEndMark(frame);
             return false;
         }
-        return ReadEntry(rest.Slice(FrameLength, length), checksum, rest[(FrameLength + length + 1)..]);
+        return ReadEntry(frame);
     }
 
-    private bool ReadEntry(ReadOnlySpan<byte> entry, long checksum, ReadOnlySpan<byte> behind)
+    private bool ReadEntry(Frame frame)
     {
-        var isIntact = checksum == Adler32.Of(entry);
+        var mayBeIntact = frame.Length <= UncheckedBytesMax || MatchesChecksum(frame);
+        var entry = mayBeIntact ? bytes.Read(frame.Start, frame.Length) : default;
+        var isIntact = entry.Length == frame.Length && frame.Checksum == Adler32.Of(entry.Span);
         if (!isIntact || entry.Length < TxnHeader.Length)
         {
-            ReportDamage(isIntact ? "it is too short for a transaction" : "its checksum does not match", behind);
+            ReportDamage(isIntact ? "it is too short for a transaction" : "its checksum does not match", IsPadding(frame.End + 1));
             return false;
         }
-        Current = new() { File = file, Offset = start + _at, Number = _number, Header = TxnHeader.Of(entry), Transaction = entry };
-        _at += FrameLength + entry.Length + 1;
+        _current = (start + _at, TxnHeader.Of(entry.Span), entry);
+        _at = frame.End + 1;
         return true;
     }
 
     /// <summary>Handles a record without its end mark: it is torn if the file ends inside it, or has only zeros after it.</summary>
-    private void HandleMissingEndMark(ReadOnlySpan<byte> rest, long checksum, int length)
+    private void HandleMissingEndMark(Frame frame)
     {
-        var behind = length >= 0 && length < rest.Length - FrameLength ? rest[(FrameLength + length)..] : default;
-        if (length < 0 || EndsElsewhere(rest[FrameLength..], checksum))
-            ReportDamage("its length is wrong", behind);
-        else if (behind.ContainsAnyExcept((byte)0))
-            ReportDamage("it does not end where its length says", behind);
+        var isLast = frame.Length < 0 || IsPadding(frame.End);
+        if (frame.Length < 0 || EndsElsewhere(frame))
+            ReportDamage("its length is wrong", isLast && !ContainsRecord(_at));
+        else if (!isLast)
+            ReportDamage("it does not end where its length says", isLast: false);
         else
             HandleTornRecord();
     }
 
     /// <summary>Whether the checksum matches the bytes up to another end mark. Then only the length of the record is wrong.</summary>
-    private static bool EndsElsewhere(ReadOnlySpan<byte> entry, long checksum)
+    private bool EndsElsewhere(Frame frame)
     {
         var adler = new Adler32();
-        for (var mark = entry.IndexOf(EndMark); mark >= 0; mark = entry.IndexOf(EndMark))
+        var at = frame.Start;
+        while (bytes.Read(at, FileBytes.PortionBytes).Span is { IsEmpty: false } portion)
         {
-            adler.Append(entry[..mark]);
-            if (adler.Value == checksum)
+            if (portion[0] == EndMark && adler.Value == frame.Checksum)
                 return true;
-            adler.Append(entry.Slice(mark, 1));
-            entry = entry[(mark + 1)..];
+            var nextMark = portion[1..].IndexOf(EndMark);
+            var passed = nextMark < 0 ? portion : portion[..(nextMark + 1)];
+            adler.Append(passed);
+            at += passed.Length;
         }
         return false;
     }
 
     private void HandleTornRecord()
     {
-        if (ContainsRecord(_bytes[_at..]))
-            ReportDamage("it is empty or cut off, although complete records follow", _bytes[_at..]);
+        if (ContainsRecord(_at))
+            ReportDamage("it is empty or cut off, although complete records follow", isLast: false);
         else
             Note = Invariantly($"{file} ends at byte {_at} with an incomplete record. It was never acknowledged and is not imported.");
     }
 
-    private void ReportDamage(string how, ReadOnlySpan<byte> behind)
+    private void ReportDamage(string how, bool isLast)
     {
-        var cut = behind.ContainsAnyExcept((byte)0)
-            ? ""
-            : " This is the last record. If the machine stopped while it was being written, it was never acknowledged, "
-                + Invariantly($"and you can import a copy of the file that is cut to {start + _at} bytes.");
+        var cut = isLast
+            ? " This is the last record. If the machine stopped while it was being written, it was never acknowledged, "
+                + Invariantly($"and you can import a copy of the file that is cut to {start + _at} bytes.")
+            : "";
         Error = new(file, start + _at, Invariantly($"Record {_number} is damaged: {how}"), ImportError.AnotherCopy + cut);
     }
 
     private static string Invariantly(FormattableString text) => FormattableString.Invariant(text);
 
-    /// <summary>Whether <paramref name="rest"/> contains a complete record with a valid checksum at any position.</summary>
-    /// <remarks>
-    /// Only a transaction after the current transaction counts, because the data of a torn record can be a copy of a log.
-    /// </remarks>
-    private readonly bool ContainsRecord(ReadOnlySpan<byte> rest)
+    /// <summary>Whether a complete record with a valid checksum begins at an offset, or at any later one.</summary>
+    private bool ContainsRecord(long at)
     {
-        for (; rest.Length > FrameLength; rest = rest[1..])
+        for (; bytes.FindNonZero(at) is { } nonZero; at++)
         {
-            var zeros = rest.IndexOfAnyExcept((byte)0);
-            if (zeros < 0)
-                return false;
-            // A record begins with at least four zeros of its checksum, and its length is not 0.
-            rest = rest[Math.Max(0, zeros - FrameLength)..];
-            if (IsRecord(rest) && TxnHeader.Of(rest[FrameLength..]).Zxid > Current.Header.Zxid)
+            at = Math.Max(at, nonZero - FrameLength);   // the length of a record is not 0
+            if (IsLaterRecord(FrameAt(at)))
                 return true;
         }
         return false;
     }
 
-    private static bool IsRecord(ReadOnlySpan<byte> at)
+    /// <summary>Only a transaction after the current one counts, because the data of a torn record can be a copy of a log.</summary>
+    private bool IsLaterRecord(Frame frame)
     {
-        if (at.Length <= FrameLength || BinaryPrimitives.ReadInt32BigEndian(at) != 0)
+        if (frame.Checksum is < 0 or > uint.MaxValue || frame.Length < TxnHeader.Length)
             return false;
-        var length = BinaryPrimitives.ReadInt32BigEndian(at[sizeof(long)..]);
-        return length >= TxnHeader.Length && length < at.Length - FrameLength && at[FrameLength + length] == EndMark
-            && BinaryPrimitives.ReadUInt32BigEndian(at[sizeof(int)..]) == Adler32.Of(at.Slice(FrameLength, length));
+        var header = TxnHeader.Of(bytes.Read(frame.Start, TxnHeader.Length).Span);
+        return header.Zxid > _current.Header.Zxid && HasEndMark(frame) && MatchesChecksum(frame);
+    }
+
+    /// <summary>Whether the file has only zeros from an offset on, or ends before it.</summary>
+    private bool IsPadding(long at) => bytes.FindNonZero(at) is null;
+
+    private bool HasEndMark(Frame frame) => frame.Length > 0 && bytes.Read(frame.End, 1).Span is [EndMark];
+
+    private bool MatchesChecksum(Frame frame)
+    {
+        var adler = new Adler32();
+        return bytes.TryAppendTo(ref adler, frame.Start, frame.Length) && adler.Value == frame.Checksum;
+    }
+
+    /// <summary>Reads the frame of a record. It is all zeros if the file ends inside it.</summary>
+    private Frame FrameAt(long at)
+    {
+        var reader = new JuteReader(bytes.Read(at, FrameLength).Span);
+        var frame = new Frame(at + FrameLength, reader.Long(), reader.Int());
+        return reader.Failed ? default : frame;
+    }
+
+    /// <summary>The offset, the checksum and the length of a transaction, as its record states them.</summary>
+    private readonly record struct Frame(long Start, long Checksum, int Length)
+    {
+        /// <summary>The offset of the end mark.</summary>
+        public long End => Start + Length;
     }
 }

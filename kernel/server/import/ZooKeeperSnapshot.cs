@@ -11,18 +11,30 @@ internal readonly record struct SnapshotDigest(Zxid Zxid, int Version, ulong Val
 internal readonly record struct ImportedSession(SessionId Id, int TimeoutMilliseconds);
 
 /// <summary>A znode as ZooKeeper stores it. The path of the root is empty, and the ACL is encoded with its count.</summary>
-internal sealed record SnapshotZnode(
-    ReadOnlyMemory<byte> Path, ReadOnlyMemory<byte> Data, bool DataIsNull, ReadOnlyMemory<byte> Acl, Znode Stat);
+internal readonly ref struct SnapshotZnode
+{
+    public required ReadOnlySpan<byte> Path { get; init; }
+    public required ReadOnlySpan<byte> Data { get; init; }
+    public required bool DataIsNull { get; init; }
+    public required ReadOnlySpan<byte> Acl { get; init; }
+    public required Znode Stat { get; init; }
+}
 
-/// <summary>
-/// A snapshot file of ZooKeeper, read and checked completely: sessions, znodes with their ACLs, and the optional parts after the first
-/// seal.
-/// </summary>
+/// <summary>The receiver of a snapshot's content, in the order of the file. Each method returns what is wrong, or null.</summary>
+internal interface IZooKeeperSnapshotSink
+{
+    string? Add(ImportedSession session);
+
+    string? Add(in SnapshotZnode node);
+}
+
+/// <summary>A snapshot file of ZooKeeper: sessions, znodes with their ACLs, and the optional parts after the first seal.</summary>
 /// <remarks>
 /// A seal is the Adler-32 checksum of everything before it, including earlier seals. So every byte of the file is checked. The parts after
 /// the first seal were added by later versions and may be missing; their lengths show which ones exist (docs/semantics.md#snapshots).
 /// <para>
-/// Paths, data and ACLs are slices of the file's bytes, which therefore stay in memory as long as the znodes do.
+/// The file is read twice. <see cref="TryRead"/> checks it and keeps no content, so that corrupt counts and lengths take no memory.
+/// <see cref="ReadInto"/> then holds the ACL table and one znode at a time.
 /// </para>
 /// </remarks>
 internal sealed class ZooKeeperSnapshot
@@ -38,37 +50,34 @@ internal sealed class ZooKeeperSnapshot
     /// <summary>The id of <see cref="OpenAcl"/>, which is not in the ACL table.</summary>
     public const long OpenToAll = -1;
 
+    private const int StatLength = 6 * sizeof(long) + 3 * sizeof(int);
     private const int SealLength = sizeof(long) + 5;
     private const int LastProcessedLength = sizeof(long) + SealLength;
 
     /// <summary>The path that ends the znodes, which is also the mark after every checksum.</summary>
     public static ReadOnlySpan<byte> End => "/"u8;
 
-    /// <summary>The end of every complete snapshot: the string "/" after its last checksum.</summary>
-    private static ReadOnlySpan<byte> Ending => [0, 0, 0, 1, (byte)'/'];
+    /// <summary><see cref="End"/> with its length.</summary>
+    private static ReadOnlySpan<byte> EncodedEnd => [0, 0, 0, 1, (byte)'/'];
 
     /// <summary>The ACL with all permissions for world:anyone, which is not in the ACL table.</summary>
     public static readonly ReadOnlyMemory<byte> OpenAcl = AclList.Open.ToArray();
 
-    private readonly ReadOnlyMemory<byte> _bytes;
-    private readonly List<ImportedSession> _sessions = [];
+    private readonly FileBytes _bytes;
+    private readonly JuteFileReader _reader;
+    private readonly IZooKeeperSnapshotSink? _sink;   // null while the file is only checked
     private readonly Dictionary<long, ReadOnlyMemory<byte>> _acls = [];
-    private readonly List<SnapshotZnode> _nodes = [];
-    private Adler32 _adler = new();
-    private int _summed;
+    private readonly Arena _record = new();
 
-    private ZooKeeperSnapshot(string file, ReadOnlyMemory<byte> bytes)
+    private ZooKeeperSnapshot(string file, FileBytes bytes, IZooKeeperSnapshotSink? sink)
     {
         File = file;
         _bytes = bytes;
+        _sink = sink;
+        _reader = new(bytes, skipsBuffers: sink is null);
     }
 
     public string File { get; }
-
-    public IReadOnlyList<ImportedSession> Sessions => _sessions;
-
-    /// <summary>The znodes, in the order of the file.</summary>
-    public IReadOnlyList<SnapshotZnode> Nodes => _nodes;
 
     /// <summary>The digest of part 6, or null.</summary>
     public SnapshotDigest? Digest { get; private set; }
@@ -76,32 +85,30 @@ internal sealed class ZooKeeperSnapshot
     /// <summary>The last transaction applied when the snapshot was completed: part 7, or null.</summary>
     public Zxid? LastProcessed { get; private set; }
 
-    /// <summary>Whether a file has the end of a complete snapshot. ZooKeeper uses the same quick test to skip torn snapshots.</summary>
-    public static bool LooksComplete(ReadOnlySpan<byte> bytes) => bytes.EndsWith(Ending);
-
+    /// <summary>Checks the structure and the checksums of a file.</summary>
     public static bool TryRead(
-        string file, ReadOnlyMemory<byte> bytes, [NotNullWhen(true)] out ZooKeeperSnapshot? snapshot,
-        [NotNullWhen(false)] out ImportError? flaw)
+        string file, FileBytes bytes, [NotNullWhen(true)] out ZooKeeperSnapshot? snapshot, [NotNullWhen(false)] out ImportError? flaw)
     {
-        snapshot = new(file, bytes);
-        var reader = new JuteReader(bytes.Span);
-        flaw = snapshot.ReadHeader(ref reader)
-            ?? snapshot.ReadSessions(ref reader)
-            ?? snapshot.ReadAcls(ref reader)
-            ?? snapshot.ReadNodes(ref reader)
-            ?? snapshot.ReadSeal(ref reader)
-            ?? snapshot.ReadLaterParts(ref reader);
+        snapshot = new(file, bytes, sink: null);
+        flaw = snapshot.Read();
         if (flaw is not null)
             snapshot = null;
         return flaw is null;
     }
 
-    private ImportError? ReadHeader(ref JuteReader reader)
+    /// <summary>Reads the sessions and znodes. Returns an error if the sink rejects one, or if the file is no longer intact.</summary>
+    public ImportError? ReadInto(IZooKeeperSnapshotSink sink) => new ZooKeeperSnapshot(File, _bytes, sink).Read();
+
+    private ImportError? Read() => ReadHeader() ?? ReadSessions() ?? ReadAcls() ?? ReadNodes() ?? ReadSeal() ?? ReadLaterParts();
+
+    private ImportError? ReadHeader()
     {
-        var magic = reader.Int();
-        var version = reader.Int();
-        reader.Long();
-        if (reader.Failed || magic != Magic)
+        var magic = _reader.Int();
+        var version = _reader.Int();
+        _reader.Long();
+        if (_reader.Failed)
+            return Unreadable(0, "header");
+        if (magic != Magic)
             return new(File, 0, "This is not a snapshot of ZooKeeper: it does not begin with ZKSN", ImportError.Foreign);
         return version == FormatVersion ? null : UnknownVersion(File, version);
     }
@@ -113,54 +120,92 @@ internal sealed class ZooKeeperSnapshot
         return new(file, sizeof(int), what, ImportError.AnotherCopy);
     }
 
-    private ImportError? ReadSessions(ref JuteReader reader)
+    private ImportError? ReadSessions()
     {
-        var start = reader.Position;
-        var count = reader.Count(out _);
-        for (var i = 0; i < count && !reader.Failed; i++)
-            _sessions.Add(new(new(reader.Long()), reader.Int()));
-        return reader.Failed ? Unreadable(start, "session table") : null;
-    }
-
-    private ImportError? ReadAcls(ref JuteReader reader)
-    {
-        var start = reader.Position;
-        var count = reader.Count(out _);
-        for (var i = 0; i < count && !reader.Failed; i++)
+        var start = _reader.Position;
+        for (var left = _reader.Int(); left > 0 && !_reader.Failed; left--)
         {
-            var id = reader.Long();
-            var at = reader.Position;
-            var isNull = AclList.Read(ref reader).IsNull;
-            if (!reader.Failed)
-                _acls[id] = isNull ? OpenAcl : _bytes[at..reader.Position];
+            var session = new ImportedSession(new(_reader.Long()), _reader.Int());
+            if (!_reader.Failed && _sink?.Add(session) is { } flaw)
+                return Invalid(flaw);
         }
-        return reader.Failed ? Unreadable(start, "ACL table") : null;
+        return _reader.Failed ? Unreadable(start, "session table") : null;
     }
 
-    private ImportError? ReadNodes(ref JuteReader reader)
+    private ImportError? ReadAcls()
     {
-        while (true)
+        var start = _reader.Position;
+        for (var left = _reader.Int(); left > 0 && !_reader.Failed; left--)
         {
-            var start = reader.Position;
-            var path = Slice(ref reader, out var pathIsNull);
-            if (reader.Failed || pathIsNull)
-                return Unreadable(start, "path of a znode");
-            if (path.Span.SequenceEqual(End))
-                return null;
-            var data = Slice(ref reader, out var dataIsNull);
-            var acl = reader.Long();
-            var stat = ReadStat(ref reader);
-            if (reader.Failed)
-                return Unreadable(start, "znode");
-            // The table is written before the znodes, so it can lack a list. Then the log has the transaction that added it.
-            var list = acl == OpenToAll ? OpenAcl
-                : _acls.TryGetValue(acl, out var known) ? known
-                : ZooKeeperReplay.UnknownAcl.ToArray();
-            _nodes.Add(new(path, data, dataIsNull, list, stat));
+            var id = _reader.Long();
+            if (_sink is null)
+                SkipAcl();
+            else
+                _acls[id] = ReadAcl();
+        }
+        return _reader.Failed ? Unreadable(start, "ACL table") : null;
+    }
+
+    private void SkipAcl()
+    {
+        for (var left = _reader.Int(); left > 0 && !_reader.Failed; left--)
+        {
+            _reader.Int();
+            _reader.Buffer(out _);
+            _reader.Buffer(out _);
         }
     }
 
-    private static Znode ReadStat(ref JuteReader reader) => new()
+    private ReadOnlyMemory<byte> ReadAcl()
+    {
+        var count = _reader.Int();
+        if (count == -1)
+            return OpenAcl;
+        _record.Clear();
+        var writer = new JuteWriter(_record);
+        writer.Int(count);
+        for (var left = count; left > 0 && !_reader.Failed; left--)
+        {
+            writer.Int(_reader.Int());
+            writer.Buffer(_reader.Buffer(out var schemeIsNull), schemeIsNull);
+            writer.Buffer(_reader.Buffer(out var idIsNull), idIsNull);
+        }
+        return _record.Written.ToArray();
+    }
+
+    private ImportError? ReadNodes()
+    {
+        var start = _reader.Position;
+        while (!_reader.Peek(EncodedEnd.Length).SequenceEqual(EncodedEnd))
+            if (ReadNode() is { } flaw)
+                return flaw;
+        if (_reader.Position == start)
+            return new(File, start, "The snapshot has no znodes, not even the root", ImportError.AnotherCopy);
+        _reader.Take(EncodedEnd.Length);
+        return null;
+    }
+
+    private ImportError? ReadNode()
+    {
+        var start = _reader.Position;
+        _record.Clear();
+        var path = _record.Append(_reader.Buffer(out var pathIsNull));
+        var data = _record.Append(_reader.Buffer(out var dataIsNull));
+        var acl = AclOf(_reader.Long());
+        var stat = ReadStat(new(_reader.Take(StatLength)));
+        if (_reader.Failed || pathIsNull)
+            return Unreadable(start, "znode");
+        var node = new SnapshotZnode { Path = _record[path], Data = _record[data], DataIsNull = dataIsNull, Acl = acl, Stat = stat };
+        return _sink?.Add(node) is { } flaw ? Invalid(flaw) : null;
+    }
+
+    /// <summary>The table is written before the znodes, so it can lack a list. Then the log has the transaction that added it.</summary>
+    private ReadOnlySpan<byte> AclOf(long id) =>
+        id == OpenToAll ? OpenAcl.Span
+        : _acls.TryGetValue(id, out var known) ? known.Span
+        : ZooKeeperReplay.UnknownAcl;
+
+    private static Znode ReadStat(JuteReader reader) => new()
     {
         Czxid = new(reader.Long()),
         Mzxid = new(reader.Long()),
@@ -173,53 +218,55 @@ internal sealed class ZooKeeperSnapshot
         Pzxid = new(reader.Long()),
     };
 
-    private ImportError? ReadSeal(ref JuteReader reader)
+    private ImportError? ReadSeal()
     {
-        var start = reader.Position;
-        _adler.Append(_bytes.Span[_summed..start]);
-        _summed = start;
-        var sum = reader.Long();
-        var mark = reader.NonNull();
-        if (reader.Failed)
+        var start = _reader.Position;
+        var expected = _reader.Checksum;
+        var sum = _reader.Long();
+        var mark = _reader.Take(EncodedEnd.Length);
+        if (_reader.Failed)
             return Unreadable(start, "seal");
-        if (sum != _adler.Value)
+        if (sum != expected)
             return new(File, start, "The checksum does not match: the file is damaged", ImportError.AnotherCopy);
-        return mark.SequenceEqual(End) ? null : Unreadable(start + sizeof(long), "end of a seal");
+        return mark.SequenceEqual(EncodedEnd) ? null : Unreadable(start + sizeof(long), "end of a seal");
     }
 
-    private ImportError? ReadLaterParts(ref JuteReader reader)
+    private ImportError? ReadLaterParts()
     {
         // The digest and the last processed zxid can each be disabled. The remaining length shows which of them comes next.
-        var hasDigest = !reader.Rest.IsEmpty && reader.Rest.Length != LastProcessedLength;
-        if (hasDigest && ReadDigest(ref reader) is { } inDigest)
+        var hasDigest = !EndsAfter(0) && !EndsAfter(LastProcessedLength);
+        if (hasDigest && ReadDigest() is { } inDigest)
             return inDigest;
-        if (reader.Rest.Length == LastProcessedLength)
+        if (EndsAfter(LastProcessedLength))
         {
-            LastProcessed = new(reader.Long());
-            if (ReadSeal(ref reader) is { } inSeal)
+            LastProcessed = new(_reader.Long());
+            if (ReadSeal() is { } inSeal)
                 return inSeal;
         }
-        return reader.Rest.IsEmpty ? null : Unreadable(reader.Position, "end");
+        return EndsAfter(0) ? null : Unreadable(_reader.Position, "end");
     }
 
-    private ImportError? ReadDigest(ref JuteReader reader)
+    private bool EndsAfter(int length) => _reader.Peek(length + 1).Length == length;
+
+    private ImportError? ReadDigest()
     {
-        var start = reader.Position;
-        var zxid = new Zxid(reader.Long());
-        var version = reader.Int();
+        var start = _reader.Position;
+        var zxid = new Zxid(_reader.Long());
+        var version = _reader.Int();
         if (version < TxnDigest.KnownVersion)
-            reader.NonNull();
+            _reader.Buffer(out _);
         else
-            Digest = new(zxid, version, (ulong)reader.Long());
-        return reader.Failed ? Unreadable(start, "digest") : ReadSeal(ref reader);
+            Digest = new(zxid, version, (ulong)_reader.Long());
+        return _reader.Failed ? Unreadable(start, "digest") : ReadSeal();
     }
 
-    private ReadOnlyMemory<byte> Slice(ref JuteReader reader, out bool isNull)
+    private ImportError Invalid(string what) => new(File, null, what, ImportError.AnotherCopy);
+
+    private ImportError Unreadable(long offset, string part)
     {
-        var length = reader.Buffer(out isNull).Length;
-        return reader.Failed ? default : _bytes.Slice(reader.Position - length, length);
+        var what = _reader.IsTruncated
+            ? $"The snapshot is incomplete or corrupt: the file ends inside this {part}"
+            : $"The {part} is invalid: the file is corrupt";
+        return new(File, offset, what, ImportError.AnotherCopy);
     }
-
-    private ImportError Unreadable(int offset, string part) =>
-        new(File, offset, $"The {part} is incomplete or invalid: the file is damaged", ImportError.AnotherCopy);
 }

@@ -4,9 +4,11 @@ using Quorate.Kernel.Trees;
 namespace Quorate.Kernel.Importing;
 
 /// <summary>The state of a ZooKeeper folder: a snapshot, and the later transactions of the logs.</summary>
-internal sealed class ZooKeeperState
+internal sealed class ZooKeeperState : IZooKeeperSnapshotSink
 {
     private const string Incomplete = "Logs are missing. If the server has a separate dataLogDir, name it, too. " + ImportError.AnotherCopy;
+
+    private const int NamedZnodesMax = 20;
 
     private readonly string _snapshotName;
     private readonly DigestCheck _check;
@@ -28,8 +30,9 @@ internal sealed class ZooKeeperState
         _check = new(ignoreDigests);
         LastZxid = zxid;
         _replay = new(Machine, ZooKeeperDigest.Of);
-        if (snapshot is not null && Load(snapshot) is { } flaw)
-            Flaw = new(_snapshotName, null, flaw, ImportError.AnotherCopy);
+        Flaw = snapshot?.ReadInto(this);
+        Require(snapshot?.Digest?.Zxid ?? Zxid.Zero);
+        Require(snapshot?.LastProcessed ?? Zxid.Zero);
         // The other system znodes contribute nothing.
         _firstDigest = (ulong)ZooKeeperDigest.Of(Tree, Tree.Root) + ZooKeeperDigest.Of(Tree, Tree.Find(SystemNodes.ZooKeeper));
         if (snapshot is not null)
@@ -48,7 +51,13 @@ internal sealed class ZooKeeperState
     /// <remarks>
     /// A snapshot without a digest does not show a later deletion. But ZooKeeper had committed that transaction, so it is applied too.
     /// </remarks>
-    public Zxid FuzzyEnd => new(Math.Max(_requiredZxid.Value, _newestStatZxid) + 1);
+    public Zxid FuzzyEnd => new(NewestKnownZxid.Value + 1);
+
+    /// <summary>The newest transaction that a snapshot refers to.</summary>
+    public Zxid NewestKnownZxid => new(Math.Max(_requiredZxid.Value, _newestStatZxid));
+
+    /// <summary>The message about the znodes whose ACL is in no file, after <see cref="Finish"/>; null if there are none.</summary>
+    public string? LostAcls { get; private set; }
 
     /// <summary>ZooKeeper's digest of the tree.</summary>
     public ulong Digest => _firstDigest + _replay.Digest;
@@ -59,6 +68,9 @@ internal sealed class ZooKeeperState
     public bool HadMembers { get; private set; }
 
     private Tree Tree => Machine.Tree;
+
+    /// <summary>The ACL with no permission for world:anyone. An empty list would permit everything.</summary>
+    private static ReadOnlySpan<byte> ClosedAcl => "\0\0\0\u0001\0\0\0\0\0\0\0\u0005world\0\0\0\u0006anyone"u8;
 
     /// <summary>
     /// Whether no transaction can be missing between two zxids: the counter increases by one, and begins again in each epoch.
@@ -103,21 +115,24 @@ internal sealed class ZooKeeperState
     {
         if (LastZxid < _requiredZxid)
             return new(_snapshotName, null, $"The logs end at transaction {LastZxid}, but other files reach {_requiredZxid}", Incomplete);
-        if (_check.Finish() is { } flaw)
+        if ((_check.Finish() ?? FindAmbiguousSession()) is { } flaw)
             return flaw;
         var orphans = new List<int>();
+        var withoutAcl = new List<int>();
         for (var slot = Tree.Root; slot != Tree.None; slot = Tree.NextInSubtree(slot, Tree.Root))
         {
             if (LastChangeOf(Tree.ZnodeOf(slot)) > LastZxid.Value)
                 return new(_snapshotName, null, $"Znode {Name(slot)} was changed after {LastZxid}, where the logs end", Incomplete);
             if (Tree.Acls.BytesOf(Tree.AclOf(slot)).SequenceEqual(ZooKeeperReplay.UnknownAcl))
-                return new(_snapshotName, null, $"The ACL of znode {Name(slot)} is neither in the snapshot nor in the logs", Incomplete);
+                withoutAcl.Add(slot);
             if (Tree.ZnodeOf(slot) is { IsEphemeral: true } znode && Machine.Sessions.Find(znode.EphemeralOwner) == Sessions.None)
                 orphans.Add(slot);
             // Stats znodes change in place, without a transaction, so neither the log nor a snapshot has their exact content.
             if (Tree.PathOf(slot).StartsWith(SystemNodes.Quota))
                 Tree.Quotas.RecountAbove(Tree.PathOf(slot));
         }
+        if (withoutAcl.Count > 0)
+            DenyAccess(withoutAcl);
         if (orphans is [var first, ..])
             notes.Add(string.Create(CultureInfo.InvariantCulture, $"{orphans.Count} ephemerals of unknown sessions are not imported, ")
                 + $"among them {Name(first)} of session {Tree.ZnodeOf(first).EphemeralOwner}.");
@@ -126,6 +141,33 @@ internal sealed class ZooKeeperState
         foreach (var orphan in orphans)
             _replay.Delete(Tree.PathOf(orphan), pzxid);
         return Audit();
+    }
+
+    private ImportError? FindAmbiguousSession()
+    {
+        for (var row = 0; row < Machine.Sessions.Rows; row++)
+            if (ZooKeeperReplay.IsAmbiguous(Machine.Sessions[row].Id))
+                return new(
+                    "", null, $"The ephemerals of the open session {Machine.Sessions[row].Id} cannot be told from TTL znodes",
+                    "The ZooKeeper server with myid 255 has opened it. Run ZooKeeper without that server, or give it another id. Restart "
+                        + "the clients whose session ids begin with 0xff0000, wait until these sessions have expired, and import again.");
+        return null;
+    }
+
+    /// <summary>
+    /// Closes znodes whose ACL ZooKeeper has lost (ZOOKEEPER-3306). It fails every request for them, even a delete, so the operator cannot
+    /// repair them before the import.
+    /// </summary>
+    private void DenyAccess(List<int> slots)
+    {
+        foreach (var slot in slots)
+            Tree.SetStat(slot, Tree.ZnodeOf(slot) with { Acl = Tree.Acls.InternBytes(ClosedAcl) }, replacesAcl: true);
+        var names = slots.GetRange(0, Math.Min(slots.Count, NamedZnodesMax)).ConvertAll(Name);
+        if (slots.Count > names.Count)
+            names.Add(string.Create(CultureInfo.InvariantCulture, $"and {slots.Count - names.Count} more"));
+        LostAcls = $"The ACLs of these znodes are in none of the files: {string.Join(", ", names)}. They are imported with an ACL that "
+            + "permits nothing. Afterwards, delete them, or set their ACLs as the superuser (DigestAuthenticationProvider.superDigest). "
+            + "Another member may still have the ACLs.";
     }
 
     private ImportError? Audit()
@@ -150,24 +192,13 @@ internal sealed class ZooKeeperState
         return false;
     }
 
-    /// <summary>Loads a snapshot. Returns what is wrong with it, or null.</summary>
-    private string? Load(ZooKeeperSnapshot snapshot)
-    {
-        foreach (var session in snapshot.Sessions)
-            if (!_replay.Open(session.Id, session.TimeoutMilliseconds))
-                return "A session has the invalid id 0";
-        foreach (var node in snapshot.Nodes)
-            if (Load(node) is { } flaw)
-                return flaw;
-        Require(snapshot.Digest?.Zxid ?? Zxid.Zero);
-        Require(snapshot.LastProcessed ?? Zxid.Zero);
-        return snapshot.Nodes.Count == 0 ? "The snapshot has no znodes, not even the root" : null;
-    }
+    string? IZooKeeperSnapshotSink.Add(ImportedSession session) =>
+        _replay.Open(session.Id, session.TimeoutMilliseconds) ? null : "A session has the invalid id 0";
 
-    private string? Load(SnapshotZnode node)
+    string? IZooKeeperSnapshotSink.Add(in SnapshotZnode node)
     {
-        var path = node.Path.Span;
-        var stat = node.Stat with { Acl = Tree.Acls.InternBytes(node.Acl.Span) };
+        var path = node.Path;
+        var stat = node.Stat with { Acl = Tree.Acls.InternBytes(node.Acl) };
         var slot = Tree.Find(path);
         if (path.SequenceEqual(SystemNodes.Config))
         {
@@ -178,7 +209,7 @@ internal sealed class ZooKeeperState
         }
         if (path.IsEmpty || SystemNodes.IsReserved(path))
         {
-            Tree.SetData(slot, node.Data.Span, node.DataIsNull, default, default);
+            Tree.SetData(slot, node.Data, node.DataIsNull, default, default);
             Tree.SetStat(slot, stat with { Ordinal = stat.Czxid.Value }, replacesAcl: true);
         }
         else
@@ -189,7 +220,7 @@ internal sealed class ZooKeeperState
                 return $"Znode {Encoding.UTF8.GetString(path)} is a duplicate, precedes its parent, or has an invalid path";
             if (Tree.ZnodeOf(parent).IsEphemeral)
                 return $"Znode {Name(parent)} is ephemeral and has children";
-            _replay.Insert(stat with { Parent = parent }, path, node.Data.Span, node.DataIsNull);
+            _replay.Insert(stat with { Parent = parent }, path, node.Data, node.DataIsNull);
         }
         _newestStatZxid = Math.Max(_newestStatZxid, LastChangeOf(stat));
         return null;

@@ -48,7 +48,8 @@ internal sealed class ZooKeeperTail(Zxid last, LogPlace? known, int largest)
 
     /// <summary>Whether a transaction can become an entry of a log.</summary>
     public static bool IsEntry(in LogRecord record, int largest) =>
-        record.Transaction.Length <= largest && ZooKeeperReplay.CanApply(record.Transaction);
+        record.Transaction.Length <= largest && ZooKeeperReplay.CanApply(record.Transaction)
+        && !ZooKeeperReplay.IsAmbiguous(record.Header.Session);
 
     /// <summary>Begins a round.</summary>
     /// <param name="folder">The files, listed after the last round.</param>
@@ -84,7 +85,7 @@ internal sealed class ZooKeeperTail(Zxid last, LogPlace? known, int largest)
 
     private void ReadRecords(string file, long offset, int length, ReadOnlySpan<byte> bytes)
     {
-        var log = new ZooKeeperLog(file, bytes, offset);
+        var log = new ZooKeeperLog(file, bytes.ToArray(), offset);
         var before = _known;
         var isIntact = offset == 0 || (log.MoveNext() && log.Current.Header == _known!.Header);
         while (isIntact && log.MoveNext())
@@ -92,7 +93,7 @@ internal sealed class ZooKeeperTail(Zxid last, LogPlace? known, int largest)
                 return;
         if (_known != before)
             return;
-        if (bytes.Length == length && IsCut(bytes[log.End..]))
+        if (bytes.Length == length && IsCut(bytes[(int)log.End..]))
             Wanted = (file, offset, 2 * length);
         else if (!isIntact)
             Interruption = $"ZooKeeper has truncated or deleted {file}";
@@ -136,7 +137,7 @@ internal sealed class ZooKeeperTail(Zxid last, LogPlace? known, int largest)
             if (!ZooKeeperState.Follows(zxid, Last))
                 Interruption = $"ZooKeeper has logged {zxid} directly after {Last}";
             else if (!IsEntry(record, largest))
-                Interruption = $"Transaction {zxid} is larger than jute.maxbuffer, or unknown";
+                Interruption = $"Transaction {zxid} is larger than jute.maxbuffer, or of an unsupported type or session";
             if (Interruption is not null)
                 return false;
             if (zxid.Epoch != Last.Epoch && !TryBeginEpoch(zxid))

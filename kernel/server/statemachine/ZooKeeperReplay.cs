@@ -33,6 +33,12 @@ internal struct ZooKeeperReplay(Machine? machine, Func<Tree, int, uint>? contrib
     /// <summary>Whether bytes are a transaction of a known type: its header, its record, and possibly a digest.</summary>
     public static bool CanApply(ReadOnlySpan<byte> transaction) => new ZooKeeperReplay(null).TryApply(transaction, out _);
 
+    /// <summary>
+    /// Whether a session id is also the stored owner of a TTL znode, so that the tree cannot hold its ephemerals. A ZooKeeper server with
+    /// myid 255 has such ids if it began to serve within 2^24 ms of its machine's boot. Its cluster has no TTL znodes.
+    /// </summary>
+    public static bool IsAmbiguous(SessionId session) => EphemeralType.IsTtl(session.Value);
+
     /// <summary>Applies a transaction. Returns false if it cannot be read; a part of it may then be applied.</summary>
     /// <param name="transaction">The header, the record, and possibly a digest.</param>
     /// <param name="digest">ZooKeeper's digest after the transaction; null if it has none.</param>
@@ -218,7 +224,17 @@ internal struct ZooKeeperReplay(Machine? machine, Func<Tree, int, uint>? contrib
         var row = machine.Sessions.Find(header.Session);
         if (row != Sessions.None)
             machine.Sessions.Close(row);
+        if (IsAmbiguous(header.Session))
+            DeleteAmbiguousEphemerals(header);
         return true;
+    }
+
+    private void DeleteAmbiguousEphemerals(in TxnHeader close)
+    {
+        var candidates = _tree.ContainersAndTtls;
+        for (var slot = candidates.Next(Tree.None); slot != Tree.None; slot = candidates.Next(slot))
+            if (_tree.ZnodeOf(slot).Owner == close.Session.Value)
+                Delete(_tree.PathOf(slot), close.Zxid);
     }
 
     private void SetStat(int slot, in Znode znode, bool replacesAcl = false)

@@ -59,6 +59,9 @@ internal sealed class FolderImport
     /// <summary>The limits that the data exceed. They are also among the notes of the summary.</summary>
     internal IReadOnlyList<string> ExceededLimits { get; private set; } = [];
 
+    /// <summary>The note about znodes that no client can use because their ACL is lost; null if there are none.</summary>
+    internal string? LostAcls => _import.State?.LostAcls;
+
     /// <summary>Whether the new folder is complete and durable.</summary>
     public bool IsDurable => _image is { IsDurable: true };
 
@@ -77,8 +80,8 @@ internal sealed class FolderImport
             _notes.Add($"{name} does not contain a number and is ignored.");
     }
 
-    /// <summary>Takes the bytes of the wanted file. The bytes of a snapshot must not change afterwards; those of a log may.</summary>
-    public void Give(ReadOnlyMemory<byte> bytes)
+    /// <summary>Reads the wanted file, which is not needed afterwards.</summary>
+    public void Give(FileBytes bytes)
     {
         _import.Give(bytes);
         Conclude();
@@ -139,6 +142,8 @@ internal sealed class FolderImport
                 + "defines the new ensemble.");
         ExceededLimits = ImportObstacles.Sizes(machine, _limits);
         _notes.AddRange(ExceededLimits);
+        if (LostAcls is not null)
+            _notes.Add(LostAcls);
         var unusable = ImportObstacles.Identities(machine.Tree);
         if (unusable.Count > 0)
             _notes.Add(ImportObstacles.OnIdentities);

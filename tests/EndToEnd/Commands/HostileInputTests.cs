@@ -296,14 +296,16 @@ public sealed class HostileInputTests : IDisposable
     [Fact]
     public void A_snapshot_that_unpacks_to_gigabytes_is_refused_without_their_memory()
     {
+        // After the header and two empty tables, the first path claims 2 GiB.
+        byte[] start = [.. "ZKSN"u8, 0, 0, 0, 2, .. new byte[16], 0x7f, 0xff, 0xff, 0xff];
         using var part = new MemoryStream();
         using (var packing = new GZipStream(part, CompressionLevel.Optimal))
-            packing.Write([.. "ZKSN"u8, .. new byte[16 << 20]]);
+            packing.Write([.. start, .. new byte[16 << 20]]);
         Directory.CreateDirectory(_folder["version-2"]);
-        File.WriteAllBytes(_folder["version-2/snapshot.1.gz"], [.. Enumerable.Repeat(part.ToArray(), 130).SelectMany(static it => it)]);
+        File.WriteAllBytes(_folder["version-2/snapshot.1.gz"], [.. Enumerable.Repeat(part.ToArray(), 70).SelectMany(static it => it)]);
         var before = GC.GetAllocatedBytesForCurrentThread();
-        var refusal = Assert.Throws<StartRefusedException>(() => ZooKeeperFiles.Of(_folder.Path).Read(new()));
-        Assert.Contains("more than 2 GiB", refusal.Message, StringComparison.Ordinal);
+        var refusal = ZooKeeperFiles.Of(_folder.Path).Read(new()).Refusal;
+        Assert.Contains("The snapshot is incomplete or corrupt", refusal, StringComparison.Ordinal);
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 16 << 20);
     }
 

@@ -27,7 +27,12 @@ public class RoundTripTests
             member.Variables["JDK_JAVA_OPTIONS"] = "@options";
             File.WriteAllText(Path.Combine(member.Folder, "options"), "# of the JVM\n-Dznode.container.checkIntervalMs=70000\n");
         }
+        Renumber(trio, from: 1, to: 0);
         await trio.Start(Cancel);
+        var rejected = await QuorateProcess.Run(Cancel, "import", "--dry-run", trio.Members[0].Config);
+        Assert.Contains("renumber that member", rejected.Output, StringComparison.Ordinal);
+        Renumber(trio, from: 0, to: 4);
+
         // The first falls behind, the second has the newest history, and the ZooKeeper of the third is not stopped.
         var first = await trio.Leader(Cancel);
         var (second, third) = (trio.Others(first)[0], trio.Others(first)[1]);
@@ -94,6 +99,14 @@ public class RoundTripTests
         // Quorate's folder now lacks writes.
         await first.Kill();
         Assert.Contains("ZooKeeper has run", (await QuorateProcess.Run(Cancel, "serve", first.Config)).Errors, StringComparison.Ordinal);
+    }
+
+    /// <summary>Changes the id of the first member in the files, as the guide says for server.0.</summary>
+    private static void Renumber(Trio trio, int from, int to)
+    {
+        foreach (var config in trio.Members.SelectMany(static member => Directory.GetFiles(member.Folder, "zoo.cfg*")))
+            File.WriteAllText(config, File.ReadAllText(config).Replace($"server.{from}=", $"server.{to}=", StringComparison.Ordinal));
+        File.WriteAllText(Path.Combine(trio.Members[0].Data, "myid"), $"{to}");
     }
 
     /// <summary>Continues a session at a member, and creates a znode.</summary>

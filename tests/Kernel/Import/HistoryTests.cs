@@ -20,7 +20,7 @@ public sealed class HistoryTests
     [Fact]
     public void A_snapshot_newer_than_every_log_is_the_last_transaction()
     {
-        var history = new ZooKeeperHistory("a", ["snapshot.3", "snapshot.1f"], []);
+        var history = History(new LogFile(), "snapshot.3", "snapshot.1f");
         Assert.Equal(new(0x1f), history.Last);
     }
 
@@ -28,12 +28,10 @@ public sealed class HistoryTests
     [InlineData(0), InlineData(3)]
     public void A_log_that_is_empty_or_ends_before_the_snapshot_does_not_make_a_member_older(int transactions)
     {
-        var history = new ZooKeeperHistory("a", ["snapshot.1f"], ["log.1"]);
         var log = new LogFile();
         for (var zxid = 1; zxid <= transactions; zxid++)
             log.SetData(zxid, "/", "x", 1);
-        history.AddLog(history.Logs[0], log.Bytes());
-        Assert.Equal(new(0x1f), history.Last);
+        Assert.Equal(new(0x1f), History(log, "snapshot.1f").Last);
     }
 
     [Fact]
@@ -46,21 +44,21 @@ public sealed class HistoryTests
     [Fact]
     public void Two_transactions_with_the_same_zxid_belong_to_two_ensembles()
     {
-        var other = new ZooKeeperHistory("b", [], ["log.1"]);
-        other.AddLog(other.Logs[0], new LogFile().SetData(1, "/", "x", 1)
-            .Txn(2, OpCode.Delete, static writer => writer.Buffer("/a"u8), session: 5).Bytes());
+        var other = History(new LogFile().SetData(1, "/", "x", 1)
+            .Txn(2, OpCode.Delete, static writer => writer.Buffer("/a"u8), session: 5));
         Assert.Equal(new(2), History(1, (1, 9)).FirstConflict(other));
         Assert.Equal(new(2), other.FirstConflict(History(1, (1, 9))));
     }
 
     private static ZooKeeperHistory History(int epoch, (long First, long Last) zxids)
     {
-        var history = new ZooKeeperHistory("a", [], ["log.1"]);
+        // Each transaction has a log of its own, so that comparisons pass from file to file.
+        var names = Enumerable.Sequence(zxids.First, zxids.Last, 1).Select(static zxid => $"log.{zxid:x}");
+        var history = new ZooKeeperHistory("a", new([], names), static file => new LogFile().SetData(file.Zxid.Value, "/", "x", 1).Bytes());
         history.AddEpoch(Encoding.UTF8.GetBytes($"{epoch}\n"));
-        var log = new LogFile();
-        for (var zxid = zxids.First; zxid <= zxids.Last; zxid++)
-            log.SetData(zxid, "/", "x", 1);
-        history.AddLog(history.Logs[0], log.Bytes());
         return history;
     }
+
+    private static ZooKeeperHistory History(LogFile log, params string[] snapshots) =>
+        new("b", new(snapshots, ["log.1"]), _ => log.Bytes());
 }

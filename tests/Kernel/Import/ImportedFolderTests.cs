@@ -47,6 +47,38 @@ public class ImportedFolderTests
     }
 
     [Fact]
+    public void A_znode_whose_acl_is_lost_is_closed_until_the_superuser_repairs_it()
+    {
+        var snapshot = new SnapshotFile();
+        snapshot.SystemNodes();
+        snapshot.Node("/lost", "secret", czxid: 1, acl: 7);
+        snapshot.Node("/unwanted", czxid: 2, acl: 8);
+        var import = Import(new() { ["snapshot.2"] = snapshot.Bytes() });
+        Vectors.Says("none of the files: /lost, /unwanted.", Assert.Single(import.Summary!.Notes));
+
+        var time = new ManualTime(DateTimeOffset.UnixEpoch + TimeSpan.FromDays(20_000));
+        using var server = MemoryEnsemble.Start(
+            new() { Disk = MemoryFolder.WriteImport(import), Time = time, Settings = Kits.ReconfigHelpers.Settings });
+        using RawSession client = Connect(server), superuser = Connect(server);
+        client.Post(OpCode.GetData, static writer => { RawSession.Path(writer, "/lost"); writer.Bool(false); });
+        Assert.Equal(ErrorCode.NoAuth, client.Next().Error);
+        client.Post(OpCode.SetAcl, Open);
+        Assert.Equal(ErrorCode.NoAuth, client.Next().Error);
+
+        client.Ask(OpCode.Delete, static writer => { RawSession.Path(writer, "/unwanted"); writer.Int(-1); });
+        superuser.Authenticate("super:secret");
+        superuser.Ask(OpCode.SetAcl, Open);
+        Assert.Single(client.Tree("/lost"));
+
+        static void Open(JuteWriter writer)
+        {
+            RawSession.Path(writer, "/lost");
+            ForeignFiles.Acl(writer, "world");
+            writer.Int(-1);
+        }
+    }
+
+    [Fact]
     public void An_abandoned_session_expires_after_its_own_timeout()
     {
         var time = new ManualTime(DateTimeOffset.UnixEpoch + TimeSpan.FromDays(20_000));

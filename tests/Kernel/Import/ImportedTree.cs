@@ -57,8 +57,9 @@ internal sealed class ImportedTree(ZooKeeperState state)
 
     public static ImportedNode NodeOf(SnapshotZnode znode)
     {
-        var reader = new JuteReader(znode.Acl.Span);
-        return new(znode.Path, znode.Data, znode.DataIsNull, Vectors.Acl(AclList.Read(ref reader)), znode.Stat, default);
+        var reader = new JuteReader(znode.Acl);
+        var acl = Vectors.Acl(AclList.Read(ref reader));
+        return new(znode.Path.ToArray(), znode.Data.ToArray(), znode.DataIsNull, acl, znode.Stat, default);
     }
 
     public ImportedNode? Find(ReadOnlySpan<byte> path) => _tree.Find(path) is var slot and not Tree.None ? NodeAt(slot) : null;

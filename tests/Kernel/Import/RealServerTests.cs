@@ -1,4 +1,5 @@
 using System.Text;
+using Quorate.Hosts.Tcp;
 using Quorate.Kernel;
 using Quorate.Kernel.Importing;
 using Quorate.Kernel.Wire;
@@ -99,13 +100,8 @@ public sealed class RealServerTests : IDisposable
         var import = new ZooKeeperImport(new(names, names), new());
         while (import.Wanted is { } file)
         {
-            using var stream = File.OpenRead(Path.Combine(Version2, file.Name));
-            using var unpacked = new MemoryStream();
-            if (file.Compression == SnapshotCompression.Gzip)
-                new System.IO.Compression.GZipStream(stream, System.IO.Compression.CompressionMode.Decompress).CopyTo(unpacked);
-            else
-                stream.CopyTo(unpacked);
-            import.Give(unpacked.ToArray());
+            using var bytes = new StreamedFile(Path.Combine(Version2, file.Name), file.Compression == SnapshotCompression.Gzip);
+            import.Give(bytes);
         }
         Assert.Null(import.Error?.ToString());
         return import;

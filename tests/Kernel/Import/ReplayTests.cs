@@ -164,7 +164,7 @@ public class ReplayTests
         Vectors.Says("acl=31:x509:127.0.0.1", Nodes(snapshot, new LogFile().Create(9, "/a", 1, acl: "x509"))["/a"]);
         Vectors.Says("acl=31:ip:127.0.0.1", Nodes(snapshot, new LogFile().Create(9, "/a", 1, acl: "x509"))["/b"]);
         var without = Vectors.Import(new() { ["snapshot.9"] = snapshot.Bytes() });
-        Vectors.Says("The ACL of znode /a", without.Error);
+        Assert.Equal("0:world:anyone", without.Tree.Find("/a"u8)!.Acl);
     }
 
     [Fact]

@@ -56,7 +56,7 @@ public class ZooKeeperFolderTests
     {
         var import = new ZooKeeperImport(new(["snapshot.5.gz", "snapshot.5"], []), new());
         Assert.Equal("snapshot.5", import.Wanted!.Value.Name);
-        import.Give(default);
+        import.Give(Array.Empty<byte>());
         Assert.Equal(SnapshotCompression.Gzip, import.Wanted!.Value.Compression);
     }
 
@@ -136,6 +136,19 @@ public class ZooKeeperFolderTests
         late.Node("/late", czxid: 10);
         files["snapshot.8"] = late.Bytes();
         Vectors.Says("/late was changed after 0x9", Vectors.Import(files).Error);
+    }
+
+    [Fact]
+    public void A_snapshot_that_was_taken_under_writes_needs_its_logs_or_the_consent_of_the_operator()
+    {
+        var snapshot = new SnapshotFile { Digest = new(new(0xa), 2, 99), LastProcessed = new(0xa) };
+        snapshot.SystemNodes(rootCversion: 1, rootPzxid: 9);
+        snapshot.Node("/a", czxid: 9);
+        var error = Vectors.Import(new() { ["snapshot.8"] = snapshot.Bytes() }, new() { TrustSnapshot = true }).Error;
+        Vectors.Says("Copy the files log.*", error);
+        Vectors.Says("rename the file to snapshot.a and add --trust-snapshot --ignore-digests", error);
+        var accepted = Vectors.Import(new() { ["snapshot.a"] = snapshot.Bytes() }, new() { TrustSnapshot = true, IgnoreDigests = true });
+        Assert.NotNull(accepted.Tree.Find("/a"u8));
     }
 
     [Fact]

@@ -58,7 +58,7 @@ public class ZooKeeperLogTests
     [Fact]
     public void A_file_of_another_kind_is_no_log()
     {
-        var log = new ZooKeeperLog("log.1", "#!/bin/sh\necho this is not a log at all\n"u8);
+        var log = new ZooKeeperLog("log.1", "#!/bin/sh\necho this is not a log at all\n"u8.ToArray());
         Assert.False(log.MoveNext());
         Vectors.Says("ZKLG", log.Error);
         log = new ZooKeeperLog("log.1", (byte[])[.. "ZKLG"u8, 0, 0, 0, 3, 0, 0, 0, 0, 0, 0, 0, 0]);
@@ -170,6 +170,8 @@ public class ZooKeeperLogTests
         Vectors.Says($"cut to {ends[^2]} bytes", Read(bytes).Flaw);
         bytes = Vectors.Bytes("log.1");
         bytes[ends[3] - 5] ^= 1;
+        Assert.DoesNotContain("cut to", Read(bytes).Flaw, StringComparison.Ordinal);
+        bytes[ends[1] + sizeof(long)] ^= 0x40;   // a length beyond the end of the file
         Assert.DoesNotContain("cut to", Read(bytes).Flaw, StringComparison.Ordinal);
     }
 

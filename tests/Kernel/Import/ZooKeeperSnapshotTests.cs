@@ -11,11 +11,11 @@ public class ZooKeeperSnapshotTests
         var json = Vectors.Json(name);
         var acls = json.GetProperty("acls");
         Assert.Equal(json.GetProperty("nodes").EnumerateArray().Select(node => Vectors.Line(node, acls)),
-            snapshot.Nodes.Select(ImportedTree.NodeOf).Select(Vectors.Line));
+            new Content(snapshot).Nodes.Select(Vectors.Line));
         Assert.Equal(
             json.GetProperty("sessions").EnumerateArray()
                 .Select(s => new ImportedSession(new(Vectors.Long(s.GetProperty("id"))), s.GetProperty("timeout").GetInt32())),
-            snapshot.Sessions);
+            new Content(snapshot).Sessions);
         var digest = json.GetProperty("digest");
         Assert.Equal(
             new SnapshotDigest(new(digest.GetProperty("zxid").GetInt64()), digest.GetProperty("version").GetInt32(),
@@ -27,10 +27,9 @@ public class ZooKeeperSnapshotTests
     public void A_snapshot_that_ends_after_the_first_seal_is_complete()
     {
         var bytes = Vectors.Bytes("snapshot.16")[..(Vectors.Json("snapshot.16").GetProperty("end1").GetInt32())];
-        Assert.True(ZooKeeperSnapshot.LooksComplete(bytes));
         Assert.True(ZooKeeperSnapshot.TryRead("snapshot.16", bytes, out var snapshot, out _));
         Assert.Null(snapshot.Digest);
-        Assert.Equal(16, snapshot.Nodes.Count);
+        Assert.Equal(16, new Content(snapshot).Nodes.Count);
     }
 
     [Theory, InlineData(true, true), InlineData(true, false), InlineData(false, true), InlineData(false, false)]
@@ -43,7 +42,7 @@ public class ZooKeeperSnapshotTests
         Assert.True(ZooKeeperSnapshot.TryRead("snapshot.7", file.Bytes(), out var snapshot, out var flaw), flaw?.ToString());
         Assert.Equal(file.Digest, snapshot.Digest);
         Assert.Equal(file.LastProcessed, snapshot.LastProcessed);
-        Assert.Equal("", Assert.Single(snapshot.Nodes).Path.Length == 0 ? "" : "not the root");
+        Assert.Equal("", Assert.Single(new Content(snapshot).Nodes).Path.Length == 0 ? "" : "not the root");
     }
 
     [Fact]
@@ -77,6 +76,27 @@ public class ZooKeeperSnapshotTests
         var good = Vectors.Bytes("snapshot.16");
         var firstSeal = Vectors.Json("snapshot.16").GetProperty("end1").GetInt32();
         for (var length = 0; length < good.Length; length++)
-            Assert.Equal(length == firstSeal, ZooKeeperSnapshot.TryRead("snapshot.16", good.AsMemory(0, length), out _, out _));
+            Assert.Equal(length == firstSeal, ZooKeeperSnapshot.TryRead("snapshot.16", good[..length], out _, out _));
+    }
+
+    private sealed class Content : IZooKeeperSnapshotSink
+    {
+        public Content(ZooKeeperSnapshot snapshot) => Assert.Null(snapshot.ReadInto(this));
+
+        public List<ImportedSession> Sessions { get; } = [];
+
+        public List<ImportedNode> Nodes { get; } = [];
+
+        public string? Add(ImportedSession session)
+        {
+            Sessions.Add(session);
+            return null;
+        }
+
+        public string? Add(in SnapshotZnode node)
+        {
+            Nodes.Add(ImportedTree.NodeOf(node));
+            return null;
+        }
     }
 }

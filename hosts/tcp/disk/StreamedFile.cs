@@ -1,0 +1,93 @@
+using System.IO.Compression;
+using Quorate.Kernel.Importing;
+
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>A file that is read through a window, which grows only to the longest part that is requested.</summary>
+/// <param name="path">The file. The first read opens it.</param>
+/// <param name="isGzip">Whether the file is decompressed. A read before the window then starts again from the beginning.</param>
+/// <param name="windowBytes">The initial size of the window.</param>
+internal sealed class StreamedFile(string path, bool isGzip = false, int windowBytes = 128 << 10) : FileBytes
+{
+    private FileStream? _file;
+    private GZipStream? _gzip;
+    private byte[] _window = new byte[windowBytes];
+    private long _start;   // the offset of the window
+    private int _filled;
+    private bool _isAtEnd;
+
+    private long End => _start + _filled;
+
+    /// <inheritdoc/>
+    /// <exception cref="StartRefusedException">The file cannot be read.</exception>
+    public override ReadOnlyMemory<byte> Read(long offset, int length)
+    {
+        var needsMore = offset + length > End && !_isAtEnd;
+        if (offset < _start || needsMore)
+            MoveWindow(offset, length);
+        return offset < End ? _window.AsMemory((int)(offset - _start), (int)Math.Min(length, End - offset)) : default;
+    }
+
+    /// <inheritdoc/>
+    public override void Dispose()
+    {
+        _gzip?.Dispose();
+        _file?.Dispose();
+    }
+
+    private void MoveWindow(long offset, int length)
+    {
+        try
+        {
+            _file ??= Open();
+            if (length > _window.Length)
+                Array.Resize(ref _window, length);
+            if (isGzip)
+                Decompress(_file, offset);
+            else
+            {
+                _file.Position = offset;
+                Fill(_file, offset, kept: 0);
+            }
+        }
+        catch (InvalidDataException)
+        {
+            _isAtEnd = true;   // the reader finds an incomplete snapshot, and tries an older one
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or NotSupportedException or OutOfMemoryException)
+        {
+            throw new StartRefusedException($"{path} cannot be read: {e.Message}", e);
+        }
+    }
+
+    private FileStream Open()
+    {
+        PrivateFiles.RefuseLink(path);
+        return SafePaths.OpenRead(path);
+    }
+
+    private void Decompress(FileStream file, long offset)
+    {
+        if (_gzip is null || offset < _start)
+        {
+            _gzip?.Dispose();
+            file.Position = 0;
+            _gzip = new(file, CompressionMode.Decompress, leaveOpen: true);
+            Fill(_gzip, start: 0, kept: 0);
+        }
+        while (End < offset && !_isAtEnd)
+            Fill(_gzip, End, kept: 0);
+        if (!_isAtEnd)
+            Fill(_gzip, offset, kept: (int)(End - offset));
+    }
+
+    /// <summary>Moves the last bytes of the window to its beginning, and fills the rest from a stream.</summary>
+    private void Fill(Stream stream, long start, int kept)
+    {
+        _window.AsSpan(_filled - kept, kept).CopyTo(_window);
+        _start = start;
+        _filled = kept;
+        _filled += stream.ReadAtLeast(_window.AsSpan(kept), _window.Length - kept, throwOnEndOfStream: false);
+        _isAtEnd = _filled < _window.Length;
+    }
+}
