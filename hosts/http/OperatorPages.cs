@@ -190,6 +190,8 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
         ServerState.Serving when server.LacksClientPort => Unavailable("A port for clients is not open. quorate status says why."),
         ServerState.Serving when state is { ServesReads: true, Readiness.WasReady: false } => Unavailable(
             $"The server is not connected to member {string.Join(", ", state.Readiness.UnlinkedVoters)} yet. Stop no other member."),
+        ServerState.Serving when state.RejectsNewClients =>
+            Unavailable("The leader does not respond to this server. Check the network between them."),
         ServerState.Serving when state.ServesReads => Page.Text($"ready: {state.Admin.Mode}"),
         ServerState.Recovering => Unavailable("The server reads its data from the disk."),
         ServerState.Serving or ServerState.Looking when state.WritesAreStopped => Unavailable("An export has stopped the ensemble."),

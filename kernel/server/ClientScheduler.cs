@@ -119,6 +119,16 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
         Schedule(connection);
     }
 
+    /// <summary>
+    /// Handles a paused client that has read a part of its replies, but is still congested. A few calls a second are enough. Without them,
+    /// the server takes a slow reader for a frozen one, and lets its session expire (docs/design/flow.md#throttled-connections).
+    /// </summary>
+    public void Progressed(ScheduledConnection connection)
+    {
+        if (connection.IsStalled)
+            Deliver(connection, InputKind.ClientProgressed, []);
+    }
+
     /// <summary>Handles <see cref="IPorts.Reply"/>. Call it before the next batch, after you have tried to send the replies.</summary>
     public void Replied(ScheduledConnection connection)
     {

@@ -16,6 +16,9 @@ internal readonly record struct HostBuffers(long Replies, long PartialRequests, 
     /// <summary>Sockets take bytes without an input for the server. So a host measures them this often while memory is scarce.</summary>
     public static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(10);
 
+    /// <summary>The shortest time between two reports that the same slow client has read a part of its replies.</summary>
+    public static readonly TimeSpan ProgressInterval = TimeSpan.FromMilliseconds(250);
+
     public long Total => Replies + RequestWeight * PartialRequests + Other;
 
     /// <summary>Returns the report for these numbers of bytes.</summary>
@@ -23,7 +26,7 @@ internal readonly record struct HostBuffers(long Replies, long PartialRequests, 
         new(replies / UnitBytes * UnitBytes, partialRequests / UnitBytes * UnitBytes, other / UnitBytes * UnitBytes);
 
     /// <summary>Returns how long a client may make no progress while others need its memory.</summary>
-    public static TimeSpan StallTimeout(Settings settings) => settings.MaxSessionTimeout / 4;
+    public static TimeSpan StallTimeout(Settings settings) => settings.FlowControlTimeout / 4;
 
     /// <summary>Returns the unread bytes above which one client is closed: the longest list, and the events behind it.</summary>
     public static long RepliesOfOneMax(Limits limits)

@@ -50,6 +50,8 @@ public enum InputKind : byte
     Admission,
     /// <summary>The memory that the host retains for clients has changed; the bytes are an internal record.</summary>
     HostBuffers,
+    /// <summary>A client that is still <see cref="ClientStalled"/> has read a part of its replies.</summary>
+    ClientProgressed,
 }
 
 /// <summary>The requests that an operator can send to a running server.</summary>

@@ -144,6 +144,9 @@ public sealed class Server : IReplica
     /// <inheritdoc cref="Lifecycle.ServesReads"/>
     internal bool ServesReads => _lifecycle.ServesReads;
 
+    /// <inheritdoc cref="UnansweredReports.RejectsNewClients"/>
+    internal bool RejectsNewClients => _sessions.Unanswered.RejectsNewClients;
+
     /// <summary>Reads the next portion of a scan, and returns whether it is complete. The server must serve reads.</summary>
     internal bool Advance(IScan scan) => scan.Advance(_context.Machine, _context.Front);
 
@@ -259,6 +262,9 @@ public sealed class Server : IReplica
             case InputKind.ClientFrame or InputKind.ClientAuth or InputKind.ClientSasl when !_lifecycle.AcceptsRequests:
                 effects.Close(connection);
                 break;
+            case InputKind.ClientFrame when RejectsNewClients && front!.AwaitsHandshake(connection):
+                front.Reject(connection, effects);
+                break;
             case InputKind.ClientFrame or InputKind.ClientAuth when _lifecycle.ProcessesRequests:
                 front!.Frame(connection, input.Bytes, _context.Now, effects, isHashed: input.Kind == InputKind.ClientAuth);
                 break;
@@ -288,6 +294,9 @@ public sealed class Server : IReplica
                 break;
             case InputKind.ClientStalled:
                 front?.Stalled(connection);
+                break;
+            case InputKind.ClientProgressed:
+                front?.Progressed(connection);
                 break;
             case InputKind.ClientDrained:
                 front?.Drained(connection, _context.Now, effects);
@@ -378,6 +387,7 @@ public sealed class Server : IReplica
         if (!_lifecycle.IsActive)
             return;
         _autopilot.Autopilot.Advance(effects);
+        _sessions.Unanswered.Advance(effects);
         _sessions.Postponement.Advance(effects);
         _proposals.Housekeeping.ExpireSessions(_queuedInputs);
         _context.Front.BeginReadBatch(_context.Now, effects);

@@ -34,6 +34,15 @@ public sealed record Settings
     public TimeSpan MaxSessionTimeout { get; init; } = TimeSpan.FromSeconds(40);
 
     /// <summary>
+    /// The longest session timeout that waits for client memory allow for. Some systems set <see cref="MaxSessionTimeout"/> to many hours,
+    /// and no client should wait for another for that long.
+    /// </summary>
+    internal TimeSpan FlowControlTimeout => MaxSessionTimeout < FlowControlTimeoutMax ? MaxSessionTimeout : FlowControlTimeoutMax;
+
+    /// <summary>The limit of <see cref="FlowControlTimeout"/>: the longest session timeout of a default zoo.cfg.</summary>
+    internal TimeSpan FlowControlTimeoutMax { get; init; } = TimeSpan.FromSeconds(60);
+
+    /// <summary>
     /// The interval between heartbeats of the leader. At most a sixth of <see cref="MinSessionTimeout"/>, because pongs may wait for a
     /// heartbeat (docs/design/sessions.md#heartbeat-interval).
     /// </summary>
@@ -53,6 +62,9 @@ public sealed record Settings
     /// than an ordinary election, which takes one to two <see cref="ElectionTimeout"/> and a few flushes.
     /// </summary>
     public TimeSpan LeaderlessTimeout { get; init; } = TimeSpan.FromSeconds(3);
+
+    /// <summary>The limit to which <see cref="LeaderlessTimeout"/> grows with the election timeout.</summary>
+    internal TimeSpan LeaderlessTimeoutMax => LeaderlessTimeout * 5 / 3;
 
     /// <summary>The time within which a new connection must send its ConnectRequest.</summary>
     public TimeSpan HandshakeTimeout { get; init; } = TimeSpan.FromSeconds(10);

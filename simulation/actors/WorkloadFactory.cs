@@ -10,7 +10,7 @@ internal static class WorkloadFactory
         .. LockWorkload.Special.Select(static workload => workload.Name), Registrant.SteadyName, Caller.Name, NaiveJob.Name, Writer.Name,
         LatePinger.Name, Flooder.Name, TtlRenewer.Name, Intruder.Name, Registrant.LeavingName, Registrant.ChangingName,
         FleetClient.Provider, FleetClient.Consumer, FleetClient.Waiter, ScriptedClient.Name, Registrant.FailingName, RawClient.HastyName,
-        BatchWriter.Name, ContainerUser.Name, TtlNodeOwner.Name, Recycler.Name, MonitoringClient.Name,
+        BatchWriter.Name, ContainerUser.Name, TtlNodeOwner.Name, Recycler.Name, MonitoringClient.Name, JavaPoller.Name,
     ];
 
     /// <summary>Creates the program of a client, with the progress that it had before its computer crashed.</summary>
@@ -24,6 +24,7 @@ internal static class WorkloadFactory
                 new Registrant(plan, ports, world.HistoryCheckers.Registry, SettingsOf(plan, world)),
             _ when FleetClient.Runs(plan) => new FleetClient(plan, ports),
             LatePinger.Name => new LatePinger(plan, ports),
+            JavaPoller.Name => new JavaPoller(plan, ports),
             Flooder.Name => new Flooder(plan, ports, world),
             BatchWriter.Name => new BatchWriter(plan, ports),
             TtlRenewer.Name => new TtlRenewer(plan, ports),

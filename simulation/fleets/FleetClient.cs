@@ -5,23 +5,15 @@ namespace Quorate.Simulation.Actors;
 /// consumer does so too, and reads the whole list of providers after each event. A waiter takes a lock again and again, as Curator does.
 /// </summary>
 /// <remarks>
-/// The client has either one outstanding request or one watch. On a new connection it repeats the request, or sets the watch again. It
-/// pings when it has sent nothing for a third of its timeout. It tries the members in an order of its own, and backs off in between.
+/// The client has either one outstanding request or one watch. On a new connection it repeats the request, or sets the watch again.
 /// </remarks>
-internal sealed class FleetClient(ClientPlan plan, IActorPorts ports) : ProtocolClient(plan, ports)
+internal sealed class FleetClient(ClientPlan plan, IActorPorts ports) : JavaClient(plan, ports)
 {
     /// <summary>The names of the workloads. Each registers below a znode with its name in the plural, such as /providers.</summary>
     public const string Provider = "provider", Consumer = "consumer", Waiter = "waiter";
 
     private const int SetWatchesXid = -8, Persistent = 0, Ephemeral = 1, EphemeralSequential = 3, SequenceDigits = 10, UrlLength = 200;
 
-    private static readonly TimeSpan BackoffMax = TimeSpan.FromSeconds(1);
-
-    // The keys are drawn first. Whether OrderBy asks for the key of a single element differs between native and other builds.
-    private readonly ServerId[] _members =
-        [.. ports.Members.Select(id => (id, Key: ports.Random.Next())).ToArray().OrderBy(static it => it.Key).Select(static it => it.id)];
-    private int _dials, _failures;
-    private bool _isTrying;
     private Request? _outstanding, _watching;
     private Zxid _replied;
     private Instant _releaseAt = Instant.Never;
@@ -38,10 +30,7 @@ internal sealed class FleetClient(ClientPlan plan, IActorPorts ports) : Protocol
     public string Workload => Plan.Workload;
 
     /// <summary>The time until the next ping, or until the release if that is earlier.</summary>
-    private TimeSpan IdleTime => Instant.Earlier(Now + Timeout / 3, _releaseAt) - Now;
-
-    /// <summary>How long the client waits for a connection, and then again for its session.</summary>
-    private TimeSpan ConnectTimeout => Plan.SessionTimeout / _members.Length;
+    private TimeSpan IdleTime => Instant.Earlier(Now + PingInterval, _releaseAt) - Now;
 
     private string Home => HomeOf(Workload);
 
@@ -62,34 +51,6 @@ internal sealed class FleetClient(ClientPlan plan, IActorPorts ports) : Protocol
 
     /// <summary>Returns the parent of the znodes of a workload.</summary>
     public static string HomeOf(string workload) => $"/{workload}s";
-
-    public override void Start() => Reconnect();
-
-    public override void Connected()
-    {
-        Sleep(ConnectTimeout);
-        RequestSession();
-    }
-
-    /// <summary>Begins an attempt, or gives up one that has taken too long. The Java client backs off after that, too.</summary>
-    protected override void Reconnect()
-    {
-        if (_isTrying)
-        {
-            Ports.Close();
-            Closed();
-            return;
-        }
-        _isTrying = true;
-        Pause(ConnectTimeout);
-        Ports.Connect(_members[_dials++ % _members.Length]);
-    }
-
-    protected override TimeSpan Backoff()
-    {
-        _isTrying = false;
-        return Ports.Random.Between(TimeSpan.Zero, BackoffMax) + (++_failures % (_members.Length + 1) == 0 ? BackoffMax : TimeSpan.Zero);
-    }
 
     protected override void Act()
     {
@@ -112,7 +73,6 @@ internal sealed class FleetClient(ClientPlan plan, IActorPorts ports) : Protocol
             _outstanding = List;
         if (!IsUp)
             return;
-        _failures = 0;
         if (_watching is not null)
         {
             string[] data = Workload == Waiter ? [_watching.Path] : [], children = Workload == Waiter ? [] : [_watching.Path];

@@ -97,6 +97,10 @@ internal static class WorldKinds
             "Leaders change faster than sessions time out; a dead session must still expire.", MembersMin: 3),
         new("late-clients", Weight: 17, WithLateClientsAndTransfers,
             "Leaders change while many sessions are about to expire.", MembersMin: 3),
+        new("unheard-follower", Weight: 12, static plain => WithUnheardFollower(Quiet(plain)),
+            "A follower that cannot report its sessions must disconnect its Java clients in time.", MembersMin: 3),
+        new("frozen-clients", Weight: 6, static plain => WithFrozenClients(Quiet(plain)),
+            "Throttled clients freeze, and must lose their sessions after a few of their own timeouts."),
 
         // Watches
         new("breaks-between-events", Weight: 5, static plain => WithBreaksBetweenEvents(Quiet(plain)),

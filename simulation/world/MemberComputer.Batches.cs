@@ -114,10 +114,13 @@ internal sealed partial class MemberComputer
                 case InputKind.ClientDrained when _connections.TryGetValue(message.Subject, out var link):
                     _scheduler!.Drained(link);
                     break;
+                case InputKind.ClientProgressed when _connections.TryGetValue(message.Subject, out var link):
+                    _scheduler!.Progressed(link);
+                    break;
                 case InputKind.ClientSasl when _connections.TryGetValue(message.Subject, out var link):
                     _scheduler!.SaslEvaluated(link, bytes.Span);
                     break;
-                case not (InputKind.ClientDrained or InputKind.ClientSasl):
+                case not (InputKind.ClientDrained or InputKind.ClientProgressed or InputKind.ClientSasl):
                     Deliver(new() { Now = now, Kind = kind, Subject = message.Subject, Outcome = message.Outcome, Bytes = bytes.Span });
                     break;
             }

@@ -56,6 +56,8 @@ internal sealed partial class MemberComputer
             member.Deliver(in input);
             if (input.Kind is InputKind.ClientFrame or InputKind.ClientAuth or InputKind.ClientFourLetterWord)
                 ((ClientLink)connection!).RecordServed();
+            else if (input.Kind is InputKind.ClientStalled or InputKind.ClientProgressed or InputKind.ClientDrained)
+                ((ClientLink)connection!).RecordReading(input.Kind);
             else if (input.Kind == InputKind.ClientClosed)
                 member._connections.Remove(input.Subject);
         }

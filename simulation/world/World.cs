@@ -467,9 +467,9 @@ internal sealed class World : IEventTarget
     /// </summary>
     private TrueTime? ThrottledSince(SessionId session) =>
         Network.NewestOfSession.GetValueOrDefault(session) is { IsKeptAlive: true } newest && Leader is { } leader
-            && QuorumHealth.IsInMajority(leader) && QuorumHealth.IsInMajority(newest.Member)
+            && QuorumHealth.IsInMajority(leader) && QuorumHealth.IsInMajority(newest.Member) && !newest.MaySeemFrozen
             && (Now - newest.ThrottledSince) * (1 + Scenario.Drift / 1e6) <= newest.Member.Settings.MaxSessionTimeout
-            ? TrueTime.Later(newest.ThrottledSince, TrueTime.Later(QuorumHealth.Since, QuorumHealth.ElectedAt)) + 4 * Liveness.Hop
+            ? TrueTime.Later(newest.KeptAliveSince, TrueTime.Later(QuorumHealth.Since, QuorumHealth.ElectedAt)) + 4 * Liveness.Hop
             : null;
 
     /// <summary>Creates all checkers, in the order in which they are notified. This is the only place that registers a checker.</summary>
@@ -493,7 +493,7 @@ internal sealed class World : IEventTarget
             new TouchReportRule(this, quorums), new RecoveryRule(this), new LastCopy(this, logs), new Rest(this), FormatRule,
             new RestoreOrder(), new PriorityRule(this), new HandoverRule(this), new TrialRecovery(this, trees), new LoadRecovery(this),
             .. HistoryCheckers.All, .. LockHistory.ActiveCheckers, _fleets, new Expectations(this), new FinalTree(this),
-            new EventDelay(this),
+            new EventDelay(this), new UnconfirmedSessions(this),
         ];
     }
 

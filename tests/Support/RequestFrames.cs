@@ -7,9 +7,10 @@ namespace Quorate.Tests;
 internal static class RequestFrames
 {
     public static byte[] Connect(
-        long session = 0, byte[]? password = null, int timeout = 8000, long lastZxid = 0, bool? readOnly = false) => Bytes(w =>
+        long session = 0, byte[]? password = null, int timeout = 8000, long lastZxid = 0, bool? readOnly = false,
+        int version = 0) => Bytes(w =>
     {
-        w.Int(0);
+        w.Int(version);
         w.Long(lastZxid);
         w.Int(timeout);
         w.Long(session);

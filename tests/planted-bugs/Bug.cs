@@ -481,6 +481,14 @@ internal enum Bug
     PauseRestartsReading,
     [Planted("Throttled connections", 1, "The session of a throttled connection is touched for ever.")]
     ThrottledForEver,
+    [Planted("Throttled connections", 1, "The session of a frozen, throttled client is touched for the longest session timeout.")]
+    FrozenClientTouched,
+    [Planted("Requests after a ping", 3, "The requests of a client that knows only ZooKeeper do not wait for earlier pongs.")]
+    RepliesPassPongs,
+    [Planted("Unanswered touch reports", 3, "A member whose touch reports stay unanswered keeps its clients.")]
+    UnconfirmedSessionsServed,
+    [Planted("Unanswered touch reports", 3, "The wait for a response begins again each time the member loses its leader.")]
+    LostLeaderEndsWait,
     [Planted("Confirmed pongs", 3, "The leader ignores the touch that a follower reports for a session whose silence is in the log.")]
     ReportedTouchIgnored,
     [Planted("Confirmed pongs", 3, "A follower reports a touch again and again, for as long as its connection is open.")]

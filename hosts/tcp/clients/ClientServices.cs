@@ -13,8 +13,8 @@ internal sealed record ClientServices(Mailbox<QueuedInput> Mailbox, OutputBudget
     /// <summary>The same for the connections that still have to log in; null if the server requires no login.</summary>
     public RequestBudget? Logins { get; init; }
 
-    /// <summary>The number of further connections whose sockets may get a large receive buffer.</summary>
-    public SemaphoreSlim LargeReceiveBuffers { get; init; } = new(int.MaxValue);
+    /// <summary>The large receive buffers that sockets may have.</summary>
+    public LargeReceiveBuffers LargeReceiveBuffers { get; init; } = new(int.MaxValue);
 
     /// <summary>The admission gate of all ports for clients.</summary>
     public SocketGate Gate { get; init; } = CreateGate(new(), new(), Mailbox);
@@ -33,7 +33,7 @@ internal sealed record ClientServices(Mailbox<QueuedInput> Mailbox, OutputBudget
         settings.RequiresVerifiedIdentity || settings.RequiredSchemes.Count > 0 ? new(Math.Max(limits.ClientBytes / 16, 512 << 10)) : null;
 
     /// <summary>Creates <see cref="LargeReceiveBuffers"/>. Together they have half the size of the budget.</summary>
-    public static SemaphoreSlim CreateLargeReceiveBuffers(Limits limits) =>
+    public static LargeReceiveBuffers CreateLargeReceiveBuffers(Limits limits) =>
         new((int)Math.Clamp(limits.ClientBytes / 2 / SystemBuffers.LargeReceiveBytes, 1, int.MaxValue));
 
     /// <summary>Creates a gate that leaves one processor to the clients that are served, and wakes the kernel with its reports.</summary>

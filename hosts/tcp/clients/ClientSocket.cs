@@ -47,7 +47,8 @@ internal sealed class ClientSocket : ScheduledConnection
     private RequestBudget _budget;   // the budget of logins, until the kernel has confirmed the login
     private RequestBudget.Share? _largeRequest;
     private volatile bool _hasLoggedIn;
-    private bool _hasLargeReceiveBuffer;
+    private LargeReceiveBuffers.Claim? _largeReceiveBuffer;
+    private Instant _reportsProgressAt = Instant.Origin;   // of the thread that sends
     private bool _hasAskedWord;
     private PauseReasons _pauseReasons;
     private int _queuedBytes;
@@ -67,7 +68,13 @@ internal sealed class ClientSocket : ScheduledConnection
         _splitter = new(services.FrameBytesMax);
         Remote = remote;
         TlsIdentities = verifiedIdentities;
-        Output = new(transport, services.Budget) { Drained = OnDrained, Ended = EndDirection, Evicted = OnRepliesEvicted };
+        Output = new(transport, services.Budget)
+        {
+            Drained = OnDrained,
+            Progressed = OnProgressed,
+            Ended = EndDirection,
+            Evicted = OnRepliesEvicted,
+        };
     }
 
     /// <summary>The client's endpoint. IPv4 addresses mapped to IPv6 are converted back.</summary>
@@ -217,6 +224,7 @@ internal sealed class ClientSocket : ScheduledConnection
         try
         {
             var filled = 0;
+            var received = 0;
             var isLoginChecked = false;   // for the frame that is incomplete
             while (true)
             {
@@ -233,13 +241,13 @@ internal sealed class ClientSocket : ScheduledConnection
                 var exceedsLogin = needsLargeBuffer && BinaryPrimitives.ReadInt32BigEndian(buffer) > LoginFrameBytesMax;
                 if (exceedsLogin && MustLogIn && !_isClosing)
                     _ = DiscardAndClose("a request before authentication that is longer than any login");
-                if (sendsMuch && !MustLogIn)
-                    TryGrowReceiveBuffer();
+                if ((sendsMuch || _largeRequest is not null) && !MustLogIn)
+                    RequestLargeReceiveBuffer(received);
                 if (filled == buffer.Length)
                     buffer = ReceiveBuffers.Double(buffer, ofClient: true);
                 if (!_isClosing)   // an evicted connection must not take its memory again
                     ChargeBuffer(buffer.Length);
-                var received = await _inputs.Receive(buffer.AsMemory(filled));
+                received = await _inputs.Receive(buffer.AsMemory(filled));
                 if (received == 0)
                     return "";
                 HostMeters.BytesReceived.Add(received);
@@ -303,13 +311,12 @@ internal sealed class ClientSocket : ScheduledConnection
         return true;
     }
 
-    /// <summary>Grows the socket's receive buffer for good, if there is room. A buffer that shrinks would drop packets.</summary>
-    private void TryGrowReceiveBuffer()
+    private void RequestLargeReceiveBuffer(int receivedBytes)
     {
-        if (_hasLargeReceiveBuffer || SystemBuffers is null || !_services.LargeReceiveBuffers.Wait(0))
+        if (SystemBuffers is null)
             return;
-        _hasLargeReceiveBuffer = true;
-        SystemBuffers.GrowReceiveBuffer();
+        _largeReceiveBuffer ??= new(SystemBuffers);
+        _services.LargeReceiveBuffers.Request(_largeReceiveBuffer, receivedBytes, SystemClock.Instant());
     }
 
     /// <summary>Charges the current buffer to the budget if it has grown for a large request.</summary>
@@ -375,6 +382,16 @@ internal sealed class ClientSocket : ScheduledConnection
 
     private void OnDrained() => _services.Mailbox.PutUrgent(QueuedInput.Of(InputKind.Tick, this));
 
+    /// <summary>Tells the kernel that a client whose pings it cannot read is alive.</summary>
+    private void OnProgressed()
+    {
+        var now = SystemClock.Instant();
+        if (!IsPaused || now < _reportsProgressAt)
+            return;
+        _reportsProgressAt = now + HostBuffers.ProgressInterval;
+        _services.Mailbox.PutUrgent(QueuedInput.Of(InputKind.ClientProgressed, this));
+    }
+
     private void OnRepliesEvicted(long unsentBytes)
     {
         if (_serverStops)
@@ -400,8 +417,8 @@ internal sealed class ClientSocket : ScheduledConnection
             return;
         SystemBuffers?.DropUnsentAfter(CloseTimeout);
         _transport.Dispose();
-        if (_hasLargeReceiveBuffer)
-            _services.LargeReceiveBuffers.Release();
+        if (_largeReceiveBuffer is not null)
+            _services.LargeReceiveBuffers.Release(_largeReceiveBuffer);
         Ended?.Invoke();
     }
 

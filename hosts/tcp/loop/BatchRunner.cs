@@ -158,6 +158,9 @@ internal sealed class BatchRunner : IBatchRunner
             case InputKind.ClientSasl:
                 _scheduler.SaslEvaluated(input.Client!, input.Bytes);
                 break;
+            case InputKind.ClientProgressed:
+                _scheduler.Progressed(input.Client!);
+                break;
             case InputKind.ClientsRefused:
                 Deliver(input.Kind, now, _refused.Take(), []);
                 break;

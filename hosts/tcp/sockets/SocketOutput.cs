@@ -40,6 +40,9 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget) : I
     /// <summary>Called each time the output is no longer <see cref="Congested"/>.</summary>
     public required Action Drained { get; init; }
 
+    /// <summary>Called when the socket has taken bytes for which it had no space before.</summary>
+    public Action? Progressed { get; init; }
+
     /// <summary>Called once, when the output has ended.</summary>
     public required Action Ended { get; init; }
 
@@ -213,7 +216,10 @@ internal sealed class SocketOutput(Transport transport, OutputBudget budget) : I
             {
                 budget.Waiting.Add(_node ??= new(this));
                 while (sent < length)
+                {
                     sent += await transport.Send(buffer.AsMemory(sent, length - sent));
+                    Progressed?.Invoke();
+                }
                 sent = 0;
             }
             while (Next(ref buffer, ref length));

@@ -13,8 +13,10 @@ internal sealed partial class SystemBuffers(Socket socket)
     /// <summary>The memory of a receive buffer that has grown.</summary>
     public const int LargeReceiveBytes = 256 << 10;
 
+    private const int EthernetBytes = 1500;
+
     private const int SocketLevel = 1, ReceiveBuffer = 8, Linger = 13, MemoryInfo = 55, BufferLock = 72, OnlySendBuffer = 1;
-    private const int TcpLevel = 6, WindowClamp = 10, UserTimeout = 18, NotSentLowWater = 25;
+    private const int TcpLevel = 6, SegmentSize = 2, WindowClamp = 10, UserTimeout = 18, NotSentLowWater = 25;
 
     /// <summary>The places of SK_MEMINFO_RMEM_ALLOC and SK_MEMINFO_WMEM_QUEUED in the answer to <see cref="MemoryInfo"/>.</summary>
     private const int ReceivedAt = 0, QueuedAt = 5;
@@ -54,6 +56,27 @@ internal sealed partial class SystemBuffers(Socket socket)
         Set(socket, TcpLevel, WindowClamp, [LargeReceiveBytes]);
     }
 
+    /// <summary>
+    /// Returns whether segments can be larger than on Ethernet, as over loopback. Once such a peer has seen a large window, it waits for a
+    /// timer before each send into a small one.
+    /// </summary>
+    public bool HasLargeSegments()
+    {
+        Span<int> size = stackalloc int[1];
+        Get(TcpLevel, SegmentSize, size);
+        return size[0] > EthernetBytes;
+    }
+
+    /// <summary>Makes the receive buffer small again. Returns false if it holds unread bytes, whose memory would stay in use.</summary>
+    /// <remarks>TCP cannot take back a window. If the peer still fills the old one, the system drops packets, which are resent.</remarks>
+    public bool TryShrinkReceiveBuffer()
+    {
+        if (ReadMemory().Received > 0)
+            return false;
+        KeepReceiveBufferSmall(socket);
+        return true;
+    }
+
     /// <summary>Limits how long the system keeps bytes that the peer does not take. They would outlast the socket by minutes.</summary>
     public void DropUnsentAfter(TimeSpan timeout) => Set(socket, TcpLevel, UserTimeout, [(int)timeout.TotalMilliseconds]);
 
@@ -63,22 +86,33 @@ internal sealed partial class SystemBuffers(Socket socket)
     /// <summary>Asks the system for the present sizes. Those of a closed socket are zero.</summary>
     public void Measure(Instant now)
     {
+        var (queued, received) = ReadMemory();
+        if (SendBytes == 0 || queued < SendBytes)
+            ProgressAt = now;
+        SendBytes = queued;
+        ReceiveBytes = received;
+        UnmeasuredBytes = 0;
+    }
+
+    private (int Queued, int Received) ReadMemory()
+    {
         Span<int> info = stackalloc int[QueuedAt + 1];
+        Get(SocketLevel, MemoryInfo, info);
+        return (info[QueuedAt], info[ReceivedAt]);
+    }
+
+    private void Get(int level, int name, Span<int> info)
+    {
         var length = info.Length * sizeof(int);
         try
         {
-            if (socket.SafeHandle.IsClosed || GetOption(socket.SafeHandle, SocketLevel, MemoryInfo, info, ref length) != 0)
+            if (socket.SafeHandle.IsClosed || GetOption(socket.SafeHandle, level, name, info, ref length) != 0)
                 info.Clear();
         }
         catch (ObjectDisposedException)
         {
             info.Clear();
         }
-        if (SendBytes == 0 || info[QueuedAt] < SendBytes)
-            ProgressAt = now;
-        SendBytes = info[QueuedAt];
-        ReceiveBytes = info[ReceivedAt];
-        UnmeasuredBytes = 0;
     }
 
     private static void Set(Socket socket, int level, int name, ReadOnlySpan<int> value)

@@ -109,6 +109,16 @@ internal sealed class Front
         Connections.Refuse(connection, "the identities in its certificate take too many bytes (quorate.maxIdentityBytes)", effects);
     }
 
+    /// <summary>Returns whether a connection is open, and has sent nothing yet.</summary>
+    public bool AwaitsHandshake(ConnectionId id) => Connections.Find(id) is { State: ConnectionState.Fresh };
+
+    /// <summary>Closes a connection that <see cref="AwaitsHandshake"/> without a reply, so that its client tries another member.</summary>
+    public void Reject(ConnectionId id, Effects effects)
+    {
+        Statistics.ConnectionsRejected++;
+        Connections.Close(Connections.Find(id)!, effects);
+    }
+
     /// <summary>Handles a frame of a client. Frames of connections that are closed or closing are dropped.</summary>
     /// <remarks><paramref name="isHashed"/> says that the frame comes from <see cref="AuthPackets"/>.</remarks>
     public void Frame(ConnectionId id, ReadOnlySpan<byte> frame, ClockReading now, Effects effects, bool isHashed = false)
@@ -191,6 +201,13 @@ internal sealed class Front
     {
         if (Connections.Find(id) is { } connection)
             _throttle.Stalled(connection);
+    }
+
+    /// <summary>Records that a stalled client has read a part of its replies.</summary>
+    public void Progressed(ConnectionId id)
+    {
+        if (Connections.Find(id) is { } connection)
+            _throttle.Progressed(connection);
     }
 
     /// <summary>Records that a client reads its replies again, and continues with its requests.</summary>
@@ -378,8 +395,7 @@ internal sealed class Front
                 Pipeline.HandleRequest(connection, header, record, effects);
                 break;
             case OpCode.Ping:
-                _throttle.RequestReceived(connection, frame.Length, effects);
-                Touches.RegisterPong(connection, frame.Length, Connections.Now.Instant);
+                Pipeline.HandlePing(connection, frame.Length, effects);
                 break;
             default:
                 Pipeline.HandleRequest(connection, header, record, effects);

@@ -10,7 +10,7 @@ internal sealed class ClientTap(History history, int client, Func<TrueTime> now,
     private ServerId _server;
     private SessionId _session;
     private TrueTime _asked;
-    private bool _isOpen, _isUp, _isReadOnly;
+    private bool _isOpen, _isUp, _isReadOnly, _isPlain;
 
     /// <summary>A violation of the protocol by a server, or null if there was none.</summary>
     public string? ProtocolError { get; private set; }
@@ -67,6 +67,7 @@ internal sealed class ClientTap(History history, int client, Func<TrueTime> now,
         _asked = now();
         if (!ConnectRequest.TryRead(frame, out var request))
             return;
+        _isPlain = !request.AsksForConfirmedPongs;
         // A client that sends a password without a session id still has a session. It only asks whether this server opens new ones.
         if (request.Session == SessionId.None && request.Password.ContainsAnyExcept((byte)0))
             _isOpen = false;
@@ -96,6 +97,7 @@ internal sealed class ClientTap(History history, int client, Func<TrueTime> now,
         if (!RequestHeader.TryRead(frame, out var header, out var record))
             return;
         var operation = history.Call(now(), client, RequestReader.Read(header.Op, record));
+        operation.IsOfPlainClient = _isPlain;
         history.Send(now(), operation, _session, _connection, _server);
         _waiting.Add((header.Xid, operation));
     }

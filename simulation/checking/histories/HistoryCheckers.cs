@@ -52,7 +52,7 @@ internal sealed class HistoryCheckers
         [
             new Durability(CommittedHistory), new ZxidReplay(CommittedHistory, rules.ReadsAreLinearizable, rules.Service),
             new MonotonicReads(), new WriteIdentities(CommittedHistory, rules.Service),
-            new SessionOrder(CommittedHistory),
+            new SessionOrder(CommittedHistory), new PongOrder(),
             new WatchOrder(CommittedHistory, rules.Service), new EphemeralOwnership(CommittedHistory), Expiry,
             WingGong, Registry, Guarded, new ContainerDeletion(CommittedHistory, rules.Service),
             new SilenceRule(rules), new ConfirmationRule(rules), new ReconfigReply(CommittedHistory), Fence,

@@ -42,6 +42,9 @@ internal sealed class Operation
     /// <summary>The member at the other end of the connection.</summary>
     public ServerId Server { get; internal set; }
 
+    /// <summary>Whether the connection has not asked for Quorate's extensions, so that its client may know only ZooKeeper.</summary>
+    public bool IsOfPlainClient { get; internal set; }
+
     public OperationOutcome Outcome { get; internal set; }
 
     /// <summary>The reply, or null unless <see cref="Outcome"/> is <see cref="OperationOutcome.Answered"/>.</summary>

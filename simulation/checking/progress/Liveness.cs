@@ -68,10 +68,11 @@ internal sealed class Liveness(World world) : MemberChecker
     }
 
     /// <summary>
-    /// Returns whether a server may touch the session of a connection, because it has not throttled the connection for too long.
+    /// Returns whether a server may touch the session of a connection: it has not throttled the connection for too long, and the client
+    /// is not frozen.
     /// </summary>
     public bool MayKeepAlive(ClientLink link) =>
-        link.IsKeptAlive
+        link.IsKeptAlive && link.UnreadFor <= OnAnyClock(link.UnreadForMax)
         && world.Now - TrueTime.Later(link.ThrottledSince, link.ServedAt) <= OnAnyClock(link.Member.Settings.MaxSessionTimeout);
 
     /// <summary>Records a ping in the inbox of a member. It must keep its session alive if it can reach the leader in time.</summary>

@@ -45,7 +45,8 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     private (long Replies, long Requests) _counted;   // in the memory of the member's host
     private TrueTime _readAt;   // when the client last read bytes, or had none to read
     private bool _stalls;
-    private bool _hasSentLastRequest;
+    private TrueTime _reportsProgressAt;
+    private TrueTime? _progressAt;   // when the server last heard that the client stalled or read; null unless it is stalled
     private uint _processNumber;
     private Zxid _appliedAtClose;
     private int _unanswered;
@@ -67,6 +68,15 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     /// <summary>The session of the connection, as soon as the client knows it.</summary>
     public SessionId Session { get; set; }
 
+    /// <summary>The session timeout that the member has granted.</summary>
+    public TimeSpan Timeout { get; private set; }
+
+    /// <summary>Whether the client has sent a ConnectRequest that does not ask for Quorate's extensions.</summary>
+    public bool IsOfPlainClient { get; private set; }
+
+    /// <summary>Whether the member's host has delivered a request that ends the connection.</summary>
+    public bool HasSentLastRequest { get; private set; }
+
     /// <summary>Whether the client is connected, and waits for nothing but the reply to its closeSession.</summary>
     public bool AwaitsOnlyClose => _open[0] && _open[1] && _unanswered == 1 && _closeXid is not null;
 
@@ -75,6 +85,18 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
 
     /// <summary>When the server last stopped or resumed reading.</summary>
     public TrueTime ThrottledSince { get; private set; }
+
+    /// <summary>For how long the throttled client has taken none of its waiting replies, as far as the host has told the server.</summary>
+    public TimeSpan UnreadFor => _progressAt is { } at ? world.Now - TrueTime.Later(at, ThrottledSince) : TimeSpan.Zero;
+
+    /// <summary>The value of <see cref="UnreadFor"/> up to which the server touches the session.</summary>
+    public TimeSpan UnreadForMax => 3 * Timeout;
+
+    /// <summary>Whether <see cref="UnreadForMax"/> has passed on the fastest clock.</summary>
+    public bool MaySeemFrozen => UnreadFor * (1 + world.Scenario.Drift / 1e6) > UnreadForMax;
+
+    /// <summary>Since when the connection is throttled and its client has not seemed frozen.</summary>
+    public TrueTime KeptAliveSince { get; private set; }
 
     /// <summary>Whether the connection is open as far as the member knows.</summary>
     public bool IsOpenAtMember => _open[1];
@@ -179,8 +201,13 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
         _pendingToClient -= length;
         _readAt = world.Now;
         CountMemory();
-        if (!_stalls || _pendingToClient > StallBytes / 2 || !_open[1] || member.ProcessNumber != _processNumber)
+        if (!_stalls || !_open[1] || member.ProcessNumber != _processNumber)
             return;
+        if (_pendingToClient > StallBytes / 2)
+        {
+            ReportProgress();
+            return;
+        }
         (_stalls, ServedAt) = (false, world.Now);
         member.Post(new((int)InputKind.ClientDrained, Id.Value, default, default));
         member.Wake();
@@ -217,7 +244,19 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     }
 
     /// <summary>Records that the server starts or stops throttling the connection.</summary>
-    public void RecordThrottle() => ThrottledSince = world.Now;
+    public void RecordThrottle() => KeptAliveSince = ThrottledSince = world.Now;
+
+    /// <summary>Records that the server learns that the client has stalled, has read a part of its replies, or has caught up.</summary>
+    public void RecordReading(InputKind kind)
+    {
+        var hadStopped = MaySeemFrozen;
+        _progressAt = kind == InputKind.ClientDrained ? null : world.Now;
+        if (!hadStopped)
+            return;
+        KeptAliveSince = world.Now;
+        if (world.Liveness.MayKeepAlive(this))
+            world.HistoryCheckers.Expiry.Touched(Session);   // the connection may end before the next inspection
+    }
 
     /// <summary>Records that the oldest frame in the scheduler has had its turn.</summary>
     public void RecordServed()
@@ -289,6 +328,15 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
             ArriveAtClient((Segment)(what >> 1), bytes);
         else
             ArriveAtMember((Segment)(what >> 1), bytes);
+    }
+
+    private void ReportProgress()
+    {
+        if (!_isPaused || world.Now < _reportsProgressAt)
+            return;
+        _reportsProgressAt = world.Now + HostBuffers.ProgressInterval;
+        member.Post(new((int)InputKind.ClientProgressed, Id.Value, default, default));
+        member.Wake();
     }
 
     /// <summary>Closes a side that detects the broken connection.</summary>
@@ -403,12 +451,13 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
                 _pending!.RecordRequest();
             AskedAt = TrueTime.Earlier(AskedAt, world.Now);
             var frame = _unread.Bytes.Slice(done + start, length);
+            IsOfPlainClient |= isHandshake && ConnectRequest.TryRead(frame, out var request) && !request.AsksForConfirmedPongs;
             // The protocol ends a connection after a closeSession or an unknown type, however long the requests before it take.
-            if (!_hasSentLastRequest && !isHandshake && frame.Length >= 2 * sizeof(int)
+            if (!HasSentLastRequest && !isHandshake && frame.Length >= 2 * sizeof(int)
                 && (OpCode)BinaryPrimitives.ReadInt32BigEndian(frame[sizeof(int)..]) is var op
                 && (op == OpCode.CloseSession || Operations.IsUnknown(op)))
-                (_hasSentLastRequest, _closeXid) = (true, op == OpCode.CloseSession ? XidOf(frame) : null);
-            if (XidOf(frame) == PingXid && !_hasSentLastRequest)
+                (HasSentLastRequest, _closeXid) = (true, op == OpCode.CloseSession ? XidOf(frame) : null);
+            if (XidOf(frame) == PingXid && !HasSentLastRequest)
                 world.Liveness.PingArrived(this);
             ServedAt = _unanswered++ == 0 ? world.Now : ServedAt;
             world.Liveness.CountDemand(length);
@@ -431,6 +480,8 @@ internal sealed class ClientLink(World world, Network network, ClientComputer cl
     private void CountReplies(ReadOnlySpan<byte> frames)
     {
         const int ReadOnlyAt = 4 * sizeof(int) + sizeof(long) + ConnectResponse.PasswordLength;
+        if (!HasReply && frames.Length >= ReadOnlyAt)
+            Timeout = TimeSpan.FromMilliseconds(BinaryPrimitives.ReadInt32BigEndian(frames[(2 * sizeof(int))..]));
         IsReadOnly |= !HasReply && frames.Length > ReadOnlyAt && frames[ReadOnlyAt] == 1;
         for (var reader = new JuteReader(frames); XidOf(reader.Buffer(out _)) is { } xid;)
         {

@@ -157,7 +157,11 @@ public sealed class ClientMemoryTests : IDisposable
         _folder.Path, Cancel, options => options with
         {
             Limits = options.Limits with { ClientBytes = budget, FrameBytes = frameBytes ?? options.Limits.FrameBytes },
-            Settings = options.Settings with { MaxSessionTimeout = 4 * patience ?? options.Settings.MaxSessionTimeout },
+            Settings = options.Settings with
+            {
+                MaxSessionTimeout = 4 * patience ?? options.Settings.MaxSessionTimeout,
+                FlowControlTimeoutMax = TimeSpan.MaxValue,
+            },
         }, _log);
 
     /// <summary>Lets a herd of clients ask for large znodes with different data. Returns the bytes of each reply.</summary>

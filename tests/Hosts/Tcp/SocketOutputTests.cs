@@ -26,6 +26,19 @@ public sealed class SocketOutputTests : IDisposable
     }
 
     [Fact]
+    public void Progress_is_reported_only_when_a_full_socket_takes_more()
+    {
+        var progressed = 0;
+        var output = new SocketOutput(_transport, _budget) { Drained = () => { }, Ended = () => { }, Progressed = () => progressed++ };
+        _transport.Room = 10;
+        output.Append(Bytes(0, 90));
+        output.Flush();
+        Assert.Equal(0, progressed);
+        _transport.MakeRoom(7);
+        Assert.Equal(1, progressed);
+    }
+
+    [Fact]
     public void Remaining_bytes_follow_in_order_when_there_is_space()
     {
         _transport.Room = 10;

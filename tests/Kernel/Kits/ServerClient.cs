@@ -19,9 +19,10 @@ internal sealed class ServerClient
     /// <param name="before">The same client with its last connection, whose session is resumed; null for a new session.</param>
     /// <param name="isOperator">Whether the client comes through the socket in the data folder.</param>
     /// <param name="acceptsReadOnly">Whether the client accepts a read-only server.</param>
+    /// <param name="timeout">The session timeout in milliseconds.</param>
     public ServerClient(
         string name, ServerMember member, Action<string> output, ServerClient? before = null, bool isOperator = false,
-        bool acceptsReadOnly = false)
+        bool acceptsReadOnly = false, int timeout = 30_000)
     {
         Name = name;
         _member = member;
@@ -30,7 +31,7 @@ internal sealed class ServerClient
         var origin = RequestFrames.Origin(
             "10.0.0.1", verified: isOperator ? static writer => ClientOrigin.WriteOperator(writer.Arena) : null);
         member.Step(InputKind.ClientOpened, Id.Value, origin);
-        Send(RequestFrames.Connect(before?.Session.Value ?? 0, before?._password, timeout: 30_000, readOnly: acceptsReadOnly));
+        Send(RequestFrames.Connect(before?.Session.Value ?? 0, before?._password, timeout, readOnly: acceptsReadOnly));
     }
 
     public string Name { get; }

@@ -73,6 +73,8 @@ internal sealed class Connection(ConnectionId id, int slot, byte[] endpoint, Wal
 
     public int TimeoutMilliseconds { get; private set; }
 
+    public TimeSpan Timeout => TimeSpan.FromMilliseconds(TimeoutMilliseconds);
+
     public UInt128 Password { get; private set; }
 
     /// <summary>Whether the ConnectRequest had the optional last byte.</summary>

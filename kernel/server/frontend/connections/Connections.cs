@@ -89,8 +89,7 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
     }
 
     /// <summary>Keeps the connection of a read-only client open for another session timeout.</summary>
-    public void Renew(Connection connection) =>
-        SetDeadline(connection, Now.Instant + TimeSpan.FromMilliseconds(connection.TimeoutMilliseconds));
+    public void Renew(Connection connection) => SetDeadline(connection, Now.Instant + connection.Timeout);
 
     /// <summary>Clears the deadline of a connection that has sent its ConnectRequest.</summary>
     public void HandshakeReceived(Connection connection) => _handshakes.Clear(connection.Slot);

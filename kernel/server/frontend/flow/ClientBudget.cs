@@ -191,7 +191,7 @@ internal sealed class ClientBudget(
         if (session == SessionId.None)
             return;
         if (!_closed.ContainsKey(session))
-            _closedInOrder.Enqueue((session, connections.Now.Instant + settings.MaxSessionTimeout));
+            _closedInOrder.Enqueue((session, connections.Now.Instant + settings.FlowControlTimeout));
         _closed[session] = needed;
     }
 

@@ -6,11 +6,14 @@ namespace Quorate.Kernel.Frontend;
 /// </summary>
 /// <remarks>
 /// Pings of a connection that is not being read stay in its stream, so the server touches the session itself
-/// (docs/design/flow.md#throttled-connections). This can only delay expiry, which is safe. It ends after the longest session timeout, so
-/// that the session of a dead client expires.
+/// (docs/design/flow.md#throttled-connections). This can only delay expiry, which is safe. The session of a dead client must still
+/// expire, so the touches end after the longest session timeout, or sooner if the client takes none of its replies.
 /// </remarks>
 internal sealed class Throttle(Settings settings, Limits limits, Connections connections, Touches touches)
 {
+    /// <summary>The number of its own timeouts for which a session is touched although its client takes none of its replies.</summary>
+    private const int UnreadTimeoutsMax = 3;
+
     private readonly List<Connection> _throttled = [];
     private int _throttledForTotal;
     private Instant _touchAt = Instant.Never;
@@ -43,7 +46,11 @@ internal sealed class Throttle(Settings settings, Limits limits, Connections con
     {
         connections.SetStalled(connection, true);
         connection.Throttle.BeginUnread(connection.Traffic.Unanswered, connection.Traffic.UnansweredBytes);
+        connection.Throttle.RecordProgress(connections.Now.Instant);
     }
+
+    /// <summary>Records that a stalled client has read a part of its replies. So it is slow, but not frozen.</summary>
+    public void Progressed(Connection connection) => connection.Throttle.RecordProgress(connections.Now.Instant);
 
     /// <summary>
     /// Counts a frame of a stalled client. Pings and writes are answered although the client does not read, so only throttling limits
@@ -104,10 +111,13 @@ internal sealed class Throttle(Settings settings, Limits limits, Connections con
             return;
         ForgetReleased();
         foreach (var connection in _throttled)
-            if (now.Instant - connection.Throttle.Since <= settings.MaxSessionTimeout)
+            if (now.Instant - connection.Throttle.Since <= settings.MaxSessionTimeout && !IsFrozen(connection, now.Instant))
                 touches.KeepAlive(connection, now);
         _touchAt = _throttled.Count == 0 ? Instant.Never : now.Instant + settings.MinSessionTimeout / 3;
     }
+
+    private static bool IsFrozen(Connection connection, Instant now) =>
+        connection.Traffic.IsStalled && now - connection.Throttle.ProgressAt > UnreadTimeoutsMax * connection.Timeout;
 
     private bool ReachesOwnLimit(int requests, long bytes) =>
         requests >= limits.RequestsPerConnection || bytes >= limits.RequestBytesPerConnection;

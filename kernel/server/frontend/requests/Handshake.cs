@@ -72,6 +72,7 @@ internal sealed class Handshake(
         Span<byte> body = stackalloc byte[SessionCommand.Length];
         new SessionCommand(connection.Password, connection.TimeoutMilliseconds).Write(body);
         _proposed.Enqueue((++_lastNumber, connection));
+        connection.Touch.Confirm(connections.Now.Instant);   // the entry touches the session, or the connection is never established
         writeWindow.Proposed(connection, body.Length, connections.Now.Instant);
         context.Proposer.Propose(new()
         {

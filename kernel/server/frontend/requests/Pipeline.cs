@@ -13,6 +13,10 @@ namespace Quorate.Kernel.Frontend;
 /// oldest unanswered request when it is applied.
 /// </para>
 /// <para>
+/// Some ZooKeeper clients match replies by their order. So requests wait for the pongs of earlier pings, unless the client has asked for
+/// Quorate's extensions (docs/design/requests.md#requests-after-a-ping).
+/// </para>
+/// <para>
 /// Requests that cannot be decoded are refused where ZooKeeper refuses them. A malformed multi is refused when it is applied, since it
 /// takes a zxid. All other requests are refused here, like reads.
 /// </para>
@@ -63,6 +67,7 @@ internal sealed class Pipeline(
             Xid = header.Xid,
             Op = header.Op,
             Length = record.Length,
+            PingsBefore = connection.Requests.Pings,
             Position = Request.Nowhere,
             Received = connections.Now.Instant,
         });
@@ -82,6 +87,15 @@ internal sealed class Pipeline(
         }
         if (connection.ProposalWait.IsWaiting)
             waiting.ThrottleIfNecessary(connection, effects);
+    }
+
+    /// <summary>Handles a ping of a connection whose session is established. Its pong waits for no other reply.</summary>
+    public void HandlePing(Connection connection, int bytes, Effects effects)
+    {
+        throttle.RequestReceived(connection, bytes, effects);
+        if (!connection.AsksForConfirmedPongs)
+            connection.Requests.CountPing();
+        touches.RegisterPong(connection, bytes, connections.Now.Instant);
     }
 
     /// <summary>Whether an entry may be applied now: no earlier read of its session is unanswered.</summary>
@@ -196,7 +210,7 @@ internal sealed class Pipeline(
         while (requests.Proposed < requests.Count && !connection.ProposalWait.IsWaiting && !requests.IsChangingMembers)
         {
             ref var request = ref requests[requests.Proposed];
-            if (request.Kind == RequestKind.Sync || !IsConfirmed(request))
+            if (request.Kind == RequestKind.Sync || !IsConfirmed(request) || requests.AwaitsPong(request))
                 return;
             if (request.Kind == RequestKind.Read)
             {
@@ -248,8 +262,7 @@ internal sealed class Pipeline(
             connection.BeginClosing();
         else if (context.Settings.LinearizableReads)
             request.Number = touches.RegisterSync(connection);
-        var isAdmitted = connection.Requests.Proposed == earlier && !connection.Requests.IsChangingMembers && IsConfirmed(request)
-            && _readWindow.MayAdmit(connection);
+        var isAdmitted = IsNext(connection, request, earlier) && IsConfirmed(request) && _readWindow.MayAdmit(connection);
         if (isAdmitted)
             connection.Requests.AdmitRead();
         if (!isAdmitted || connection.Requests.Ready < earlier)
@@ -299,6 +312,10 @@ internal sealed class Pipeline(
         connection.Requests.ReplaceRecords(records);
     }
 
+    /// <summary>Returns whether nothing that the client sent before a new request holds it back.</summary>
+    private static bool IsNext(Connection connection, in Request request, int earlier) =>
+        connection.Requests.Proposed == earlier && !connection.Requests.IsChangingMembers && !connection.Requests.AwaitsPong(request);
+
     private ByteQueue RecordsOf(Connection connection, in Request request) =>
         request.InBatch ? _records : connection.Requests.Records;
 
@@ -306,7 +323,7 @@ internal sealed class Pipeline(
     {
         if (request.Op == OpCode.CloseSession)
             connection.BeginClosing();
-        var isNext = connection.Requests.Proposed == earlier && !connection.Requests.IsChangingMembers;
+        var isNext = IsNext(connection, request, earlier);
         if (isNext && waiting.MayWriteAtOnce(connection))
         {
             connection.Requests.MarkProposed();
@@ -361,7 +378,7 @@ internal sealed class Pipeline(
             if (requests.Ready > 0 || requests.Count == 0)
                 return;
             ref var first = ref requests[0];
-            if (first.Kind != RequestKind.Sync || !touches.IsConfirmed(first.Number))
+            if (first.Kind != RequestKind.Sync || !touches.IsConfirmed(first.Number) || requests.AwaitsPong(first))
                 return;
             if (_readWindow.TryChargeSync(first.Length))
                 AnswerSync(connection, first, effects);
@@ -389,6 +406,10 @@ internal sealed class Pipeline(
         connections.Reply(waiter.Connection, start, effects);
         connections.CountServed(waiter.Connection, OpCode.Ping, PingXid, context.Machine.Zxid, waiter.Received);
         throttle.Answered(waiter.Connection, waiter.Bytes, effects);
+        if (waiter.Connection.AsksForConfirmedPongs)
+            return;
+        waiter.Connection.Requests.CountPong();
+        Advance(waiter.Connection, effects);
     }
 
     /// <summary>Sends the reply to a read, and sets its watch.</summary>

@@ -205,13 +205,16 @@ internal sealed class Expiry
     /// <summary>Returns the time at which a session expires if it stays silent.</summary>
     public Instant DeadlineOf(int row) => _timers[row].ExpiresAt;
 
+    /// <summary>Returns how long a host must run after a pause to read what has arrived meanwhile.</summary>
+    public static TimeSpan DrainTimeAfter(TimeSpan lateness) => new(Math.Clamp(lateness.Ticks, DrainTimeMin.Ticks, DrainTimeMax.Ticks));
+
     /// <summary>Records a pause of the host. Its inbox may be as late, and is processed before sessions can expire.</summary>
     /// <param name="lateness">The length of the pause.</param>
     /// <param name="ranAt">The last time at which the host is known to have run.</param>
     /// <param name="now">The current time.</param>
     public void RecordHostPause(TimeSpan lateness, Instant ranAt, ClockReading now)
     {
-        var drainTime = new TimeSpan(Math.Clamp(lateness.Ticks, DrainTimeMin.Ticks, DrainTimeMax.Ticks));
+        var drainTime = DrainTimeAfter(lateness);
         _horizon.Late(lateness, drainTime, ranAt, now.Instant);
     }
 

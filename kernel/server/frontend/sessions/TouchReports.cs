@@ -30,7 +30,7 @@ internal sealed class TouchReports(Incarnation incarnation)
 
     private readonly List<Connection> _heard = [];
     private readonly List<Connection> _underWay = [];   // of all outstanding reports, in order
-    private readonly Ring<(ulong Number, ulong Round, int Count, Instant SentAt)> _outstanding = new(int.MaxValue);
+    private readonly Ring<(ulong Number, ulong Round, int Count, Instant FirstSentAt, Instant SentAt)> _outstanding = new(int.MaxValue);
     // The number differs from those of all other starts of this member, also with a disk that was wiped.
     private ulong _lastNumber = ((ulong)incarnation.Starts << 40) + (uint)incarnation.DiskId;
 
@@ -74,7 +74,7 @@ internal sealed class TouchReports(Incarnation incarnation)
         var count = Math.Min(_heard.Count, atMost);
         // Rounds of sessions that wait for the next report cannot be separated from the others. So this report confirms no round.
         var confirmedRound = count == _heard.Count ? round : 0;
-        _outstanding.Enqueue((++_lastNumber, confirmedRound, count, now));
+        _outstanding.Enqueue((++_lastNumber, confirmedRound, count, now, now));
         for (var i = 0; i < count; i++)
         {
             Invariant.Holds(_heard[i].Touch.HasTouchToReport);
@@ -95,7 +95,7 @@ internal sealed class TouchReports(Incarnation incarnation)
         Invariant.Holds(Outstanding == 1);
         RemoveClosed(_underWay);
         RemoveClosed(_heard);
-        _outstanding[0] = (Number, Round, _underWay.Count, now);
+        _outstanding[0] = (Number, Round, _underWay.Count, _outstanding[0].FirstSentAt, now);
         Encode(to, 0, Math.Min(_underWay.Count + _heard.Count, atMost));
     }
 
@@ -125,7 +125,9 @@ internal sealed class TouchReports(Incarnation incarnation)
     /// <param name="isComplete">Whether the leader has recorded all its touches. Otherwise first requests are reported again.</param>
     public void Answered(bool isComplete)
     {
-        var count = _outstanding.Dequeue().Count;
+        var (_, _, count, firstSentAt, _) = _outstanding.Dequeue();
+        for (var i = 0; i < count; i++)
+            _underWay[i].Touch.Confirm(firstSentAt);   // the response may be to the first copy
         for (var i = 0; i < count; i++)
             if (isComplete)
                 _underWay[i].Touch.ReportRecorded();

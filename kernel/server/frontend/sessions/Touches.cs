@@ -29,8 +29,12 @@ internal sealed class Touches(IProposer proposer, Machine machine, Expiry expiry
     public void Heard(Connection connection, ClockReading now)
     {
         if (!proposer.Leads)
+        {
             reports.Heard(connection);
-        else if (Touch(connection.Row, connection.Session, connection.Touch.AwaitsFirstRequest, now))
+            return;
+        }
+        connection.Touch.Confirm(now.Instant);
+        if (Touch(connection.Row, connection.Session, connection.Touch.AwaitsFirstRequest, now))
             connection.Touch.RequestRecorded();
     }
 
@@ -39,10 +43,13 @@ internal sealed class Touches(IProposer proposer, Machine machine, Expiry expiry
     {
         if (connection.Row == Sessions.None)
             return;
-        if (proposer.Leads)
-            Touch(connection.Row, connection.Session, first: false, now);
-        else
+        if (!proposer.Leads)
+        {
             reports.KeepAlive(connection);
+            return;
+        }
+        connection.Touch.Confirm(now.Instant);
+        Touch(connection.Row, connection.Session, first: false, now);
     }
 
     /// <summary>

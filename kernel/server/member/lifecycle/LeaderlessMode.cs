@@ -39,7 +39,7 @@ internal sealed class LeaderlessMode(ServerContext context, Lifecycle lifecycle)
         get
         {
             var shortest = _settings.LeaderlessTimeout;
-            var longest = _settings.LeaderlessTimeout * 5 / 3;
+            var longest = _settings.LeaderlessTimeoutMax;
             var wanted = 2 * _raft.ElectionTimeout;
             return new(Math.Clamp(wanted.Ticks, shortest.Ticks, longest.Ticks));
         }

@@ -1,7 +1,7 @@
 namespace Quorate.Kernel.Members;
 
 /// <summary>The time at which the host was asked to call, and how late it calls (docs/design/sessions.md#late-hosts).</summary>
-internal sealed class HostDeadline(ServerContext context)
+internal sealed class HostDeadline(ServerContext context, UnansweredReports unanswered)
 {
     private Instant _publishedAt;
 
@@ -43,6 +43,7 @@ internal sealed class HostDeadline(ServerContext context)
             return;
         context.Raft.RecordHostPause(lateness, _publishedAt, context.Now);
         context.Front.Expiry.RecordHostPause(lateness, _publishedAt, context.Now);
+        unanswered.RecordHostPause(lateness, _publishedAt);
         Next = Instant.Never;   // recorded once, however many inputs the batch holds
     }
 }

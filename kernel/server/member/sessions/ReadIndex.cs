@@ -8,7 +8,7 @@ namespace Quorate.Kernel.Members;
 /// (docs/design.md#confirmed-pongs). The leader requests a read index itself. Another member sends the leader one touch report for all its
 /// clients. Only syncs also wait for the entries that were committed before (docs/design/consensus.md#slow-disks).
 /// </summary>
-internal sealed class ReadIndex(ServerContext context)
+internal sealed class ReadIndex(ServerContext context, UnansweredReports unanswered)
 {
     /// <summary>
     /// A read index that clients of this member wait for: its local number, its number in consensus, and the entry that must be applied.
@@ -58,8 +58,9 @@ internal sealed class ReadIndex(ServerContext context)
             if (!context.Leader.IsAnother)
                 return Instant.Never;
             var reports = context.Front.TouchReports;
+            var needsProbe = unanswered.IsWaiting && reports.Outstanding == 0;
             var next = _requested > Reported ? Instant.Origin
-                : reports.HasHeard ? _reportAt
+                : reports.HasHeard || needsProbe ? _reportAt
                 : Instant.Never;
             return reports.Number == 0 ? next : Instant.Earlier(reports.SentAt + ReportTimeout, Instant.Later(next, _pipelineAt));
         }
@@ -187,6 +188,7 @@ internal sealed class ReadIndex(ServerContext context)
             return;
         if (number == 0 || number != reports.Number)
             return;   // the response is late, or an earlier report has none
+        unanswered.EndWait();
         foreach (var session in _refused)
             context.Front.TouchRefused(session, effects);
         if (_deferred.Count > 0)

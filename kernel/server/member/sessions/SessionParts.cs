@@ -5,10 +5,13 @@ internal sealed class SessionParts
 {
     public SessionParts(ServerContext context, Lifecycle lifecycle)
     {
-        ReadIndex = new(context);
-        HostDeadline = new(context);
+        Unanswered = new(context, lifecycle);
+        ReadIndex = new(context, Unanswered);
+        HostDeadline = new(context, Unanswered);
         Postponement = new(context, lifecycle);
     }
+
+    public UnansweredReports Unanswered { get; }
 
     public ReadIndex ReadIndex { get; }
 

@@ -115,7 +115,7 @@ public class OrderTests
     }
 
     [Fact]
-    public void Pings_neither_delay_requests_nor_wait_for_them()
+    public void Pongs_do_not_wait_for_the_disk()
     {
         var world = SoloWorld.Serving();
         var client = world.Client();

@@ -1,5 +1,6 @@
 using CsCheck;
 using Quorate.Kernel.StateMachine;
+using Quorate.Kernel.Wire;
 
 namespace Quorate.Tests.Frontend;
 
@@ -90,7 +91,33 @@ public class PipelineTests
     }
 
     [Fact]
-    public void Pongs_neither_delay_requests_nor_wait_for_them()
+    public void Requests_after_a_ping_are_executed_after_its_pong()
+    {
+        var (reader, writer) = (_world.Client(), _world.Client());
+        reader.Send(RequestFrames.Ping, RequestFrames.Read(1, OpCode.Exists, "/"));
+        writer.Send(RequestFrames.Ping, RequestFrames.Create(1, "/a"), RequestFrames.Ping, RequestFrames.Close(2));
+        _world.AnswerReads();
+        Assert.Equal((false, 0), (reader.HasReceived, _world.Pending));
+        _world.Settle();
+        Assert.Equal(["-2 Ok", "1 Ok"], reader.TakeAll());
+        Assert.Equal(["-2 Ok", "-2 Ok", "1 Ok", "2 Ok"], writer.TakeAll());
+    }
+
+    [Fact]
+    public void A_client_that_has_asked_for_confirmed_pongs_does_not_wait_for_them()
+    {
+        var client = _world.Open();
+        client.Send(RequestFrames.Connect(version: ProtocolVersion.ConfirmedPongs));
+        _world.Settle();
+        client.TakeRaw();
+        client.Send(RequestFrames.Ping, RequestFrames.Create(1, "/a"), RequestFrames.Read(2, OpCode.Exists, "/a"));
+        _world.Apply();
+        _world.AnswerReads();
+        Assert.Equal(["1 Ok", "2 Ok"], client.TakeAll());
+    }
+
+    [Fact]
+    public void Pongs_neither_delay_earlier_requests_nor_wait_for_them()
     {
         var client = _world.Client();
         client.Send(RequestFrames.Create(1, "/a"), RequestFrames.Ping, RequestFrames.Read(2, OpCode.Exists, "/a"), RequestFrames.Ping);
@@ -426,7 +453,7 @@ public class PipelineTests
         private readonly FrontWorld _world;
         private readonly TestClient _client;
         private readonly string _path;
-        private readonly List<(Move Move, string Expected)> _asked = [];
+        private readonly List<(Move Move, string Expected, int PingsBefore)> _asked = [];
         private int _pings, _value;
 
         public Pipelined(FrontWorld world, int number)
@@ -443,7 +470,7 @@ public class PipelineTests
             if (move == Move.Ping)
                 _pings++;
             else
-                _asked.Add((move, move == Move.Set ? (++_value).ToString() : _value.ToString()));
+                _asked.Add((move, move == Move.Set ? (++_value).ToString() : _value.ToString(), _pings));
             _client.Send(move switch
             {
                 Move.Set => RequestFrames.SetData(xid, _path, _value.ToString()),
@@ -463,6 +490,7 @@ public class PipelineTests
             Assert.False(_client.IsThrottled);
             var zxid = 0L;
             var next = 0;
+            var pongs = 0;
             while (_client.HasReceived)
             {
                 var heard = _client.Take();
@@ -470,15 +498,16 @@ public class PipelineTests
                 zxid = heard.Zxid;
                 if (heard.Xid == -2)
                 {
-                    _pings--;
+                    pongs++;
                     continue;
                 }
                 Assert.Equal(next, heard.Xid);
+                Assert.True(pongs >= _asked[next].PingsBefore);
                 if (_asked[next].Move == Move.Get)
                     Assert.Equal(_asked[next].Expected, heard.Text);
                 next++;
             }
-            Assert.Equal((_asked.Count, 0), (next, _pings));
+            Assert.Equal((_asked.Count, _pings), (next, pongs));
         }
     }
 }

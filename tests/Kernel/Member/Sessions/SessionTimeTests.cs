@@ -264,10 +264,10 @@ public class SessionTimeTests
         world.SlowDisk = true;
         for (var i = 0; i < 4; i++)
             client.Create($"/a{i}").SendAll();
-        for (var i = 0; i < 3; i++)
+        for (var i = 0; i < 6; i++)
         {
             world.Deliver(InputKind.ClientStalled, client.Id.Value, []);
-            world.Wait(20);
+            world.Wait(10);
             world.Deliver(InputKind.ClientDrained, client.Id.Value, []);
         }
         world.SlowDisk = false;
@@ -293,6 +293,31 @@ public class SessionTimeTests
         Assert.False(client.IsThrottled);
         client.Expect("create /a0", "create /a1", "create /a2", "create /a3", "pong");
     }
+
+    [Theory]
+    [InlineData(0), InlineData(5)]
+    public void A_throttled_session_is_touched_for_three_of_its_timeouts_after_its_client_last_read(int portions)
+    {
+        var world = SoloWorld.Serving(new() { MaxSessionTimeout = TimeSpan.FromHours(17) }, new() { RequestsPerConnection = 4 });
+        var client = world.Client(timeout: 4000);
+        world.Deliver(InputKind.ClientStalled, client.Id.Value, []);
+        client.Get("/").Get("/").Get("/").Get("/").SendAll();
+        Assert.True(client.IsThrottled);
+        for (var i = 0; i < portions; i++)
+        {
+            world.Wait(11);
+            world.Deliver(InputKind.ClientProgressed, client.Id.Value, []);
+        }
+        world.Wait(14);
+        Assert.Equal(1, world.Server.SessionCount);
+        world.Wait(3);
+        Assert.Equal(0, world.Server.SessionCount);
+    }
+
+    [Theory]
+    [InlineData(40, 10), InlineData(60_000, 15)]
+    public void A_session_timeout_of_hours_does_not_let_a_frozen_client_keep_scarce_memory(int longest, int expected) =>
+        Assert.Equal(expected, HostBuffers.StallTimeout(new() { MaxSessionTimeout = TimeSpan.FromSeconds(longest) }).TotalSeconds);
 
     [Fact]
     public void A_held_connection_does_not_keep_its_session_for_ever()

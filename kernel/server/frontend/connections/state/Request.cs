@@ -23,6 +23,8 @@ internal struct Request
     public int Xid;
     public OpCode Op;
     public int Length;
+    /// <summary>The value of <see cref="RequestQueue.Pings"/> when the request arrived.</summary>
+    public int PingsBefore;
     public long Position;
     /// <summary>For a write, its sequence number. For a sync or a linearizable read, the confirmation round; 0 for none.</summary>
     public ulong Number;

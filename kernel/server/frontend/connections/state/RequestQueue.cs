@@ -9,6 +9,7 @@ internal struct RequestQueue()
 {
     private readonly Ring<Request> _requests = new(int.MaxValue);
     private int _withdrawnReads;   // their places in the pipeline's queue of ready reads are void
+    private int _pongs;
 
     /// <summary>The number of oldest requests that are reads ready to be answered.</summary>
     public int Ready { get; private set; }
@@ -28,6 +29,9 @@ internal struct RequestQueue()
     /// <summary>The sequence number of the last write that was applied.</summary>
     public ulong AppliedSequence { get; private set; }
 
+    /// <summary>The number of pings whose pongs precede the replies to all later requests. It may wrap around.</summary>
+    public int Pings { get; private set; }
+
     public readonly int Count => _requests.Count;
 
     /// <summary>The memory of the requests and their records, in bytes.</summary>
@@ -45,6 +49,13 @@ internal struct RequestQueue()
     public readonly ref Request this[int index] => ref _requests[index];
 
     public readonly ref Request Enqueue(in Request request) => ref _requests.Enqueue(request);
+
+    public void CountPing() => Pings = unchecked(Pings + 1);
+
+    public void CountPong() => _pongs = unchecked(_pongs + 1);
+
+    /// <summary>Returns whether a counted ping that arrived before a request is still unanswered.</summary>
+    public readonly bool AwaitsPong(in Request request) => unchecked(request.PingsBefore - _pongs) > 0;
 
     /// <summary>Removes the oldest request, which has its reply.</summary>
     public Request Dequeue()

@@ -21,6 +21,9 @@ internal struct ThrottleState
     /// <summary>When the server stopped reading from the connection, or the client last read its replies.</summary>
     public Instant Since { get; private set; }
 
+    /// <summary>While the client is stalled: the last time at which it stalled, read a part of its replies, or was throttled.</summary>
+    public Instant ProgressAt { get; private set; }
+
     /// <summary>The bytes of the <see cref="UnreadRequests"/>.</summary>
     public long UnreadBytes { get; private set; }
 
@@ -42,7 +45,9 @@ internal struct ThrottleState
 
     public void RemoveAll() => _reasons = ThrottleReasons.None;
 
-    public void RestartClock(Instant now) => Since = now;
+    public void RestartClock(Instant now) => Since = ProgressAt = now;
+
+    public void RecordProgress(Instant now) => ProgressAt = now;
 
     public void EnterList() => IsListed = true;
 

@@ -23,6 +23,11 @@ internal struct TouchState()
     /// </summary>
     public bool IsRefused { get; private set; }
 
+    /// <summary>A time at or after which a leader is known to have touched the session, once it is established.</summary>
+    public Instant ConfirmedAt { get; private set; }
+
+    public void Confirm(Instant touchedAt) => ConfirmedAt = touchedAt;
+
     public void AwaitFirstRequest() => AwaitsFirstRequest = true;
 
     /// <summary>Records a request that this member has counted as the leader.</summary>

@@ -1,0 +1,114 @@
+namespace Quorate.Hosts.Tcp;
+
+/// <summary>The large receive buffers of client sockets. When none is free, a busy client takes that of an idle one. Thread-safe.</summary>
+/// <remarks>
+/// A buffer that shrinks can cost its client a retransmission, so an idle client keeps it until another client needs it. A client with
+/// large segments would stay slow, so it keeps its buffer permanently. Such clients are usually near, and leave a quarter to the others.
+/// </remarks>
+/// <param name="capacity">The number of sockets that may have a large buffer; at least 1.</param>
+internal sealed class LargeReceiveBuffers(int capacity)
+{
+    /// <summary>The bytes in a <see cref="Period"/> that make a client busy: about what a small buffer passes in a round trip.</summary>
+    public const int BusyBytes = SystemBuffers.SmallReceiveBytes / 2;
+
+    /// <summary>The time over which bytes are counted, and for which a busy client is sure to keep its buffer.</summary>
+    public static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
+
+    private readonly object _gate = new();
+    private readonly LinkedList<Claim> _holders = [];   // in the order of KeptUntil, without the permanent holders
+    private int _permanent;
+
+    private bool IsFull => _holders.Count + _permanent == capacity;
+
+    /// <summary>Counts bytes of a large request or a burst, and grows the socket's buffer if one is free or can be taken.</summary>
+    public void Request(Claim claim, int receivedBytes, Instant now)
+    {
+        lock (_gate)
+        {
+            claim.Count(receivedBytes, now);
+            if (!claim.IsGranted)
+                GrantIfPossible(claim, now);
+            else if (claim.IsBusy && !claim.IsPermanent)
+                Renew(claim, now);
+        }
+    }
+
+    /// <summary>Frees the buffer of a closed socket, if it has one.</summary>
+    public void Release(Claim claim)
+    {
+        lock (_gate)
+            if (claim.IsGranted)
+                Remove(claim);
+    }
+
+    private void GrantIfPossible(Claim claim, Instant now)
+    {
+        if (claim.IsPermanent && _permanent == capacity - capacity / 4)
+            return;
+        if (IsFull && claim.IsBusy)
+            ReclaimOldest(now);
+        if (IsFull)
+            return;
+        claim.IsGranted = true;
+        claim.Buffers.GrowReceiveBuffer();
+        if (claim.IsPermanent)
+            _permanent++;
+        else
+            Renew(claim, now);
+    }
+
+    private void ReclaimOldest(Instant now)
+    {
+        if (_holders.First?.Value is not { } oldest || now < oldest.KeptUntil)
+            return;
+        if (oldest.Buffers.TryShrinkReceiveBuffer())
+            Remove(oldest);
+        else
+            Renew(oldest, now);   // its client is throttled, not idle; the next request tries the next holder
+    }
+
+    private void Renew(Claim holder, Instant now)
+    {
+        holder.KeptUntil = now + Period;
+        holder.Place.List?.Remove(holder.Place);
+        _holders.AddLast(holder.Place);
+    }
+
+    private void Remove(Claim claim)
+    {
+        claim.IsGranted = false;
+        if (claim.IsPermanent)
+            _permanent--;
+        else
+            _holders.Remove(claim.Place);
+    }
+
+    /// <summary>The state of one socket. Only <see cref="LargeReceiveBuffers"/> uses its members, under its lock.</summary>
+    internal sealed class Claim(SystemBuffers buffers)
+    {
+        private Instant _periodEnd = Instant.Origin;
+        private long _periodBytes;
+
+        public SystemBuffers Buffers { get; } = buffers;
+
+        public bool IsPermanent { get; } = buffers.HasLargeSegments();
+
+        public bool IsGranted { get; set; }
+
+        public LinkedListNode<Claim> Place => field ??= new(this);
+
+        public Instant KeptUntil { get; set; }
+
+        public bool IsBusy => _periodBytes >= BusyBytes;
+
+        public void Count(int bytes, Instant now)
+        {
+            if (now >= _periodEnd)
+            {
+                _periodEnd = now + Period;
+                _periodBytes = 0;
+            }
+            _periodBytes += bytes;
+        }
+    }
+}

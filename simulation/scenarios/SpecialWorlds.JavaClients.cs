@@ -1,0 +1,50 @@
+using static Quorate.Simulation.FaultText;
+using static Quorate.Simulation.Swarm;
+using static Quorate.Simulation.SwarmWorlds;
+
+namespace Quorate.Simulation;
+
+// The worlds for clients that know only ZooKeeper.
+internal static partial class SpecialWorlds
+{
+    /// <summary>Lets Java clients poll at a follower that the leader does not hear. They must be sent away in time.</summary>
+    public static Scenario WithUnheardFollower(Scenario scenario)
+    {
+        var chance = scenario.Choice("swarm unheard follower");
+        var outage = Pick(
+            ref chance, "drop follower -> leader for 8s touchReport", "hold follower -> leader for 8s touchReport",
+            "drop leader -> follower for 8s confirmed", "cut follower -> others for 8s");
+        List<Fault> faults = [Parse($"at {3000 + chance.Below(1000)}ms {outage}")];
+        if (chance.Below(2) == 0)
+            faults.Add(Parse("at 4s cut leader -> follower for 1100ms every 1500ms"));   // it loses its leader, and finds it again
+        return scenario with
+        {
+            Storm = TimeSpan.FromSeconds(10),
+            Network = new() { Datagrams = true },
+            Clients = [.. Enumerable.Range(1, 4 * scenario.Members).Select(Poller)],
+            Faults = faults,
+        };
+
+        ClientPlan Poller(int number) => new()
+        {
+            Number = number,
+            Workload = JavaPoller.Name,
+            ThinkTime = TimeSpan.FromMilliseconds(Pick(ref chance, 200, 800, 4000)),
+            SessionTimeout = TimeSpan.FromSeconds(Pick(ref chance, 4, 4, 6, 18)),
+        };
+    }
+
+    /// <summary>Freezes throttled clients where sessions may last for hours. Their own short timeouts must decide.</summary>
+    public static Scenario WithFrozenClients(Scenario scenario)
+    {
+        var chance = scenario.Choice("swarm frozen clients");
+        return WithClients(scenario with
+        {
+            Storm = TimeSpan.FromSeconds(20),
+            Settings = new() { MinSessionTimeout = TimeSpan.FromSeconds(2), MaxSessionTimeout = TimeSpan.FromHours(17) },
+            Limits = scenario.Limits with { RequestsPerConnection = 50 },
+            Clients = [],
+            Faults = [Parse("at 3s pause c1 for 20s"), Parse($"at 3s pause c2 for {2000 + chance.Below(8000)}ms")],
+        }, SlowReaderClient.Name, 3);
+    }
+}

@@ -1,0 +1,152 @@
+using Quorate.Kernel;
+using Quorate.Kernel.Consensus;
+using Quorate.Tests.Kits;
+using static Quorate.Tests.Kits.Zones;
+
+namespace Quorate.Tests.Members;
+
+/// <summary>Clients that read and never ping, at a member whose touch reports stay unanswered. Member 3 leads.</summary>
+public class UnansweredReportTests
+{
+    private readonly Zones _zones = new([0, 0, 0]);
+    private readonly List<ServerClient> _clients = [];
+    private readonly HashSet<string> _output = [];
+
+    private ServerWorld World => _zones.World;
+
+    [Fact]
+    public void Each_client_is_disconnected_after_two_thirds_of_its_own_timeout()
+    {
+        var (brief, lasting) = (Connect(1, seconds: 4), Connect(1, seconds: 18));
+        Poll(20);
+        LoseReports();
+        Poll(2.25);
+        Assert.True(IsConnected(brief));
+        Poll(0.5);
+        Assert.False(IsConnected(brief));
+        Poll(8.75);
+        Assert.True(IsConnected(lasting));
+        Poll(0.5);
+        Assert.False(IsConnected(lasting));
+    }
+
+    [Fact]
+    public void A_client_with_four_seconds_that_reads_just_often_enough_has_a_second_to_move()
+    {
+        _zones.Run(40 * Second);   // the first delayed frames raise the election timeout for a while
+        var client = Connect(1, seconds: 4);
+        client.Get("/");
+        _zones.Run(4 * Second / 3);
+        LoseReports();
+        client.Get("/");
+        _zones.Until(() => !IsConnected(client));
+        _zones.Run(Second);
+        Assert.Equal(client.Session, Connect(2, seconds: 4, before: client).Session);
+    }
+
+    [Fact]
+    public void Brief_contacts_with_the_leader_do_not_restart_the_wait()
+    {
+        var client = Connect(1, seconds: 12);
+        for (var contact = 0; contact < 4; contact++)
+        {
+            Assert.True(IsConnected(client));
+            _zones.Fate = static (flight, _) => flight.From.Value == 1 || flight.To.Value == 1 ? null : TimeSpan.Zero;
+            _zones.Link(1, 3, isUp: false);
+            Poll(1.5);
+            LoseReports();
+            _zones.Link(1, 3, isUp: true);
+            Poll(0.5);
+        }
+        Assert.False(IsConnected(client));
+    }
+
+    [Fact]
+    public void New_clients_are_rejected_until_the_leader_responds_even_if_no_session_is_left_to_report()
+    {
+        Connect(1, seconds: 4);
+        LoseReports();
+        Poll(4);
+        Assert.False(IsConnected(Connect(1, seconds: 30)));
+        _zones.Link(1, 3, isUp: false);
+        _zones.Link(1, 3, isUp: true);
+        _zones.Fate = static (_, _) => TimeSpan.Zero;
+        Poll(1);
+        Assert.NotEqual(SessionId.None, Connect(1, seconds: 30).Session);
+    }
+
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public void An_election_or_a_stall_of_all_disks_disconnects_nobody(bool isStall)
+    {
+        Connect(1, seconds: 4);
+        Connect(2, seconds: 4).Create("/n", "");
+        foreach (var member in World.All)
+            member.IsDiskSlow = isStall;
+        if (!isStall)
+            World.Isolate(3);
+        Poll(9);
+        Assert.All(_clients, client => Assert.True(IsConnected(client)));
+    }
+
+    [Fact]
+    public void An_election_timeout_that_was_raised_before_the_fault_prolongs_the_wait()
+    {
+        foreach (var seconds in (double[])[0.4, 0.8, 1.2])
+        {
+            World.Suspend(3);
+            World.Run(seconds * Second);
+            World.Resume(3, stoodStill: false);
+            World.Run(Second / 5);
+        }
+        var client = Connect(1, seconds: 4);
+        World.Isolate(1);
+        Poll(4.75);
+        Assert.True(IsConnected(client));
+        Poll(0.5);
+        Assert.False(IsConnected(client));
+    }
+
+    [Fact]
+    public void A_previous_leader_counts_the_touches_that_it_has_recorded_itself()
+    {
+        var client = Connect(3, seconds: 12);
+        Poll(20);
+        World.Isolate(3);
+        Poll(3.25);
+        Assert.True(IsConnected(client));
+    }
+
+    [Fact]
+    public void A_member_that_was_paused_reads_the_response_before_it_disconnects_anybody()
+    {
+        var client = Connect(1, seconds: 4);
+        client.Get("/");
+        World.Suspend(1);
+        World.Run(3 * Second);
+        World.Resume(1, stoodStill: false);
+        Poll(5);
+        Assert.True(IsConnected(client));
+    }
+
+    private void LoseReports() =>
+        _zones.Fate = static (flight, kind) => flight.From.Value == 1 && kind == PeerKind.TouchReport ? null : TimeSpan.Zero;
+
+    private ServerClient Connect(int member, int seconds, ServerClient? before = null)
+    {
+        var client = new ServerClient($"c{_clients.Count}", World[member], line => _output.Add(line), before, timeout: 1000 * seconds);
+        _clients.Add(client);
+        _zones.Until(() => client.Session != SessionId.None || !IsConnected(client));
+        return client;
+    }
+
+    private bool IsConnected(ServerClient client) => !_output.Contains($"{client.Name} is disconnected");
+
+    /// <summary>Lets time pass, in which each connected client reads four times a second.</summary>
+    private void Poll(double seconds)
+    {
+        for (var end = World.Now + seconds * Second; World.Now < end; _zones.Run(Second / 4))
+            foreach (var client in _clients.Where(IsConnected))
+                client.Get("/");
+    }
+}
