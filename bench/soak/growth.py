@@ -7,6 +7,7 @@ TOLERANCES = {RSS: 8, HEAP: 0.5, 'descriptors': 6, 'threads': 6, DISK: 8, 'files
 # This process keeps the default settings of the garbage collector, which lets tens of MiB of garbage pile up before it runs.
 DEFAULT_GC, GARBAGE_MIB = 'member 1', 32
 WARM_UP = 1 / 3
+STALL_MINUTES = 10
 COLORS = ['#3b75af', '#e8a33d', '#888', '#c0392b', '#2e8b57', '#8e44ad', '#17becf']
 
 
@@ -48,11 +49,19 @@ def judge(samples):
             rows.append(f'| {measure} | {process} | {text} |')
             if grows(medians, GARBAGE_MIB if (measure, process) == (RSS, DEFAULT_GC) else tolerance):
                 failures.append(f'{process}: steady growth of {measure}: {text}.')
-    # An idle process does not grow either.
-    earlier = samples[len(samples) * 2 // 3]['done']
-    stalled = [name for name, count in samples[-1]['done'].items() if count == earlier.get(name, 0)]
-    failures += [f'No "{name}" succeeded in the last third of the run.' for name in stalled]
+    failures += [f'No "{name}" succeeded for too long.' for name in samples[-1]['done'] if stalls(samples, name)]
     return '\n'.join(rows), failures
+
+
+def stalls(samples, activity):
+    """Whether an activity went without a success for too long. A process that is stuck does not grow either."""
+    limit = min(STALL_MINUTES, samples[-1]['minute'] / 2)
+    reached = {}
+    for sample in samples:
+        since = reached.setdefault(sample['done'].get(activity, 0), sample['minute'])
+        if sample['minute'] - since > limit:
+            return True
+    return False
 
 
 def plot(samples, title):
