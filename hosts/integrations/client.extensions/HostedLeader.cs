@@ -21,11 +21,11 @@ internal sealed partial class HostedLeader(
         public TimeSpan Pause => TimeSpan.FromTicks(Math.Min(FirstPause.Ticks << Math.Min(Count - 1, 16), LongestPause.Ticks));
     }
 
-    /// <summary>Whether the service is a scheduled job, which waits for the host to start and never makes it unhealthy.</summary>
+    /// <summary>Whether the service is a scheduled job, which waits for the host to start.</summary>
     public bool IsJob { get; init; }
 
-    /// <summary>What goes wrong with a job moves from instance to instance, and a load balancer would remove them all.</summary>
-    private HealthStatus WorstStatus => IsJob ? HealthStatus.Degraded : HealthStatus.Unhealthy;
+    /// <summary>A job's leader fails on the record that all instances share, and a load balancer would remove them all.</summary>
+    private HealthStatus StatusOfALoop => IsJob ? HealthStatus.Degraded : HealthStatus.Unhealthy;
 
     /// <summary>The last failure, until the candidate has led or waited for a while without another.</summary>
     private Failure? RecentFailure => _failure is { } last && time.GetElapsedTime(last.At) < last.Pause + LongestPause ? last : null;
@@ -33,9 +33,9 @@ internal sealed partial class HostedLeader(
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
         Task.FromResult(
             _running is { Resignation: { } reason }
-                ? new(WorstStatus, $"{service} has resigned from {election.Path}, and still runs. {reason.Message}", reason)
+                ? HealthCheckResult.Unhealthy($"{service} has resigned from {election.Path}, and still runs. {reason.Message}", reason)
             : RecentFailure is { } last
-                ? new(last.Count < FailuresOfALoop ? HealthStatus.Degraded : WorstStatus,
+                ? new(last.Count < FailuresOfALoop ? HealthStatus.Degraded : StatusOfALoop,
                     $"{service} failed as the leader of {election.Path} ({last.Count} in a row): {last.Problem.Message}", last.Problem)
             : HealthCheckResult.Healthy($"{service} leads {election.Path}, or is a candidate."));
 

@@ -173,6 +173,7 @@ public sealed class ScheduledJobTests : IDisposable
         Assert.True(_ensemble.Time.Provider.GetUtcNow() >= Two.AddSeconds(35));
         Assert.False(call.Run.Leadership.MayAct);
         await _log.Has("Job still runs 30 s after its timeout", Cancel);
+        Assert.Equal(HealthStatus.Unhealthy, await StatusOf(first));
         await AdvanceUntilHealth(second, "has failed (1 in a row).");
     }
 
@@ -231,7 +232,7 @@ public sealed class ScheduledJobTests : IDisposable
         using var host = await Start();
         await AdvanceUntil(() => IsLogged("a candidate again in 4 s"));
         await AdvanceUntilHealth(host, mistake);
-        Assert.Equal(HealthStatus.Degraded, (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Cancel)).Status);
+        Assert.Equal(HealthStatus.Degraded, await StatusOf(host));
     }
 
     [Theory]
@@ -323,6 +324,9 @@ public sealed class ScheduledJobTests : IDisposable
 
     private async Task<HealthReportEntry> HealthOf(IHost host) =>
         (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Cancel)).Entries[$"quorate_job:{_path}"];
+
+    private static async Task<HealthStatus> StatusOf(IHost host) =>
+        (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Cancel)).Status;
 
     private async Task<IHost> StartAndWait(DateTimeOffset until, string schedule = Nightly, Action<ScheduledJobOptions>? configure = null)
     {

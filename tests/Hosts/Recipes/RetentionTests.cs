@@ -24,6 +24,7 @@ public sealed class RetentionTests : IAsyncDisposable
         ["leader service"] = static (test, _) => test.Depose(),
         ["scheduled job"] = static (test, _) => test.Depose(),
         ["service instance"] = static (test, _) => test.Unregister(),
+        ["reconnect"] = static (test, n) => test.ReconnectWhileWaiting(n),
         ["expired session"] = static (test, _) => test.Expire(),
     };
 
@@ -118,6 +119,16 @@ public sealed class RetentionTests : IAsyncDisposable
         _network.Cut();
         _network.Heal();
         return AdvanceUntil(() => Connection.Current!.State == SessionState.Connected);
+    }
+
+    private async Task ReconnectWhileWaiting(int n)
+    {
+        await using var election = Connection.Election($"/vacant-{n}");
+        await using var statuses = election.WatchLeaderAsync(Cancel).GetAsyncEnumerator(Cancel);
+        await statuses.MoveNextAsync();
+        var unconfirmed = statuses.MoveNextAsync();
+        await Reconnect();
+        await unconfirmed;
     }
 
     private async Task AdvanceUntil(Func<bool> holds)
