@@ -1,5 +1,3 @@
-using System.Net.Security;
-
 namespace Quorate.Cli.Data;
 
 /// <summary>The options for the session of a command: the servers, TLS, the identities and the timeout.</summary>
@@ -132,7 +130,7 @@ internal sealed class SessionOptions
         name, "PEM_FILE", $"{description} Without it, {variable} counts.",
         () => Environment.GetEnvironmentVariable(variable) is { Length: > 0 } file ? file : null);
 
-    private SslClientAuthenticationOptions? TlsOf(ParseResult parsed)
+    private PemTlsOptions? TlsOf(ParseResult parsed)
     {
         var authority = parsed.GetValue(_authority);
         var certificate = parsed.GetValue(_certificate);
