@@ -39,6 +39,13 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
     private readonly Queue<ScheduledConnection> _scheduled = new();
     private readonly Queue<ScheduledConnection> _stalled = new();
     private readonly Arena _authPacket = new(initial: 256, kept: 4096);
+
+    /// <summary>
+    /// The bytes after which a turn ends. Throttling takes effect only after the turn, so the server must buffer the rest of it. If the
+    /// turns of its waiting writers exceeded the budget, it would close their connections.
+    /// </summary>
+    private readonly long _bytesPerTurn = Math.Max(limits.ClientBytes / 1024, 8 << 10);
+
     private TPorts _ports = ports;
     private ClockReading _now;
     private InputPasses _passes;
@@ -253,13 +260,16 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
         var isFirst = !connection.HasDeliveredFirst;
         var framesMax = isFirst ? 1 : FramesPerTurn;
         connection.HasDeliveredFirst = true;
-        for (; frames < framesMax && !connection.AwaitsSasl && connection.Waiting.TryPeek(out var input); frames++)
+        for (var bytes = 0L; frames < framesMax && bytes < _bytesPerTurn; frames++)
         {
+            if (connection.AwaitsSasl || !connection.Waiting.TryPeek(out var input))
+                break;
             var rest = input.Buffer.AsSpan(connection.Position, input.Length - connection.Position);
             if (input.Kind == InputKind.ClientFrame)
             {
                 var length = BinaryPrimitives.ReadInt32BigEndian(rest);
                 DeliverFrame(connection, rest.Slice(sizeof(int), length), isFirst);
+                bytes += length;
                 connection.Position += sizeof(int) + length;
                 if (connection.Position < input.Length)
                     continue;

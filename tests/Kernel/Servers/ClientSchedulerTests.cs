@@ -39,6 +39,20 @@ public sealed class ClientSchedulerTests
             }
         }, iter: 2000);
 
+    [Theory]
+    [InlineData(1 << 20, 5), InlineData(16 << 20, 9), InlineData(1 << 30, 32)]
+    public void A_turn_of_large_frames_takes_a_small_part_of_the_budget(long clientBytes, int frames)
+    {
+        var host = new Host(1, new() { ClientBytes = clientBytes });
+        var writer = host.Connections[0];
+        host.Send(writer, frames: 100, frameBytes: 2000);
+        host.Batch();
+        host.Do(writer, Step.Reply);
+        host.Batch();
+        Assert.Equal(frames, writer.InThisBatch);
+        Assert.True(host.Scheduler.HasWork);
+    }
+
     [Fact]
     public void A_full_batch_is_followed_by_the_connections_that_had_no_turn()
     {
@@ -226,9 +240,9 @@ public sealed class ClientSchedulerTests
 
     private sealed class Host
     {
-        public Host(int connections)
+        public Host(int connections, Limits? limits = null)
         {
-            Scheduler = new(new(), new() { QueuedRequestBytes = QueuedBytesMax }, new(this));
+            Scheduler = new(new(), (limits ?? new()) with { QueuedRequestBytes = QueuedBytesMax }, new(this));
             Connections = [.. Enumerable.Range(0, connections).Select(number => new Connection(this, number))];
         }
 
@@ -284,12 +298,12 @@ public sealed class ClientSchedulerTests
         }
 
         /// <summary>Sends frames whose xids count up.</summary>
-        private void Send(Connection connection, int frames)
+        public void Send(Connection connection, int frames, int frameBytes = FrameBytes)
         {
-            var buffer = new byte[frames * FrameBytes];
-            for (var at = 0; at < buffer.Length; at += FrameBytes)
+            var buffer = new byte[frames * frameBytes];
+            for (var at = 0; at < buffer.Length; at += frameBytes)
             {
-                BinaryPrimitives.WriteInt32BigEndian(buffer.AsSpan(at), FrameBytes - sizeof(int));
+                BinaryPrimitives.WriteInt32BigEndian(buffer.AsSpan(at), frameBytes - sizeof(int));
                 BinaryPrimitives.WriteInt32BigEndian(buffer.AsSpan(at + sizeof(int)), connection.Sent++);
             }
             QueuedBytes += buffer.Length;
