@@ -359,6 +359,22 @@ public class SqlTests
         Assert.Contains("no such table: Saets", found.Message, StringComparison.Ordinal);
     }
 
+    /// <summary>Otherwise Windows could not delete the file.</summary>
+    [Fact]
+    public void The_end_of_a_world_closes_the_connections_that_applications_left_open()
+    {
+        List<SqliteConnection> opened = [];
+        RunCalm(
+            database =>
+            {
+                opened.Add(Open(database));
+                return Task.Delay(Timeout.Infinite);
+            },
+            expected: "");
+        Assert.NotEmpty(opened);
+        Assert.All(opened, static connection => Assert.True(connection.Handle!.IsClosed));
+    }
+
     private static SqliteConnection Open(ChaosSqlDatabase database)
     {
         var connection = new SqliteConnection(database.ConnectionString);

@@ -1,13 +1,19 @@
+using System.Runtime.InteropServices;
+
 namespace Quorate.Simulation.Hooks;
 
 /// <summary>The hooks that give a process the clocks of its computer.</summary>
-internal sealed class ClockHooks : HookGroup
+internal sealed partial class ClockHooks : HookGroup
 {
     public override void Install()
     {
         Before(Methods(typeof(Stopwatch), nameof(Stopwatch.GetTimestamp)), GetTimestamp);
         Before(Methods(typeof(Environment), "get_TickCount64"), GetTickCount);
-        Before(Methods(typeof(DateTime), "get_UtcNow"), GetUtcNow);
+        var utcNow = Methods(typeof(DateTime), "get_UtcNow");
+        if (OperatingSystem.IsWindows())
+            Replace(utcNow.Single(), GetUtcNowOnWindows);   // the original calls through a function pointer
+        else
+            Before(utcNow, GetUtcNow);
         Recompile(
             typeof(Stopwatch),
             "Start", "Stop", "Restart", "StartNew", "get_ElapsedTicks", "get_Elapsed", "get_ElapsedMilliseconds", "GetElapsedTime");
@@ -48,4 +54,15 @@ internal sealed class ClockHooks : HookGroup
         Answer(ref __result, static process => process.Clock.GetTimestamp() / TimeSpan.TicksPerMillisecond);
 
     private static bool GetUtcNow(ref DateTime __result) => Answer(ref __result, static process => process.Clock.GetUtcNow().UtcDateTime);
+
+    private static DateTime GetUtcNowOnWindows()
+    {
+        if (IProcess.Current is { } process)
+            return process.Clock.GetUtcNow().UtcDateTime;
+        GetSystemTimePreciseAsFileTime(out var fileTime);
+        return DateTime.FromFileTimeUtc(fileTime);
+    }
+
+    [LibraryImport("kernel32")]
+    private static partial void GetSystemTimePreciseAsFileTime(out long fileTime);
 }

@@ -38,6 +38,10 @@ internal abstract class HookGroup
     protected static void After(MethodBase[] methods, Delegate hook) =>
         Array.ForEach(methods, method => Harmony.Patch(method, postfix: new(hook.Method)));
 
+    /// <summary>Redirects all calls of a method whose body Harmony cannot copy. The original can no longer run.</summary>
+    protected static void Replace(MethodBase method, Delegate replacement) =>
+        Methods(PrivateType("HarmonyLib.PatchTools, 0Harmony"), "DetourMethod").Single().Invoke(null, [method, replacement.Method]);
+
     /// <summary>Compiles methods again whose precompiled code may contain an inlined copy of a method with a hook.</summary>
     protected static void Recompile(Type type, params string[] names)
     {

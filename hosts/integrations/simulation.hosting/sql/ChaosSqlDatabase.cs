@@ -52,6 +52,9 @@ public sealed class ChaosSqlDatabase : ChaosResource
 
     internal RandomFunctions Functions { get; }
 
+    /// <summary>The connections that applications have not closed. Those of a crashed process stay open until the world ends.</summary>
+    internal HashSet<SqliteConnection> OpenConnections { get; } = [];
+
     internal bool IsDeleted => !File.Exists(FilePath);
 
     private string FilePath => Path.Combine(_folder.FullName, "database.db");
@@ -105,6 +108,16 @@ public sealed class ChaosSqlDatabase : ChaosResource
         Server.Stop();
         _queries.Dispose();
         All.TryRemove(_folder.Name, out _);
-        _folder.Delete(recursive: true);
+        // Windows cannot delete an open file. Closing only the handle runs no code of the application.
+        foreach (var connection in OpenConnections)
+            connection.Handle?.Dispose();
+        try
+        {
+            _folder.Delete(recursive: true);
+        }
+        catch (IOException) when (OperatingSystem.IsWindows())
+        {
+            // An undisposed reader or a virus scanner still has the file open. A leftover temporary file must not fail the test.
+        }
     }
 }

@@ -62,10 +62,14 @@ internal sealed class SqliteHooks : HookGroup
             DatabaseHooks.RefuseDatabase("SQLite");
         else if (IProcess.Current is null)
             database.Functions.AddTo(__instance);
+        else
+            database.OpenConnections.Add(__instance);
     }
 
     private static void Closed(SqliteConnection __instance)
     {
+        if (IProcess.Current is not null)
+            ChaosSqlDatabase.Of(__instance)?.OpenConnections.Remove(__instance);
         // The end of a process has closed its sessions.
         if (ApplicationProcess.Current is { IsOver: false })
             DisposeSubstitute(__instance);
