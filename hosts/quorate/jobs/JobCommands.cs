@@ -58,7 +58,11 @@ internal static class JobCommands
     /// <summary>Acquires a lease and runs the program under it, again and again until the program ends by itself.</summary>
     private sealed class Holder(JobOptions options, ParseResult parsed, SignalRelay signals, string path, Acquire acquire)
     {
+        private const int HolderBytesMax = 200;
+
         private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
+
+        private bool _reportsWait = !Console.IsErrorRedirected;   // once, and only to a person: cron mails all output
 
         public async Task<int> Run(TimeSpan timeout, TimeSpan hold, bool isOnce)
         {
@@ -74,7 +78,7 @@ internal static class JobCommands
                         return JobOptions.Fail(
                             $"The servers grant a session timeout of {client.SessionTimeout.TotalMilliseconds} ms, which is too short to " +
                             "stop a program in time. Raise their maxSessionTimeout.");
-                    await using var lease = await acquire(client, path, Remaining(timeout, waited), cancel);
+                    await using var lease = await WaitForTurn(client, timeout, waited, cancel);
                     if (lease is null)
                         return JobOptions.TimedOut;   // silently, because cron mails all output
                     var held = Stopwatch.StartNew();
@@ -98,6 +102,36 @@ internal static class JobCommands
                     JobOptions.Print($"{e.Reason()} Retrying.");
                     await Task.Delay(RetryInterval, cancel);
                 }
+        }
+
+        /// <summary>Acquires the lease; null after the timeout. Before the first wait, tells a terminal who holds it.</summary>
+        private async Task<Lease?> WaitForTurn(ZooClient client, TimeSpan timeout, Stopwatch waited, CancellationToken cancel)
+        {
+            if (_reportsWait && Remaining(timeout, waited) != TimeSpan.Zero)
+            {
+                if (await acquire(client, path, TimeSpan.Zero, cancel) is { } lease)
+                    return lease;
+                var holder = await ReadHolder(client, cancel) ?? "another client";
+                JobOptions.Print($"waiting for {path}, which is held by {holder}");
+                _reportsWait = false;
+            }
+            return await acquire(client, path, Remaining(timeout, waited), cancel);
+        }
+
+        /// <summary>Returns what the first contender in the queue says about itself; null if that is unknown.</summary>
+        private async Task<string?> ReadHolder(ZooClient client, CancellationToken cancel)
+        {
+            try
+            {
+                await using var queue = client.Election(path);
+                if (await queue.GetLeaderAsync(cancel) is not { Data: { IsEmpty: false } data })
+                    return null;
+                return Encoding.UTF8.GetString(data.Span[..Math.Min(data.Length, HolderBytesMax)]);
+            }
+            catch (ZooException)
+            {
+                return null;   // the wait that follows reports any error that matters
+            }
         }
 
         private static TimeSpan Remaining(TimeSpan time, Stopwatch used) =>

@@ -135,6 +135,14 @@ public sealed class FlockTests(JobShell shell) : IClassFixture<JobShell>
         Assert.Equal(expected, await shell.Run(script));
     }
 
+    [Fact]
+    public async Task A_wait_names_the_holder_once_and_only_on_a_terminal() => Assert.Equal("124\n1\nran", await shell.Run("""
+        $LOCK sh -c 'echo >up; read x <go' & holder=$!; read <up
+        $QUORATE lock $JOB --session-timeout 60 --timeout 1 -- true; echo $?
+        { until grep -qs waiting screen; do sleep 0.05; done; echo >go; read <up; } | terminal "$LOCK echo ran >got; echo >up"
+        grep -c "waiting for $JOB, which is held by .*, process $holder" screen; cat got
+        """));
+
     [Theory]
     [MemberData(nameof(Exceptions))]
     public async Task A_program_behaves_otherwise_than_under_flock(string exception)
