@@ -128,6 +128,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
             _listeners.Bind();
 
         var files = new DiskFiles(_folder.Path, _folder.LogPath, settings.SegmentBytes, options.SlowFlush, log) { Folders = _folder };
+        files.CheckCacheControl();
         _disk = new(files, _mailbox);
         _backups = new(_mailbox);
         if (options.AuditsRequests)

@@ -96,7 +96,7 @@ internal sealed class BackupFile : IDisk
     public BackupSummary Finish()
     {
         FileSync.Flush(_handle, PartPath);
-        FileSync.ForgetCached(_handle, PartPath);
+        _ = FileSync.TryForgetCached(_handle, out _);   // the flush has succeeded, so checking the cached copy is enough
         var reading = Read(PartPath);
         if (reading.Summary is not { } summary)
             throw new StartRefusedException($"The new backup could not be restored, and is deleted: {reading.Refusal}");

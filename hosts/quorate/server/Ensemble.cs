@@ -15,6 +15,7 @@ internal static class Ensemble
     private const int SecretBytes = 32;
 
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(25);
+    private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(50);
 
     public static Command Command()
@@ -51,7 +52,7 @@ internal static class Ensemble
             late.CancelAfter(StopTimeout);
         });
         var ends = members.ConvertAll(member => Follow(member, isVerbose, stop.Token));
-        await Task.WhenAll(members.Select((member, i) => UntilServing(member, ends[i])));
+        await Task.WhenAll(members.Select((member, i) => ReportIfSlow(member, UntilServing(member, ends[i]))));
         if (!ends.TrueForAll(static end => end.IsCompleted))
             Print(folder, members);
         await Task.WhenAll(ends);
@@ -119,10 +120,20 @@ internal static class Ensemble
             Console.WriteLine($"  console   {member.ConsoleUrl}  of member {member.Id}");
         var servers = string.Join(',', members.Select(static member => $"127.0.0.1:{member.ClientPort()}"));
         Console.WriteLine($"  connect   quorate shell --server {servers}");
-        Console.WriteLine($"  look      quorate status {DataFolder.Quoted(members[0].Folder)}");
+        if (members.Find(static member => member.LacksControlSocket) is { } unreachable)
+            Console.WriteLine($"  note      quorate status needs a control socket, which could not be created. See {unreachable.Log}");
+        else
+            Console.WriteLine($"  look      quorate status {DataFolder.Quoted(members[0].Folder)}");
         if (StartupMessage.PathAdvice is { } advice)
             Console.WriteLine($"  note      {advice}");
         Console.WriteLine("  stop      Ctrl-C");
+    }
+
+    private static async Task ReportIfSlow(LocalMember member, Task starting)
+    {
+        if (await Task.WhenAny(starting, Task.Delay(SilenceMax)) != starting)
+            Console.Error.WriteLine($"Still waiting for member {member.Id} to serve clients. See {member.Log}");
+        await starting;
     }
 
     private static async Task UntilServing(LocalMember member, Task end)

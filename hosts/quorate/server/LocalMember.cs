@@ -10,6 +10,8 @@ internal sealed class LocalMember(byte id, string folder)
     private const string ConfigName = "zoo.cfg";
     private const string FolderPrefix = "member-";
 
+    private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(5);
+
     private Process? _process;
     private volatile bool _hasStarted;   // it has printed its whole startup message
 
@@ -25,6 +27,9 @@ internal sealed class LocalMember(byte id, string folder)
     /// <summary>The address of the web console; null if the member has none. It is known once the member serves.</summary>
     public string? ConsoleUrl { get; private set; }
 
+    /// <summary>Whether the member runs without the socket through which the operator commands reach it.</summary>
+    public bool LacksControlSocket => _hasStarted && !_process!.HasExited && !ControlSocketPath.Exists(DataDir);
+
     public int ProcessId => _process!.Id;
 
     /// <summary>The exit code of the process; 128 plus the number of the signal if it was killed.</summary>
@@ -34,6 +39,8 @@ internal sealed class LocalMember(byte id, string folder)
     public string ExitText => ExitCode > InterruptSignal.Signalled
         ? $"was killed by signal {ExitCode - InterruptSignal.Signalled}"
         : $"ended with {ExitCode}";
+
+    private string DataDir => field ??= ZooKeeperFiles.Folders(Config).DataDir!;
 
     /// <summary>Returns the members that have a folder in a directory, sorted by id.</summary>
     public static List<LocalMember> Found(string directory)
@@ -95,12 +102,12 @@ internal sealed class LocalMember(byte id, string folder)
             return false;
         try
         {
-            using var running = new RunningMember(ZooKeeperFiles.Folders(Config).DataDir!, TimeSpan.Zero);
+            using var running = new RunningMember(DataDir, TimeSpan.Zero);
             return (await running.Status(CancellationToken.None)).Self?.Mode is { Length: > 0 };
         }
-        catch (StartRefusedException)
+        catch (Exception e) when (e is StartRefusedException or SocketException or PlatformNotSupportedException)
         {
-            return false;   // it does not answer yet
+            return await IsServingOnClientPort();   // the member may have no control socket
         }
     }
 
@@ -123,6 +130,27 @@ internal sealed class LocalMember(byte id, string folder)
     }
 
     public void Kill() => _process!.Kill();
+
+    /// <summary>Sends srvr, whose reply has a mode only while the member serves.</summary>
+    private async Task<bool> IsServingOnClientPort()
+    {
+        if (!ushort.TryParse(ClientPort(), CultureInfo.InvariantCulture, out var port))
+            return false;
+        using var late = new CancellationTokenSource(ReplyTimeout);
+        using var client = new TcpClient(AddressFamily.InterNetwork);
+        try
+        {
+            await client.ConnectAsync(IPAddress.Loopback, port, late.Token);
+            await client.GetStream().WriteAsync("srvr"u8.ToArray(), late.Token);
+            using var reader = new StreamReader(client.GetStream());
+            var reply = await reader.ReadToEndAsync(late.Token);
+            return reply.Contains("\nMode: ", StringComparison.Ordinal);
+        }
+        catch (Exception e) when (e is SocketException or IOException or OperationCanceledException)
+        {
+            return false;
+        }
+    }
 
     private void RecordStartup(string line)
     {

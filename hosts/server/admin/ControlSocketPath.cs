@@ -27,6 +27,9 @@ internal sealed record ControlSocketPath(string Path, UnixDomainSocketEndPoint E
         return new(path, new($"{SafePaths.NameOf(handle)}/{Name}"), handle);
     }
 
+    /// <summary>Whether a data directory has a socket file.</summary>
+    public static bool Exists(string folder) => File.Exists(System.IO.Path.Combine(folder, Name));
+
     /// <summary>Returns the message for a path that is too long.</summary>
     public static string TooLong(string folder) =>
         $"The path {folder} is too long for a socket ({PathBytesMax} bytes with the name of the socket), so the commands of "

@@ -45,6 +45,25 @@ internal sealed class DiskFiles(string dataFolder, string logFolder, long segmen
     /// <summary>The locked folders. No file is created while another folder is at their path: it would be missing after a mount.</summary>
     public DataFolder? Folders { get; init; }
 
+    /// <summary>Checks that recovery can bypass the page cache. A new member has nothing to recover, so it only logs a warning.</summary>
+    /// <exception cref="StartRefusedException">It cannot, and there are files to recover.</exception>
+    public void CheckCacheControl()
+    {
+        if (!OperatingSystem.IsLinux())
+            return;
+        using var folder = FileSync.OpenFolder(logFolder);
+        try
+        {
+            FileSync.ForgetCached(folder, logFolder);
+        }
+        catch (IOException e)
+        {
+            if (Found(dataFolder, logFolder).Count > 0)
+                throw new StartRefusedException($"{e.Message} The data is unchanged.", e);
+            HostLog.Message(log, LogLevel.Warning, $"This server will not be able to restart. {e.Message}");
+        }
+    }
+
     public DiskOutcome Write(DiskFile file, long offset, IReadOnlyList<ReadOnlyMemory<byte>> buffers)
     {
         try

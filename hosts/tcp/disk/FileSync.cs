@@ -63,11 +63,22 @@ internal static partial class FileSync
     /// Pages that are not written yet stay in the cache: flush the file before you rely on the data. On systems other than Linux this does
     /// nothing.
     /// </remarks>
-    /// <exception cref="IOException">The system refused the request.</exception>
+    /// <exception cref="IOException">The system rejected the request. The message says why recovery needs it, and what to do.</exception>
     public static void ForgetCached(SafeFileHandle file, string path)
     {
-        if (OperatingSystem.IsLinux() && Advise(file, 0, 0, DropPagesOnLinux) is not 0 and var error)
-            throw Failure(path, error);
+        if (TryForgetCached(file, out var error))
+            return;
+        throw new IOException(
+            $"The page cache cannot be dropped for {path} (posix_fadvise: {Marshal.GetPInvokeErrorMessage(error)}). Without that, a "
+            + "restart could rely on writes that never reached the disk. Allow the system call fadvise64 in your sandbox or seccomp "
+            + "profile, or use a kernel that has it.", error);
+    }
+
+    /// <summary>Drops the cached data of a file where that is only a hint. Returns false, with the system's error, if it stays.</summary>
+    public static bool TryForgetCached(SafeFileHandle file, out int error)
+    {
+        error = OperatingSystem.IsLinux() ? Advise(file, 0, 0, DropPagesOnLinux) : 0;
+        return error == 0;
     }
 
     /// <summary>Renames a file within its folder, durably.</summary>

@@ -141,8 +141,16 @@ internal static class PrivateFiles
     /// <summary>Whether all local users have a permission on a file. A device or a folder does not count: others need it.</summary>
     public static bool IsPublic(string path, UnixFileMode permission = UnixFileMode.OtherRead) => DiskErrors.ReadOr(
         fallback: false,   // the code that reads the file reports the error
-        () => !OperatingSystem.IsWindows() && File.GetUnixFileMode(path).HasFlag(permission)
-            && FileStatus.Of(path) is not { IsRegular: false });
+        () => !OperatingSystem.IsWindows() && File.GetUnixFileMode(path).HasFlag(permission) && IsRegular(path));
+
+    /// <summary>Where the system does not tell the type of a file, devices are recognized by their directory.</summary>
+    private static bool IsRegular(string path)
+    {
+        if (FileStatus.Of(path) is { } status)
+            return status.IsRegular;
+        var target = File.ResolveLinkTarget(path, returnFinalTarget: true) ?? new FileInfo(path);
+        return File.Exists(target.FullName) && !target.FullName.StartsWith("/dev/", StringComparison.Ordinal);
+    }
 
     [UnsupportedOSPlatform("windows")]
     private static bool Tighten(string path, UnixFileMode others)

@@ -93,6 +93,21 @@ internal sealed class CacheFile : IDisposable
         }
     }
 
+    /// <summary>Windows cannot replace a file while another process reads it, and the next save may be minutes away.</summary>
+    private void ReplaceWith(string temporary)
+    {
+        for (var retries = OperatingSystem.IsWindows() ? 50 : 0; ; retries--)
+            try
+            {
+                File.Move(temporary, _file, overwrite: true);
+                return;
+            }
+            catch (Exception problem) when (retries > 0 && problem is IOException or UnauthorizedAccessException)
+            {
+                Thread.Sleep(20);
+            }
+    }
+
     private void Write(Dictionary<string, byte[]> list)
     {
         var temporary = CacheStore.NewTemporary(_file);
@@ -108,7 +123,7 @@ internal sealed class CacheFile : IDisposable
                 JsonSerializer.Serialize(stream, new(_store.Time.GetUtcNow(), list, _store.MaxAge), SavedLists.Default.SavedList);
                 stream.Flush(flushToDisk: true);
             }
-            File.Move(temporary, _file, overwrite: true);
+            ReplaceWith(temporary);
             _hasFailed = false;
         }
         catch (Exception problem) when (problem is IOException or UnauthorizedAccessException or ArgumentException)
