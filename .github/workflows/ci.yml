@@ -32,5 +32,11 @@ jobs:
       - uses: actions/setup-dotnet@v5
         with:
           dotnet-version: 10.0.x
-      - run: .ci/portable
-        shell: bash
+      - run: dotnet test Kernel.sln -c Release
+        # As on a developer's machine. CI=true selects the full run, which needs Debian's packages.
+        env:
+          CI: "false"
+      - run: dotnet test hosts/samples/Shop.Tests -c Release
+        if: runner.os == 'Windows'
+        env:
+          CI: "false"

@@ -30,7 +30,7 @@ internal abstract class ServerProcess : IAsyncDisposable
         Config = Path.Combine(Folder, "zoo.cfg");
         File.WriteAllLines(Config,
         [
-            $"dataDir={Data.Replace(Path.DirectorySeparatorChar, '/')}",   // a backslash would begin an escape
+            $"dataDir={Data.Replace(@"\", @"\\", StringComparison.Ordinal)}",   // a backslash would begin an escape
             $"clientPort={Port}",
             $"clientPortAddress={Address}",
             .. settings.Select(setting => $"{setting.Key}={setting.Value}"),

@@ -187,7 +187,7 @@ internal static class Tools
 
     /// <summary>Skips the test without a shell, or without script, which gives the shell a terminal.</summary>
     public static void NeedShell(string shell) =>
-        Need(OperatingSystem.IsLinux() && Candidates(shell).Any() && Candidates("script").Any(), $"{shell} and bsdutils (script)");
+        Need(Candidates(shell).Any() && Candidates("script").Any(), $"{shell} and bsdutils (script)");
 
     public static void NeedRumur() => Need(Candidates("rumur").Any() && CCompiler is not null, "rumur and gcc");
 
@@ -240,6 +240,8 @@ internal static class Tools
 
     private static void Need(bool present, string package)
     {
+        // Elsewhere a program of the same name can be another one, as LibreSSL's openssl on macOS, or WSL's bash on Windows.
+        Assert.SkipUnless(OperatingSystem.IsLinux(), $"needs Linux with {package}");
         if (Environment.GetEnvironmentVariable("CI") == "true")
             Assert.True(present, $"not installed, but required with CI=true: {package}");
         Assert.SkipUnless(present, $"not installed: {package}");

@@ -96,7 +96,8 @@ internal sealed class MemberMachine : IAsyncDisposable
         await Stop();
         var port = PortKey ?? "clientPort";
         File.WriteAllLines(Config, [
-            $"dataDir={Data}", $"{port}={ClientPort}", RestrictsClients ? $"{port}Address=127.0.0.1" : "", "preAllocSize=64",
+            $"dataDir={PropertiesFile.Quote(Data)}",
+            $"{port}={ClientPort}", RestrictsClients ? $"{port}Address=127.0.0.1" : "", "preAllocSize=64",
             .. Settings.Select(static setting => $"{setting.Key}={setting.Value}"), .. Lines.Select(LineOf)]);
         try
         {

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Quorate.Hosts.Embedded;
+using Quorate.Hosts.Tcp;
 using Quorate.Tests.Processes;
 
 namespace Quorate.Tests.Hosts;
@@ -124,7 +125,7 @@ public sealed class CommandTests : IDisposable
     [InlineData("clientPortAddress=203.0.113.7", "This machine has no address 203.0.113.7")]
     public async Task A_refused_start_prints_one_line_and_exits_with_code_1(string line, string part)
     {
-        var config = _folder.Write("zoo.cfg", $"dataDir={_folder["data"]}\nclientPort=2199\n{line}\n");
+        var config = _folder.Write("zoo.cfg", $"dataDir={PropertiesFile.Quote(_folder["data"])}\nclientPort=2199\n{line}\n");
         var (code, output, errors) = await Run("serve", config);
         Assert.Equal(1, code);
         Assert.Equal("", output);
@@ -192,7 +193,7 @@ public sealed class CommandTests : IDisposable
         }
         finally
         {
-            server.Kill();
+            await Kill(server);
         }
     }
 
@@ -231,8 +232,7 @@ public sealed class CommandTests : IDisposable
         return (process.ExitCode, await output, await errors);
     }
 
-    private static Process Start(params string[] arguments) =>
-        Start(new ProcessStartInfo(Tools.Dotnet, [QuorateProcess.CommandFile(), .. arguments]));
+    private static Process Start(params string[] arguments) => Start(Tools.StartOf(QuorateProcess.CommandFile(), arguments));
 
     /// <summary>
     /// Starts a process that does not ignore SIGINT. A shell lets its background processes ignore it, and these tests and all their child

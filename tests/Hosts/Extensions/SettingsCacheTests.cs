@@ -53,7 +53,7 @@ public sealed class SettingsCacheTests : IAsyncLifetime
         Assert.Equal("10", settings["Orders:Limit"]);
         await _connection.DeleteAsync("/app/Orders/Limit", cancellationToken: Cancel);
         transport.Heal();
-        while (settings["Orders:Limit"] is not null || (await File.ReadAllTextAsync(SavedFile!, Cancel)).Contains("Limit"))
+        while (settings["Orders:Limit"] is not null || TempFolder.ReadShared(SavedFile!).Contains("Limit"))
             await Task.Delay(5, Cancel);
     }
 

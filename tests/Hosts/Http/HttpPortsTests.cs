@@ -58,6 +58,7 @@ public sealed class HttpPortsTests : IDisposable
     [Fact]
     public async Task Mntr_has_the_file_descriptors()
     {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "Windows has no descriptors, and macOS may not limit them");
         await using var server = await Start();
         using var client = new TcpClient();
         await client.ConnectAsync(IPAddress.Loopback, server.Port, Cancel);
@@ -81,7 +82,8 @@ public sealed class HttpPortsTests : IDisposable
         var ports = (int[])[.. Enumerable.Range(0, 6).Select(static _ => ServerProcess.FreePort())];
         var lines = Enumerable.Range(1, 3).Select(id => $"server.{id}=127.0.0.1:{ports[id - 1]}:{ports[id + 2]}");
         _folder.Write("myid", "1");
-        var file = _folder.Write("zoo.cfg", $"dataDir={_folder.Path}\nclientPort={ServerProcess.FreePort()}\n{string.Join('\n', lines)}\n");
+        var file = _folder.Write(
+            "zoo.cfg", $"dataDir={PropertiesFile.Quote(_folder.Path)}\nclientPort={ServerProcess.FreePort()}\n{string.Join('\n', lines)}\n");
         await using var server = await Start(_ => new ZooConfig().AddFile(file).Build());
         Assert.Equal(HttpStatusCode.OK, (await Get(server, 0, "/livez")).Status);
         Assert.Equal(
@@ -197,7 +199,8 @@ public sealed class HttpPortsTests : IDisposable
             ["admin.serverAddress"] = "127.0.0.1",
         });
         await real.Start(Cancel);
-        var file = _folder.Write("zoo.cfg", $"dataDir={_folder.Path}\nclientPort={ServerProcess.FreePort()}\n");
+        var file = _folder.Write(
+            "zoo.cfg", $"dataDir={_folder.Path}\nclientPort={ServerProcess.FreePort()}\n");
         await using var server = await Start(_ => new ZooConfig().AddFile(file).AddOption("4lw.commands.whitelist", "*").Build());
         using var onReal = await Prepare(real.Port);
         using var onQuorate = await Prepare(server.Port);

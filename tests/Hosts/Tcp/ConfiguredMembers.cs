@@ -50,7 +50,7 @@ internal sealed class ConfiguredMembers : IAsyncDisposable
     {
         Directory.CreateDirectory(_folder[$"{id}"]);
         _folder.Write($"{id}/myid", $"{id}");
-        _folder.Write($"{id}.cfg", $"dataDir={_folder[$"{id}"]}\n{Settings}{string.Join('\n', lines)}\n");
+        _folder.Write($"{id}.cfg", $"dataDir={PropertiesFile.Quote(_folder[$"{id}"])}\n{Settings}{string.Join('\n', lines)}\n");
     }
 
     /// <summary>Configures and starts three members.</summary>

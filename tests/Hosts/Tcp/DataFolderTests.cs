@@ -93,7 +93,8 @@ public class DataFolderTests
         Directory.CreateDirectory(folder[$"{where}/version-2"]);
         File.WriteAllText(folder[$"{where}/version-2/log.1"], "");
         var refusal = Assert.Throws<StartRefusedException>(() => new DataFolder(folder["data"], folder["log"]));
-        Assert.EndsWith($"quorate import {folder["data"]} --dataLogDir {folder["log"]}", refusal.Message, StringComparison.Ordinal);
+        var command = $"quorate import {DataFolder.Quoted(folder["data"])} --dataLogDir {DataFolder.Quoted(folder["log"])}";
+        Assert.EndsWith(command, refusal.Message, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -107,7 +108,8 @@ public class DataFolderTests
 
         var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => RunningServer.Start(folder[dataDir], cancel));
 
-        Assert.Contains($"quorate import {folder[ofZooKeeper]} --to {folder[dataDir]}", refusal.Message, StringComparison.Ordinal);
+        var command = $"quorate import {DataFolder.Quoted(folder[ofZooKeeper])} --to {DataFolder.Quoted(folder[dataDir])}";
+        Assert.Contains(command, refusal.Message, StringComparison.Ordinal);
         Assert.Contains("on purpose, rename version-2", refusal.Message, StringComparison.Ordinal);
         Directory.Move(folder[$"{ofZooKeeper}/version-2"], folder[$"{ofZooKeeper}/former"]);
         await using var server = await RunningServer.Start(folder[dataDir], cancel);

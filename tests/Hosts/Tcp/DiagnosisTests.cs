@@ -97,6 +97,7 @@ public sealed class DiagnosisTests : IDisposable
     [Fact]
     public void A_key_that_may_not_sign_is_named_as_the_reason()
     {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "expects the key types of OpenSSL");
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest("CN=own", key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyAgreement, critical: false));
@@ -133,7 +134,7 @@ public sealed class DiagnosisTests : IDisposable
     {
         _folder.Write("myid", "1");
         var options = new ZooConfig().AddFile(_folder.Write("zoo.cfg", $"""
-            dataDir={_folder.Path}
+            dataDir={PropertiesFile.Quote(_folder.Path)}
             quorate.peerInsecure=true
             server.1=127.0.0.1:2887:3887;2180
             server.2=127.0.0.1:2888:3888;2181
@@ -155,7 +156,7 @@ public sealed class DiagnosisTests : IDisposable
         var lines = Enumerable.Range(1, 3).Select(id => $"server.{id}={host}:{ServerProcess.FreePort()}:3888");
         _folder.Write("myid", "1");
         return new ZooConfig().AddFile(_folder.Write("zoo.cfg", $"""
-            dataDir={_folder.Path}
+            dataDir={PropertiesFile.Quote(_folder.Path)}
             clientPort={ServerProcess.FreePort()}
             quorate.peerInsecure=true
             {string.Join('\n', lines)}

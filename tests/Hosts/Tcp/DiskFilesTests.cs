@@ -157,7 +157,7 @@ public sealed class DiskFilesTests : IDisposable
     [Fact]
     public void A_full_disk_is_distinguished_from_a_broken_one()
     {
-        Assert.SkipUnless(File.Exists("/dev/full"), "there is no /dev/full here");
+        Assert.SkipUnless(OperatingSystem.IsLinux() && File.Exists("/dev/full"), "there is no /dev/full here");
         File.CreateSymbolicLink(_folder["superblock"], "/dev/full");
         Assert.Equal(DiskOutcome.Full, _files.Write(Superblock, 0, ["x"u8.ToArray()]));
         Directory.CreateDirectory(_folder["log/tailmark"]);

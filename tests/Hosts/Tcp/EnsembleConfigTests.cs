@@ -237,12 +237,14 @@ public sealed class EnsembleConfigTests : IDisposable
     public void Server_lines_may_be_in_a_dynamic_file_and_then_nowhere_else()
     {
         var dynamic = _folder.Write("zoo.cfg.dynamic", Three + "version=100000000\n");
-        var options = Read($"clientPort=1\ndynamicConfigFile={dynamic}\n", "3");
+        var options = Read($"clientPort=1\ndynamicConfigFile={PropertiesFile.Quote(dynamic)}\n", "3");
         Assert.Equal((new ServerId(3), 3), (options.Settings.Id, options.Settings.Ensemble.Count));
         Assert.DoesNotContain(options.Notes, note => note.Level == LogLevel.Warning);
-        Refuses($"clientPort=1\nserver.1=a:1:2\ndynamicConfigFile={dynamic}\n", "3", "server.1 is set outside of that file");
+        Refuses($"clientPort=1\nserver.1=a:1:2\ndynamicConfigFile={PropertiesFile.Quote(dynamic)}\n", "3",
+            "server.1 is set outside of that file");
         _folder.Write("zoo.cfg.dynamic", "server.1=nonsense\n");
-        Refuses($"clientPort=1\ndynamicConfigFile={dynamic}\n", "1", $"{dynamic}:1: server.1=nonsense is not allowed: ");
+        Refuses($"clientPort=1\ndynamicConfigFile={PropertiesFile.Quote(dynamic)}\n", "1",
+            $"{dynamic}:1: server.1=nonsense is not allowed: ");
     }
 
     [Fact]
@@ -252,7 +254,8 @@ public sealed class EnsembleConfigTests : IDisposable
             "zoo.cfg:2: server.1=one:2888:3888: members on several machines must authenticate to each other");
         Assert.Equal("0123456789abcdef", Read(Far + "clientPort=1\nquorate.peerSecret=0123456789abcdef\n", "2").Peers!.Secret);
         var file = _folder.Write("secret", "0123456789abcdef\n");
-        Assert.Equal("0123456789abcdef", Read(Far + $"clientPort=1\nquorate.peerSecretFile={file}\n", "2").Peers!.Secret);
+        Assert.Equal(
+            "0123456789abcdef", Read(Far + $"clientPort=1\nquorate.peerSecretFile={PropertiesFile.Quote(file)}\n", "2").Peers!.Secret);
         var insecure = Read(Far + "clientPort=1\nquorate.peerInsecure=true\n", "2");
         Assert.True(insecure.Peers!.Insecure);
         Assert.Contains(
@@ -267,10 +270,10 @@ public sealed class EnsembleConfigTests : IDisposable
             "quorate.peerSecret=… is not allowed: a secret of at least 16 characters");
         Assert.DoesNotContain("short", refusal, StringComparison.Ordinal);
         var file = _folder.Write("secret", "short");
-        Refuses(Far + $"clientPort=1\nquorate.peerSecretFile={file}\n", "2",
+        Refuses(Far + $"clientPort=1\nquorate.peerSecretFile={PropertiesFile.Quote(file)}\n", "2",
             $"quorate.peerSecretFile={file} is not allowed: a secret of at least 16");
         Refuses(Far + "clientPort=1\nquorate.peerSecretFile=/does/not/exist\n", "2", "must be able to read it");
-        Refuses(Far + $"clientPort=1\nquorate.peerSecret=0123456789abcdef\nquorate.peerSecretFile={file}\n", "2",
+        Refuses(Far + $"clientPort=1\nquorate.peerSecret=0123456789abcdef\nquorate.peerSecretFile={PropertiesFile.Quote(file)}\n", "2",
             "Set only one of the two");
     }
 
@@ -281,14 +284,16 @@ public sealed class EnsembleConfigTests : IDisposable
         var options = Read(
             Far + "clientPort=1\nsslQuorum=true\nssl.quorum.keyStore.location=/k\nssl.quorum.keyStore.password=x\n"
             + "ssl.quorum.trustStore.location=/t\n"
-            + $"ssl.quorum.trustStore.passwordPath={secret}\nssl.quorum.hostnameVerification=false\nssl.quorum.protocol=TLSv1.3\n"
+            + $"ssl.quorum.trustStore.passwordPath={PropertiesFile.Quote(secret)}\n"
+            + "ssl.quorum.hostnameVerification=false\nssl.quorum.protocol=TLSv1.3\n"
             + $"ssl.quorum.crl=true\n", "1");
         var tls = options.Peers!.Tls!;
         Assert.Equal(("/k", "x", "/t", "p w"), (tls.KeyStore, tls.KeyStorePassword, tls.TrustStore, tls.TrustStorePassword));
         Assert.Equal((false, SslProtocols.Tls13, true), (options.Peers.VerifyHostNames, tls.Protocols, tls.CheckRevocation));
         Assert.Null(options.Tls);
         options = Read(
-            Far + $"clientPort=1\nsslQuorum=true\nssl.quorum.keyStore.location=/k\nssl.quorum.keyStore.passwordPath={secret}\n"
+            Far + "clientPort=1\nsslQuorum=true\nssl.quorum.keyStore.location=/k\n"
+            + $"ssl.quorum.keyStore.passwordPath={PropertiesFile.Quote(secret)}\n"
             + $"ssl.quorum.trustStore.location=/t\n"
             + "ssl.quorum.trustStore.password=y\nssl.quorum.enabledProtocols=TLSv1.2\nssl.quorum.ocsp=true\n", "1");
         tls = options.Peers!.Tls!;
@@ -355,6 +360,6 @@ public sealed class EnsembleConfigTests : IDisposable
         File.Delete(_folder["myid"]);
         if (myid is not null)
             _folder.Write("myid", myid);
-        return new ZooConfig().AddFile(_folder.Write("zoo.cfg", $"dataDir={_folder.Path}\n{text}")).Build();
+        return new ZooConfig().AddFile(_folder.Write("zoo.cfg", $"dataDir={PropertiesFile.Quote(_folder.Path)}\n{text}")).Build();
     }
 }

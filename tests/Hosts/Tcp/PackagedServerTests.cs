@@ -154,7 +154,7 @@ public sealed class PackagedServerTests : IDisposable
         var read = new ZooConfig().AddEnvironment(Variables([$"{Package.ImageDataDirVariable}={_folder["quorate"]}"])).Build();
         var refusal = await Assert.ThrowsAsync<StartRefusedException>(
             () => RunningServer.Start(read.DataDir, Cancel, options => options with { ImageDataDir = read.ImageDataDir }));
-        Assert.Contains($"quorate import {_folder["zookeeper"]}", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains($"quorate import {DataFolder.Quoted(_folder["zookeeper"])}", refusal.Message, StringComparison.Ordinal);
     }
 
     [Theory]

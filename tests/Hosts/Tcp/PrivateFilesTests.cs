@@ -97,7 +97,8 @@ public sealed class PrivateFilesTests : IDisposable
     {
         var secret = _folder.Write("secret", "0123456789abcdef");
         var config = _folder.Write(
-            "zoo.cfg", $"dataDir={_folder.Path}\nclientPort=2181\nquorate.peerSecretFile={secret}\nssl.keyStore.password=x\n");
+            "zoo.cfg", $"dataDir={PropertiesFile.Quote(_folder.Path)}\nclientPort=2181\n"
+            + $"quorate.peerSecretFile={PropertiesFile.Quote(secret)}\nssl.keyStore.password=x\n");
         foreach (var (others, warnings) in new[] { (UnixFileMode.OtherRead, 2), (UnixFileMode.None, 0) })
         {
             SetMode(secret, UnixFileMode.UserRead | others);

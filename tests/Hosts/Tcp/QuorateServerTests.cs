@@ -114,7 +114,7 @@ public sealed class QuorateServerTests : IDisposable
     {
         _folder.Write("myid", "2");
         var config = new ZooConfig().AddFile(_folder.Write(
-            "zoo.cfg", $"dataDir={_folder.Path}\nserver.1=127.0.0.1:1:2;2181\nserver.2=127.0.0.1:2182:2;2182\n"));
+            "zoo.cfg", $"dataDir={PropertiesFile.Quote(_folder.Path)}\nserver.1=127.0.0.1:1:2;2181\nserver.2=127.0.0.1:2182:2;2182\n"));
         var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => RunningServer.Start(_folder.Path, Cancel, _ => config.Build()));
         Assert.StartsWith("Port 2182 is set twice: for the peer port of server.2 and for ", refusal.Message, StringComparison.Ordinal);
     }
@@ -146,7 +146,8 @@ public sealed class QuorateServerTests : IDisposable
         _folder.Write("myid", "2");
         var config = new ZooConfig().AddFile(_folder.Write(
             "zoo.cfg",
-            $"dataDir={_folder.Path}\nserver.1=127.0.0.1:1:2;2181\nserver.2=127.0.0.1:{port}:2;2182\nserver.3=127.0.0.1:3:2;2183\n"));
+            $"dataDir={PropertiesFile.Quote(_folder.Path)}\n"
+            + $"server.1=127.0.0.1:1:2;2181\nserver.2=127.0.0.1:{port}:2;2182\nserver.3=127.0.0.1:3:2;2183\n"));
         var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => RunningServer.Start(_folder.Path, Cancel, _ => config.Build()));
         Assert.StartsWith($"Port {port} on 127.0.0.1 is in use", refusal.Message, StringComparison.Ordinal);
         Assert.Contains("the peer port of server.2, in the configuration of every member", refusal.Message, StringComparison.Ordinal);
@@ -159,7 +160,7 @@ public sealed class QuorateServerTests : IDisposable
         _folder.Write("myid", "2");
         var config = new ZooConfig().AddFile(_folder.Write(
             "zoo.cfg",
-            $"dataDir={_folder.Path}\nquorate.peerInsecure=true\n"
+            $"dataDir={PropertiesFile.Quote(_folder.Path)}\nquorate.peerInsecure=true\n"
             + string.Concat(Enumerable.Range(1, 3).Select(static id => $"server.{id}=203.0.113.{id}:2888:3888;203.0.113.{id}:2181\n"))));
         var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => RunningServer.Start(_folder.Path, Cancel, _ => config.Build()));
         Assert.Matches(@"server\.2 may be the line of another server\. .* change no myid: .* correct myid", refusal.Message);
@@ -300,7 +301,7 @@ public sealed class QuorateServerTests : IDisposable
         await tls.AuthenticateAsClientAsync(new SslClientAuthenticationOptions
         {
             TargetHost = "localhost",
-            ClientCertificateContext = SslStreamCertificateContext.Create(ofClient, null, offline: true),
+            ClientCertificateContext = Certificates.ContextOf(ofClient),
             CertificateChainPolicy = new X509ChainPolicy
             {
                 TrustMode = X509ChainTrustMode.CustomRootTrust,

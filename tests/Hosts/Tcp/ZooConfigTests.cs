@@ -447,7 +447,7 @@ public class ZooConfigTests
         var secret = folder.Write("secret", "p w\n");
         var options = Read(Least
             + "secureClientPort=1\nssl.keyStore.location=/k\nssl.trustStore.location=/t\n"
-            + $"ssl.keyStore.passwordPath={secret}\nssl.trustStore.passwordPath={secret}\n");
+            + $"ssl.keyStore.passwordPath={PropertiesFile.Quote(secret)}\nssl.trustStore.passwordPath={PropertiesFile.Quote(secret)}\n");
         Assert.Equal(("p w", "p w"), (options.Tls!.KeyStorePassword, options.Tls.TrustStorePassword));
     }
 

@@ -15,7 +15,8 @@ internal sealed class Deployment : IAsyncDisposable
 {
     public const string Http = "http://127.0.0.1:0", Https = "https://127.0.0.1:0";
 
-    private static readonly X509Certificate2 Certificate = CertificateFor("orders");
+    /// <summary>Null under Wine, which cannot create keys. The tests without HTTPS still run there.</summary>
+    private static readonly X509Certificate2? Certificate = CanCreateKeys() ? CertificateFor("orders") : null;
 
     private readonly List<WebApplication> _applications = [];
     private readonly QuorateConnection _connection;
@@ -33,13 +34,13 @@ internal sealed class Deployment : IAsyncDisposable
     public ServiceRegistry Registry { get; }
 
     /// <summary>Creates a handler that trusts the certificate of the instances.</summary>
-    public static SocketsHttpHandler Trusting() => new()
+    public static SocketsHttpHandler Trusting()
     {
-        SslOptions =
-        {
-            CertificateChainPolicy = new() { TrustMode = X509ChainTrustMode.CustomRootTrust, CustomTrustStore = { Certificate } },
-        },
-    };
+        var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust };
+        if (Certificate is not null)
+            policy.CustomTrustStore.Add(Certificate);
+        return new() { SslOptions = { CertificateChainPolicy = policy } };
+    }
 
     public static HttpClient ClientOf(WebApplication caller, string name = "orders") =>
         caller.Services.GetRequiredService<IHttpClientFactory>().CreateClient(name);
@@ -115,6 +116,8 @@ internal sealed class Deployment : IAsyncDisposable
         await _connection.DisposeAsync();
         Ensemble.Dispose();
     }
+
+    private static bool CanCreateKeys() => Record.Exception(static () => ECDsa.Create(ECCurve.NamedCurves.nistP256).Dispose()) is null;
 
     private static X509Certificate2 CertificateFor(string host)
     {

@@ -58,7 +58,7 @@ public sealed class OutageTests
         var first = await world.Caller(options => options.ServicesCacheDirectory = folder.Path);
         await Sees(first, static view => view.Instances.Count == 1);
         await Until(() => Directory.GetFiles(folder.Path, "*.json")
-            .Count(static file => !File.ReadAllText(file).Contains("{}", StringComparison.Ordinal)) == 2);   // the names and the instances
+            .Count(static file => !TempFolder.ReadShared(file).Contains("{}", StringComparison.Ordinal)) == 2);   // names and instances
         await first.StopAsync(Cancel);
         world.Ensemble.Members[0].Kill();
         Assert.Equal("a", await Get(await world.Caller(options => options.ServicesCacheDirectory = folder.Path)));

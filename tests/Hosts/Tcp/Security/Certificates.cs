@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Quorate.Hosts.Tcp;
@@ -67,6 +68,13 @@ internal sealed class Certificates : IDisposable
         using var certificate =
             new CertificateRequest(name, key, HashAlgorithmName.SHA256).CreateSelfSigned(From, From.AddDays(1 + days));
         return Pem(certificate);
+    }
+
+    /// <summary>Prepares a certificate for a handshake. Windows rejects the ephemeral key with which it was issued.</summary>
+    public static SslStreamCertificateContext ContextOf(X509Certificate2 own, params X509Certificate2[] intermediates)
+    {
+        var usable = OperatingSystem.IsWindows() ? X509CertificateLoader.LoadPkcs12(own.Export(X509ContentType.Pkcs12), null) : own;
+        return SslStreamCertificateContext.Create(usable, [.. intermediates], offline: true);
     }
 
     public static string Pem(X509Certificate2 certificate, string? password = null)

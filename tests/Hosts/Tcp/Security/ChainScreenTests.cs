@@ -9,10 +9,15 @@ namespace Quorate.Tests.Hosts;
 /// <summary>What reaches the chain building of .NET, whose cost the author of a certificate chooses.</summary>
 public sealed class ChainScreenTests : IDisposable
 {
-    private readonly TempFolder _folder = new();
-    private readonly Certificates _root = new();
+    private readonly TempFolder _folder;
+    private readonly Certificates _root;
 
-    public ChainScreenTests() => Assert.SkipUnless(ChainScreen.Install(), "requires OpenSSL 3");
+    public ChainScreenTests()
+    {
+        Assert.SkipUnless(ChainScreen.Install(), "requires OpenSSL 3");
+        _folder = new();
+        _root = new();
+    }
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 

@@ -100,6 +100,8 @@ public sealed class JvmOptionTests : IDisposable
     [InlineData("JVMFLAGS=\"@FOLDER/more\""), InlineData("JVMFLAGS=-XX:VMOptionsFile=FOLDER/more")]
     public void A_protective_setting_is_found_in_an_included_file(string line)
     {
+        var isPlain = _folder.Path.All(static letter => char.IsLetterOrDigit(letter) || letter is '/' or '.' or '_' or '-');
+        Assert.SkipWhen(line.Contains("FOLDER", StringComparison.Ordinal) && !isPlain, "needs a path that a shell reads without quotes");
         _folder.Write("java.env", $". /dev/null\n. java.env\n{line.Replace("FOLDER", _folder.Path, StringComparison.Ordinal)}\n");
         _folder.Write("more", "-Dzookeeper.audit.\\\nenable=true");
         var refusal = Assert.Throws<StartRefusedException>(() => Read("", [])).Message;

@@ -10,8 +10,15 @@ public sealed class KeyFileTests : IDisposable
 {
     private const string Key = "ssl.keyStore", Password = "open sesame";
 
-    private readonly TempFolder _folder = new();
-    private readonly Certificates _authority = new();
+    private readonly TempFolder _folder;
+    private readonly Certificates _authority;
+
+    public KeyFileTests()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "expects the algorithms and errors of OpenSSL");
+        _folder = new();
+        _authority = new();
+    }
 
     public void Dispose()
     {

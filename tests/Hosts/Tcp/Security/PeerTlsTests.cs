@@ -9,9 +9,16 @@ namespace Quorate.Tests.Hosts;
 /// <summary>Links between members over TLS.</summary>
 public sealed class PeerTlsTests : IDisposable
 {
-    private readonly TempFolder _folder = new();
-    private readonly Certificates _authority = new();
+    private readonly TempFolder _folder;
+    private readonly Certificates _authority;
     private readonly List<TestPeer> _ends = [];
+
+    public PeerTlsTests()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "expects OpenSSL's alerts and cipher suites");
+        _folder = new();
+        _authority = new();
+    }
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
@@ -208,12 +215,12 @@ public sealed class PeerTlsTests : IDisposable
             var files = Options(_authority).Tls!;
             _folder.Write("myid", "1");
             return new ZooConfig().AddFile(_folder.Write("zoo.cfg", $"""
-                dataDir={_folder.Path}
+                dataDir={PropertiesFile.Quote(_folder.Path)}
                 server.1=127.0.0.1:1:2;3
                 server.2=127.0.0.1:4:5;6
                 quorate.peerSecret=the-secret-until-today
-                ssl.quorum.keyStore.location={files.KeyStore}
-                ssl.quorum.trustStore.location={files.TrustStore}
+                ssl.quorum.keyStore.location={PropertiesFile.Quote(files.KeyStore)}
+                ssl.quorum.trustStore.location={PropertiesFile.Quote(files.TrustStore)}
                 portUnification={step is 1 or 2}
                 sslQuorum={step >= 2}
                 """)).Build().Peers!;
@@ -223,7 +230,6 @@ public sealed class PeerTlsTests : IDisposable
     [Fact]
     public async Task Members_without_a_common_cipher_suite_are_not_linked()
     {
-        Assert.SkipWhen(OperatingSystem.IsWindows(), "the policy of the system chooses the suites");
         var (one, two) = (End(1, With(128)), End(2, With(256)));
         Start(one, two);
         await one.Log.Has("the TLS handshake failed", Cancel);
@@ -234,12 +240,12 @@ public sealed class PeerTlsTests : IDisposable
             var files = Options(_authority).Tls!;
             _folder.Write("myid", "1");
             return new ZooConfig().AddFile(_folder.Write("zoo.cfg", $"""
-                dataDir={_folder.Path}
+                dataDir={PropertiesFile.Quote(_folder.Path)}
                 server.1=127.0.0.1:1:2;3
                 server.2=127.0.0.1:4:5;6
                 sslQuorum=true
-                ssl.quorum.keyStore.location={files.KeyStore}
-                ssl.quorum.trustStore.location={files.TrustStore}
+                ssl.quorum.keyStore.location={PropertiesFile.Quote(files.KeyStore)}
+                ssl.quorum.trustStore.location={PropertiesFile.Quote(files.TrustStore)}
                 ssl.quorum.ciphersuites=TLS_ECDHE_ECDSA_WITH_AES_{bits}_GCM_SHA{(bits == 128 ? 256 : 384)}
                 """)).Build().Peers!;
         }

@@ -62,7 +62,6 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData(Three + "quorum.auth.serverRequireSasl=true", "quorate.peerSecretFile")]
     [InlineData(MemberTls + "portUnification=true\nquorum.auth.learnerRequireSasl=true", "quorate.peerSecretFile")]
     [InlineData(MemberTls + "ssl.quorum.context.supplier.class=x.Y", "set ssl.quorum.keyStore.location")]
-    [InlineData(MemberTls + "ssl.quorum.ciphersuites=NONSENSE", "at least one suite")]
     [InlineData(Far + "sslQuorum=true\nssl.quorum.keyStore.location=/k\nportUnification=true", "without portUnification")]
     [InlineData(Three + "quorate.closed=true", "could act as a member")]
     [InlineData(MemberTls + "portUnification=true\nquorate.closed=true", "could act as a member")]
@@ -72,7 +71,6 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData("secureClientPort=1\nssl.keyStore.location=/k", "ssl.trustStore.location is not set")]
     [InlineData("secureClientPort=1\nssl.keyStore.location=/k\nssl.clientAuth=want", "ssl.trustStore.location is not set")]
     [InlineData("secureClientPort=1\nssl.keyStore.location=/k\njavax.net.ssl.trustStore=/t", "ssl.trustStore.location is not set")]
-    [InlineData(Tls + "ssl.protocol=TLSv1.2\nssl.ciphersuites=TLS_AES_256_GCM_SHA384", "at least one suite")]
     [InlineData(Tls + "ssl.enabledProtocols=TLSv1.1,TLSv1", "TLSv1.2, TLSv1.3 or TLS")]
     [InlineData(Tls + "ssl.authProvider=mine", "Java classes cannot check certificates")]
     [InlineData(Tls + "ssl.revocationEnabled=true", "set ssl.crl=true"), InlineData(MemberTls + "ocsp.enable=true", "set ssl.crl=true")]
@@ -152,6 +150,15 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData("security.auth_to_local=DEFAULT nonsense", "DEFAULT or rules such as")]
     public void A_value_that_cannot_be_ignored_is_refused_with_what_to_do(string settings, string advice) =>
         Assert.Contains(advice, Assert.Throws<StartRefusedException>(() => Config(settings).Build()).Message, StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData(MemberTls + "ssl.quorum.ciphersuites=NONSENSE")]
+    [InlineData(Tls + "ssl.protocol=TLSv1.2\nssl.ciphersuites=TLS_AES_256_GCM_SHA384")]
+    public void A_list_without_a_usable_cipher_suite_is_refused(string settings)
+    {
+        var advice = OperatingSystem.IsWindows() ? "the policy of the system chooses" : "at least one suite";
+        Assert.Contains(advice, Assert.Throws<StartRefusedException>(() => Config(settings).Build()).Message, StringComparison.Ordinal);
+    }
 
     [Theory]
     [InlineData(Three + "group.1=1:2:3\nweight.1=2\nweight.2=2\nweight.3=2")]
@@ -248,7 +255,7 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData(Tls, ""), InlineData(Tls, "="), InlineData(MemberTls, "file:")]
     public void Security_properties_of_Java_are_refused_if_they_restrict_TLS(string tls, string prefix)
     {
-        var option = $"-Djava.security.properties={prefix}{_folder["security"].Replace('\\', '/')}";
+        var option = $"-Djava.security.properties={prefix}{PropertiesFile.Quote(_folder["security"])}";
         _folder.Write("security", "networkaddress.cache.ttl=5\n#jdk.tls.disabledAlgorithms=TLSv1.2\n");
         Assert.NotNull(Config(tls + option).Build());
         _folder.Write("security", "jdk.tls.disabledAlgorithms=TLSv1.2\n");
@@ -263,7 +270,7 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData(Tls, "ocsp.responderURL=http://ca", "would not apply")]
     public void Security_properties_of_Java_are_refused_if_they_restrict_logins(string lines, string property, string advice)
     {
-        var config = Config($"{lines}-Djava.security.properties={_folder.Write("security", property).Replace('\\', '/')}");
+        var config = Config($"{lines}-Djava.security.properties={PropertiesFile.Quote(_folder.Write("security", property))}");
         Assert.Contains(advice, Assert.Throws<StartRefusedException>(config.Build).Message, StringComparison.Ordinal);
     }
 
@@ -273,7 +280,7 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData(Three + "quorate.closed=false", "quorate.closed=false is not allowed")]
     public void A_dynamic_file_has_server_lines_and_no_other_keys(string content, string words)
     {
-        var config = Config($"dynamicConfigFile={_folder.Write("dynamic", content).Replace('\\', '/')}");
+        var config = Config($"dynamicConfigFile={PropertiesFile.Quote(_folder.Write("dynamic", content))}");
         Assert.Contains(words, Assert.Throws<StartRefusedException>(config.Build).Message, StringComparison.Ordinal);
     }
 
@@ -351,6 +358,7 @@ public sealed class ProtectiveKeyTests : IDisposable
     private ZooConfig Config(string settings)
     {
         _folder.Write("myid", "1");
-        return new ZooConfig().AddFile(_folder.Write("zoo.cfg", $"dataDir={_folder.Path}\nclientPort=2181\n{settings}\n"));
+        return new ZooConfig().AddFile(
+            _folder.Write("zoo.cfg", $"dataDir={PropertiesFile.Quote(_folder.Path)}\nclientPort=2181\n{settings}\n"));
     }
 }

@@ -13,9 +13,16 @@ public sealed class ReloadTests : IDisposable
 {
     private const string Old = "the-secret-until-today", New = "the-secret-from-now-on", Other = "a-secret-of-others";
 
-    private readonly TempFolder _folder = new();
-    private readonly Certificates _authority = new();
+    private readonly TempFolder _folder;
+    private readonly Certificates _authority;
     private readonly LogLines _log = new();
+
+    public ReloadTests()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "expects OpenSSL's rules for chains");
+        _folder = new();
+        _authority = new();
+    }
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
@@ -354,7 +361,6 @@ public sealed class ReloadTests : IDisposable
     [Fact]
     public async Task A_cipher_suite_that_OpenSSL_lacks_does_not_disable_the_others()
     {
-        Assert.SkipUnless(OperatingSystem.IsLinux(), "needs the rules of OpenSSL");
         await using var port = new TlsPort();
         await port.Start("ssl.ciphersuites=TLS_ECDH_ECDSA_WITH_AES_256_GCM_SHA384,TLS_AES_256_GCM_SHA384");
         Assert.True(await port.Serves(TlsPort.As(port.Authority.Issue("CN=client"))));
@@ -366,7 +372,6 @@ public sealed class ReloadTests : IDisposable
     [InlineData(2048, "ssl.ciphersuites=TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384", "add the suite TLS_ECDHE_RSA_WITH")]
     public async Task A_certificate_with_which_no_handshake_succeeds_is_not_used(int bits, string settings, string advice)
     {
-        Assert.SkipUnless(OperatingSystem.IsLinux(), "needs the rules of OpenSSL");
         await using var port = new TlsPort();
         await port.Start(settings);
         using var key = RSA.Create(bits);
@@ -389,7 +394,6 @@ public sealed class ReloadTests : IDisposable
     [InlineData("ec -pkeyopt ec_paramgen_curve:P-256 -addext 2.5.29.17=DER:3003870101", "the content cannot be used")]
     public async Task An_odd_certificate_is_reported_and_the_other_files_are_still_read(string key, string words)
     {
-        Assert.SkipUnless(OperatingSystem.IsLinux(), "needs a shell");
         Tools.NeedOpenSsl();
         var certificates = TlsCertificates.Read(new() { KeyStore = _folder.Write("key", Certificates.SelfSignedPem(days: 365)) }, "ssl.");
         var users = DigestFile.Read(_folder.Write("users", $"bob:{Convert.ToBase64String(new byte[20])}"), "SHA1");
@@ -408,7 +412,6 @@ public sealed class ReloadTests : IDisposable
     [InlineData("mkfifo"), InlineData("ln -s /dev/zero")]
     public async Task A_pipe_or_a_device_in_the_place_of_a_watched_file_is_reported(string make)
     {
-        Assert.SkipUnless(OperatingSystem.IsLinux(), "needs pipes and devices");
         var cancel = TestContext.Current.CancellationToken;
         using var own = _authority.Issue("CN=own");
         Reloadable[] values =
@@ -539,7 +542,7 @@ public sealed class ReloadTests : IDisposable
     {
         _folder.Write("myid", "1");
         var config = _folder.Write("zoo.cfg", $"""
-            dataDir={_folder.Path}
+            dataDir={PropertiesFile.Quote(_folder.Path)}
             clientPort=0
             secureClientPort=2182
             ssl.keyStore.location=/k.pem

@@ -103,7 +103,7 @@ public sealed class SaslAccountsTests : IDisposable
     [Fact]
     public void A_misspelled_principal_does_not_admit_the_tickets_of_all_services()
     {
-        var keys = _folder.Write("keys", "\u0005\u0002").Replace('\\', '/');
+        var keys = PropertiesFile.Quote(_folder.Write("keys", "\u0005\u0002"));
         var refusal = Assert.Throws<StartRefusedException>(
             () => Read($"Server {{ x.Krb5LoginModule required keyTab=\"{keys}\" Principal=\"zookeeper/host\"; }};"));
         Assert.Contains("Krb5LoginModule has no principal", refusal.Message, StringComparison.Ordinal);

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Quorate.Hosts.Embedded;
+using Quorate.Hosts.Tcp;
 
 namespace Quorate.Tests.Hosts;
 
@@ -32,8 +33,8 @@ internal sealed class TlsPort : IAsyncDisposable
         var read = new ZooConfig().AddFile(Folder.Write("zoo.cfg", $"""
             dataDir=data
             secureClientPort=1
-            ssl.keyStore.location={Folder["server.pem"]}
-            ssl.trustStore.location={Folder["trust.pem"]}
+            ssl.keyStore.location={PropertiesFile.Quote(Folder["server.pem"])}
+            ssl.trustStore.location={PropertiesFile.Quote(Folder["trust.pem"])}
             {settings}
             """)).Build();
         _server = await RunningServer.Start(
@@ -44,7 +45,7 @@ internal sealed class TlsPort : IAsyncDisposable
     public static SslClientAuthenticationOptions As(X509Certificate2 own, params X509Certificate2[] intermediates) => new()
     {
         TargetHost = "localhost",
-        ClientCertificateContext = SslStreamCertificateContext.Create(own, [.. intermediates], offline: true),
+        ClientCertificateContext = Certificates.ContextOf(own, intermediates),
         RemoteCertificateValidationCallback = static (_, certificate, _, _) => certificate is not null,
     };
 

@@ -134,9 +134,7 @@ public sealed class TlsTests : IDisposable
                 TargetHost = "localhost",
                 // With TLS 1.2, a rejected certificate fails the handshake itself.
                 EnabledSslProtocols = SslProtocols.Tls12,
-                ClientCertificateContext = certificate is null
-                    ? null
-                    : SslStreamCertificateContext.Create(certificate, null, offline: true),
+                ClientCertificateContext = certificate is null ? null : Certificates.ContextOf(certificate),
                 CertificateChainPolicy = new X509ChainPolicy
                 {
                     TrustMode = X509ChainTrustMode.CustomRootTrust,

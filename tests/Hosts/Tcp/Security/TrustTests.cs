@@ -10,7 +10,13 @@ namespace Quorate.Tests.Hosts;
 /// <summary>Which clients a port with TLS accepts: by the trust store, the cipher suites, and the names in their certificates.</summary>
 public sealed class TrustTests : IAsyncDisposable
 {
-    private readonly TlsPort _port = new();
+    private readonly TlsPort _port;
+
+    public TrustTests()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "needs TLS 1.3, and OpenSSL's rules for chains and cipher suites");
+        _port = new();
+    }
 
     public ValueTask DisposeAsync() => _port.DisposeAsync();
 
@@ -121,7 +127,6 @@ public sealed class TrustTests : IAsyncDisposable
     [Fact]
     public async Task A_cipher_suite_with_which_the_system_begins_no_handshake_is_refused()
     {
-        Assert.SkipWhen(OperatingSystem.IsWindows(), "the policy of the system chooses the suites");
         var refusal = await Assert.ThrowsAsync<StartRefusedException>(
             () => _port.Start("ssl.ciphersuites=TLS_DHE_PSK_WITH_AES_256_GCM_SHA384"));
         Assert.Contains("ssl.ciphersuites", refusal.Message, StringComparison.Ordinal);
@@ -141,7 +146,6 @@ public sealed class TrustTests : IAsyncDisposable
     [Fact]
     public async Task Only_the_listed_cipher_suites_are_used()
     {
-        Assert.SkipWhen(OperatingSystem.IsWindows(), "the policy of the system chooses the suites");
         const TlsCipherSuite Listed = TlsCipherSuite.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384;
         await _port.Start($"ssl.ciphersuites=TLS_EMPTY_RENEGOTIATION_INFO_SCSV, {Listed}");
         foreach (var suite in new[] { Listed, TlsCipherSuite.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256 })

@@ -5,6 +5,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Quorate.Hosts.Embedded;
 using Quorate.Hosts.Http;
+using Quorate.Hosts.Tcp;
 using Quorate.Tests.Processes;
 
 namespace Quorate.Tests.Hosts;
@@ -20,13 +21,11 @@ public sealed class WaysInTests : IDisposable
     private static readonly string[] Paths = ["/", "/public-name", "/private", "/private/hidden-name"];
 
     private readonly TempFolder _folder = new();
-    private readonly Certificates _certificates = new();
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     public void Dispose()
     {
-        _certificates.Dispose();
         _folder.Dispose();
     }
 
@@ -89,7 +88,7 @@ public sealed class WaysInTests : IDisposable
         var port = ServerProcess.FreePort();
         _folder.Write("myid", "1");
         var file = _folder.Write("zoo.cfg", $"""
-            dataDir={_folder.Path}
+            dataDir={PropertiesFile.Quote(_folder.Path)}
             server.1=127.0.0.1:{port}:1;{ServerProcess.FreePort()}
             server.2=127.0.0.1:{ServerProcess.FreePort()}:2;3
             quorate.peerSecret=the-secret-of-the-members
@@ -121,19 +120,28 @@ public sealed class WaysInTests : IDisposable
         Assert.Equal(0, (await owner.Call(7, new JuteBytes().Text("/private").Acl("digest", "bob:x").Int(-1), Cancel)).Error);
     }
 
+    /// <summary>Writes a key store and a trust store, and returns the settings that name them.</summary>
+    private string WriteStores()
+    {
+        using var certificates = new Certificates();
+        using var own = certificates.Issue("CN=server");
+        var keys = _folder.Write("own.pem", Certificates.Pem(own));
+        var trusted = _folder.Write("ca.pem", certificates.Authority.ExportCertificatePem());
+        return $"ssl.keyStore.location={PropertiesFile.Quote(keys)}\nssl.trustStore.location={PropertiesFile.Quote(trusted)}";
+    }
+
     private Task<RunningServer> Start(string kind, string whitelist)
     {
-        using var own = _certificates.Issue("CN=server");
         var port = ServerProcess.FreePort();
         var keys = kind switch
         {
             "closed" => $"clientPort={port}\nquorate.closed=true",
             "enforced" => $"clientPort={port}\nenforce.auth.enabled=true\nenforce.auth.schemes=x509",
-            "tls" => $"secureClientPort={port}\nssl.keyStore.location={_folder.Write("own.pem", Certificates.Pem(own))}\n"
-                + $"ssl.trustStore.location={_folder.Write("ca.pem", _certificates.Authority.ExportCertificatePem())}",
+            "tls" => $"secureClientPort={port}\n{WriteStores()}",
             _ => $"clientPort={port}",
         };
-        var file = _folder.Write("zoo.cfg", $"dataDir={_folder["data"]}\n4lw.commands.whitelist={whitelist}\n{keys}\n");
+        var file = _folder.Write(
+            "zoo.cfg", $"dataDir={PropertiesFile.Quote(_folder["data"])}\n4lw.commands.whitelist={whitelist}\n{keys}\n");
         return RunningServer.Start(_folder["data"], Cancel, _ => new ZooConfig().AddFile(file).Build() with
         {
             Http = new() { Admin = new("127.0.0.1", 0, "admin.serverPort"), Metrics = new("127.0.0.1", 0, "metricsProvider.httpPort") },
