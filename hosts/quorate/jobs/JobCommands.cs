@@ -61,6 +61,7 @@ internal static class JobCommands
         private const int HolderBytesMax = 200;
 
         private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
+        private static readonly TimeSpan SilentWait = TimeSpan.FromMilliseconds(200);
 
         private bool _reportsWait = !Console.IsErrorRedirected;   // once, and only to a person: cron mails all output
 
@@ -78,7 +79,7 @@ internal static class JobCommands
                         return JobOptions.Fail(
                             $"The servers grant a session timeout of {client.SessionTimeout.TotalMilliseconds} ms, which is too short to " +
                             "stop a program in time. Raise their maxSessionTimeout.");
-                    await using var lease = await WaitForTurn(client, timeout, waited, cancel);
+                    await using var lease = await WaitForTurn(client, Remaining(timeout, waited), cancel);
                     if (lease is null)
                         return JobOptions.TimedOut;   // silently, because cron mails all output
                     var held = Stopwatch.StartNew();
@@ -104,33 +105,42 @@ internal static class JobCommands
                 }
         }
 
-        /// <summary>Acquires the lease; null after the timeout. Before the first wait, tells a terminal who holds it.</summary>
-        private async Task<Lease?> WaitForTurn(ZooClient client, TimeSpan timeout, Stopwatch waited, CancellationToken cancel)
+        /// <summary>Acquires the lease; null after the timeout. During the first wait, tells a terminal who holds it.</summary>
+        private async Task<Lease?> WaitForTurn(ZooClient client, TimeSpan timeout, CancellationToken cancel)
         {
-            if (_reportsWait && Remaining(timeout, waited) != TimeSpan.Zero)
+            var acquiring = acquire(client, path, timeout, cancel).AsTask();
+            if (!_reportsWait || timeout == TimeSpan.Zero)
+                return await acquiring;
+            if (await Task.WhenAny(acquiring, Task.Delay(SilentWait, CancellationToken.None)) == acquiring)
+                return await acquiring;
+
+            // The lookup must delay neither the program nor the timeout.
+            var lookup = ReadHolder(client);
+            if (await Task.WhenAny(acquiring, lookup) == lookup && await lookup is { } holder)
             {
-                if (await acquire(client, path, TimeSpan.Zero, cancel) is { } lease)
-                    return lease;
-                var holder = await ReadHolder(client, cancel) ?? "another client";
                 JobOptions.Print($"waiting for {path}, which is held by {holder}");
                 _reportsWait = false;
             }
-            return await acquire(client, path, Remaining(timeout, waited), cancel);
+            return await acquiring;
         }
 
-        /// <summary>Returns what the first contender in the queue says about itself; null if that is unknown.</summary>
-        private async Task<string?> ReadHolder(ZooClient client, CancellationToken cancel)
+        /// <summary>Returns how the first contender describes itself; null if it is this one, or none is known.</summary>
+        private async Task<string?> ReadHolder(ZooClient client)
         {
+            const string Unnamed = "another client";
             try
             {
                 await using var queue = client.Election(path);
-                if (await queue.GetLeaderAsync(cancel) is not { Data: { IsEmpty: false } data })
+                if (await queue.GetLeaderAsync() is not { } first)
                     return null;
-                return Encoding.UTF8.GetString(data.Span[..Math.Min(data.Length, HolderBytesMax)]);
+                if (await client.ExistsAsync(first.Path) is { } stat && stat.EphemeralOwner == client.Session)
+                    return null;
+                var name = first.Data[..Math.Min(first.Data.Length, HolderBytesMax)];
+                return name.IsEmpty ? Unnamed : Encoding.UTF8.GetString(name.Span);
             }
-            catch (ZooException)
+            catch (ZooException e)
             {
-                return null;   // the wait that follows reports any error that matters
+                return e.Code == ErrorCode.NoAuth ? Unnamed : null;   // the wait itself reports any error that matters
             }
         }
 
