@@ -37,6 +37,5 @@ jobs:
         env:
           CI: "false"
       - run: dotnet test hosts/samples/Shop.Tests -c Release
-        if: runner.os == 'Windows'
         env:
           CI: "false"

@@ -83,7 +83,8 @@ public sealed class HttpPortsTests : IDisposable
         var lines = Enumerable.Range(1, 3).Select(id => $"server.{id}=127.0.0.1:{ports[id - 1]}:{ports[id + 2]}");
         _folder.Write("myid", "1");
         var file = _folder.Write(
-            "zoo.cfg", $"dataDir={PropertiesFile.Quote(_folder.Path)}\nclientPort={ServerProcess.FreePort()}\n{string.Join('\n', lines)}\n");
+            "zoo.cfg",
+            $"dataDir={PropertiesFile.Quote(_folder.Path)}\nclientPort={ServerProcess.FreePort()}\n{string.Join('\n', lines)}\n");
         await using var server = await Start(_ => new ZooConfig().AddFile(file).Build());
         Assert.Equal(HttpStatusCode.OK, (await Get(server, 0, "/livez")).Status);
         Assert.Equal(
@@ -200,7 +201,8 @@ public sealed class HttpPortsTests : IDisposable
         });
         await real.Start(Cancel);
         var file = _folder.Write(
-            "zoo.cfg", $"dataDir={_folder.Path}\nclientPort={ServerProcess.FreePort()}\n");
+            "zoo.cfg",
+            $"dataDir={_folder.Path}\nclientPort={ServerProcess.FreePort()}\n");
         await using var server = await Start(_ => new ZooConfig().AddFile(file).AddOption("4lw.commands.whitelist", "*").Build());
         using var onReal = await Prepare(real.Port);
         using var onQuorate = await Prepare(server.Port);

@@ -553,9 +553,10 @@ public class ZooConfigTests
     public void Conf_has_the_lines_of_ZooKeeper()
     {
         var lines = Read(Least + "tickTime=500\nmaxClientCnxns=7").Settings.ConfLines;
+        var data = Path.GetFullPath("/d");
         Assert.Equal(
-            ["clientPort=2181", "secureClientPort=-1", "dataDir=/d", "dataDirSize=0", "dataLogDir=/d", "dataLogSize=0", "tickTime=500",
-                "maxClientCnxns=7",
+            ["clientPort=2181", "secureClientPort=-1", $"dataDir={data}", "dataDirSize=0", $"dataLogDir={data}", "dataLogSize=0",
+                "tickTime=500", "maxClientCnxns=7",
                 "minSessionTimeout=1000", "maxSessionTimeout=10000", "clientPortListenBacklog=-1", "serverId=0"],
             lines);
     }
