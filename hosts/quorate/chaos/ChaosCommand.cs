@@ -12,8 +12,8 @@ internal sealed class ChaosCommand
 
         It runs instances of the program against a server of its own, first without a fault, and then once for each fault: a lost reply,
         a lost request, silence until the session has expired, an outage that the sessions survive, and kill -9 with a restart. It
-        reports an ephemeral or a watch that does not come back, and an orphan that blocks a queue. With --acts it also reports two
-        instances that act at once, and that nobody acts.
+        reports an ephemeral or a watch that does not come back, an orphan that blocks a queue, and a queue that nobody enters any more.
+        With --acts it also reports two instances that act at once, and that nobody acts. A watch that is set only once gets a note.
 
         The program finds its server in QUORATE_SERVER. On its command line, {server} stands for that address, {instance} for its
         number, {dir} for an empty folder, and {port} for a free port. Several runs go on at a time. A program that exits is restarted.
@@ -41,6 +41,12 @@ internal sealed class ChaosCommand
     private readonly Option<string?> _only = ValueOption.Of<string?>(
         "--only", "PLAN", "Runs only this plan from a report, as in 'silence 1'.");
 
+    private readonly Option<string[]> _skip = ValueOption.Of<string[]>(
+        "--skip", "PLAN", "Leaves out this plan, as for a known bug in a library. Can be repeated.");
+
+    private readonly Option<int> _jobs = ValueOption.Of(
+        "--jobs", "COUNT", "The most runs at a time. Use 1 if the runs would share a database.", static () => 10);
+
     private readonly Option<string?> _upstream = ValueOption.Of<string?>(
         "--upstream", "HOST:PORT", "Uses this server, such as a real ZooKeeper. The command works in a new subtree, and removes it.");
 
@@ -51,7 +57,8 @@ internal sealed class ChaosCommand
         var chaos = new ChaosCommand();
         var command = new Command(Name, Description)
         {
-            chaos._program, chaos._acts, chaos._ready, chaos._instances, chaos._timeout, chaos._only, chaos._upstream, chaos._json,
+            chaos._program, chaos._acts, chaos._ready, chaos._instances, chaos._timeout, chaos._only, chaos._skip, chaos._jobs,
+            chaos._upstream, chaos._json,
         };
         command.SetAction((parsed, _) => chaos.Invoke(parsed));
         return command;
@@ -89,10 +96,11 @@ internal sealed class ChaosCommand
         try
         {
             var report = await Perform(options, upstream, interrupt.Token);
+            report = report with { ExitCode = interrupt.ExitCode ?? report.ExitCode };
             if (parsed.GetValue(_json))
-                report.PrintJson();
+                Console.WriteLine(JsonSerializer.Serialize(report, ChaosJson.Default.ChaosReport));
             else
-                report.Print();
+                Console.Out.WriteLines(report.Text());
             return report.ExitCode;
         }
         catch (Exception) when (interrupt.ExitCode is { } code)
@@ -119,19 +127,22 @@ internal sealed class ChaosCommand
         if (seconds is not (>= ChaosOptions.TimeoutSecondsMin and <= ChaosOptions.TimeoutSecondsMax))
             throw new StartRefusedException(
                 $"{_timeout.Name} {seconds} is not allowed: {ChaosOptions.TimeoutSecondsMin} to {ChaosOptions.TimeoutSecondsMax} seconds.");
+        var jobs = parsed.GetValue(_jobs);
+        if (jobs is < 1 or > ChaosOptions.JobsMax)
+            throw new StartRefusedException($"{_jobs.Name} {jobs} is not allowed: 1 to {ChaosOptions.JobsMax}.");
+        var only = parsed.GetValue(_only) is { } text ? PlanOf(_only, text, instances) : null;
+        var skipped = Array.ConvertAll(parsed.GetValue(_skip) ?? [], each => PlanOf(_skip, each, instances));
         return new(
             UnixProcess.RawArguments(words), instances, TimeSpan.FromSeconds(seconds), PatternOf(parsed, _acts), PatternOf(parsed, _ready),
-            PlanOf(parsed, instances));
+            only, skipped, jobs);
     }
 
-    private Plan? PlanOf(ParseResult parsed, int instances)
+    private Plan PlanOf(Option option, string text, int instances)
     {
-        if (parsed.GetValue(_only) is not { } text)
-            return null;
         var plan = Plan.Parse(text) ?? throw new StartRefusedException(
-            $"{_only.Name} '{text}' is no plan. Copy one from a report, such as 'silence 1' or 'lost-reply 2 at create /lock/*'.");
+            $"{option.Name} '{text}' is no plan. Copy one from a report, such as 'silence 1' or 'lost-reply 2 at create /lock/*'.");
         if (plan.Instance > instances || plan.Stage >= instances)
-            throw new StartRefusedException($"{_only.Name} '{text}' needs more instances. Raise {_instances.Name}.");
+            throw new StartRefusedException($"{option.Name} '{text}' needs more instances. Raise {_instances.Name}.");
         return plan;
     }
 

@@ -7,9 +7,12 @@ namespace Quorate.Cli.Chaos;
 /// <param name="Acts">Matches a line that only the holder prints.</param>
 /// <param name="Ready">Matches a line that ends the start of an instance.</param>
 /// <param name="Only">The one plan to run; null for all.</param>
-internal sealed partial record ChaosOptions(string[] Program, int Instances, TimeSpan SessionTimeout, Regex? Acts, Regex? Ready, Plan? Only)
+/// <param name="Skipped">The plans not to run.</param>
+/// <param name="Jobs">The most runs at a time.</param>
+internal sealed partial record ChaosOptions(
+    string[] Program, int Instances, TimeSpan SessionTimeout, Regex? Acts, Regex? Ready, Plan? Only, Plan[] Skipped, int Jobs)
 {
-    public const int TimeoutSecondsMin = 1, TimeoutSecondsMax = 120, InstancesMax = 9;
+    public const int TimeoutSecondsMin = 1, TimeoutSecondsMax = 120, InstancesMax = 9, JobsMax = 100;
 
     /// <summary>The chroots on the command line, as in {server}/app. Most libraries need them to exist.</summary>
     public IEnumerable<string> Chroots =>

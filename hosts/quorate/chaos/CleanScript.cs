@@ -7,6 +7,9 @@ internal sealed class CleanScript(Run run, TimeSpan warmUp)
 {
     private static readonly TimeSpan ObservationTime = TimeSpan.FromSeconds(3), ActsLimit = TimeSpan.FromSeconds(30);
 
+    /// <summary>How long a stage is observed at most, to learn how often the program takes a lock.</summary>
+    private static readonly TimeSpan QueueLimit = TimeSpan.FromSeconds(13), QueueInterval = TimeSpan.FromSeconds(1);
+
     private readonly List<IReadOnlyList<Sample>> _stages = [];
 
     private RunLog Log => run.Log;
@@ -20,8 +23,8 @@ internal sealed class CleanScript(Run run, TimeSpan warmUp)
             return null;
         if (Log.Overlap is not null)
             throw new StartRefusedException(
-                "Two instances acted at once, even without a fault. If that is not the program's bug, let --acts match only a line that "
-                + $"the holder prints itself while it holds.\n{ChaosReport.Format(Story.Tell(Log.Events))}");
+                "Two instances acted at once, even without a fault. Check that the program works only if it has got the lock, and that "
+                + $"--acts matches only a line that the holder prints while it holds.\n{ChaosReport.Format(Story.Tell(Log.Events))}");
         return new(Log.Events, _stages);
     }
 
@@ -67,7 +70,10 @@ internal sealed class CleanScript(Run run, TimeSpan warmUp)
         if (lacksActs && _stages.Count <= 1)
             throw new StartRefusedException($"{WhyNoActs()} {run.Remaining[0].Output}");
         await run.NextSample();
-        _stages.Add([.. run.Samples.Where(sample => sample.At >= first.At)]);
+        List<Sample> Stage() => [.. run.Samples.Where(sample => sample.At >= first.At)];
+        while (Log.Now < first.At + QueueLimit && new CleanRun(Log.Events, [.. _stages, Stage()]).MayShowMoreQueues())
+            await UntilUnlessFailed(static () => false, QueueInterval);
+        _stages.Add(Stage());
     }
 
     private string WhyNoActs()

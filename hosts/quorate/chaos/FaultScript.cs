@@ -9,11 +9,16 @@ internal sealed class FaultScript(Run run, Plan plan, Baseline baseline)
     /// <summary>ZooKeeper ends a session up to one tick late, and a tick is at most half a timeout by default.</summary>
     private const int ExpiryTimeouts = 2;
 
-    private const int PatienceTimeouts = 5, PatienceWindows = 4;
+    private const int PatienceTimeouts = 5, PatienceWindows = 4, PatienceEntryGaps = 6;
+
+    /// <summary>The second rewrite finds a watch that is set again only once.</summary>
+    private const int Rewrites = 2;
 
     private static readonly TimeSpan WindowMin = TimeSpan.FromSeconds(1), PatienceMin = TimeSpan.FromSeconds(15);
 
     private IReadOnlyList<Finding> _findings = [];
+    private IReadOnlyList<Holding> _spentWatches = [];
+    private TimeSpan? _waited;
     private bool _hasFault;
 
     private RunLog Log => run.Log;
@@ -22,7 +27,11 @@ internal sealed class FaultScript(Run run, Plan plan, Baseline baseline)
     private TimeSpan Window => Longest(WindowMin, baseline.LongestPause * 2);
 
     /// <summary>How long the program may take to recover.</summary>
-    private TimeSpan Patience => Longest(PatienceMin, run.Timeout * PatienceTimeouts, Window * PatienceWindows);
+    private TimeSpan Patience =>
+        Longest(PatienceMin, run.Timeout * PatienceTimeouts, Window * PatienceWindows, baseline.LongestEntryGap * PatienceEntryGaps);
+
+    /// <summary>A time in which an instance surely starts, unless it waits for something.</summary>
+    private TimeSpan StartTime => baseline.LongestStart * 2 + run.Timeout;
 
     public async Task<RunResult> Perform(CancellationToken cancel)
     {
@@ -31,7 +40,13 @@ internal sealed class FaultScript(Run run, Plan plan, Baseline baseline)
         var findings = Log.Overlap is { } overlap ? [overlap] : _findings;
         // A busy program has many events, and the relays of other runs must not wait for them.
         var story = findings.Count > 0 ? await Task.Run(() => Story.Tell(Log.Events), cancel) : [];
-        return new(findings, story, _hasFault, Log.Disturbance);
+        var output = run.Instances.Select(static instance => new InstanceOutput(instance.Number, instance.LastLines));
+        return new(findings, story, _hasFault, Log.Disturbance)
+        {
+            Output = [.. output.Where(static each => each.Lines.Count > 0)],
+            Waited = _waited,
+            SpentWatches = _spentWatches,
+        };
     }
 
     private static TimeSpan Longest(params TimeSpan[] times) => times.Max();
@@ -56,6 +71,11 @@ internal sealed class FaultScript(Run run, Plan plan, Baseline baseline)
     {
         foreach (var instance in run.Instances)
             await Start(instance);
+        if (plan == Plan.Rewrite)
+        {
+            await Rewrite();
+            return;
+        }
         for (var stage = 0; stage < run.Instances.Count; stage++)
         {
             if (stage > 0)
@@ -163,6 +183,24 @@ internal sealed class FaultScript(Run run, Plan plan, Baseline baseline)
             instance.Relay.IsRefusing = false;
     }
 
+    /// <summary>Makes the data watches fire. No recovery is demanded, because a program may stop for good at such a signal.</summary>
+    private async Task Rewrite()
+    {
+        if (!await Recovers())
+            return;
+        for (var round = 0; round < Rewrites && _spentWatches.Count == 0; round++)
+        {
+            var watches = (await run.NextSample()).Watches.Where(static each => each.Watch.IsRewritable).ToList();
+            Log.Record(0, new RunEvent.FaultBegan(FaultType.Rewrite));
+            foreach (var path in watches.Select(static each => each.Watch.Path).Distinct())
+                if (await run.Rewrite(path))
+                    Hit(Numbers(run.Instances));
+            await Task.Delay(Window, run.Ending);
+            if (!await run.Until(() => !watches.Except(run.Samples[^1].Watches).Any(), Patience))
+                _spentWatches = [.. Log.SpentWatches.OverdueAt(Log.Now)];
+        }
+    }
+
     /// <summary>The old sessions live until the new process has started, as they would with a timeout of the usual length.</summary>
     private async Task Restart(Instance victim)
     {
@@ -179,18 +217,30 @@ internal sealed class FaultScript(Run run, Plan plan, Baseline baseline)
     {
         instance.Start();
         await run.Until(() => Log.Connected.Contains(instance.Number), Run.StartLimit);
+        // A correct program may get ready only when its old session has expired.
+        await run.Until(() => !instance.IsWarmingUp, StartTime);
         await run.UntilQuiet();
     }
 
     private async Task<bool> Recovers()
     {
         var remaining = Numbers(run.Remaining);
-        var recovery = new Recovery(baseline.Expect(remaining), Window, Patience);
+        var expected = baseline.Expect(remaining);
+        var began = Log.Now;
+        var recovery = new Recovery(expected, Window, Patience);
         while (recovery.Verdict is null)
-            recovery.Observe(await run.NextSample(), Log.LastAct(remaining));
+        {
+            var sample = await run.NextSample();
+            // The time to recover counts from the end of a start. A program that never gets ready is still judged.
+            var mayWarmUp = sample.At < began + Patience + StartTime;
+            if (mayWarmUp && run.Remaining.Exists(static instance => instance.IsWarmingUp))
+                recovery = new(expected, Window, Patience);
+            recovery.Observe(sample, Log.LastAct(remaining));
+        }
         if (recovery.Verdict is [var finding, ..] && !_hasFault)
             Log.Disturb($"the program differed from its clean run before any fault ({finding.Detail.TrimEnd('.')})");
         _findings = recovery.Verdict;
+        _waited = _findings.Count > 0 ? Log.Now - began : null;
         return _findings.Count == 0;
     }
 }

@@ -5,8 +5,6 @@ namespace Quorate.Cli.Chaos;
 /// <summary>One instance of the program in a run: its processes and its output. It is started again when it exits.</summary>
 internal sealed class Instance : IAsyncDisposable
 {
-    private const int LinesKept = 10;
-
     /// <summary>The pause between an exit and the next start, as under a supervisor.</summary>
     private static readonly TimeSpan RestartDelay = TimeSpan.FromMilliseconds(500);
 
@@ -20,7 +18,7 @@ internal sealed class Instance : IAsyncDisposable
     private readonly string[] _command;
     private readonly string[] _variables;
     private readonly PseudoTerminal _terminal = new();
-    private readonly Queue<string> _lastLines = [];
+    private readonly OutputTail _tail = new();
     private InstanceGuard? _guard;
     private TimeSpan _drainedAt;
     private TimeSpan? _restartAt;
@@ -53,10 +51,16 @@ internal sealed class Instance : IAsyncDisposable
     /// <summary>Whether it has exited, and waits for its restart.</summary>
     public bool HasExited => _restartAt is not null;
 
+    /// <summary>Whether --ready is given, and its current or next process has yet to print that line.</summary>
+    public bool IsWarmingUp => _options.Ready is not null && (!IsReady || HasExited);
+
+    /// <summary>The last lines of all its processes.</summary>
+    public List<string> LastLines => _tail.Lines;
+
     /// <summary>Its last lines, indented, for an error message.</summary>
-    public string Output => _lastLines.Count == 0
+    public string Output => LastLines.Count == 0
         ? "It has printed nothing."
-        : $"Its last lines:{string.Concat(_lastLines.Select(static line => $"\n  {line}"))}";
+        : $"Its last lines:{string.Concat(LastLines.Select(static line => $"\n  {line}"))}";
 
     public bool IsBusy() => _guard?.IsBusy() == true;
 
@@ -78,9 +82,7 @@ internal sealed class Instance : IAsyncDisposable
             IsReady |= _options.Ready?.IsMatch(line) == true;
             if (_options.Acts?.IsMatch(line) == true)
                 act = line;
-            _lastLines.Enqueue(line);
-            if (_lastLines.Count > LinesKept)
-                _lastLines.Dequeue();
+            _tail.Add(line);
         });
         if (act is not null)
             _log.Record(Number, new RunEvent.Acted(_drainedAt, act));
@@ -101,7 +103,7 @@ internal sealed class Instance : IAsyncDisposable
         _guard.Dispose();
         _guard = null;
         ReadOutput();
-        _log.Record(Number, new RunEvent.Exited(code, _lastLines.LastOrDefault("")));
+        _log.Record(Number, new RunEvent.Exited(code, LastLines.LastOrDefault("")));
         _restartAt = _log.Now + RestartDelay;
     }
 

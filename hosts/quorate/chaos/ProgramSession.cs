@@ -19,14 +19,16 @@ internal sealed record ProgramSession(long Id, byte[] Password, TimeSpan Timeout
         ? new(answer.Session.Value, answer.Password.ToArray(), TimeSpan.FromMilliseconds(answer.TimeoutMilliseconds))
         : null;
 
-    /// <summary>Changes the timeout that a ConnectRequest asks for. Returns whether the request is for an old session.</summary>
+    /// <summary>Changes the timeout that a ConnectRequest asks for.</summary>
+    /// <returns>Whether the request is for an old session, and the timeout that the program has asked for.</returns>
     /// <exception cref="InvalidDataException">The frame is no ConnectRequest.</exception>
-    public static bool AskFor(TimeSpan timeout, byte[] request)
+    public static (bool IsResumed, TimeSpan Asked) AskFor(TimeSpan timeout, byte[] request)
     {
         if (!ConnectRequest.TryRead(request, out var read))
             throw new InvalidDataException("a malformed handshake");
+        var asked = TimeSpan.FromMilliseconds(BinaryPrimitives.ReadInt32BigEndian(request.AsSpan(TimeoutAt)));
         BinaryPrimitives.WriteInt32BigEndian(request.AsSpan(TimeoutAt), (int)timeout.TotalMilliseconds);
-        return read.Session != SessionId.None;
+        return (read.Session != SessionId.None, asked);
     }
 
     /// <summary>Keeps the session from expiring until a task ends. Returns false if it or its connection has ended first.</summary>

@@ -11,6 +11,9 @@ internal interface IRelayOwner
 
     void Record(int instance, RunEvent happened);
 
+    /// <summary>Reports the session timeout that the program has asked for.</summary>
+    void AskedFor(TimeSpan timeout);
+
     /// <summary>Reports how long the server has taken to answer.</summary>
     void ServerTook(TimeSpan time);
 
@@ -204,7 +207,8 @@ internal sealed class Relay : IAsyncDisposable
                 return false;
             }
 
-            var isResumed = ProgramSession.AskFor(relay._timeout, request);
+            var (isResumed, asked) = ProgramSession.AskFor(relay._timeout, request);
+            relay._owner.AskedFor(asked);
             ObjectDisposedException.ThrowIf(_isClosed, this);
             var response = await AskForSession(_server, request);
             var granted = ProgramSession.Granted(response);

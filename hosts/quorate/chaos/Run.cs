@@ -45,6 +45,9 @@ internal sealed class Run(ChaosOptions options, Testbed testbed) : IRelayOwner
     /// <summary>The session timeout that the server has granted.</summary>
     public TimeSpan Timeout { get; private set; } = options.SessionTimeout;
 
+    /// <summary>The longest session timeout that the program has asked for.</summary>
+    public TimeSpan AskedTimeout { get; private set; }
+
     /// <summary>Whether an instance has not connected yet, and uses a processor.</summary>
     public bool IsStarting() => _instances.Exists(instance => !Log.Connected.Contains(instance.Number) && instance.IsBusy());
 
@@ -71,7 +74,7 @@ internal sealed class Run(ChaosOptions options, Testbed testbed) : IRelayOwner
         }
         finally
         {
-            Testbed.Remove(folder);
+            await Testbed.Remove(folder);
         }
         cancel.ThrowIfCancellationRequested();
         if (_unsupported is not null)
@@ -140,6 +143,9 @@ internal sealed class Run(ChaosOptions options, Testbed testbed) : IRelayOwner
             await session.Close(Server, Ending);
     }
 
+    /// <inheritdoc cref="Subtree.Rewrite"/>
+    public Task<bool> Rewrite(string path) => _subtree.Rewrite(path);
+
     FaultType? IRelayOwner.Intercept(int instance, Request request)
     {
         // What was printed before this request must come first in the log.
@@ -153,6 +159,8 @@ internal sealed class Run(ChaosOptions options, Testbed testbed) : IRelayOwner
             Timeout = _instances[instance - 1].Relay.Sessions[connected.Session].Timeout;
         Log.Record(instance, happened);
     }
+
+    void IRelayOwner.AskedFor(TimeSpan timeout) => AskedTimeout = timeout > AskedTimeout ? timeout : AskedTimeout;
 
     void IRelayOwner.ServerTook(TimeSpan time) => CheckDelay(time, "the server answered");
 
@@ -171,7 +179,7 @@ internal sealed class Run(ChaosOptions options, Testbed testbed) : IRelayOwner
             var chroot = new Chroot(_subtree.Root);
             for (var number = 1; number <= options.Instances; number++)
             {
-                var own = Directory.CreateDirectory(Path.Combine(folder, $"instance-{number}")).FullName;
+                var own = await Testbed.Create(Path.Combine(folder, $"instance-{number}"));
                 var relay = new Relay(number, this, Server, chroot, options.SessionTimeout);
                 _instances.Add(new(number, options, Log, relay, own, testbed.NextPort()));
             }
@@ -225,9 +233,9 @@ internal sealed class Run(ChaosOptions options, Testbed testbed) : IRelayOwner
             List<Ephemeral> ephemerals = [.. found.Select(each => Describe(each.Path, each.Stat)).OrderBy(static each => each.Czxid)];
             foreach (var former in _samples is [.., var last] ? last.Ephemerals : [])
                 if (!former.IsConnected && !Log.Stopped.Contains(former.Instance) && !ephemerals.Exists(each => each.Czxid == former.Czxid))
-                    Log.Record(former.Instance, new RunEvent.Expired(former.Path));
-            _samples.Add(new(
-                at, ephemerals, [.. _instances.SelectMany(static each => each.Relay.Watches.Select(watch => (each.Number, watch)))]));
+                    Log.Record(former.Instance, new RunEvent.Vanished(former.Path, _samples[^1].At));
+            var watches = _instances.SelectMany(static each => each.Relay.Watches.Select(watch => (each.Number, watch)));
+            _samples.Add(new(at, ephemerals, [.. watches]) { LastEntries = Log.LastEntries.ToDictionary() });
             await Task.Delay(SampleInterval, Ending);
         }
     }

@@ -31,6 +31,11 @@ internal sealed class RunLog
     /// <summary>The parents below which the program has tried to create ephemerals.</summary>
     public HashSet<string> EphemeralParents { get; } = [];
 
+    /// <summary>For the shape of a parent, when an ephemeral was last created there.</summary>
+    public Dictionary<string, TimeSpan> LastEntries { get; } = [];
+
+    public SpentWatches SpentWatches { get; } = new();
+
     /// <summary>The first exit with an error; null if there was none.</summary>
     public RunEvent.Exited? Failure { get; private set; }
 
@@ -57,6 +62,7 @@ internal sealed class RunLog
         happened = happened with { At = Now, Instance = instance };
         _events.Add(happened);
         _overlaps.Observe(happened);
+        SpentWatches.Observe(happened);
         if (happened is RunEvent.Refused or RunEvent.Connected { IsResumed: true } && !Victims.Contains(instance))
             Disturb($"instance {instance} lost a connection without a fault");
         switch (happened)
@@ -76,6 +82,10 @@ internal sealed class RunLog
                 break;
             case RunEvent.Acted:
                 _lastActs[instance] = happened.At;
+                break;
+            case RunEvent.Answered answer:
+                foreach (var queue in answer.EnteredQueues)
+                    LastEntries[queue] = happened.At;
                 break;
             case RunEvent.Sent { Request: var request }:
                 if (Points.Add(RequestPoint.Of(instance, Stopped.Count, request)))

@@ -55,6 +55,27 @@ internal sealed class Subtree(ZooClient client, string root) : IAsyncDisposable
         return found;
     }
 
+    /// <summary>Writes a znode's own data back, so that its watches fire. Returns false if it is missing or protected.</summary>
+    /// <param name="path">The path as the program sees it.</param>
+    public async Task<bool> Rewrite(string path)
+    {
+        var full = root + path.TrimEnd('/');
+        try
+        {
+            var znode = await client.GetDataAsync(full).AsTask();
+            await client.SetDataAsync(full, znode.Data, znode.Stat.Version).AsTask();
+            return true;
+        }
+        catch (BadVersionException)
+        {
+            return true;   // the program's own write has fired the watches
+        }
+        catch (Exception e) when (e is NoNodeException or NoAuthException or ArgumentException)
+        {
+            return false;
+        }
+    }
+
     /// <summary>Removes the subtree, and closes the session.</summary>
     /// <remarks>What cannot be removed stays. The sweep reports that, because the parent of all subtrees is not empty then.</remarks>
     public async ValueTask DisposeAsync()

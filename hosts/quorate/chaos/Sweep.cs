@@ -6,36 +6,65 @@ internal sealed class Sweep(ChaosOptions options, Testbed testbed, ProgressLine 
     /// <summary>The second clean run shows what in the first one was chance.</summary>
     private const int CleanRuns = 2;
 
-    private const int RunsAtOnce = 10;
-
     /// <summary>The least and the most time between two starts. Programs compute most while they start.</summary>
     private static readonly TimeSpan PaceMin = TimeSpan.FromMilliseconds(300), PaceMax = TimeSpan.FromSeconds(20);
 
     private readonly List<Run> _running = [];
     private readonly List<CleanRun> _cleanRuns = [];
     private List<Trial> _trials = [];
+    private Baseline? _baseline;
+    private SessionTimeouts? _timeouts;
     private string? _disturbance;   // of the latest clean run that has failed
     private Task _lastAdmission = Task.CompletedTask;
     private int _runs;
 
     /// <summary>Returns the report. Call it on an exclusive scheduler, because the runs share state without locks.</summary>
+    /// <param name="cancel">Ends the sweep early. The report then has what is known so far.</param>
     /// <exception cref="StartRefusedException">The program cannot be tested.</exception>
     public async Task<ChaosReport> Perform(CancellationToken cancel)
     {
+        try
+        {
+            await RunAll(cancel);
+        }
+        catch (Exception) when (cancel.IsCancellationRequested)
+        {
+            if (_baseline is null)
+                return ChaosReport.WithoutBaseline(TrialOutcome.Open, "No fault has been tried yet.", _runs);
+        }
+        if (_baseline is null)
+            return ChaosReport.WithoutBaseline(
+                TrialOutcome.Undecided, $"{Trial.RunsMax} runs were disturbed. In the last one, {_disturbance}.", _runs);
+        var report = ChaosReport.Of(_trials, _baseline.Expect([.. Enumerable.Range(1, options.Instances)]), _runs);
+        return report with { Notes = [.. Notes(_baseline)], SessionTimeout = _timeouts };
+    }
+
+    private async Task RunAll(CancellationToken cancel)
+    {
         progress.Show("Learning what is normal, without a fault");
-        await SideBySide(CleanRuns, AddCleanRun, cancel);
+        for (var left = CleanRuns; left > 0; left -= options.Jobs)
+            await SideBySide(Math.Min(left, options.Jobs), AddCleanRun, cancel);
         if (_cleanRuns.Count < CleanRuns)
-            return ChaosReport.WithoutBaseline(_disturbance!, _runs);
+            return;
         var baseline = new Baseline(_cleanRuns);
         if (!baseline.HasSubject)
             throw new StartRefusedException(
                 "The program has created no ephemeral and kept no watch, so there is nothing to check. If it starts slowly, give --ready.");
 
-        _trials = PlansToRun(baseline).ConvertAll(static plan => new Trial(plan));
+        _trials = PlansToRun(baseline).ConvertAll(plan => new Trial(plan, isExcluded: options.Skipped.Contains(plan)));
+        if (_trials.TrueForAll(static trial => trial.Outcome == TrialOutcome.Skipped))
+            throw new StartRefusedException("--skip excludes every plan, so there is nothing to run.");
+        _baseline = baseline;
         var waiting = new Queue<Trial>(_trials);
         ShowProgress();
-        await SideBySide(RunsAtOnce, stop => Work(waiting, baseline, stop), cancel);
-        return ChaosReport.Of(_trials, baseline.Expect([.. Enumerable.Range(1, options.Instances)]), _runs);
+        await SideBySide(options.Jobs, stop => Work(waiting, baseline, stop), cancel);
+    }
+
+    private IEnumerable<string> Notes(Baseline baseline)
+    {
+        var afterRewrite = _trials.SelectMany(static trial => trial.Counted).SelectMany(static run => run.SpentWatches);
+        return baseline.SpentWatches.Union(afterRewrite).Select(SpentWatches.NoteOn)
+            .Concat(options.Skipped.Except(baseline.Plans).Select(static plan => $"--skip '{plan}' matches no plan of this program."));
     }
 
     /// <summary>Runs tasks side by side. The failure of one ends the others, and is thrown when all have cleaned up.</summary>
@@ -75,7 +104,10 @@ internal sealed class Sweep(ChaosOptions options, Testbed testbed, ProgressLine 
             var record = await new CleanScript(run, warmUp).Perform(cancel);
             _running.Remove(run);
             if (record is not null)
+            {
+                _timeouts = new(run.AskedTimeout.TotalSeconds, run.Timeout.TotalSeconds);
                 return record;
+            }
             _disturbance = run.Log.Disturbance;
         }
         return null;

@@ -61,12 +61,15 @@ internal sealed class Testbed : IAsyncDisposable
         throw new StartRefusedException($"No port from {FirstPort} to {FirstPort + Ports - 1} is free. Stop some programs.");
     }
 
+    /// <summary>Creates a folder, and returns its full path.</summary>
+    public static Task<string> Create(string folder) => OnOwnThread(() => Directory.CreateDirectory(folder).FullName);
+
     /// <summary>Removes a folder. One in which the program has protected files stays.</summary>
-    public static void Remove(string folder) => DiskErrors.ReadOr(false, () =>
+    public static Task Remove(string folder) => OnOwnThread(() => DiskErrors.ReadOr(false, () =>
     {
         Directory.Delete(folder, recursive: true);
         return true;
-    });
+    }));
 
     public async ValueTask DisposeAsync()
     {
@@ -81,8 +84,12 @@ internal sealed class Testbed : IAsyncDisposable
             await _host.StopAsync();
             _host.Dispose();
         }
-        Remove(_folder.FullName);
+        await Remove(_folder.FullName);
     }
+
+    /// <summary>A busy disk must block neither the scheduler of the relays nor the thread pool on which that runs.</summary>
+    private static Task<T> OnOwnThread<T>(Func<T> work) =>
+        Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
     private static async Task<IPEndPoint> Find(DnsEndPoint upstream, CancellationToken cancel)
     {

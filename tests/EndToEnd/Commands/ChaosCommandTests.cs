@@ -10,6 +10,8 @@ public sealed class ChaosCommandTests(JobShell shell) : IClassFixture<JobShell>
     [InlineData("--acts '(' -- true", "--acts is no regular expression")]
     [InlineData("--only 'pause 1' -- true", "is no plan")]
     [InlineData("--only 'silence 3' -- true", "needs more instances")]
+    [InlineData("--skip outage --skip 'pause 1' -- true", "--skip 'pause 1' is no plan")]
+    [InlineData("--jobs 0 -- true", "is not allowed")]
     [InlineData("--instances 0 -- true", "is not allowed")]
     [InlineData("--instances many -- true", "many")]
     [InlineData("--upstream a:1,b:2 -- true", "is not the address of one server")]
@@ -28,7 +30,7 @@ public sealed class ChaosCommandTests(JobShell shell) : IClassFixture<JobShell>
     public async Task No_process_of_the_program_outlives_the_command(string signal) => Assert.Equal("ended", await shell.Run($$"""
         program daemon 'trap "" INT TERM HUP; echo $$ >>pids; echo >up; exec sleep 600'
         set -m; exec 3<>up 2>/dev/null
-        TMPDIR=$PWD $QUORATE chaos -- sh -c '(setsid ./daemon &); exec sleep 600' & read <&3
+        TMPDIR=$PWD $QUORATE chaos -- sh -c '(setsid ./daemon &); exec sleep 600' >/dev/null & read <&3
         kill -{{signal}} -- -$!; wait
         for p in $(<pids); do until_ended $p; done; echo ended
         """));
@@ -38,17 +40,25 @@ public sealed class ChaosCommandTests(JobShell shell) : IClassFixture<JobShell>
         Assert.Equal("zookeeper", await shell.Run("""
             mkdir temp; exec 3<>up
             program app "$QUORATE create /a/b --parents --auth digest:me:secret --acl auth::cdrwa; echo >up; exec sleep 600"
-            TMPDIR=$PWD/temp $QUORATE chaos --session-timeout 60 --upstream $QUORATE_SERVER -- ./app 2>/dev/null & read <&3
+            TMPDIR=$PWD/temp $QUORATE chaos --session-timeout 60 --upstream $QUORATE_SERVER -- ./app &>/dev/null & read <&3
             $QUORATE ls / | grep -q quorate-chaos || echo no subtree
             kill $!; wait 2>/dev/null; ls temp | grep quorate-chaos; $QUORATE ls /
             """));
 
     [Fact]
+    public async Task An_interrupted_sweep_prints_a_report_and_does_not_pass() => Assert.EndsWith(
+        "Interrupted, with 0 findings so far.\n143", await shell.Run("""
+            exec 3<>up 2>/dev/null
+            $QUORATE chaos -- sh -c 'echo >up; exec sleep 600' & read <&3
+            kill $!; wait $!; echo $?
+            """), StringComparison.Ordinal);
+
+    [Fact]
     public void The_programs_of_the_guide_are_those_that_the_sweeps_run()
     {
-        string[] names = ["plain_election.py", "careful_election.py", "billing.py"];
+        string[] names = ["hosts/samples/election.py", "tests/sweeps/subjects/careful_election.py", "tests/sweeps/subjects/billing.py"];
         Assert.Equal(
-            names.Select(static name => File.ReadAllText(Path.Combine(DotnetCommand.Root, "tests", "sweeps", "subjects", name)).Trim()),
+            names.Select(static name => File.ReadAllText(Path.Combine(DotnetCommand.Root, name)).Trim()),
             MarkdownFile.Of("hosts/docs/clients/chaos.md").Blocks("python").Select(static block => block.Trim()));
     }
 }

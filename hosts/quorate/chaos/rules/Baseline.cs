@@ -7,7 +7,11 @@ namespace Quorate.Cli.Chaos;
 /// <param name="Acts">Whether some instance acts.</param>
 internal sealed record Expectation(
     IReadOnlyDictionary<Holding, int> Least, IReadOnlySet<string> MovingQueues, IReadOnlyDictionary<string, int> MostPerInstance,
-    bool Acts);
+    bool Acts)
+{
+    /// <summary>The shapes of the queues that the instances keep entering, with the longest pause between two entries.</summary>
+    public IReadOnlyDictionary<string, TimeSpan> RecurringQueues { get; init; } = new Dictionary<string, TimeSpan>();
+}
 
 /// <summary>What is normal for a program. Only what all clean runs agree on counts, so that chance and random names do not.</summary>
 /// <remarks>The events are read once, here. A busy program has so many that a later search would delay the relays.</remarks>
@@ -17,6 +21,8 @@ internal sealed class Baseline
     private readonly ILookup<int, RequestPoint> _startPoints;
     private readonly Dictionary<string, int> _mostPerInstance;
     private readonly HashSet<int> _firstActors, _actors;
+    private readonly Dictionary<string, TimeSpan> _recurringQueues;
+    private readonly ILookup<string, int> _entrants;
 
     public Baseline(IReadOnlyList<CleanRun> runs)
     {
@@ -25,13 +31,25 @@ internal sealed class Baseline
 
         var stages = Enumerable.Range(0, runs[0].Stages.Count).ToList();
         _stages = stages.ConvertAll(stage => new Stage(
-            [.. runs.Select(run => run.Kept(stage))], [.. Common(run => run.MovingQueues(stage))], runs.All(run => run.Acts(stage))));
+            [.. runs.Select(run => run.Kept(stage))], [.. Common(run => run.MovingQueues(stage).Union(run.ReleasedQueues()))],
+            runs.All(run => run.Acts(stage))));
+        _recurringQueues = runs.SelectMany(static run => run.RecurringQueues())
+            .GroupBy(static queue => queue.Key, static queue => queue.Value)
+            .Where(gaps => gaps.Count() == runs.Count)
+            .ToDictionary(static gaps => gaps.Key, static gaps => gaps.Max());
+        _entrants = Common(run => stages.SelectMany(run.During<RunEvent.Answered>)
+            .SelectMany(static answer => answer.EnteredQueues, static (answer, queue) => (Queue: queue, answer.Instance)))
+            .ToLookup(static entry => entry.Queue, static entry => entry.Instance);
         _startPoints = Common(static run => run.Points().Where(each => each.At < run.StartedBy(each.Point.Instance))
             .Select(static each => each.Point)).ToLookup(static point => point.Instance);
         _mostPerInstance = MostPerInstance(runs.SelectMany(static run => run.Stages).SelectMany(static samples => samples));
         _firstActors = [.. runs.SelectMany(static run => run.During<RunEvent.Acted>(0)).Select(static act => act.Instance)];
         _actors = [.. Common(static run => run.Events.OfType<RunEvent.Acted>().Select(static act => act.Instance))];
         Plans = [.. Plan.All(stages.Count, Common(static run => run.Points().Select(static each => (each.Point, each.IsWrite))))];
+        if (runs.All(static run => run.Stages[0][^1].Watches.Any(static each => each.Watch.IsRewritable)))
+            Plans.Add(Plan.Rewrite);
+        SpentWatches = Common(static run => run.SpentWatches());
+        LongestStart = runs.Max(static run => run.LongestStart());
         LongestPause = runs.SelectMany(run => stages.Select(run.ActGap).Concat(stages.Select(run.LongestTurn))).Max();
         HasSubject = runs.All(static run => run.Acts(0) || run.Kept(0).Count > 0
             || run.Events.Any(static each => each is RunEvent.Sent { Request.CreatesEphemeral: true }));
@@ -41,6 +59,15 @@ internal sealed class Baseline
 
     /// <summary>The longest time between two acts, or between two moves of a busy queue.</summary>
     public TimeSpan LongestPause { get; }
+
+    /// <summary>The longest time between two entries of an instance into a queue that it keeps entering.</summary>
+    public TimeSpan LongestEntryGap => _recurringQueues.Values.DefaultIfEmpty().Max();
+
+    /// <summary>The longest time that an instance takes to start.</summary>
+    public TimeSpan LongestStart { get; }
+
+    /// <summary>The watches that fire even without a fault, and are not set again.</summary>
+    public List<Holding> SpentWatches { get; }
 
     /// <summary>Whether the program does anything that a finding could be about.</summary>
     public bool HasSubject { get; }
@@ -62,7 +89,10 @@ internal sealed class Baseline
         var least = stage.Kept[0].Select(static each => each.Holding).Distinct()
             .Select(holding => KeyValuePair.Create(holding, Math.Min(Usual(holding), instances.Sum(instance => Ever(instance, holding)))))
             .Where(static each => each.Value > 0);
-        return new(least.ToDictionary(), stage.MovingQueues, _mostPerInstance, stage.Acts && _actors.Overlaps(instances));
+        return new(least.ToDictionary(), stage.MovingQueues, _mostPerInstance, stage.Acts && _actors.Overlaps(instances))
+        {
+            RecurringQueues = _recurringQueues.Where(queue => _entrants[queue.Key].Any(instances.Contains)).ToDictionary(),
+        };
     }
 
     private static Dictionary<string, int> MostPerInstance(IEnumerable<Sample> samples) => samples

@@ -21,7 +21,7 @@ internal sealed record CleanRun(IReadOnlyList<RunEvent> Events, IReadOnlyList<IR
     public TimeSpan ActGap(int stage)
     {
         List<TimeSpan> times = [.. During<RunEvent.Acted>(stage).Select(static act => act.At), Stages[stage][^1].At];
-        return Acts(stage) ? times.Zip(times.Skip(1), static (earlier, later) => later - earlier).Max() : TimeSpan.Zero;
+        return Acts(stage) ? LongestGap(times) : TimeSpan.Zero;
     }
 
     /// <summary>Returns the longest time of a stage for which an ephemeral was the first of a queue that moves.</summary>
@@ -65,18 +65,58 @@ internal sealed record CleanRun(IReadOnlyList<RunEvent> Events, IReadOnlyList<IR
             .Select(static operation => operation.Path).ToHashSet();
         var oneOff = OneOffWatches();
         var watches = samples[0].Watches.Where(each => samples.All(sample => sample.Watches.Contains(each)))
-            .Where(each => CanBeExpected(each.Watch) && !oneOff.Contains(Holding.Of(each.Watch)));
+            .Where(each => each.Watch.CanBeExpected && !oneOff.Contains(Holding.Of(each.Watch)));
         return [.. new Sample(default, [.. Lasting(stage).Where(each => !deleted.Contains(each.Path))], [.. watches]).Holdings()];
     }
 
     /// <summary>Returns the shapes of the parents in which ephemerals came and went during a stage, and none stayed.</summary>
     public IEnumerable<string> MovingQueues(int stage) => During<RunEvent.Answered>(stage)
-        .Where(static answer => answer.Request.CreatesEphemeral)
-        .SelectMany(static answer => answer.Reply.Created)
-        .CountBy(Shapes.OfParent)
+        .SelectMany(static answer => answer.EnteredQueues)
+        .CountBy(static shape => shape)
         .Where(created => created.Value > 1 && created.Value > Growth(stage, created.Key))
         .Select(static created => created.Key)
         .Except(Lasting(stage).Select(static ephemeral => Shapes.OfParent(ephemeral.Path)));
+
+    /// <summary>Returns the shapes of the parents that an ephemeral has left before the handover, and in which none ever stayed.</summary>
+    /// <remarks>These include a lock that is taken too rarely to be seen during a stage.</remarks>
+    public IEnumerable<string> ReleasedQueues()
+    {
+        var last = Stages[0][^1];
+        return Events.OfType<RunEvent.Answered>().Where(answer => answer.At <= last.At)
+            .SelectMany(static answer => answer.EnteredQueues)
+            .CountBy(static shape => shape)
+            .Where(created => created.Value > last.Ephemerals.Count(each => Shapes.OfParent(each.Path) == created.Key))
+            .Select(static created => created.Key)
+            .Except(Enumerable.Range(0, Stages.Count).SelectMany(Lasting).Select(static ephemeral => Shapes.OfParent(ephemeral.Path)));
+    }
+
+    /// <summary>Returns the queues that an instance has kept entering in every stage, with the longest pause between two entries.</summary>
+    public Dictionary<string, TimeSpan> RecurringQueues()
+    {
+        var stages = Enumerable.Range(0, Stages.Count).Select(EntryGaps).ToList();
+        return ReleasedQueues().Where(queue => stages.TrueForAll(gaps => gaps.Contains(queue)))
+            .ToDictionary(static queue => queue, queue => stages.Max(gaps => gaps[queue].Max()));
+    }
+
+    /// <summary>Returns whether a longer look at the last stage could show that another queue recurs.</summary>
+    public bool MayShowMoreQueues()
+    {
+        var candidates = Stages.Count == 1 ? ReleasedQueues() : new CleanRun(Events, [.. Stages.SkipLast(1)]).RecurringQueues().Keys;
+        return candidates.Except(RecurringQueues().Keys).Any();
+    }
+
+    /// <summary>Returns the watches that have fired and were not set again.</summary>
+    public IEnumerable<Holding> SpentWatches()
+    {
+        var spent = new SpentWatches();
+        foreach (var happened in Events)
+            spent.Observe(happened);
+        return spent.OverdueAt(Stages[^1][^1].At);
+    }
+
+    /// <summary>Returns the longest time that an instance has taken to start.</summary>
+    public TimeSpan LongestStart() => Events.OfType<RunEvent.Started>().DistinctBy(static start => start.Instance)
+        .Max(start => StartedBy(start.Instance) - start.At);
 
     /// <summary>Returns whether the program may have paused in its start, so that the first stage shows less than is normal.</summary>
     /// <remarks>The signs are that an instance gains a holding during the first stage, or that the run ends with a new holding.</remarks>
@@ -88,15 +128,23 @@ internal sealed record CleanRun(IReadOnlyList<RunEvent> Events, IReadOnlyList<IR
         return hasGained || endsWithNew;
     }
 
-    /// <summary>A watch on a sequential znode is that of a waiter, and depends on the order in the queue.</summary>
-    private static bool CanBeExpected(PathWatch watch) => !Shapes.IsSequential(watch.Path) && !Shapes.IsSystem(watch.Path);
+    /// <summary>Returns for each queue the longest pause of each instance that has kept entering it until the end of a stage.</summary>
+    private ILookup<string, TimeSpan> EntryGaps(int stage) => During<RunEvent.Answered>(stage)
+        .SelectMany(static answer => answer.EnteredQueues, static (answer, queue) => (Queue: queue, answer.Instance, answer.At))
+        .GroupBy(static entry => (entry.Queue, entry.Instance), static entry => entry.At)
+        .Where(static times => times.Count() > 1)
+        .Select(static times => (times.Key.Queue, Gap: LongestGap([.. times]), Last: times.Last()))
+        .Where(each => Stages[stage][^1].At - each.Last <= each.Gap * 2)
+        .ToLookup(static each => each.Queue, static each => each.Gap);
+
+    private static TimeSpan LongestGap(List<TimeSpan> times) => times.Zip(times.Skip(1), static (earlier, later) => later - earlier).Max();
 
     /// <summary>Returns the holdings of a sample, without those that come and go in a queue.</summary>
     private List<(int Instance, Holding Holding)> SteadyHoldings(Sample sample)
     {
         var moving = MovingQueues(0).ToHashSet();
         var ephemerals = sample.Ephemerals.Where(each => !moving.Contains(Shapes.OfParent(each.Path)));
-        var watches = sample.Watches.Where(static each => CanBeExpected(each.Watch));
+        var watches = sample.Watches.Where(static each => each.Watch.CanBeExpected);
         return [.. new Sample(sample.At, [.. ephemerals], [.. watches]).Holdings()];
     }
 

@@ -2,8 +2,9 @@ namespace Quorate.Cli.Chaos;
 
 /// <summary>Finds two instances that act at once: A acts, then B, and then A again, although A cannot have got the turn back.</summary>
 /// <remarks>
-/// A may have got it back if it has made a new claim, which is the creation of an ephemeral. A process with several contenders needs no new
-/// claim: it is enough that A still has an ephemeral, and that B has let go. The order of two acts counts only if it is certain.
+/// A may have got it back if it has made a new claim, which is the creation of an ephemeral. A claim does not count while it waits behind
+/// the claim under which B acts, or if A withdraws it while B still holds that claim. A process with several contenders needs no new claim:
+/// it is enough that A still has an ephemeral, and that B has let go. The order of two acts counts only if it is certain.
 /// </remarks>
 internal sealed class OverlapChecker
 {
@@ -34,6 +35,7 @@ internal sealed class OverlapChecker
                 break;
             // The request counts, because the successor may hear of the deletion before its reply arrives.
             case RunEvent.Sent { Request: var request } when request.Op == OpCode.CloseSession || DeletedBy(request).Any():
+                Withdraw(contender, request);
                 LetGo(happened.Instance);
                 break;
         }
@@ -44,13 +46,34 @@ internal sealed class OverlapChecker
 
     private void Check(Contender actor, RunEvent.Acted act)
     {
-        if (actor.HasRivalLetGo && actor.HasEphemeral)
+        var granted = actor.UnusedClaims.RemoveAll(claim => !HeldByOthers(actor).Any(claim.WaitsBehind));
+        if (granted > 0 || (actor.HasRivalLetGo && actor.HasEphemeral))
             actor.EndTurn();
+        actor.HoldLatestClaim();
         if (actor.Rival is { } rival && rival.At < act.NotBefore)
             Finding ??= new(FindingKind.TwoActed, $"Instance {act.Instance} still acted after instance {rival.Instance} had taken over.");
         actor.FirstAct ??= act;
         foreach (var other in _contenders.Values.Where(other => other != actor && other.FirstAct?.At < act.NotBefore))
             other.Meet(act);
+    }
+
+    private IEnumerable<Claim> HeldByOthers(Contender contender) =>
+        _contenders.Values.Where(other => other != contender).Select(static other => other.HeldClaim).OfType<Claim>();
+
+    private void Withdraw(Contender sender, Request request)
+    {
+        var deleted = DeletedBy(request).ToHashSet();
+        bool IsDeleted(Claim claim) => deleted.Contains(claim.Path);
+        bool IsOwnWithdrawn(Claim claim) => request.Op == OpCode.CloseSession || IsDeleted(claim);
+
+        // A claim that nobody has blocked may have given a turn, whose line is printed late.
+        if (sender.UnusedClaims.Exists(claim => IsDeleted(claim) && !HeldByOthers(sender).Any(claim.IsNewerThan)))
+            sender.EndTurn();
+        sender.UnusedClaims.RemoveAll(IsDeleted);
+        sender.Release(IsOwnWithdrawn);
+        // Any process can break the lock of another.
+        foreach (var contender in _contenders.Values)
+            contender.Release(IsDeleted);
     }
 
     private void LetGo(int instance)
@@ -59,11 +82,31 @@ internal sealed class OverlapChecker
             contender.HasRivalLetGo = true;
     }
 
+    /// <summary>An ephemeral that a process has created, and the time of the reply.</summary>
+    private sealed record Claim(string Path, long Session, TimeSpan At)
+    {
+        public bool WaitsBehind(Claim other) => SharesQueueWith(other) && IsNewerThan(other);
+
+        /// <summary>Prefers the sequence numbers, because replies on two connections can arrive in any order.</summary>
+        public bool IsNewerThan(Claim other) =>
+            SharesQueueWith(other) ? Shapes.SequenceOf(Path) > Shapes.SequenceOf(other.Path) : At > other.At;
+
+        private bool SharesQueueWith(Claim other) =>
+            Shapes.IsSequential(Path) && Shapes.IsSequential(other.Path) && Shapes.Parent(Path) == Shapes.Parent(other.Path);
+    }
+
     /// <summary>What is known about one process.</summary>
     private sealed class Contender
     {
         private readonly Dictionary<string, long> _ephemerals = [];   // and their sessions
         private bool _usesEphemerals;
+        private Claim? _latestClaim, _heldClaim;
+
+        /// <summary>Its claims that have not given it a turn yet.</summary>
+        public List<Claim> UnusedClaims { get; } = [];
+
+        /// <summary>The claim that was its latest when it last acted; null if that is withdrawn or has no connection.</summary>
+        public Claim? HeldClaim => _heldClaim is { } claim && Sessions.Contains(claim.Session) ? claim : null;
 
         /// <summary>Its sessions that have a connection.</summary>
         public HashSet<long> Sessions { get; } = [];
@@ -77,6 +120,16 @@ internal sealed class OverlapChecker
         public bool HasRivalLetGo { get; set; }
 
         public bool HasEphemeral => _ephemerals.Values.Any(Sessions.Contains);
+
+        public void HoldLatestClaim() => _heldClaim = _latestClaim;
+
+        public void Release(Predicate<Claim> isWithdrawn)
+        {
+            if (_latestClaim is not null && isWithdrawn(_latestClaim))
+                _latestClaim = null;
+            if (_heldClaim is not null && isWithdrawn(_heldClaim))
+                _heldClaim = null;
+        }
 
         public void Meet(RunEvent.Acted rival)
         {
@@ -102,13 +155,23 @@ internal sealed class OverlapChecker
             var mayHaveSucceeded = answer.Reply.Error == ErrorCode.Ok || answer.Reply == Reply.Unknown;
             if (!mayHaveSucceeded)
                 return;
-            // A program without ephemerals can only claim its turn by another write.
-            if (_usesEphemerals ? request.CreatesEphemeral : request.IsWrite)
-                EndTurn();
+            if (request.CreatesEphemeral)
+                AddClaim(answer);
+            else if (request.IsWrite && !_usesEphemerals)
+                EndTurn();   // a program without ephemerals can only claim its turn by another write
             foreach (var path in DeletedBy(request))
                 _ephemerals.Remove(path);
             foreach (var path in request.CreatesEphemeral ? answer.Reply.Created : [])
                 _ephemerals[path] = answer.Session;
+        }
+
+        private void AddClaim(RunEvent.Answered answer)
+        {
+            _latestClaim = answer.Reply.Created is [var path] ? new(path, answer.Session, answer.At) : null;
+            if (_latestClaim is null)
+                EndTurn();   // without its path, the claim cannot be followed
+            else
+                UnusedClaims.Add(_latestClaim);
         }
     }
 }

@@ -20,6 +20,9 @@ internal enum FaultType
 
     /// <summary>The instance is killed and started again, while its old sessions live on.</summary>
     Restart,
+
+    /// <summary>Watched znodes are rewritten with the same data, so that their watches fire.</summary>
+    Rewrite,
 }
 
 /// <summary>The first request of a kind that an instance sends in a stage.</summary>
@@ -34,7 +37,7 @@ internal sealed record RequestPoint(int Instance, int Stage, string Kind)
 
 /// <summary>The one fault of a run, and its place. Its text is the value of --only.</summary>
 /// <param name="Fault">The fault.</param>
-/// <param name="Instance">The number of the instance; 0 for an outage, and for the successor at a handover.</param>
+/// <param name="Instance">The number of the instance; 0 for an outage, for a rewrite, and for the successor at a handover.</param>
 /// <param name="Stage">0 while all instances run, and 1 from the moment at which the first one is stopped for good.</param>
 /// <param name="Request">The <see cref="RequestPoint.Kind"/> at which a request or reply is lost; null for other faults.</param>
 internal sealed partial record Plan(FaultType Fault, int Instance, int Stage = 0, string? Request = null)
@@ -42,9 +45,11 @@ internal sealed partial record Plan(FaultType Fault, int Instance, int Stage = 0
     /// <summary>Further instances wait in line as the second one does, so they get no faults.</summary>
     private const int InstancesWithFaults = 2;
 
-    private static readonly string[] Names = ["lost-reply", "lost-request", "silence", "outage", "restart"];
+    private static readonly string[] Names = ["lost-reply", "lost-request", "silence", "outage", "restart", "rewrite"];
 
     public static Plan Outage { get; } = new(FaultType.Outage, 0);
+
+    public static Plan Rewrite { get; } = new(FaultType.Rewrite, 0);
 
     public static Plan SilenceAtHandover { get; } = new(FaultType.Silence, 0, Stage: 1);
 
@@ -72,7 +77,7 @@ internal sealed partial record Plan(FaultType Fault, int Instance, int Stage = 0
     /// <summary>Reads the text of a plan. Returns null if it is none.</summary>
     public static Plan? Parse(string text)
     {
-        if (Array.Find([Outage, SilenceAtHandover], plan => plan.ToString() == text) is { } known)
+        if (Array.Find([Outage, Rewrite, SilenceAtHandover], plan => plan.ToString() == text) is { } known)
             return known;
         if (Syntax().Match(text) is not { Success: true, Groups: var parts })
             return null;

@@ -41,10 +41,29 @@ internal sealed class Recovery(Expectation expected, TimeSpan window, TimeSpan p
         var since = _samples[^1].At - time;
         var samples = _samples[Math.Max(0, _samples.FindLastIndex(sample => sample.At <= since))..];
         var hasActed = lastAct >= since;
+        List<Finding> stalls = [];
         if (expected.Acts && !hasActed)
-            yield return new(FindingKind.NobodyActs, "No instance prints the line of --acts any more.");
-        foreach (var finding in Orphans(samples).Concat(Missing(samples)))
-            yield return finding;
+            stalls.Add(new(FindingKind.NobodyActs, "No instance prints the line of --acts any more."));
+        stalls.AddRange(Orphans(samples));
+        // Either of those already explains why nobody enters a queue.
+        if (stalls.Count == 0)
+            stalls.AddRange(AbandonedQueues(since));
+        return stalls.Concat(Missing(samples));
+    }
+
+    private IEnumerable<Finding> AbandonedQueues(TimeSpan since)
+    {
+        var latest = _samples[^1];
+        foreach (var (queue, gap) in expected.RecurringQueues)
+        {
+            var entered = latest.LastEntries.GetValueOrDefault(queue);
+            var isAfterFault = entered > _samples[0].At;
+            var isRecent = entered >= since || entered >= latest.At - gap * 2;
+            if (!isAfterFault || !isRecent)
+                yield return new(
+                    FindingKind.QueueAbandoned,
+                    $"No instance creates an ephemeral in {queue}. Without a fault, one does at least every {gap.TotalSeconds:0.0#} s.");
+        }
     }
 
     private IEnumerable<Finding> Missing(List<Sample> samples)

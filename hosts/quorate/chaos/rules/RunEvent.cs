@@ -33,15 +33,19 @@ internal abstract record RunEvent
 
     internal sealed record RequestLost(Request Request) : RunEvent;
 
-    internal sealed record Answered(long Session, Request Request, Reply Reply, bool IsLost = false) : RunEvent;
+    internal sealed record Answered(long Session, Request Request, Reply Reply, bool IsLost = false) : RunEvent
+    {
+        /// <summary>The shapes of the parents in which the request has created an ephemeral.</summary>
+        public IEnumerable<string> EnteredQueues => Request.CreatesEphemeral ? Reply.Created.Select(Shapes.OfParent) : [];
+    }
 
     /// <summary>A watch event, and the one-shot watches that it has ended.</summary>
     internal sealed record Notified(WatchEvent Change, string Path, IReadOnlyList<PathWatch> Ended) : RunEvent;
 
-    /// <summary>An ephemeral has vanished while its session had no connection.</summary>
-    internal sealed record Expired(string Path) : RunEvent;
+    /// <summary>An ephemeral has vanished. At <paramref name="LastSeen"/>, its session had no connection.</summary>
+    internal sealed record Vanished(string Path, TimeSpan LastSeen) : RunEvent;
 
-    /// <summary>A silence or an outage has begun.</summary>
+    /// <summary>A silence, an outage or a rewrite has begun.</summary>
     internal sealed record FaultBegan(FaultType Fault) : RunEvent;
 
     internal sealed record FaultEnded(FaultType Fault) : RunEvent;
@@ -53,6 +57,9 @@ internal abstract record RunEvent
 /// <param name="Watches">The watches of all connections, with the numbers of their instances.</param>
 internal sealed record Sample(TimeSpan At, IReadOnlyList<Ephemeral> Ephemerals, IReadOnlyList<(int Instance, PathWatch Watch)> Watches)
 {
+    /// <summary>For the shape of a parent, when an ephemeral was last created there. Most short turns fall between two samples.</summary>
+    public IReadOnlyDictionary<string, TimeSpan> LastEntries { get; init; } = new Dictionary<string, TimeSpan>();
+
     /// <summary>Returns the oldest ephemeral of each parent.</summary>
     public IEnumerable<Ephemeral> Firsts() => Ephemerals.DistinctBy(static ephemeral => Shapes.Parent(ephemeral.Path));
 
@@ -75,6 +82,9 @@ internal sealed record Ephemeral(string Path, long Czxid, int Instance, bool IsC
 /// <param name="Shape">The shape of the watched path, or of the ephemeral's parent.</param>
 internal readonly record struct Holding(WatcherType? Watch, string Shape)
 {
+    /// <summary>What a watch is set on, in words.</summary>
+    public string Target => Watch == WatcherType.Children ? $"the children of {Shape}" : Shape;
+
     public static Holding EphemeralAt(string path) => new(null, Shapes.OfParent(path));
 
     public static Holding Of(PathWatch watch) => new(watch.Type, Shapes.Of(watch.Path));
@@ -85,6 +95,6 @@ internal readonly record struct Holding(WatcherType? Watch, string Shape)
         if (Watch is null)
             return $"{count} {(count == 1 ? "ephemeral" : "ephemerals")} in {Shape}";
         var watchers = count == 1 ? "1 instance that watches" : $"{count} instances that watch";
-        return Watch == WatcherType.Children ? $"{watchers} the children of {Shape}" : $"{watchers} {Shape}";
+        return $"{watchers} {Target}";
     }
 }

@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace Quorate.Cli.Chaos;
 
 /// <summary>Paths without the names that differ between runs and instances. A name with a digit counts as such, and becomes *.</summary>
@@ -14,6 +16,9 @@ internal static class Shapes
     public static string Parent(string path) => path.LastIndexOf('/') is > 0 and var end ? path[..end] : "/";
 
     public static bool IsSequential(string path) => path.Length > SequenceDigits && path[^SequenceDigits..].All(char.IsAsciiDigit);
+
+    /// <summary>Returns the number at the end of a path that <see cref="IsSequential">is sequential</see>.</summary>
+    public static long SequenceOf(string path) => long.Parse(path[^SequenceDigits..], CultureInfo.InvariantCulture);
 
     /// <summary>Returns whether a path is one of the server's own, which libraries read by themselves.</summary>
     public static bool IsSystem(string path) => $"{path}/".StartsWith("/zookeeper/", StringComparison.Ordinal);

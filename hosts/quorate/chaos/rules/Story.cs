@@ -13,14 +13,18 @@ internal static partial class Story
 {
     public const int LinesMax = 30;
 
-    private const int LinesBeforeFault = 4, TextMax = 100;
+    private const int LinesBeforeFault = 4, TextMax = 1000;
+
+    /// <summary>A sample can show a deletion before the relay has read its reply.</summary>
+    private static readonly TimeSpan ReplyDelayMax = TimeSpan.FromMilliseconds(100);
 
     public static List<StoryLine> Tell(IReadOnlyList<RunEvent> events)
     {
         var fault = events.TakeWhile(static happened => !IsFault(happened)).Count();
         var before = events.Take(fault).Where(static happened => happened is RunEvent.Acted || ChangesEphemeral(happened))
             .Reverse().DistinctBy(Topic).Take(LinesBeforeFault).Reverse();
-        List<StoryLine> lines = [.. before.Concat(News(events.Skip(fault))).Select(LineOf).OfType<StoryLine>()];
+        var after = events.Skip(fault).Where(happened => happened is not RunEvent.Vanished vanished || !WasDeleted(vanished, events));
+        List<StoryLine> lines = [.. before.Concat(News([.. after])).Select(LineOf).OfType<StoryLine>()];
         if (lines.Count <= LinesMax)
             return lines;
         const int half = LinesMax / 2;
@@ -30,6 +34,14 @@ internal static partial class Story
     /// <summary>Shortens the random parts of a path, which would fill the line.</summary>
     public static string Shorten(string text) => RandomName().Replace(text, "$1..");
 
+    /// <summary>Leaves out the middle of a huge line. The message of a log line is usually at its end.</summary>
+    public static string Abridge(string line) => line.Length > TextMax ? $"{line[..(TextMax / 2)]} .. {line[^(TextMax / 2)..]}" : line;
+
+    private static bool WasDeleted(RunEvent.Vanished vanished, IEnumerable<RunEvent> events) => events.OfType<RunEvent.Answered>()
+        .Where(answer => answer.At >= vanished.LastSeen && answer.At <= vanished.At + ReplyDelayMax)
+        .Where(static answer => answer.Reply.Error == ErrorCode.Ok)
+        .Any(answer => answer.Request.Operations.Contains(new(OpCode.Delete, vanished.Path)));
+
     private static bool IsFault(RunEvent happened) => happened
         is RunEvent.FaultBegan or RunEvent.RequestLost or RunEvent.Answered { IsLost: true } or RunEvent.Killed { IsForGood: false };
 
@@ -37,13 +49,13 @@ internal static partial class Story
         happened is RunEvent.Answered { Reply.Error: ErrorCode.Ok, Request: { CreatesEphemeral: true } or { Op: OpCode.Delete } };
 
     /// <summary>Leaves out what an instance has already done since the last turning point, but never the last act.</summary>
-    private static IEnumerable<RunEvent> News(IEnumerable<RunEvent> events)
+    private static IEnumerable<RunEvent> News(List<RunEvent> events)
     {
         HashSet<(int, string?)> told = [];
         var lastAct = events.LastOrDefault(static happened => happened is RunEvent.Acted);
         foreach (var happened in events)
         {
-            if (happened is RunEvent.FaultEnded or RunEvent.Expired or RunEvent.Killed)
+            if (happened is RunEvent.FaultEnded or RunEvent.Vanished or RunEvent.Killed)
                 told.Clear();
             if (told.Add(Topic(happened)) || ReferenceEquals(happened, lastAct))
                 yield return happened;
@@ -64,10 +76,10 @@ internal static partial class Story
     private static string? TextOf(RunEvent happened) => happened switch
     {
         RunEvent.Started => "starts",
-        RunEvent.Exited exit => $"exits with {exit.Code}: {Cut(exit.LastLine)}".TrimEnd(':', ' '),
+        RunEvent.Exited exit => $"exits with {exit.Code}: {exit.LastLine}".TrimEnd(':', ' '),
         RunEvent.Killed { IsForGood: true } => "is stopped for good, and its sessions are closed",
         RunEvent.Killed => "FAULT: is killed, and its sessions live on",
-        RunEvent.Acted act => $"acts: {Cut(act.Line)}",
+        RunEvent.Acted act => $"acts: {Abridge(act.Line)}",
         RunEvent.Connected { IsResumed: true } => "resumes its session",
         RunEvent.Connected => "opens a new session",
         RunEvent.Refused => "learns that its session has expired",
@@ -75,8 +87,9 @@ internal static partial class Story
         RunEvent.Answered { IsLost: true } answer => $"FAULT: {TextOf(answer)}, but the connection breaks before the reply",
         RunEvent.Answered { Request.Path: ['/', ..] path } answer when IsNotable(answer) && !Shapes.IsSystem(path) => TextOf(answer),
         RunEvent.Notified notified => $"is notified: {notified.Change} {notified.Path}",
-        RunEvent.Expired expired => $"loses {expired.Path} with its session",
+        RunEvent.Vanished vanished => $"loses {vanished.Path} with its session",
         RunEvent.FaultBegan { Fault: FaultType.Outage } => "FAULT: no server answers",
+        RunEvent.FaultBegan { Fault: FaultType.Rewrite } => "FAULT: the watched znodes are rewritten with the same data",
         RunEvent.FaultBegan => "FAULT: its network goes silent",
         RunEvent.FaultEnded { Fault: FaultType.Outage } => "the servers are back, and give each session a new timeout",
         RunEvent.FaultEnded => "its network is back",
@@ -94,8 +107,6 @@ internal static partial class Story
         var watch = request.Watches.Count > 0 ? " with a watch" : "";
         return $"{request.Name} {request.Path}{watch}: {answer.Reply.Error}";
     }
-
-    private static string Cut(string line) => line.Length > TextMax ? $"{line[..TextMax]}.." : line;
 
     [GeneratedRegex("([0-9a-f]{4})[0-9a-f]{4}(-?[0-9a-f]{4}){3}-?[0-9a-f]{12}")]
     private static partial Regex RandomName();

@@ -7,6 +7,15 @@ namespace Quorate.Cli.Chaos;
 /// <param name="Disturbance">Why the run proves nothing; null if it was not disturbed.</param>
 internal sealed record RunResult(IReadOnlyList<Finding> Findings, IReadOnlyList<StoryLine> Story, bool HasFault, string? Disturbance)
 {
+    /// <summary>The last output of the instances that have printed something.</summary>
+    public IReadOnlyList<InstanceOutput> Output { get; init; } = [];
+
+    /// <summary>For how long the run has waited in vain for the program to recover; null if it has not.</summary>
+    public TimeSpan? Waited { get; init; }
+
+    /// <summary>The watches that a rewrite has fired, and that were not set again.</summary>
+    public IReadOnlyList<Holding> SpentWatches { get; init; } = [];
+
     public bool Counts => Disturbance is null && (HasFault || Findings.Count > 0);
 
     public bool Shows(FindingKind kind) => Findings.Any(finding => finding.Kind == kind);
@@ -22,7 +31,7 @@ internal enum TrialOutcome
 
     Failed,
 
-    /// <summary>The program did not send the request of the plan again.</summary>
+    /// <summary>The user has excluded the plan, or the place of its fault did not come.</summary>
     Skipped,
 
     /// <summary>The runs were disturbed, or a finding did not repeat.</summary>
@@ -30,7 +39,9 @@ internal enum TrialOutcome
 }
 
 /// <summary>The runs of one plan. A disturbed run counts for nothing, and a finding only if it repeats.</summary>
-internal sealed class Trial(Plan plan)
+/// <param name="plan">The plan.</param>
+/// <param name="isExcluded">Whether --skip names the plan.</param>
+internal sealed class Trial(Plan plan, bool isExcluded = false)
 {
     /// <summary>The most runs that count, and the most that are disturbed. A true race may show in only some of them.</summary>
     public const int RunsMax = 4;
@@ -41,17 +52,25 @@ internal sealed class Trial(Plan plan)
 
     public Plan Plan => plan;
 
-    public TrialOutcome Outcome { get; private set; }
+    public TrialOutcome Outcome { get; private set; } = isExcluded ? TrialOutcome.Skipped : TrialOutcome.Open;
 
     public List<RunResult> Counted => _runs.FindAll(static run => run.Counts);
 
     /// <summary>The kinds of findings that have repeated.</summary>
     public IEnumerable<FindingKind> Confirmed => Enum.GetValues<FindingKind>().Where(kind => Seen(kind) > 1);
 
-    /// <summary>Why the outcome is <see cref="TrialOutcome.Undecided"/>.</summary>
-    public string Doubt => Counted is [{ Findings: [var finding, ..] }, ..]
-        ? $"In 1 of {Counted.Count} undisturbed runs: {finding.Title}. {finding.Detail}"
-        : $"{RunsMax} runs were disturbed. In the last one, {_runs[^1].Disturbance}.";
+    /// <summary>Why the plan has neither passed nor failed; null if it has, or if it is open and has shown nothing yet.</summary>
+    public string? Reason => Outcome switch
+    {
+        TrialOutcome.Passed or TrialOutcome.Failed => null,
+        TrialOutcome.Skipped when isExcluded => "It is excluded by --skip.",
+        TrialOutcome.Skipped when plan == Plan.Rewrite => "No watched znode exists and can be written.",
+        TrialOutcome.Skipped => "The program did not send that request.",
+        _ when Counted is [{ Findings: [var finding, ..] }, ..] =>
+            $"In 1 of {Counted.Count} undisturbed runs: {finding.Title}. {finding.Detail}",
+        TrialOutcome.Undecided => $"{RunsMax} runs were disturbed. In the last one, {_runs[^1].Disturbance}.",
+        _ => null,
+    };
 
     /// <summary>Returns the exit code of a sweep.</summary>
     public static int ExitCodeOf(IReadOnlyList<Trial> trials)

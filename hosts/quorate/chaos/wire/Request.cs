@@ -39,6 +39,12 @@ internal sealed record PathOperation(OpCode Op, string Path, bool IsEphemeral = 
 /// <summary>A watch of a connection. Its type is never <see cref="WatcherType.Any"/>.</summary>
 internal readonly record struct PathWatch(WatcherType Type, string Path)
 {
+    /// <summary>Whether the program may want to keep it. A watch on a sequential znode is that of a waiter in a queue.</summary>
+    public bool CanBeExpected => !Shapes.IsSequential(Path) && !Shapes.IsSystem(Path);
+
+    /// <summary>Whether the plan "rewrite" makes it fire.</summary>
+    public bool IsRewritable => Type == WatcherType.Data && CanBeExpected;
+
     /// <summary>Returns the one-shot watches that an event ends.</summary>
     public static PathWatch[] EndedBy(WatchEvent change, string path) => change switch
     {

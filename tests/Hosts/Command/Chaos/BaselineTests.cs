@@ -104,6 +104,55 @@ public sealed class BaselineTests
         Assert.False(RecordSamples(run, [], [OfSecond], [OfSecond]).MayHaveStartedLate());
     }
 
+    [Fact]
+    public void A_lock_that_was_taken_only_before_the_first_stage_must_stay_free_but_need_not_be_taken_again()
+    {
+        var run = Started().Create(1, "/lock/a").Delete(1, "/lock/a");
+        var record = new CleanRun(run.Events, [Stage(run, turns: 0)]);
+        var expected = new Baseline([record]).Expect([1]);
+        Assert.Equal(["/lock"], expected.MovingQueues);
+        Assert.Empty(expected.RecurringQueues);
+        Assert.True(record.MayShowMoreQueues());
+    }
+
+    [Theory, InlineData(2, 1, 2, true), InlineData(2, 1, 1, false), InlineData(1, 1, 2, false), InlineData(2, 20, 2, false)]
+    public void A_queue_recurs_if_the_survivor_kept_entering_it_until_the_end(int lastTurns, int idleSeconds, int survivor, bool recurs)
+    {
+        var run = Started();
+        var baseline = new Baseline([new(run.Events, [Stage(run, turns: 2), Stage(run, lastTurns, idleSeconds)])]);
+        Assert.Equal(recurs, baseline.Expect([survivor]).RecurringQueues.ContainsKey("/lock"));
+    }
+
+    [Fact]
+    public void A_data_watch_gets_a_rewrite() =>
+        Assert.Contains(Plan.Parse("rewrite")!, new Baseline([Record(Started(), [], [], (2, Setting))]).Plans);
+
+    [Fact]
+    public void A_watch_is_spent_until_its_own_instance_sets_it_again()
+    {
+        var read = Timeline.RequestOf(OpCode.GetData, Setting.Path, watches: Setting);
+        var run = Started().Add(1, new RunEvent.Notified(WatchEvent.NodeDataChanged, Setting.Path, [Setting])).Call(2, read).Wait(3);
+        Assert.Equal([Holding.Of(Setting)], Record(run, [], []).SpentWatches());
+        Assert.Empty(Record(run.Call(1, read), [], []).SpentWatches());
+    }
+
+    [Fact]
+    public void A_watch_is_not_spent_if_its_znode_or_its_process_is_gone()
+    {
+        var run = Started().Add(2, new RunEvent.Notified(WatchEvent.NodeDeleted, Setting.Path, [Setting]))
+            .Add(1, new RunEvent.Notified(WatchEvent.NodeDataChanged, Setting.Path, [Setting])).Add(1, new RunEvent.Killed(true)).Wait(3);
+        Assert.Empty(Record(run, [], []).SpentWatches());
+    }
+
+    /// <summary>Adds a stage in which instance 2 takes a lock every 5 s, and returns its samples.</summary>
+    private static Sample[] Stage(Timeline run, int turns, int idleSeconds = 1)
+    {
+        var began = run.Now;
+        for (var turn = 0; turn < turns; turn++)
+            run.Wait(5).Create(2, "/lock/b").Delete(2, "/lock/b");
+        return [new(began, [], []), new(run.Wait(idleSeconds).Now, [], [])];
+    }
+
     private static Timeline Started() => new Timeline().Start(1).Start(2);
 
     private static IEnumerable<string> Expected(Baseline baseline, params int[] instances) =>

@@ -57,6 +57,23 @@ public sealed class OverlapCheckerTests
         Assert.NotNull(Check(_run));
     }
 
+    [Theory, InlineData("/lock/n-0000000003"), InlineData("/guard-of-a-semaphore")]
+    public void Work_after_a_failed_attempt_to_lock_is_found(string attempt)
+    {
+        Assert.Null(Check(SecondHoldsLock().Create(1, attempt).Delete(1, attempt).Act(2)));
+        Assert.NotNull(Check(_run.Act(1)));
+    }
+
+    [Fact]
+    public void Work_while_waiting_for_the_lock_is_found() => Assert.NotNull(Check(SecondHoldsLock().Create(1, Turn(3)).Act(1)));
+
+    [Fact]
+    public void A_line_that_comes_just_after_its_turn_is_no_overlap() =>
+        Assert.Null(Check(SecondHoldsLock().Create(1, Turn(3)).Delete(2, Turn(2)).Create(2, Turn(4)).Delete(1, Turn(3)).Act(1)));
+
+    [Fact]
+    public void A_waiter_may_break_the_lock() => Assert.Null(Check(SecondHoldsLock().Create(1, Turn(3)).Delete(1, Turn(2)).Act(1)));
+
     /// <summary>Each step lets one of three instances queue once more, lets the holder act, or lets it release.</summary>
     [Fact]
     public void A_correct_lock_with_many_contenders_in_each_process_has_no_overlap() => Gen.Int[1, 6].Array[0, 60].Sample(static steps =>
@@ -66,8 +83,8 @@ public sealed class OverlapCheckerTests
         foreach (var (index, step) in steps.Index())
             if (step <= 3)
             {
-                run.Create(step, $"/q/{index}");
-                queue.Enqueue((step, $"/q/{index}"));
+                run.Create(step, $"/q/{index:D10}");
+                queue.Enqueue((step, $"/q/{index:D10}"));
             }
             else if (step <= 5 && queue.TryPeek(out var holder))
                 run.Act(holder.Instance);
@@ -75,6 +92,10 @@ public sealed class OverlapCheckerTests
                 run.Delete(released.Instance, released.Path);
         Assert.Null(Check(run));
     }, iter: 2000, threads: 1);
+
+    private static string Turn(int number) => $"/lock/n-{number:D10}";
+
+    private Timeline SecondHoldsLock() => _run.Create(1, Turn(1)).Act(1).Delete(1, Turn(1)).Create(2, Turn(2)).Act(2);
 
     private static Finding? Check(Timeline run)
     {

@@ -64,13 +64,27 @@ public sealed class RecoveryTests
         Assert.Equal([FindingKind.WatchMissing], Judge(expected, static _ => [], watches: [(1, one), (1, two)]));
     }
 
+    [Theory, InlineData(0.3), InlineData(5)]
+    public void A_queue_must_be_entered_again(double gap)
+    {
+        var expected = BusyLock with { RecurringQueues = new Dictionary<string, TimeSpan> { ["/q"] = TimeSpan.FromSeconds(gap) } };
+        Assert.Empty(Judge(expected, static _ => [], lastEntryAt: second => second - second % gap));
+        Assert.Empty(Judge(expected, static _ => [], lastEntryAt: static second => second < 14 ? 0 : second));
+        Assert.Equal([FindingKind.QueueAbandoned], Judge(expected, static _ => []));
+        Assert.Equal([FindingKind.Orphan], Judge(expected, static _ => [First]));
+    }
+
     private static List<FindingKind> Judge(
-        Expectation expected, Func<double, Ephemeral[]> ephemeralsAt, double actsUntil = 1000, (int, PathWatch)[]? watches = null)
+        Expectation expected, Func<double, Ephemeral[]> ephemeralsAt, double actsUntil = 1000, (int, PathWatch)[]? watches = null,
+        Func<double, double>? lastEntryAt = null)
     {
         var recovery = new Recovery(expected, window: TimeSpan.FromSeconds(1), patience: TimeSpan.FromSeconds(15));
         for (var second = 0.0; recovery.Verdict is null && second < 60; second += 0.2)
-            recovery.Observe(
-                new(TimeSpan.FromSeconds(second), ephemeralsAt(second), watches ?? []), TimeSpan.FromSeconds(Math.Min(second, actsUntil)));
+        {
+            var entries = new Dictionary<string, TimeSpan> { ["/q"] = TimeSpan.FromSeconds(lastEntryAt?.Invoke(second) ?? 0) };
+            var sample = new Sample(TimeSpan.FromSeconds(second), ephemeralsAt(second), watches ?? []) { LastEntries = entries };
+            recovery.Observe(sample, TimeSpan.FromSeconds(Math.Min(second, actsUntil)));
+        }
         Assert.NotNull(recovery.Verdict);
         return [.. recovery.Verdict.Select(static finding => finding.Kind)];
     }

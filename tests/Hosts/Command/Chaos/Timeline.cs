@@ -21,6 +21,12 @@ internal sealed class Timeline
         return this;
     }
 
+    public Timeline Wait(double seconds)
+    {
+        Now += TimeSpan.FromSeconds(seconds);
+        return this;
+    }
+
     public Timeline Start(int instance) => Add(instance, new RunEvent.Started()).Add(instance, new RunEvent.Connected(instance, false));
 
     /// <summary>Lets instances act one after the other.</summary>

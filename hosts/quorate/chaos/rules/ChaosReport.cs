@@ -1,0 +1,119 @@
+namespace Quorate.Cli.Chaos;
+
+/// <summary>The result of quorate chaos, as --json prints it.</summary>
+/// <param name="ExitCode">The exit code of the command.</param>
+/// <param name="Runs">The number of all runs, also of the clean and the disturbed ones.</param>
+/// <param name="Expected">What had to come back after each fault.</param>
+/// <param name="Findings">One entry for each kind of finding.</param>
+/// <param name="Plans">The outcome of each plan.</param>
+internal sealed record ChaosReport(int ExitCode, int Runs, List<string> Expected, List<ReportedFinding> Findings, List<ReportedPlan> Plans)
+{
+    /// <summary>What the user should look at, although it can be right. Notes do not change the exit code.</summary>
+    public List<string> Notes { get; init; } = [];
+
+    /// <summary>The session timeout of the program; null if no clean run has ended.</summary>
+    public SessionTimeouts? SessionTimeout { get; init; }
+
+    public static ChaosReport Of(List<Trial> trials, Expectation expected, int runs) => new(
+        Trial.ExitCodeOf(trials), runs, [.. Describe(expected)], Summarize(trials),
+        trials.ConvertAll(static trial => new ReportedPlan($"{trial.Plan}", trial.Outcome, trial.Reason)));
+
+    /// <summary>Returns the report of a sweep that has not got past its clean runs.</summary>
+    public static ChaosReport WithoutBaseline(TrialOutcome outcome, string reason, int runs) =>
+        new(ChaosExit.Undecided, runs, [], [], [new("no fault", outcome, reason)]);
+
+    /// <summary>Returns the lines of a story, without a line break at the end.</summary>
+    public static string Format(IEnumerable<StoryLine> story) => string.Join('\n', story.Select(static line =>
+        $"  {line.Seconds,6:0.00} s  {(line.Instance == 0 ? "" : $"instance {line.Instance}"),-10}  {line.Text}"));
+
+    /// <summary>Returns the report for people, without a line break at the end.</summary>
+    public string Text() =>
+        string.Join('\n', Findings.GroupBy(static finding => finding.Plan).SelectMany(static plan => Tell([.. plan])).Concat(Summary()));
+
+    /// <summary>Returns the lines about the findings of one plan, which share a story.</summary>
+    private static IEnumerable<string> Tell(List<ReportedFinding> findings)
+    {
+        var first = findings[0];
+        foreach (var finding in findings)
+            yield return $"{finding.Title}. {finding.Detail}";
+        yield return Format(first.Story);
+        yield return $"Seen in {first.Seen} of {first.Runs} runs. Repeat it with: --only {Quote(first.Plan)}";
+        foreach (var plan in findings.SelectMany(static finding => finding.OtherPlans).Distinct())
+            yield return $"Also seen with: {Quote(plan)}";
+        if (first.WaitedSeconds is { } seconds)
+            yield return $"The run waited {seconds} s for the program to recover.";
+        foreach (var finding in findings)
+            yield return $"Usual cause: {finding.UsualCause}";
+        foreach (var output in first.Output)
+            yield return $"Last output of instance {output.Instance}:\n  {string.Join("\n  ", output.Lines)}";
+        yield return "";
+    }
+
+    private IEnumerable<string> Summary()
+    {
+        foreach (var note in Notes)
+            yield return $"Note: {note}";
+        foreach (var plan in Plans.Where(static plan => plan.Reason is not null))
+            yield return $"{plan.Outcome}: {Quote(plan.Plan)}. {plan.Reason}";
+        if (SessionTimeout is var (asked, granted))
+        {
+            yield return $"The program asked for a session timeout of {asked} s, and got {granted} s.";
+            if (asked > granted && Findings.Count > 0)
+                yield return $"If it computes deadlines from its own value, repeat the plan with --session-timeout {asked}.";
+        }
+        if (Expected.Count > 0)
+            yield return $"Expected after each fault: {string.Join("; ", Expected)}.";
+        else if (ExitCode == ChaosExit.Passed)
+            yield return "The program keeps no ephemeral and no watch for long, so little was checked. Give --acts.";
+        var outcomes = Plans.CountBy(static plan => plan.Outcome).OrderBy(static count => count.Key)
+            .Select(static count => $"{count.Value} {$"{count.Key}".ToLowerInvariant()}");
+        yield return $"{Count(Plans.Count, "plan")} in {Count(Runs, "run")}: {string.Join(", ", outcomes)}. {Conclusion()}";
+    }
+
+    private static string Count(int count, string noun) => count == 1 ? $"1 {noun}" : $"{count} {noun}s";
+
+    private static string Quote(string plan) => $"'{plan.Replace("'", @"'\''", StringComparison.Ordinal)}'";
+
+    private static IEnumerable<string> Describe(Expectation expected) => expected.Least
+        .Select(static least => least.Key.Describe(least.Value))
+        .Concat(expected.RecurringQueues.Keys.Select(static shape => $"a moving queue in {shape}"))
+        .Concat(expected.MovingQueues.Except(expected.RecurringQueues.Keys).Select(static shape => $"no orphan in {shape}"))
+        .Concat(expected.Acts ? ["one instance at a time that acts"] : []);
+
+    private static List<ReportedFinding> Summarize(List<Trial> trials) =>
+        [.. trials.SelectMany(static trial => trial.Confirmed).Distinct().Order().Select(kind => Summarize(kind, trials))];
+
+    /// <summary>Prefers the plan and the run that show the most, so that the findings of one mistake share a story.</summary>
+    private static ReportedFinding Summarize(FindingKind kind, List<Trial> trials)
+    {
+        var best = trials.Where(trial => trial.Confirmed.Contains(kind))
+            .OrderByDescending(static trial => trial.Confirmed.Count()).ThenBy(static trial => trial.Counted.Count).First();
+        var run = best.Counted.Where(each => each.Shows(kind))
+            .OrderByDescending(static each => each.Findings.Count).ThenBy(static each => each.Story.Count).First();
+        var finding = run.Findings.First(each => each.Kind == kind);
+        return new(
+            kind, finding.Title, Story.Shorten(finding.Detail), finding.UsualCause, $"{best.Plan}", best.Seen(kind), best.Counted.Count,
+            [.. trials.Where(trial => trial != best && trial.Seen(kind) > 0).Select(static trial => $"{trial.Plan}")], run.Story,
+            (int?)run.Waited?.TotalSeconds, run.Output);
+    }
+
+    private string Conclusion() => ExitCode switch
+    {
+        ChaosExit.Passed when Notes.Count > 0 => $"Nothing was found, but see {Count(Notes.Count, "note")} above.",
+        ChaosExit.Passed => "Nothing was found.",
+        ChaosExit.Found => $"{Count(Findings.Count, "finding")}.",
+        ChaosExit.Undecided => "That is not a pass. On a busy machine, try fewer --jobs or a longer --session-timeout.",
+        _ => $"Interrupted, with {Count(Findings.Count, "finding")} so far.",
+    };
+}
+
+/// <summary>A kind of finding, with the plan that has shown it in <paramref name="Seen"/> of <paramref name="Runs"/> runs.</summary>
+internal sealed record ReportedFinding(
+    FindingKind Kind, string Title, string Detail, string UsualCause, string Plan, int Seen, int Runs, List<string> OtherPlans,
+    IReadOnlyList<StoryLine> Story, int? WaitedSeconds, IReadOnlyList<InstanceOutput> Output);
+
+/// <summary>The session timeout that the program has asked for, and the one that the server has granted.</summary>
+internal sealed record SessionTimeouts(double AskedSeconds, double GrantedSeconds);
+
+/// <summary>The outcome of a plan. One that has passed or failed has no reason.</summary>
+internal sealed record ReportedPlan(string Plan, TrialOutcome Outcome, string? Reason);
