@@ -22,8 +22,8 @@ public sealed class ChaosEnsemble
     public string ConnectionString => Programs.ProgramTransport.ConnectionString(Members);
 
     /// <summary>
-    /// The time of the member whose wall clock is furthest behind. Storms make clocks jump, and a scheduled job also waits for the clock of
-    /// the ensemble.
+    /// The time of the member whose wall clock is furthest behind. During a storm clocks jump, and a scheduled job also waits for the
+    /// clock of the ensemble.
     /// </summary>
     public DateTimeOffset EarliestTime => DateTimeOffset.FromUnixTimeMilliseconds(_run.EarliestMemberTime.Milliseconds);
 }

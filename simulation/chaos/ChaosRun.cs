@@ -34,6 +34,8 @@ internal sealed class ChaosRun : IEventTarget
     private UnobservedExceptions? _faults;
     private Period? _period;
     private int _periods, _faultsUsed;
+    private long _wallStart = World.UsualWallStart.Milliseconds;
+    private TrueTime _lastStormEnd = TrueTime.Start;
     private bool _hasDisturbedCall;
 
     /// <summary>A period of virtual time that the code describing the world waits for.</summary>
@@ -44,6 +46,7 @@ internal sealed class ChaosRun : IEventTarget
 
         public TaskCompletionSource Completion { get; } = new();
         public bool HasBegun { get; set; }
+        public bool HasClockJumps { get; set; }
     }
 
     /// <summary>Creates the world of a seed.</summary>
@@ -80,8 +83,8 @@ internal sealed class ChaosRun : IEventTarget
         ? World.UsualWallStart
         : new(_world.Computers.OfType<MemberComputer>().Min(member => member.Clock.Read(Now).Wall.Milliseconds));
 
-    /// <summary>The time of a wall clock that neither drifts nor jumps, in milliseconds since 1970.</summary>
-    public long WallMilliseconds => World.UsualWallStart.Milliseconds + Now.Ticks / TimeSpan.TicksPerMillisecond;
+    /// <summary>The time of a wall clock that no fault affects, in milliseconds since 1970.</summary>
+    public long WallMilliseconds => _wallStart + Now.Ticks / TimeSpan.TicksPerMillisecond;
 
     /// <summary>The number of events processed. Other threads read it.</summary>
     public long Progress => Volatile.Read(ref _world)?.Events.ProcessedCount ?? 0;
@@ -118,6 +121,9 @@ internal sealed class ChaosRun : IEventTarget
 
     /// <summary>Whether the code that describes the world waits for a calm.</summary>
     public bool IsCalm => _period is { Faults: Faults.None };
+
+    /// <summary>The time since the end of the last storm, or since the start; zero during a storm.</summary>
+    public TimeSpan TimeSinceStorm => StormFaults == Faults.None ? Now - _lastStormEnd : TimeSpan.Zero;
 
     /// <summary>The calm periods so far, including the current one.</summary>
     public IReadOnlyList<(TrueTime From, TrueTime To)> Calms => _calms;
@@ -301,11 +307,28 @@ internal sealed class ChaosRun : IEventTarget
         if (period.Faults == Faults.None)
             LookForFaults(_calms[^1].From);
         else
-        {
-            _world!.Calm();
-            _world.Enter(Phase.Calm);
-        }
+            EndStorm(period);
         _queue.Enter(period.Completion.SetResult);
+    }
+
+    private void EndStorm(Period storm)
+    {
+        _lastStormEnd = Now;
+        _world!.Calm();
+        _world.Enter(Phase.Calm);
+        if (storm.HasClockJumps)
+            SynchronizeClocks();
+    }
+
+    /// <summary>Sets all wall clocks to the latest time that any of them has shown.</summary>
+    /// <remarks>An earlier time would prolong the fault: correct code that has stored a timestamp waits until that has passed.</remarks>
+    private void SynchronizeClocks()
+    {
+        var clocks = _world!.Computers.Select(static computer => computer.Clock).ToList();
+        var latest = Math.Max(WallMilliseconds, clocks.Max(clock => clock.LatestWall(Now).Milliseconds));
+        foreach (var clock in clocks)
+            clock.Jump(Now, TimeSpan.FromMilliseconds(latest - clock.Read(Now).Wall.Milliseconds));
+        _wallStart += latest - WallMilliseconds;
     }
 
     private void Require(Requirement requirement, TimedAct? after)
@@ -480,7 +503,9 @@ internal sealed class ChaosRun : IEventTarget
         else
         {
             world.Enter(Phase.Storm);
-            world.AddFaults(FaultsOf(period));
+            var faults = FaultsOf(period);
+            period.HasClockJumps = faults.Any(static fault => fault.Kind == FaultKind.Jump);
+            world.AddFaults(faults);
         }
         world.Events.Add(end, this, Ends);
     }

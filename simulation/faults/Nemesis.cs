@@ -205,7 +205,7 @@ internal sealed class Nemesis(World world) : IEventTarget
                 break;
             case FaultKind.Jump:
                 world.Counts.Fired(FaultClass.ClockJump);
-                computer.Clock.Jump(TimeSpan.FromMilliseconds(fault.Amount));
+                computer.Clock.Jump(world.Now, TimeSpan.FromMilliseconds(fault.Amount));
                 break;
             case FaultKind.Rate:
                 world.Counts.Fired(FaultClass.ClockRate);

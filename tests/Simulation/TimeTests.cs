@@ -25,7 +25,7 @@ public class TimeTests
                 if (what == 0)
                     clock.SetDrift(now, amount);
                 else if (what == 1)
-                    clock.Jump(TimeSpan.FromMilliseconds(amount));
+                    clock.Jump(now, TimeSpan.FromMilliseconds(amount));
                 var read = clock.Read(now).Instant;
                 Assert.True(read >= last);
                 last = read;
@@ -55,7 +55,7 @@ public class TimeTests
     public void A_jump_changes_only_the_wall_clock()
     {
         var clock = new DriftingClock(Instant.Origin, new(5000), 0);
-        clock.Jump(TimeSpan.FromSeconds(-3));
+        clock.Jump(TrueTime.Start, TimeSpan.FromSeconds(-3));
         Assert.Equal(new ClockReading(Instant.Origin, new(2000)), clock.Read(TrueTime.Start));
     }
 

@@ -150,6 +150,30 @@ public class ErrorTests
         Assert.Equal(fails ? "Exception" : null, (found as ChaosException)?.Verdict ?? found?.Message);
     }
 
+    /// <summary>The storms last from 3 s to 13 s, and from 93 s to 103 s.</summary>
+    [Theory]
+    [InlineData(70, typeof(InvalidOperationException), null)]
+    [InlineData(75, typeof(InvalidOperationException), "Exception")]
+    [InlineData(75, typeof(TimeoutException), null)]
+    [InlineData(75, typeof(FormatException), null)]
+    [InlineData(100, typeof(InvalidOperationException), null)]
+    [InlineData(160, typeof(InvalidOperationException), null)]
+    public void After_a_minute_of_calm_only_failed_calls_and_expected_errors_are_excused(int second, Type type, string? verdict) =>
+        Assert.Equal(verdict, VerdictOf(() => Chaos.Replay("members 1\nclient 1 program=a\nat 5s pause c1 for 1s", async world =>
+        {
+            world.Computer("a").RunApplication(async _ =>
+            {
+                await Task.Delay(Seconds(second));
+                NewLogger().LogError(new AggregateException((Exception)Activator.CreateInstance(type)!), "Failed");
+            }).ExpectException<FormatException>();
+            for (var round = 0; round < 2; round++)
+            {
+                await world.StormAsync(Faults.All, Seconds(10));
+                await world.CalmAsync(Seconds(40));
+                await world.CalmAsync(Seconds(40));
+            }
+        })));
+
     [Theory]
     [InlineData("http://a", false)]
     [InlineData("http://a:81", true)]

@@ -33,9 +33,7 @@ public class JobChaosTests
             await world.StormAsync(Faults.All, Seconds(180));
             await world.CalmAsync(Seconds(120));
 
-            // The wall clocks have jumped. Whoever leads, the runs before the slowest clock are due.
-            var slowest = Names.Select(name => world.Computer(name).Time.GetUtcNow()).Append(ensemble.EarliestTime).Min();
-            world.Require(Requirement.That("KeepsRunning", () => ledger.FindMissingRun(slowest - Seconds(PeriodSeconds))));
+            world.Require(Requirement.That("KeepsRunning", () => ledger.FindMissingRun(ensemble.EarliestTime - Seconds(PeriodSeconds))));
             runs += ledger.Runs.Count;
             repeats += ledger.Repeats;
         });
@@ -58,6 +56,23 @@ public class JobChaosTests
     [Fact]
     public void Runs_that_wait_for_the_clock_of_the_ensemble_are_made_up_when_it_is_right_again() =>
         RunOnTime("at 30s jump 1 by -2000000s\nat 100s jump 1 by 2000000s", delayMax: Seconds(130));
+
+    [Theory]
+    [InlineData("at 20s jump 1 by -500s")]
+    [InlineData("at 20s jump 1 by 500s\nat 20s jump c1 by 500s\nat 40s jump 1 by -500s\nat 40s jump c1 by -500s")]
+    public void After_a_storm_all_clocks_agree_and_the_job_goes_on(string jumps) => Chaos.Replay($"{Computers}\n{jumps}", async world =>
+    {
+        var ensemble = world.Ensemble(members: 1);
+        var ledger = Start<QuickJob>(world, ensemble);
+        await world.StormAsync(Faults.All, Seconds(60));
+        await world.CalmAsync(Seconds(60));
+        var runs = ledger.Runs.Count;
+        await world.CalmAsync(Seconds(30));
+        Assert.True(ledger.Runs.Count > runs, "The job has not run at the end.");
+        var inDatabase = world.SqlDatabase("clock").Query<long>("SELECT unixepoch()")[0];
+        var times = Names.Select(name => world.Computer(name).Time.GetUtcNow()).Append(ensemble.EarliestTime);
+        Assert.All(times, time => Assert.InRange(time.ToUnixTimeSeconds() - inDatabase, -1, 1));
+    });
 
     [Fact]
     public void A_run_that_always_crashes_its_process_backs_off_and_yields_to_the_next_run() => Chaos.Check(seeds: 1, async world =>
@@ -170,6 +185,8 @@ public class JobChaosTests
             if (run.Leadership.MayAct && (DateTimeOffset?)record["lastSuccess"]?["due"] >= run.DueTime)
                 ledger.Violation ??= $"The run of {run.DueTime:u} began after its completion.";
             await Task.Delay(Seconds(1), cancellationToken);
+            if (!run.Leadership.MayAct)
+                return;
             await ledger.Database.TransactAsync(
                 run.Leadership.FencingToken, $"finish {run.DueTime:u}", () => ledger.Finish(run), cancellationToken);
         }

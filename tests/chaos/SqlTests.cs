@@ -3,9 +3,7 @@ using System.Data.Common;
 using Dapper;
 using Microsoft.Data.Sqlite;
 using Microsoft.EntityFrameworkCore;
-using Microsoft.EntityFrameworkCore.Infrastructure;
 using Microsoft.Extensions.Configuration;
-using Microsoft.Extensions.DependencyInjection.Extensions;
 
 namespace Quorate.Tests.Hosting;
 
@@ -122,6 +120,56 @@ public class SqlTests
             })));
         });
         Assert.Equal(["False False", "False True", "True True"], outcomes);
+    }
+
+    [Theory]
+    [InlineData(Next, false)]
+    [InlineData($"-- update\nWITH \"Delete\" AS (SELECT replace('into', ';', '')) {Next}; {Next};", false)]
+    [InlineData($"{Next}; DELETE FROM Seats", true)]
+    [InlineData("WITH one AS (SELECT 1) UPDATE Seats SET Number = 7", true)]
+    public void Under_read_committed_only_a_write_takes_the_lock(string first, bool locks) => RunCalm(async database =>
+    {
+        await using SqliteConnection one = Open(database), other = Open(database);
+        await using var transaction = one.BeginTransaction(IsolationLevel.ReadCommitted);
+        await one.ExecuteAsync(first, transaction: transaction);
+        await Task.WhenAny(other.ExecuteAsync(Insert, new { number = 1 }), Task.Delay(Seconds(1)));
+        Assert.Equal(locks ? 1 : 2, await one.ExecuteScalarAsync<int>(Next, transaction: transaction));
+        await one.ExecuteAsync(Insert, new { number = 5 }, transaction);
+        Assert.Equal(6, await one.ExecuteScalarAsync<int>(Next, transaction: transaction));
+    }, "1");
+
+    [Fact]
+    public void Under_read_committed_a_reader_commits_while_a_writer_is_open() => RunCalm(async database =>
+    {
+        await using SqliteConnection writer = Open(database), reader = Open(database);
+        await using var writing = writer.BeginTransaction();
+        await writer.ExecuteAsync(Insert, new { number = 1 }, writing);
+        await using var reading = reader.BeginTransaction(IsolationLevel.ReadCommitted);
+        Assert.Equal(1, await reader.ExecuteScalarAsync<int>(Next, transaction: reading));
+        await reading.CommitAsync();
+        await writing.CommitAsync();
+    }, "1");
+
+    [Fact]
+    public void Under_read_committed_a_lost_read_ends_the_transaction()
+    {
+        var losses = 0;
+        RunStorm((world, database) =>
+        {
+            world.Computer("b");
+            world.Computer("a").RunApplication(_ => Task.WhenAll(Enumerable.Range(0, 500).Select(async number =>
+            {
+                await Task.Delay(Seconds(4));
+                await using var connection = Open(database);
+                await using var transaction = connection.BeginTransaction(IsolationLevel.ReadCommitted);
+                if (await Record.ExceptionAsync(() => connection.ExecuteAsync(Next, transaction: transaction)) is null)
+                    return;
+                await Assert.ThrowsAnyAsync<DbException>(() => connection.ExecuteAsync(Insert, new { number }, transaction));
+                await Assert.ThrowsAnyAsync<DbException>(() => transaction.CommitAsync());
+                losses++;
+            })));
+        });
+        Assert.NotEqual(0, losses);
     }
 
     [Fact]
@@ -337,9 +385,7 @@ public class SqlTests
                 await Starts[start](hall);
                 await host.StartAsync();
                 await hall.SellAsync();
-            }).UseDatabase(database, "Default").ConfigureServices(services => services
-                .RemoveAll<IDbContextOptionsConfiguration<Hall>>()
-                .AddDbContext<Hall>(options => options.UseSqlite(database.ConnectionString)));
+            }).UseDatabase(database, "Default").UseDbContext<Hall>(database);
         world.RequireAlways(database.NoRows("Positive", "SELECT 1 FROM Seats WHERE Number < 1"));
         await world.CalmAsync(Seconds(90));
         using var check = Hall.In(database);

@@ -26,6 +26,10 @@ internal static class Worlds
             await world.StormAsync(Faults.All, Seconds(60));
         });
 
+    /// <summary>Returns the verdict of a test; null if it passes.</summary>
+    public static string? VerdictOf(Action test) =>
+        Record.Exception(test) is { } found ? Assert.IsType<ChaosException>(found).Verdict : null;
+
     public static IHost HostOf(Func<CancellationToken, Task> backgroundService)
     {
         var builder = Host.CreateApplicationBuilder();

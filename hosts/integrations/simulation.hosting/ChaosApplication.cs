@@ -15,6 +15,9 @@ public sealed class ChaosApplication
 
     internal Action<IServiceCollection>? Overrides { get; private set; }
 
+    /// <summary>Runs in the process when its host is built, before <c>Main</c> goes on.</summary>
+    internal Action<IServiceProvider>? HostBuilt { get; set; }
+
     /// <summary>The assembly of <c>Main</c>; null for a function of the test.</summary>
     internal Assembly? Assembly { get; set; }
 

@@ -5,6 +5,7 @@ global using System.Reflection;
 global using System.Runtime.CompilerServices;
 global using Microsoft.Extensions.DependencyInjection;
 global using Quorate.Simulation.Applications;
+global using Quorate.Simulation.EntityFramework;
 global using Quorate.Simulation.Hooks;
 global using Quorate.Simulation.Programs;
 global using Quorate.Simulation.Sql;

@@ -7,7 +7,7 @@ public sealed class InvoiceRun(IInvoices invoices, TimeProvider time) : ILeaderS
     public async ValueTask LeadAsync(Leadership leadership, CancellationToken cancellationToken)
     {
         var number = await invoices.LastAsync(leadership.FencingToken, cancellationToken);
-        while (true)
+        while (leadership.MayAct)
         {
             await invoices.AddAsync(++number, leadership.FencingToken, cancellationToken);
             await Task.Delay(TimeSpan.FromSeconds(1), time, cancellationToken);

@@ -7,16 +7,13 @@ public static class ShopWorld
 {
     private const int Customers = NightlyBilling.Customers;
 
-    private static readonly string[] Workers = ["worker-1", "worker-2", "worker-3"];
-
     public static async Task RunAsync(ChaosWorld world)
     {
         var ensemble = world.Ensemble(members: 3);
-        var firstPeriod = PeriodOf(ensemble.EarliestTime) + 1;
         var database = world.SqlDatabase("shop");
         Start(world, database, "orders", "orders-1", "orders-2", "orders-3", "orders-4");
         Start(world, database, "checkout", "checkout-1", "checkout-2");
-        Start(world, database, "worker", Workers);
+        Start(world, database, "worker", "worker-1", "worker-2", "worker-3");
 
         world.RequireAlways(Invariants(database));
         await world.StormAsync(Faults.All, TimeSpan.FromMinutes(2));
@@ -26,9 +23,8 @@ public static class ShopWorld
         world.Require([.. Shipping.Partitions.Select(partition => database.Key(partition).KeepsAdvancing)]);
         world.Require(Requirement.That("SellsAgain", () => Count("receipts") > receipts ? null : "Nothing was paid at the end."));
 
-        // The wall clocks have jumped. Whoever leads, the period before that of the slowest clock is due.
-        var due = PeriodOf(Workers.Select(name => world.Computer(name).Time.GetUtcNow()).Append(ensemble.EarliestTime).Min()) - 1;
-        var isBilled = due < firstPeriod || Count($"bills WHERE period >= {due} AND customer = {Customers - 1}") > 0;
+        var due = PeriodOf(ensemble.EarliestTime) - 1;
+        var isBilled = Count($"bills WHERE period >= {due} AND customer = {Customers - 1}") > 0;
         world.Require(Requirement.That("BillingCompletes", () => isBilled ? null : $"Period {due} is not billed."));
 
         long Count(string rows) => database.Query<long>($"SELECT count(*) FROM {rows}")[0];

@@ -10,7 +10,7 @@ public sealed class Orders(QuorateConnection quorate, Store store, ILogger<Order
     public async Task<IResult> PayAsync(int order, string payment, CancellationToken aborted)
     {
         await using var lease = await quorate.Lock($"/shop/orders/{order}").TryAcquireAsync(TimeSpan.FromSeconds(5), aborted);
-        if (lease is null)
+        if (lease is not { MayAct: true })
             return Results.StatusCode(StatusCodes.Status503ServiceUnavailable);
 
         // The read has the token too. After it, the store refuses a late write of the previous holder, which this one has not seen.
@@ -19,6 +19,10 @@ public sealed class Orders(QuorateConnection quorate, Store store, ILogger<Order
         // A caller that got no answer sends the same payment again.
         if (payments.Contains(payment))
             return Results.Ok();
+
+        // After a pause of the process, the cancellation can come late.
+        if (!lease.MayAct)
+            return Results.StatusCode(StatusCodes.Status503ServiceUnavailable);
 
         await store.WritePaymentsAsync(order, [.. payments, payment], lease.FencingToken, lease.CancellationToken);
         log.LogInformation("Added payment {Payment} to order {Order}", payment, order);

@@ -41,7 +41,7 @@ public sealed class Shipping(QuorateConnection quorate, Store store, ILogger<Shi
         await using var lease = await quorate.Lock($"/shop/partitions/{partition}").AcquireAsync(cancellationToken: stopping);
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(stopping, lease.CancellationToken);
         log.LogInformation("Acquired {Partition}", partition);
-        while (IsMine(partition, group))
+        while (lease.MayAct && IsMine(partition, group))
         {
             await store.AddShipmentAsync(partition, lease.FencingToken, ending.Token);
             await Task.Delay(TimeSpan.FromSeconds(5), ending.Token);

@@ -30,6 +30,13 @@ internal sealed class ProgramComputer(
     /// </summary>
     private readonly List<ProgramRun> _pastRuns = [];
 
+    /// <summary>
+    /// Whether the program wakes up from a pause before the client's threads do, and so takes a step before its tokens are cancelled. A
+    /// real process usually does. The choice holds for all pauses, so that it survives the shrinking of a scenario.
+    /// </summary>
+    private readonly bool _wakesBeforeClient = new RandomStream(world.Seed, "waking " + name).Below(4) != 0;
+
+    private TrueTime _lastTurn = TrueTime.Start;
     private RandomStream _seeds = new(world.Seed, "program " + name);
     private uint _startedProcess;
 
@@ -228,6 +235,24 @@ internal sealed class ProgramComputer(
             foreach (var program in programs)
                 _ = RunProgram(life, program);
         }
+        var wasPaused = PausedUntil > _lastTurn && PausedUntil <= World.Now;
+        _lastTurn = World.Now;
+        return wasPaused && _wakesBeforeClient ? RunWithoutClient(life, now) : RunWithClient(life, now);
+    }
+
+    private int RunWithoutClient(ProgramRun life, Instant now)
+    {
+        if (KeepsLog && Leases.Exists(static lease => lease.HasEndedUnnoticed))
+            AddToStory("woke up before its cancellation token fired; only MayAct showed the end of its lease", isWarning: true);
+        life.FireDueOfProgram(now);
+        var steps = 0;
+        while (steps < World.Scenario.BatchInputs && life.RunNextOrdinary())
+            steps++;
+        return steps;
+    }
+
+    private int RunWithClient(ProgramRun life, Instant now)
+    {
         var steps = 0;
         for (; steps < World.Scenario.BatchInputs && TryDequeue(out var message); steps++)
         {

@@ -23,6 +23,9 @@ internal sealed class ProgramLease
 
     public bool MayAct => _end is null && _handle.MayAct;
 
+    /// <summary>Whether the lease is over, but its token has not been cancelled yet.</summary>
+    public bool HasEndedUnnoticed => _end is null && !_handle.MayAct;
+
     public bool IsNearDeadline => _handle.IsNearDeadline;
 
     public TrueTime Begun { get; }

@@ -48,6 +48,18 @@ internal class ProgramRun(ProgramComputer computer) : RunQueue(computer.Name, co
             _timers.Dequeue().Timer.Fire();
     }
 
+    /// <summary>Fires the timers that are due, except those of Quorate's client.</summary>
+    public void FireDueOfProgram(Instant now)
+    {
+        List<((Timer, int), (long, long))> held = [];
+        while (!IsOver && NextDeadline <= now && _timers.TryDequeue(out var next, out var key))
+            if (next.Timer.IsOfClient)
+                held.Add((next, key));
+            else
+                next.Timer.Fire();
+        _timers.EnqueueRange(held);
+    }
+
     /// <summary>Returns the exceptions of an application's tasks that nobody has awaited so far, the oldest first.</summary>
     public virtual IEnumerable<TaskFailure> UnawaitedFailures() => [];
 
@@ -71,6 +83,9 @@ internal class ProgramRun(ProgramComputer computer) : RunQueue(computer.Name, co
         private TimeSpan _period;
 
         public int Setting { get; private set; }
+
+        /// <summary>Whether Quorate's client has set it. The client and the program share one time provider.</summary>
+        public bool IsOfClient => callback.Method.Module == typeof(ZooClient).Module;
 
         public bool Change(TimeSpan dueTime, TimeSpan period)
         {

@@ -69,9 +69,13 @@ internal class RunQueue(string name, WorldThread stage)
     }
 
     /// <summary>Runs the next continuation. Returns false if there is none.</summary>
-    public bool RunNext()
+    public bool RunNext() => RunNext(_urgent.Count > 0 ? _urgent : _ready);
+
+    /// <summary>Runs the next continuation that is not urgent. Returns false if there is none.</summary>
+    public bool RunNextOrdinary() => RunNext(_ready);
+
+    private bool RunNext(Queue<(SendOrPostCallback Callback, object? State)> queue)
     {
-        var queue = _urgent.Count > 0 ? _urgent : _ready;
         if (IsOver || !queue.TryDequeue(out var next))
             return false;
         RunStep(next.Callback, next.State);

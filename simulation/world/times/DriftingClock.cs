@@ -12,6 +12,7 @@ internal sealed class DriftingClock(Instant begin, WallTime wall, int drift)
     private const long Million = 1_000_000;
 
     private long _trueBase;
+    private long _latestWallBeforeJump = long.MinValue;
     private int _lowestDrift = drift;
     private long _localBase = begin.Ticks;
     private long _wall = wall.Milliseconds - begin.Ticks / TimeSpan.TicksPerMillisecond;
@@ -61,7 +62,14 @@ internal sealed class DriftingClock(Instant begin, WallTime wall, int drift)
     }
 
     /// <summary>Moves the wall clock forward or back. The monotonic clock is not affected.</summary>
-    public void Jump(TimeSpan by) => _wall += (long)by.TotalMilliseconds;
+    public void Jump(TrueTime now, TimeSpan by)
+    {
+        _latestWallBeforeJump = LatestWall(now).Milliseconds;
+        _wall += (long)by.TotalMilliseconds;
+    }
+
+    /// <summary>Returns the latest time that the wall clock has shown so far.</summary>
+    public WallTime LatestWall(TrueTime now) => new(Math.Max(_latestWallBeforeJump, Read(now).Wall.Milliseconds));
 
     private long Elapsed(long span) => span + span * Drift / Million;
 }

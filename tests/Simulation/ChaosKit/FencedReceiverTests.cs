@@ -54,14 +54,16 @@ public class FencedReceiverTests
             {
                 await using var connection = new QuorateConnection(computer.Options(ensemble));
                 await connection.Election("/billing").RunAsync((leadership, ending) => isHttp
-                    ? OverHttp(leadership.FencingToken, computer.Time, cancels ? ending : default)
-                    : InDatabase(leadership.FencingToken, computer.Time, cancels ? ending : default));
+                    ? OverHttp(leadership, computer.Time, cancels ? ending : default)
+                    : InDatabase(leadership, computer.Time, cancels ? ending : default));
             });
         await world.StormAsync(Faults.All, TimeSpan.FromMinutes(5));
         await world.CalmAsync(TimeSpan.FromMinutes(1));
         world.Require(
             receiver.KeepsAdvancing, Requirement.That("Unique", () => numbers.Distinct().Count() < numbers.Count ? "Used twice." : null));
         return receiver;
+
+        bool GoesOn(Leadership leadership) => !cancels || leadership.MayAct;
 
         HttpResponseMessage Respond(HttpRequestMessage request, string body)
         {
@@ -70,19 +72,25 @@ public class FencedReceiverTests
             return new() { Content = JsonContent.Create(numbers.Count) };
         }
 
-        async ValueTask OverHttp(long token, TimeProvider time, CancellationToken cancel)
+        async ValueTask OverHttp(Leadership leadership, TimeProvider time, CancellationToken cancel)
         {
             using var http = world.WebService("receiver").CreateClient();
             Assert.Equal(HttpStatusCode.PreconditionRequired, (await http.GetAsync("/count", cancel)).StatusCode);
-            using var scope = FencingScope.Begin(token);
-            for (var next = await http.GetFromJsonAsync<int>("/count", cancel); ; await Task.Delay(TimeSpan.FromSeconds(1), time, cancel))
-                (await http.PostAsJsonAsync("/invoices", next++, cancel)).EnsureSuccessStatusCode();
+            if (!GoesOn(leadership))
+                return;
+            using var scope = FencingScope.Begin(leadership.FencingToken);
+            for (var next = await http.GetFromJsonAsync<int>("/count", cancel); GoesOn(leadership); next++)
+            {
+                (await http.PostAsJsonAsync("/invoices", next, cancel)).EnsureSuccessStatusCode();
+                await Task.Delay(TimeSpan.FromSeconds(1), time, cancel);
+            }
         }
 
-        async ValueTask InDatabase(long token, TimeProvider time, CancellationToken cancel)
+        async ValueTask InDatabase(Leadership leadership, TimeProvider time, CancellationToken cancel)
         {
             var database = world.Database("receiver");
-            for (var next = await database.TransactAsync(token, "count", () => numbers.Count, cancel); ; next++)
+            var token = leadership.FencingToken;
+            for (var next = await database.TransactAsync(token, "count", () => numbers.Count, cancel); GoesOn(leadership); next++)
             {
                 await database.TransactAsync(token, "add", () => numbers.Add($"{next}"), cancel);
                 await Task.Delay(TimeSpan.FromSeconds(1), time, cancel);

@@ -8,7 +8,7 @@ internal static class RuntimeHooks
     private static readonly HookGroup[] Groups =
     [
         new ThreadPoolHooks(), new TimerHooks(), new ClockHooks(), new RandomHooks(), new BlockingHooks(), new NetworkHooks(),
-        new EnvironmentHooks(), new HostHooks(), new LogHooks(), new DatabaseHooks(), new SqliteHooks(),
+        new EnvironmentHooks(), new HostHooks(), new LogHooks(), new DatabaseHooks(), new SqliteHooks(), new RetryHooks(),
     ];
 
     private static readonly Lazy<Exception?> InstallationFailure =

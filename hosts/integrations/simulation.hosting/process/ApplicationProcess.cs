@@ -36,7 +36,7 @@ internal sealed class ApplicationProcess : ProgramRun, IProcess
         _needsHost = application.NeedsHost;
         Sockets = new(this);
         Errors = new(this, application);
-        Host = new(this, application.Overrides);
+        Host = new(this, application.Overrides, application.HostBuilt);
         Variables = new(StringComparer.OrdinalIgnoreCase)
         {
             ["ConnectionStrings__quorate"] = ProgramTransport.ConnectionString(computer.World.Members.Length),
@@ -70,6 +70,9 @@ internal sealed class ApplicationProcess : ProgramRun, IProcess
 
     public Dictionary<object, IDisposable> Substitutes { get; } = new(ReferenceEqualityComparer.Instance);
 
+    /// <summary>The databases that stand in for PostgreSQL or SQL Server, where transactions are READ COMMITTED by default.</summary>
+    public HashSet<ChaosSqlDatabase> StandInDatabases { get; } = [];
+
     public SocketTable Sockets { get; }
 
     public HostInterceptor Host { get; }
@@ -89,7 +92,7 @@ internal sealed class ApplicationProcess : ProgramRun, IProcess
 
     public void Queue(Action work) => Post(static work => ((Action)work!)(), work);
 
-    // The callback waits in the queue, as it does in the pool. So after a pause, the client ends its leases first, as its own thread does.
+    // The callback waits in the queue, as it does in the pool. The client has threads of its own, and can pass it.
     public IDisposable StartTimer(Action callback, TimeSpan due, TimeSpan period) => NewTimer(_ => Queue(callback), null, due, period);
 
     public ValueTask<Stream> ConnectAsync(DnsEndPoint server, CancellationToken cancellationToken) =>

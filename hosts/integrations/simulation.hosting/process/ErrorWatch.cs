@@ -11,6 +11,9 @@ internal sealed class ErrorWatch(ApplicationProcess process, ChaosApplication ap
     /// <summary>How long a call of an instance that was not up can make calls fail, by retries and along a chain of services.</summary>
     private static readonly TimeSpan EarlyCallAftermath = TimeSpan.FromSeconds(30);
 
+    /// <summary>How long after a storm its faults excuse an error that is not a failed call.</summary>
+    private static readonly TimeSpan StormAftermath = TimeSpan.FromMinutes(1);
+
     /// <summary>These libraries start no work of their own, so it is the application that has not awaited a task of theirs.</summary>
     private static readonly string[] DataLibraries = ["Microsoft.EntityFrameworkCore", "Dapper", "Quorate.Simulation.Sql"];
 
@@ -45,6 +48,8 @@ internal sealed class ErrorWatch(ApplicationProcess process, ChaosApplication ap
             process.Computer.Fail(problem, Advice);
         else if (!Run.HasHadFault)
             process.Computer.Fail(problem, $"\nIt has logged this error before any fault.{Advice}");
+        else if (Run.TimeSinceStorm >= StormAftermath && !Causes(problem).Any(IsFailedCall))
+            process.Computer.Fail(problem, $"\nIt has logged this error after a minute of calm.{Advice}");
     }
 
     public void TaskFailed(Task task)

@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Quorate.Simulation.Applications;
 
 /// <summary>The changes to the generic host of a process. It finds the host by the events that WebApplicationFactory uses, too.</summary>
-internal sealed class HostInterceptor(ApplicationProcess process, Action<IServiceCollection>? overrides)
+internal sealed class HostInterceptor(ApplicationProcess process, Action<IServiceCollection>? overrides, Action<IServiceProvider>? built)
 {
     private static readonly Lazy<IDisposable> Subscription =
         new(static () => DiagnosticListener.AllListeners.Subscribe(new Observer<DiagnosticListener>(ListenerCreated)));
@@ -90,6 +90,7 @@ internal sealed class HostInterceptor(ApplicationProcess process, Action<IServic
         lifetime.ApplicationStopping.Register(() => _failedService = services.GetServices<IHostedService>().OfType<BackgroundService>()
             .Select(static service => service.ExecuteTask)
             .FirstOrDefault(static task => task is { IsFaulted: true } or { IsCanceled: true }));
+        built?.Invoke(services);
     }
 
     private sealed class LifetimeWithoutSignals : IHostLifetime

@@ -11,7 +11,7 @@ namespace Quorate.Simulation;
 /// lost, or lose their answer.
 /// </summary>
 /// <remarks>
-/// The requirements of a resource cover the transactions that <see cref="SqlFence.Sqlite"/> guards. Such a transaction counts for
+/// The requirements of a resource cover the transactions that a <see cref="SqlFence"/> guards. Such a transaction counts for
 /// <see cref="ChaosResource.NeverTwoActors"/> when its guard is sent, and for the others when it commits.
 /// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "The end of the world releases the database.")]
@@ -54,6 +54,9 @@ public sealed class ChaosSqlDatabase : ChaosResource
 
     /// <summary>The connections that applications have not closed. Those of a crashed process stay open until the world ends.</summary>
     internal HashSet<SqliteConnection> OpenConnections { get; } = [];
+
+    /// <summary>The types of the EF Core contexts whose schema has been created.</summary>
+    internal HashSet<Type> CreatedSchemas { get; } = [];
 
     internal bool IsDeleted => !File.Exists(FilePath);
 

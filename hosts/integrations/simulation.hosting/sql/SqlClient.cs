@@ -27,6 +27,12 @@ internal sealed class SqlClient : IDisposable
         _functions = new(connection, _session.Connection);
     }
 
+    /// <summary>Whether the application was written for another database, such as PostgreSQL.</summary>
+    public bool IsStandIn => _process.StandInDatabases.Contains(_database);
+
+    /// <summary>Lets the transaction that has just begun see the commits of others, and lock nothing, until its first write.</summary>
+    public void UseReadCommitted() => _transaction?.AwaitsFirstWrite = true;
+
     /// <summary>Runs a synchronous command, or refuses to.</summary>
     public SqliteDataReader ExecuteReader(SqliteCommand command, CommandBehavior behavior) => ToReader(Execute(command), behavior);
 
@@ -93,6 +99,8 @@ internal sealed class SqlClient : IDisposable
 
     private async Task<SqlAnswer> ExecuteAsync(SqliteCommand command, SqlStatement statement, CancellationToken cancel)
     {
+        if (IsEarlyRead(statement))
+            statement = statement with { NeedsTransaction = false };
         var answering = Send(statement, command.CommandTimeout);
         // After a commit that has failed, a transaction object stays open until it is disposed. A plain COMMIT has no such object.
         if (statement.EndsTransaction && command.Transaction is null)
@@ -115,8 +123,12 @@ internal sealed class SqlClient : IDisposable
     {
         using var nothing = new SqliteCommand(";", _connection, command.Transaction);
         _process.Outside(nothing.ExecuteNonQuery);
-        return SqlStatement.Of(command, needsTransaction: command.Transaction is not null || _transaction is not null);
+        var statement = SqlStatement.Of(command, needsTransaction: command.Transaction is not null || _transaction is not null);
+        return IsStandIn ? statement.WithSqliteFence() : statement;
     }
+
+    /// <summary>Returns whether a statement of the open transaction runs before SQLite's transaction begins.</summary>
+    private bool IsEarlyRead(SqlStatement statement) => _transaction is { AwaitsFirstWrite: true } && statement.IsQuery;
 
     private bool IsImmediate(SqlStatement statement) => statement.Kind switch
     {
@@ -161,7 +173,10 @@ internal sealed class SqlClient : IDisposable
         var answering = new TaskCompletionSource<SqlAnswer>();
         var transit = _database.Server.DrawTransit(
             _process.Name, mayBeDisturbed: statement.Kind != SqlKind.Rollback, holdsLock: _transaction is { HasTravelled: true });
-        _transaction?.HasTravelled = true;
+        if (!IsEarlyRead(statement))
+            _transaction?.HasTravelled = true;
+        else if (transit.Loss != Loss.None)
+            _transaction = new() { HasTravelled = true };   // without its BEGIN, the session rejects the rest as rolled back
         var request = NewRequest(statement, lockTimeout, transit.Loss, Reply);
         _database.Run.Deliver(transit.There, () => Arrive(request));
         if (transit.Loss != Loss.None)
@@ -181,12 +196,25 @@ internal sealed class SqlClient : IDisposable
         var act = resource.Begin(guard?.Token, statement.Describe());
         if (statement.Guard is not null)
             resource.CheckSender(act);
-        // A rollback must not wait for the write lock of a BEGIN that it undoes.
-        var prelude = statement.Kind == SqlKind.Rollback ? [] : new Queue<SqlStatement>(_transaction?.Prelude ?? []);
-        _transaction?.Prelude.Clear();
-        var request = new SqlRequest(statement, prelude, act, lockTimeout, loss, reply);
+        var request = new SqlRequest(statement, TakePrelude(statement), act, lockTimeout, loss, reply);
         _session.Expect(request);
         return request;
+    }
+
+    private Queue<SqlStatement> TakePrelude(SqlStatement statement)
+    {
+        if (_transaction is not { } transaction || IsEarlyRead(statement))
+            return [];
+        // Neither a rollback nor the commit of mere reads may wait for the write lock of a BEGIN IMMEDIATE.
+        Queue<SqlStatement> prelude = statement.Kind switch
+        {
+            SqlKind.Rollback => [],
+            SqlKind.Commit when transaction.AwaitsFirstWrite => new([new("BEGIN DEFERRED", [], NeedsTransaction: false)]),
+            _ => new(transaction.Prelude),
+        };
+        transaction.Prelude.Clear();
+        transaction.AwaitsFirstWrite = false;
+        return prelude;
     }
 
     private void Arrive(SqlRequest request)
@@ -206,6 +234,9 @@ internal sealed class SqlClient : IDisposable
 
         /// <summary>The last guard of the fence. The story tells later statements with its resource and its token.</summary>
         public (string Resource, long Token)? Guard { get; set; }
+
+        /// <summary>Whether it is READ COMMITTED and has only read so far. Its prelude waits meanwhile.</summary>
+        public bool AwaitsFirstWrite { get; set; }
 
         public bool HasTravelled { get; set; }
 

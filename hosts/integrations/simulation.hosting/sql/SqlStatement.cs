@@ -31,7 +31,13 @@ internal sealed partial record SqlStatement(string Text, SqliteParameter[] Param
 {
     private const int ValueLengthMax = 60, DescriptionLengthMax = 210;
 
+    /// <summary>The part of that guard that does not depend on its idle timeout.</summary>
+    private static readonly string PostgreSqlGuardStart = SqlFence.PostgreSql.GuardSql.Split("RETURNING")[0];
+
     public SqlKind Kind { get; } = KindOf(Text);
+
+    /// <summary>Whether all its statements only read data.</summary>
+    public bool IsQuery => Kind == SqlKind.Data && !KeywordOfNonQuery().IsMatch(CommentOrQuoted().Replace(Text, " "));
 
     public bool EndsTransaction => Kind is SqlKind.Commit or SqlKind.Rollback;
 
@@ -44,6 +50,16 @@ internal sealed partial record SqlStatement(string Text, SqliteParameter[] Param
     /// <summary>Copies a command, which its sender may change or dispose while the statement travels.</summary>
     public static SqlStatement Of(SqliteCommand command, bool needsTransaction) =>
         new(command.CommandText, [.. command.Parameters.Cast<SqliteParameter>().Select(Copy)], needsTransaction);
+
+    /// <summary>Replaces a statement of the fence for PostgreSQL or SQL Server with that for SQLite.</summary>
+    public SqlStatement WithSqliteFence()
+    {
+        if (Text == SqlFence.PostgreSql.CreateTableSql || Text == SqlFence.SqlServer.CreateTableSql)
+            return new(SqlFence.Sqlite.CreateTableSql, Parameters, NeedsTransaction);
+        if (Text.StartsWith(PostgreSqlGuardStart, StringComparison.Ordinal) || Text == SqlFence.SqlServer.GuardSql)
+            return new(SqlFence.Sqlite.GuardSql, Parameters, NeedsTransaction);
+        return this;
+    }
 
     /// <summary>Returns a line for the story, with values in place of the parameters.</summary>
     public string Describe()
@@ -108,6 +124,15 @@ internal sealed partial record SqlStatement(string Text, SqliteParameter[] Param
 
     [GeneratedRegex(@"--[^\n]*|/\*.*?\*/|'[^']*'", RegexOptions.Singleline)]
     private static partial Regex CommentOrString();
+
+    [GeneratedRegex("""--[^\n]*|/\*.*?\*/|'[^']*'|"[^"]*"|\[[^\]]*\]""", RegexOptions.Singleline)]
+    private static partial Regex CommentOrQuoted();
+
+    // A statement that begins with WITH can still write. REPLACE alone is also a function.
+    [GeneratedRegex(
+        @"(^|;)\s*(?!(SELECT|WITH|VALUES)\b)\w|(?<![\w@$:])(INTO|UPDATE|DELETE)\b",
+        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    private static partial Regex KeywordOfNonQuery();
 
     [GeneratedRegex(@"\bTRIGGER\b.*?;\s*END\b", RegexOptions.Singleline | RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
     private static partial Regex TriggerBody();

@@ -15,6 +15,9 @@ internal sealed class SqliteHooks : HookGroup
         Before(Methods(typeof(SqliteConnection), "set_ConnectionString"), SetConnectionString);
         Before(Methods(typeof(SqliteConnection), nameof(SqliteConnection.Open)), Open);
         After(Methods(typeof(SqliteConnection), nameof(SqliteConnection.Close)), Closed);
+        var begin = Methods(typeof(SqliteConnection), nameof(SqliteConnection.BeginTransaction), typeof(IsolationLevel), typeof(bool));
+        Before(begin, ChooseIsolation);
+        After(begin, Begun);
         Before(Methods(typeof(SqliteCommand), nameof(SqliteCommand.Prepare)), Prepare);
         Before(Methods(typeof(SqliteCommand), nameof(SqliteCommand.ExecuteReader), typeof(CommandBehavior)), ExecuteReader);
         Before(
@@ -73,6 +76,24 @@ internal sealed class SqliteHooks : HookGroup
         // The end of a process has closed its sessions.
         if (ApplicationProcess.Current is { IsOver: false })
             DisposeSubstitute(__instance);
+    }
+
+    private static void ChooseIsolation(SqliteConnection __instance, ref IsolationLevel __0)
+    {
+        if (ClientOf(__instance) is not { IsStandIn: true })
+            return;
+        __0 = __0 switch
+        {
+            IsolationLevel.Unspecified => IsolationLevel.ReadCommitted,
+            IsolationLevel.Snapshot => IsolationLevel.Serializable,   // SQLite's driver knows no such level
+            _ => __0,
+        };
+    }
+
+    private static void Begun(SqliteConnection __instance, IsolationLevel __0)
+    {
+        if (__0 is IsolationLevel.ReadCommitted or IsolationLevel.ReadUncommitted)
+            ClientOf(__instance)?.UseReadCommitted();
     }
 
     /// <summary>Skips the preparation, because only the session knows the tables of its transaction.</summary>

@@ -1,0 +1,84 @@
+using System.Data;
+using Microsoft.Data.Sqlite;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Infrastructure;
+using Microsoft.EntityFrameworkCore.Metadata;
+using Microsoft.EntityFrameworkCore.Migrations;
+using Microsoft.EntityFrameworkCore.Migrations.Operations;
+
+namespace Quorate.Simulation.EntityFramework;
+
+/// <summary>The schema of a context's model in SQLite.</summary>
+/// <remarks>EnsureCreated would not do: it skips a database that has any table, and knows neither row versions nor migrations.</remarks>
+internal static class ModelSchema
+{
+    public static IEnumerable<IColumn> RowVersions(DbContext context) =>
+        context.Model.GetRelationalModel().Tables.SelectMany(static table => table.Columns).Where(static column => column.IsRowVersion);
+
+    /// <summary>Returns the expression for a new value of a row version; null if its type has none.</summary>
+    public static string? NewVersionSql(IColumn column) => Type.GetTypeCode(column.ProviderClrType) switch
+    {
+        TypeCode.Int32 or TypeCode.UInt32 or TypeCode.Int64 or TypeCode.UInt64 => $"random() & {int.MaxValue}",
+        _ when column.ProviderClrType == typeof(byte[]) => "randomblob(8)",
+        _ => null,
+    };
+
+    /// <summary>Creates what is missing, in one transaction that the interceptors of the context do not see.</summary>
+    public static void Create(DbContext context, string connectionString)
+    {
+        using var connection = new SqliteConnection(connectionString);
+        connection.Open();
+        using var transaction = connection.BeginTransaction(IsolationLevel.Serializable);
+        var existing = ExistingTables(transaction);
+        foreach (var sql in Tables(context, existing).Concat(Triggers(context)).Concat(History(context)))
+        {
+            using var command = new SqliteCommand(sql, connection, transaction);
+            command.ExecuteNonQuery();
+        }
+        transaction.Commit();
+    }
+
+    private static HashSet<string> ExistingTables(SqliteTransaction transaction)
+    {
+        using var command = new SqliteCommand("SELECT name FROM sqlite_schema", transaction.Connection, transaction);
+        using var reader = command.ExecuteReader();
+        var names = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
+        while (reader.Read())
+            names.Add(reader.GetString(0));
+        return names;
+    }
+
+    /// <summary>Returns the statements for the missing tables, with their indexes and their seed data.</summary>
+    private static IEnumerable<string> Tables(DbContext context, HashSet<string> existing)
+    {
+        var model = context.GetService<IDesignTimeModel>().Model;
+        var tables = model.GetRelationalModel();
+        var operations = context.GetService<IMigrationsModelDiffer>().GetDifferences(source: null, tables)
+            .Where(operation => operation is not ITableMigrationOperation change || !existing.Contains(change.Table)).ToList();
+        var columns = operations.OfType<CreateTableOperation>().SelectMany(static table => table.Columns);
+        foreach (var column in columns.Where(static column => column.IsRowVersion))
+            column.DefaultValueSql ??= NewVersionSql(tables.FindTable(column.Table, column.Schema)!.FindColumn(column.Name)!);
+        return context.GetService<IMigrationsSqlGenerator>().Generate(operations, model).Select(static command => command.CommandText);
+    }
+
+    // EF Core reads the new version with RETURNING, which does not see the changes of an AFTER trigger.
+    private static IEnumerable<string> Triggers(DbContext context) => RowVersions(context)
+        .Where(static column => NewVersionSql(column) is not null)
+        .Select(static column => $"""
+            CREATE TRIGGER IF NOT EXISTS "row version {column.Table.Name}.{column.Name}" BEFORE UPDATE ON "{column.Table.Name}" BEGIN
+                UPDATE "{column.Table.Name}" SET "{column.Name}" = {NewVersionSql(column)} WHERE _rowid_ = OLD._rowid_;
+            END
+            """);
+
+    /// <summary>Returns the statements that record all migrations as applied, so that the application's Migrate runs none.</summary>
+    private static IEnumerable<string> History(DbContext context)
+    {
+        var history = context.GetService<IHistoryRepository>();
+        foreach (var id in context.Database.GetMigrations())
+        {
+            yield return history.GetCreateIfNotExistsScript();
+            yield return history.GetDeleteScript(id);
+            yield return history.GetInsertScript(new(id, ProductInfo.GetVersion()));
+        }
+    }
+}

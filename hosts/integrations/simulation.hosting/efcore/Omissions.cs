@@ -1,0 +1,86 @@
+using System.Collections;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Infrastructure;
+using Microsoft.EntityFrameworkCore.Migrations;
+using Microsoft.EntityFrameworkCore.Migrations.Operations;
+using Microsoft.EntityFrameworkCore.Storage;
+
+namespace Quorate.Simulation.EntityFramework;
+
+/// <summary>Something of a context that SQLite does not get.</summary>
+/// <param name="Name">The name by which a test accepts it.</param>
+/// <param name="Reason">The rest of a sentence that begins with the name.</param>
+internal sealed record Omission(string Name, string Reason);
+
+/// <summary>The rules for what a change of the provider would lose.</summary>
+internal static class Omissions
+{
+    private const BindingFlags Members = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
+
+    /// <summary>Parts of the names of options that only say how to reach the server, and which dialect it speaks.</summary>
+    private static readonly string[] ServerOptions =
+        ["DataSource", "Callback", "AdminDatabase", "PostgresVersion", "EngineType", "CompatibilityLevel"];
+
+    /// <summary>Returns whether an extension is built on a provider, as those for NodaTime and for spatial types are.</summary>
+    public static bool IsPlugin(IDbContextOptionsExtension extension, IDbContextOptionsExtension? provider)
+    {
+        if (provider is null || extension is CoreOptionsExtension)
+            return false;
+        var library = provider.GetType().Assembly.GetName().Name;
+        return extension.GetType().Assembly.GetReferencedAssemblies().Any(reference => reference.Name == library);
+    }
+
+    public static IEnumerable<Omission> OfOptions(DbContextOptions options, IDbContextOptionsExtension? provider)
+    {
+        var onConfiguring = options.ContextType.GetMethod("OnConfiguring", Members, [typeof(DbContextOptionsBuilder)])!;
+        if (provider is null && onConfiguring.DeclaringType != typeof(DbContext))
+            yield return new(onConfiguring.Name, "chooses the provider, so its options would be lost. Move them to AddDbContext");
+        if (options.FindExtension<CoreOptionsExtension>()?.Model is not null)
+            yield return new("UseModel", "sets a model that was built for another provider");
+        foreach (var plugin in options.Extensions.Where(extension => IsPlugin(extension, provider)))
+            yield return new(plugin.GetType().Name, "is a plugin of the provider");
+        foreach (var option in provider is RelationalOptionsExtension ? ChangedOptions(provider) : [])
+            yield return new(option, "is an option that only the original provider has");
+    }
+
+    public static IEnumerable<Omission> OfRetries(DbContext context)
+    {
+        if (context.Database.CreateExecutionStrategy() is ExecutionStrategy strategy && !RetryHooks.RetriesLostConnection(strategy))
+            yield return new(strategy.GetType().Name, "would not retry a simulated error. Let it retry a DbException that IsTransient");
+    }
+
+    public static IEnumerable<Omission> OfRowVersions(DbContext context, bool createsSchema)
+    {
+        foreach (var column in ModelSchema.RowVersions(context))
+        {
+            var name = $"{column.Table.Name}.{column.Name}";
+            if (ModelSchema.NewVersionSql(column) is null)
+                yield return new(name, "is a row version that cannot be simulated, because it is neither a byte array nor an integer");
+            else if (!createsSchema)
+                yield return new(name, "is a row version, which SQLite does not update. Pass createSchema: true, which simulates it");
+        }
+    }
+
+    public static IEnumerable<Omission> OfMigrations(DbContext context)
+    {
+        var migrations = context.GetService<IMigrationsAssembly>();
+        return migrations.Migrations
+            .Where(each => migrations.CreateMigration(each.Value, ContextSwap.Sqlite).UpOperations.OfType<SqlOperation>().Any())
+            .Select(static each => new Omission(each.Key, "is a migration with its own SQL, which createSchema does not run"));
+    }
+
+    /// <summary>Returns the names of a provider's own options that differ from their defaults.</summary>
+    private static IEnumerable<string> ChangedOptions(IDbContextOptionsExtension provider)
+    {
+        var defaults = Activator.CreateInstance(provider.GetType());
+        return provider.GetType().GetProperties(BindingFlags.Instance | BindingFlags.Public)
+            .Where(static option => typeof(RelationalOptionsExtension).GetProperty(option.Name) is null)
+            .Where(static option => !ServerOptions.Any(part => option.Name.Contains(part, StringComparison.Ordinal)))
+            .Where(option => !AreEqual(option.GetValue(provider), option.GetValue(defaults)))
+            .Select(static option => option.Name);
+    }
+
+    private static bool AreEqual(object? one, object? other) => (one, other) is (IEnumerable first, IEnumerable second)
+        ? first.Cast<object>().SequenceEqual(second.Cast<object>())
+        : Equals(one, other);
+}

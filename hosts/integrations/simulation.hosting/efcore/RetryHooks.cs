@@ -1,0 +1,42 @@
+namespace Quorate.Simulation.EntityFramework;
+
+/// <summary>The hooks that let EnableRetryOnFailure retry simulated errors. A provider knows only those of its own driver.</summary>
+/// <remarks>So the application keeps its own strategy, with its number of attempts and its delays.</remarks>
+internal sealed class RetryHooks : HookGroup
+{
+    private const string ShouldRetryOn = nameof(ShouldRetryOn);
+
+    private static readonly string[] Strategies =
+    [
+        "Npgsql.EntityFrameworkCore.PostgreSQL.NpgsqlRetryingExecutionStrategy, Npgsql.EntityFrameworkCore.PostgreSQL",
+        "Microsoft.EntityFrameworkCore.SqlServerRetryingExecutionStrategy, Microsoft.EntityFrameworkCore.SqlServer",
+    ];
+
+    private static IEnumerable<Type> Installed => Strategies.Select(OptionalType).OfType<Type>();
+
+    /// <summary>Asks an ExecutionStrategy of EF Core whether it would retry after a simulated loss of the connection.</summary>
+    public static bool RetriesLostConnection(object strategy)
+    {
+        var method = strategy.GetType().GetMethod(ShouldRetryOn, BindingFlags.Instance | BindingFlags.NonPublic, [typeof(Exception)])!;
+        return (bool)method.Invoke(strategy, [TransientSqlException.ConnectionLost("of the test")])!;
+    }
+
+    public override void Install()
+    {
+        foreach (var type in Installed)
+            Before(Methods(type, ShouldRetryOn), Retry);
+    }
+
+    public override void Test(SelfTest test)
+    {
+        foreach (var type in Installed)
+            if (!RetriesLostConnection(RuntimeHelpers.GetUninitializedObject(type)))
+                throw new NotSupportedException($"The hook on {type} has no effect.");
+    }
+
+    private static bool Retry(Exception? __0, ref bool __result)
+    {
+        __result = __0 is TransientSqlException;
+        return __result ? SkipOriginal : RunOriginal;
+    }
+}
