@@ -2,6 +2,8 @@ using System.ComponentModel.DataAnnotations;
 using System.Data;
 using System.Runtime.Loader;
 using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Infrastructure;
+using Microsoft.EntityFrameworkCore.Migrations;
 using Microsoft.EntityFrameworkCore.Storage;
 
 namespace Quorate.Tests.Hosting;
@@ -10,7 +12,7 @@ namespace Quorate.Tests.Hosting;
 [NeedsDotnet10]
 public class DbContextTests
 {
-    private const string Migration = "20260101000000_Seats";
+    private const string SeatsMigration = "20260101000000_Seats";
 
     private static readonly Dictionary<string, Action<IServiceCollection>> Retrying = new()
     {
@@ -33,7 +35,13 @@ public class DbContextTests
         ["not in OnConfiguring"] = world => Start<SelfConfigured>(world, OnPostgreSql<SelfConfigured>),
         ["Accounts.Version is a row version"] = world => Start<Till<uint>>(world, OnPostgreSql<Till<uint>>, createSchema: false),
         ["neither a byte array"] = world => Start<Till<DateTime>>(world, OnPostgreSql<Till<DateTime>>),
-        [$"without: [\"{Migration}\"]"] = world => Start<Hall>(world, OnPostgreSql<Hall>, without: "something else"),
+        ["without: [\"1_Sql\", \"2_Rows\", \"3_Index\"]"] = world => Start<Archive>(world, OnPostgreSql<Archive>),
+        ["Seats is a table in several schemas"] = world =>
+        {
+            Start<Hall>(world, OnPostgreSql<Hall>);
+            world.Computer("archive").RunApplication(_ => new HostBuilder().ConfigureServices(OnPostgreSql<Archive>).StartAsync())
+                .UseDbContext<Archive>(world.SqlDatabase("hall"));
+        },
     };
 
     public static TheoryData<string> RetryingNames => [.. Retrying.Keys];
@@ -131,7 +139,8 @@ public class DbContextTests
 
     /// <summary>Lets the computers a and b each do some work once.</summary>
     private static void Start<T>(
-        ChaosWorld world, Action<IServiceCollection> add, Func<T, Task>? work = null, bool createSchema = true, string without = Migration)
+        ChaosWorld world, Action<IServiceCollection> add, Func<T, Task>? work = null, bool createSchema = true,
+        string without = SeatsMigration)
         where T : DbContext
     {
         foreach (var name in (string[])["a", "b"])
@@ -171,6 +180,40 @@ public class DbContextTests
 
         protected override void OnModelCreating(ModelBuilder modelBuilder) =>
             modelBuilder.HasDefaultSchema("till").Entity<Account<T>>().HasData(new Account<T> { Id = 1 });
+    }
+
+    private sealed class Archive(DbContextOptions options) : DbContext(options)
+    {
+        protected override void OnModelCreating(ModelBuilder modelBuilder) =>
+            modelBuilder.Entity<Seat>().ToTable("Seats", "old").HasIndex(static seat => seat.Number).IsUnique();
+    }
+
+    [DbContext(typeof(Archive)), Migration("1_Sql")]
+    private sealed class ConditionalSql : Migration
+    {
+        protected override void Up(MigrationBuilder migrationBuilder)
+        {
+            if (migrationBuilder.IsNpgsql())
+                migrationBuilder.Sql("CREATE EXTENSION citext");
+        }
+    }
+
+    [DbContext(typeof(Archive)), Migration("2_Rows")]
+    private sealed class OwnRows : Migration
+    {
+        protected override void Up(MigrationBuilder migrationBuilder) => migrationBuilder.InsertData("Seats", "Id", 1, "old");
+    }
+
+    [DbContext(typeof(Archive)), Migration("3_Index")]
+    private sealed class OwnIndex : Migration
+    {
+        protected override void Up(MigrationBuilder migrationBuilder) => migrationBuilder.CreateIndex("a", "Seats", "Price", "old", true);
+    }
+
+    [DbContext(typeof(Archive)), Migration("4_IndexOfModel")]
+    private sealed class IndexOfModel : Migration
+    {
+        protected override void Up(MigrationBuilder migrationBuilder) => migrationBuilder.CreateIndex("b", "Seats", "Number", "old", true);
     }
 
     private sealed class SelfConfigured(DbContextOptions options) : DbContext(options)

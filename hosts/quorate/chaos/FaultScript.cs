@@ -9,7 +9,7 @@ internal sealed class FaultScript(Run run, Plan plan, Baseline baseline)
     /// <summary>ZooKeeper ends a session up to one tick late, and a tick is at most half a timeout by default.</summary>
     private const int ExpiryTimeouts = 2;
 
-    private const int PatienceTimeouts = 5, PatienceWindows = 4, PatienceEntryGaps = 6;
+    private const int PatienceTimeouts = 5, PatienceWindows = 4, PatienceCycles = 6;
 
     /// <summary>The second rewrite finds a watch that is set again only once.</summary>
     private const int Rewrites = 2;
@@ -28,7 +28,7 @@ internal sealed class FaultScript(Run run, Plan plan, Baseline baseline)
 
     /// <summary>How long the program may take to recover.</summary>
     private TimeSpan Patience =>
-        Longest(PatienceMin, run.Timeout * PatienceTimeouts, Window * PatienceWindows, baseline.LongestEntryGap * PatienceEntryGaps);
+        Longest(PatienceMin, run.Timeout * PatienceTimeouts, Window * PatienceWindows, baseline.LongestCycle * PatienceCycles);
 
     /// <summary>A time in which an instance surely starts, unless it waits for something.</summary>
     private TimeSpan StartTime => baseline.LongestStart * 2 + run.Timeout;

@@ -14,6 +14,8 @@ internal sealed class ContextSwap(DbContextOptions empty, ChaosSqlDatabase datab
     /// <summary>The name of the provider, its assembly and its package.</summary>
     public const string Sqlite = "Microsoft.EntityFrameworkCore.Sqlite";
 
+    private string _originalProvider = "";
+
     private static ApplicationProcess Process => ApplicationProcess.Current!;
 
     private string Name => empty.ContextType.Name;
@@ -35,10 +37,12 @@ internal sealed class ContextSwap(DbContextOptions empty, ChaosSqlDatabase datab
         var scope = services.CreateAsyncScope();
         var context = (DbContext)ActivatorUtilities.GetServiceOrCreateInstance(scope.ServiceProvider, empty.ContextType);
         RequireSwapped(context);
+        database.ModelTables.UnionWith(context.Model.GetRelationalModel().Tables.Select(static table => (table.Schema, table.Name)));
+        Report(Omissions.OfSchemas(database.ModelTables));
         Report([.. Omissions.OfRetries(context), .. Omissions.OfRowVersions(context, createsSchema)]);
         if (createsSchema && !database.CreatedSchemas.Contains(empty.ContextType))
         {
-            Report(Omissions.OfMigrations(context));
+            Report(Omissions.OfMigrations(context, _originalProvider));
             ModelSchema.Create(context, database.ConnectionString);
             database.CreatedSchemas.Add(empty.ContextType);
         }
@@ -49,7 +53,8 @@ internal sealed class ContextSwap(DbContextOptions empty, ChaosSqlDatabase datab
     {
         var provider = original.Extensions.FirstOrDefault(static extension => extension.Info.IsDatabaseProvider);
         var builder = new DbContextOptionsBuilder(original);
-        if (provider?.GetType().Assembly.GetName().Name != Sqlite)
+        _originalProvider = provider?.GetType().Assembly.GetName().Name ?? "";
+        if (_originalProvider != Sqlite)
         {
             Report(Omissions.OfOptions(original, provider));
             Process.StandInDatabases.Add(database);

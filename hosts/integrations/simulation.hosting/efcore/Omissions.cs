@@ -1,6 +1,7 @@
 using System.Collections;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Infrastructure;
+using Microsoft.EntityFrameworkCore.Metadata;
 using Microsoft.EntityFrameworkCore.Migrations;
 using Microsoft.EntityFrameworkCore.Migrations.Operations;
 using Microsoft.EntityFrameworkCore.Storage;
@@ -61,13 +62,39 @@ internal static class Omissions
         }
     }
 
-    public static IEnumerable<Omission> OfMigrations(DbContext context)
+    /// <summary>Returns the migrations that do more than the model says.</summary>
+    /// <param name="context">The context.</param>
+    /// <param name="provider">The name of the original provider, for which a migration may ask.</param>
+    public static IEnumerable<Omission> OfMigrations(DbContext context, string provider)
     {
-        var migrations = context.GetService<IMigrationsAssembly>();
-        return migrations.Migrations
-            .Where(each => migrations.CreateMigration(each.Value, ContextSwap.Sqlite).UpOperations.OfType<SqlOperation>().Any())
-            .Select(static each => new Omission(each.Key, "is a migration with its own SQL, which createSchema does not run"));
+        var assembly = context.GetService<IMigrationsAssembly>();
+        var model = context.GetService<IDesignTimeModel>().Model.GetRelationalModel();
+        var migrations = assembly.Migrations.ToDictionary(
+            static each => each.Key, each => assembly.CreateMigration(each.Value, provider).UpOperations);
+        var dropped = migrations.Values.SelectMany(static steps => steps.OfType<DropIndexOperation>()).Select(static drop => drop.Name);
+        return migrations.Where(each => each.Value.Any(IsOutsideModel))
+            .Select(static each => new Omission(each.Key, "is a migration with SQL, rows or a unique index that the model lacks"));
+
+        bool IsOutsideModel(MigrationOperation step) => step switch
+        {
+            SqlOperation => true,
+            InsertDataOperation rows => model.FindTable(rows.Table, rows.Schema) is { } table && !HasSeedData(table),
+            CreateIndexOperation { IsUnique: true } index when !dropped.Contains(index.Name) =>
+                model.FindTable(index.Table, index.Schema) is { } table && !HasUniqueIndex(table, index.Columns),
+            _ => false,
+        };
     }
+
+    /// <summary>Returns the names that several tables have, in different schemas.</summary>
+    public static IEnumerable<Omission> OfSchemas(IEnumerable<(string? Schema, string Name)> tables) => tables
+        .CountBy(static table => table.Name, StringComparer.OrdinalIgnoreCase).Where(static name => name.Value > 1)
+        .Select(static name => new Omission(name.Key, "is a table in several schemas, which SQLite would merge. Use a database for each"));
+
+    private static bool HasSeedData(ITable table) =>
+        table.EntityTypeMappings.Any(static mapping => mapping.TypeBase is IEntityType entity && entity.GetSeedData().Any());
+
+    private static bool HasUniqueIndex(ITable table, string[] columns) =>
+        table.Indexes.Any(index => index.IsUnique && index.Columns.Select(static column => column.Name).SequenceEqual(columns));
 
     /// <summary>Returns the names of a provider's own options that differ from their defaults.</summary>
     private static IEnumerable<string> ChangedOptions(IDbContextOptionsExtension provider)

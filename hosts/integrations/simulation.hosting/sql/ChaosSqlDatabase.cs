@@ -58,6 +58,9 @@ public sealed class ChaosSqlDatabase : ChaosResource
     /// <summary>The types of the EF Core contexts whose schema has been created.</summary>
     internal HashSet<Type> CreatedSchemas { get; } = [];
 
+    /// <summary>The tables of all EF Core contexts that use the database.</summary>
+    internal HashSet<(string? Schema, string Name)> ModelTables { get; } = [];
+
     internal bool IsDeleted => !File.Exists(FilePath);
 
     private string FilePath => Path.Combine(_folder.FullName, "database.db");

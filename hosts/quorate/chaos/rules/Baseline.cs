@@ -50,6 +50,7 @@ internal sealed class Baseline
             Plans.Add(Plan.Rewrite);
         SpentWatches = Common(static run => run.SpentWatches());
         LongestStart = runs.Max(static run => run.LongestStart());
+        LongestCycle = runs.Select(static run => run.LongestHold()).Concat(_recurringQueues.Values).Max();
         LongestPause = runs.SelectMany(run => stages.Select(run.ActGap).Concat(stages.Select(run.LongestTurn))).Max();
         HasSubject = runs.All(static run => run.Acts(0) || run.Kept(0).Count > 0
             || run.Events.Any(static each => each is RunEvent.Sent { Request.CreatesEphemeral: true }));
@@ -60,8 +61,8 @@ internal sealed class Baseline
     /// <summary>The longest time between two acts, or between two moves of a busy queue.</summary>
     public TimeSpan LongestPause { get; }
 
-    /// <summary>The longest time between two entries of an instance into a queue that it keeps entering.</summary>
-    public TimeSpan LongestEntryGap => _recurringQueues.Values.DefaultIfEmpty().Max();
+    /// <summary>The longest time for which an instance holds a lock, or pauses before it takes a recurring lock again.</summary>
+    public TimeSpan LongestCycle { get; }
 
     /// <summary>The longest time that an instance takes to start.</summary>
     public TimeSpan LongestStart { get; }

@@ -105,6 +105,22 @@ internal sealed record CleanRun(IReadOnlyList<RunEvent> Events, IReadOnlyList<IR
         return candidates.Except(RecurringQueues().Keys).Any();
     }
 
+    /// <summary>Returns the longest time from the creation of an ephemeral in a released queue to its deletion, even at a start.</summary>
+    public TimeSpan LongestHold()
+    {
+        var queues = ReleasedQueues().ToHashSet();
+        Dictionary<string, TimeSpan> createdAt = [];
+        List<TimeSpan> holds = [TimeSpan.Zero];
+        foreach (var answer in Events.OfType<RunEvent.Answered>())
+        {
+            if (answer.EnteredQueues.Any(queues.Contains))
+                createdAt[answer.Reply.Created[^1]] = answer.At;
+            else if (answer.Request.Op == OpCode.Delete && createdAt.Remove(answer.Request.Path, out var created))
+                holds.Add(answer.At - created);
+        }
+        return holds.Max();
+    }
+
     /// <summary>Returns the watches that have fired and were not set again.</summary>
     public IEnumerable<Holding> SpentWatches()
     {

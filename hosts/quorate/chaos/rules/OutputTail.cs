@@ -1,6 +1,6 @@
 namespace Quorate.Cli.Chaos;
 
-/// <summary>The last lines that an instance has printed. Routine log lines do not push a stack trace out.</summary>
+/// <summary>The last lines that an instance has printed. Log lines that repeat do not push a stack trace out.</summary>
 internal sealed class OutputTail
 {
     public const int LinesMax = 50;

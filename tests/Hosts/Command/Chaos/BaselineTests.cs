@@ -115,6 +115,13 @@ public sealed class BaselineTests
         Assert.True(record.MayShowMoreQueues());
     }
 
+    [Fact]
+    public void A_lock_that_is_held_for_long_at_the_start_may_be_held_as_long_again()
+    {
+        var run = Started().Create(1, "/init/a").Wait(20).Delete(1, "/init/a");
+        Assert.Equal(20, new Baseline([new(run.Events, [Stage(run, turns: 0)])]).LongestCycle.Seconds);
+    }
+
     [Theory, InlineData(2, 1, 2, true), InlineData(2, 1, 1, false), InlineData(1, 1, 2, false), InlineData(2, 20, 2, false)]
     public void A_queue_recurs_if_the_survivor_kept_entering_it_until_the_end(int lastTurns, int idleSeconds, int survivor, bool recurs)
     {
