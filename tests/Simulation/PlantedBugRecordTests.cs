@@ -1,9 +1,10 @@
 using System.Text.RegularExpressions;
 using Quorate.Simulation;
+using Quorate.Simulation.Checking;
 
 namespace Quorate.Tests.Simulation;
 
-/// <summary>The record of planted bugs agrees with the checkers, the worlds and the scenarios. These tests only read files.</summary>
+/// <summary>The record of planted bugs agrees with the checkers, the worlds and the scenarios. These tests run no world.</summary>
 public sealed partial class PlantedBugRecordTests
 {
     /// <summary>The checkers that are not the first to report any planted bug. This list may only get shorter.</summary>
@@ -13,6 +14,9 @@ public sealed partial class PlantedBugRecordTests
         "StaleMaster", "AuditSecrecy", "StepWork", "BoundedMemory", "Exception", "Protocol", "Determinism",
     ];
 
+    /// <summary>The subclasses of <see cref="Checker"/> that report nothing under their own name.</summary>
+    private static readonly string[] Helpers = ["DiagramData", "FaultAtlas", "Liveness", "TokenOrder"];
+
     private static readonly string ScenarioFolder = Path.Combine(DotnetCommand.Root, "tests", "Simulation", "scenarios");
 
     [Fact]
@@ -20,8 +24,10 @@ public sealed partial class PlantedBugRecordTests
     {
         var table = Lines("simulation/README.md").SkipWhile(static line => line != "| name | property |")
             .TakeWhile(static line => line.Length > 0);
-        var checkers = table.SelectMany(static row => NamesIn(row.Split('|')[1])).ToList();
-        Assert.NotEmpty(checkers);
+        var documented = table.SelectMany(static row => NamesIn(row.Split('|')[1])).ToList();
+        Assert.NotEmpty(documented);
+        var classes = typeof(Checker).Assembly.GetTypes().Where(static type => type.IsSubclassOf(typeof(Checker)) && !type.IsAbstract);
+        string[] checkers = [.. documented, .. classes.Select(static type => type.Name).Except(Helpers), "operator", "CostSearch"];
         Assert.Empty(checkers.Except(WithoutPlantedBug).Except(Record().Select(static pin => pin.Checker)));
     }
 

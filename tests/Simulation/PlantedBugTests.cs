@@ -77,12 +77,19 @@ public sealed class PlantedBugTests(PlantedBugTests.Replay replay) : IClassFixtu
     public async Task An_unknown_bug_is_not_found() => Assert.Equal(2, (await Run("Unheard")).Code);
 
     /// <summary>Runs the program with the planted bugs.</summary>
-    internal static async Task<(int Code, string Output, string Errors)> Run(params string[] arguments)
+    internal static Task<(int Code, string Output, string Errors)> Run(params string[] arguments) => RunIn(ProgramFolder(), arguments);
+
+    internal static string ProgramFolder()
+    {
+        var command = new FileInfo(QuorateProcess.CommandFile()).Directory!;
+        return Path.Combine(Root.FullName, "tests", "planted-bugs", "bin", command.Parent!.Name, command.Name);
+    }
+
+    /// <summary>Runs the program in a folder. It reads the record of the repository that contains this folder.</summary>
+    internal static async Task<(int Code, string Output, string Errors)> RunIn(string folder, params string[] arguments)
     {
         var cancel = TestContext.Current.CancellationToken;
-        var command = new FileInfo(QuorateProcess.CommandFile()).Directory!;
-        var program = Path.Combine(
-            Root.FullName, "tests", "planted-bugs", "bin", command.Parent!.Name, command.Name, "quorate-planted-bugs.dll");
+        var program = Path.Combine(folder, "quorate-planted-bugs.dll");
         var start = new ProcessStartInfo(Tools.Dotnet, [program, .. arguments])
         {
             RedirectStandardOutput = true,

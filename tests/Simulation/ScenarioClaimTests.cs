@@ -1,6 +1,6 @@
 namespace Quorate.Tests.Simulation;
 
-/// <summary>A scenario that no longer reaches its incident still passes. So it must fail with each bug in its fails-with line.</summary>
+/// <summary>A scenario fails with each planted bug in its fails-with line, and passes without it.</summary>
 [Slow]
 public sealed class ScenarioClaimTests
 {

@@ -20,7 +20,7 @@ internal sealed class CatchReplay(IReadOnlyList<Catch> record, ulong seeds)
         var areAllCheckersKept = true;
         // A bug that returns to its recorded checker may leave another checker without one.
         while (pins.FirstOrDefault(pin => !HasBug(pin.Checker)) is { } orphan)
-            areAllCheckersKept &= Restore(orphan);
+            areAllCheckersKept &= Restore([.. pins.Where(pin => pin.Checker == orphan.Checker)]);
         return areAllCaught && areAllCheckersKept;
     }
 
@@ -42,14 +42,20 @@ internal sealed class CatchReplay(IReadOnlyList<Catch> record, ulong seeds)
 
     private bool HasBug(string checker) => _current.Values.Any(caught => caught.Checker == checker);
 
-    /// <summary>Searches for a seed at which the recorded checker reports a bug first. Without one, the record stays as it is.</summary>
-    private bool Restore(Catch pin)
+    /// <summary>Searches for a seed at which a checker still reports one of its recorded bugs first. Without one, its pins stay.</summary>
+    private bool Restore(List<Catch> pinsOfChecker)
     {
-        var caught = Search(pin, pin.World, first: 1, seeds, pin.Checker);
-        if (caught is null)
-            Console.WriteLine($"The checker {pin.Checker} has lost its last planted bug, {pin.Bug}. Repair it, or plant another bug.");
-        _current[pin.Bug] = caught ?? pin;
-        return caught is not null;
+        foreach (var pin in pinsOfChecker)
+        {
+            if (Search(pin, pin.World, first: 1, seeds, pin.Checker) is not { } caught)
+                continue;
+            _current[pin.Bug] = caught;
+            return true;
+        }
+        foreach (var pin in pinsOfChecker)
+            _current[pin.Bug] = pin;
+        Console.WriteLine($"The checker {pinsOfChecker[0].Checker} has lost its last planted bug. Repair it, or plant another bug.");
+        return false;
     }
 
     private static Catch? Search(Catch pin, WorldKind? world, ulong first, ulong count, string? checker = null)

@@ -28,7 +28,7 @@ internal static class Simulate
             "Runs seeds for this many minutes, instead of --seeds. With --replay, the processor time that a run may take (0.5).");
         var jobs = ValueOption.Of<int>("--jobs", "N", "Number of seeds to run in parallel.", static () => Environment.ProcessorCount);
         var shard = ValueOption.Of<string?>("--shard", "I/N", "Runs only every N-th seed, starting with the I-th. I is 1 to N.");
-        var members = ValueOption.Of<int?>("--members", "N", "Number of voting members, instead of the seed's.");
+        var members = ValueOption.Of<int?>("--members", "N", "Number of voting members, unless the world sets its own.");
         var world = ValueOption.Of<string?>("--world", "NAME", "Runs all seeds in one kind of world. An unknown name lists them all.");
         var replay = new Option<string[]>("--replay")
         {

@@ -1,0 +1,34 @@
+namespace Quorate.Tests.Simulation;
+
+/// <summary>What the replay of planted bugs does with a record that is no longer true. A copy of the program reads such a record.</summary>
+[Slow]
+public sealed class StalePinTests
+{
+    [Fact]
+    public async Task A_checker_that_loses_its_last_bug_fails_the_replay()
+    {
+        var (code, output, _) = await Replay("RepliesBeforeFlush HerdEffect growth 1 1");
+        Assert.Equal(1, code);
+        Assert.Contains("The checker of RepliesBeforeFlush has changed from HerdEffect to ", output, StringComparison.Ordinal);
+        Assert.Contains("The checker HerdEffect has lost its last planted bug.", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_bug_that_no_seed_reveals_fails_the_replay()
+    {
+        var (code, output, _) = await Replay("None HerdEffect growth 1 1");
+        Assert.Equal(1, code);
+        Assert.StartsWith("None survived ", output, StringComparison.Ordinal);
+    }
+
+    private static async Task<(int Code, string Output, string Errors)> Replay(string pin)
+    {
+        using var repository = new TempFolder();
+        repository.Write("Kernel.sln", "");
+        var folder = Directory.CreateDirectory(Path.Combine(repository["tests"], "planted-bugs")).FullName;
+        foreach (var file in Directory.GetFiles(PlantedBugTests.ProgramFolder()))
+            File.Copy(file, Path.Combine(folder, Path.GetFileName(file)));
+        await File.WriteAllTextAsync(Path.Combine(folder, "catches.txt"), pin, TestContext.Current.CancellationToken);
+        return await PlantedBugTests.RunIn(folder, "--replay", "--seeds", "2");
+    }
+}
