@@ -82,6 +82,30 @@ internal static partial class SpecialWorlds
         Faults = [Parse("at 2.4s enable 1 for 2s stayJoint"), Parse("at 2.5s reconfig 2,3 add"), Parse("at 3.5s cut 1 | others for 1.5s")],
     }, "syncers", 4);
 
+    /// <summary>
+    /// Gives a cut-off leader a longer log than its successor has. It then asks for votes, or gets a snapshot that ends within its log.
+    /// </summary>
+    public static Scenario WithLongerStaleLog(Scenario scenario)
+    {
+        var chance = scenario.Choice("swarm stale log");
+        var others = string.Join(',', scenario.Ids.Skip(1));
+        var ending = Pick(ref chance, "at 5.9s kill leader for 1s", "at 5.7s snapshot others");
+        var flooder = new ClientPlan { Number = 2, Workload = Flooder.Name, Operations = 300, SessionTimeout = TimeSpan.FromSeconds(20) };
+        scenario = scenario with
+        {
+            Settings = new() { SnapshotsKept = 1, SegmentBytes = 4096 },
+            Limits = Scenario.SmallLimits,
+            Network = new() { Datagrams = true },
+            Clients = [.. scenario.Clients, flooder],
+        };
+        return Deployments.WithFaults(scenario,
+        [
+            "at 0s cut c1 | 1 for 6s", $"at 0s cut c2 | {others} for 6s", "at 2s ask leader moveLeadership 1",
+            "at 2.99s drop 1 -> others for 1s append", "at 3.2s cut 1 | others for 2.8s",
+            $"at 3s enable {others} for 4s evictEntries", ending,
+        ]);
+    }
+
     /// <summary>Drops the entries of a leader, and not its heartbeats, for much longer than it may lead like that (S-25).</summary>
     public static Scenario WithOnlyHeartbeats(Scenario scenario) => scenario with
     {

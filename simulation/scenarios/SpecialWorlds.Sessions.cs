@@ -34,6 +34,23 @@ internal static partial class SpecialWorlds
         Faults = [Parse("at 3s pause c1 for 40s"), .. Enumerable.Range(6, 80).Select(n => Parse($"at {500 * n}ms pause 1 for 300ms"))],
     }, SlowReaderClient.Name, 1), Intruder.Name, 1);
 
+    /// <summary>Pauses all contenders beyond their session timeout, often while a lock is on its way to one of them (S-44).</summary>
+    /// <remarks>They all queue up again simultaneously. In half of these worlds they then get the same, last sequence number.</remarks>
+    public static Scenario WithPausedContenders(Scenario scenario)
+    {
+        var chance = scenario.Choice("swarm paused contenders");
+        var contenders = Crowd(4, "locker", TimeSpan.FromMilliseconds(3));
+        return scenario with
+        {
+            Storm = TimeSpan.FromSeconds(20),
+            Settings = new() { MinSessionTimeout = TimeSpan.FromSeconds(2) },
+            Network = new() { Floor = TimeSpan.FromMilliseconds(20) },
+            FirstSequenceNumber = Pick(ref chance, 0, int.MaxValue),
+            Clients = [.. contenders.Select(static plan => plan with { SessionTimeout = TimeSpan.FromSeconds(2) })],
+            Faults = [.. Enumerable.Range(0, 5).Select(n => Parse($"at {3000 + 4000 * n + chance.Below(200)}ms pause clients for 2.5s"))],
+        };
+    }
+
     /// <summary>Lets bursts of requests queue up in punctual members. A session whose ping waits behind them must not expire.</summary>
     public static Scenario WithQueuedInputs(Scenario scenario) => WithClients(scenario with
     {
