@@ -68,6 +68,8 @@ internal static partial class SpecialWorlds
             Parse("at 4s cut 1 | others for 2s"), Parse("at 4s enable others for 3s splitAppend"),
             .. Enumerable.Range(1, 3).SelectMany(static turn =>
                 (Fault[])[Parse($"at {4000 + 400 * turn}ms rot 1 journal"), Parse($"at {4001 + 400 * turn}ms kill 1 for 1ms")]),
+            // Once the repair has begun, only the superblock remembers where the log ended.
+            Parse("at 6s kill 1 for 700ms after journal"), Parse("at 6.6s rot 1 journal"),
         ],
     };
 
