@@ -26,6 +26,11 @@ public sealed class MissingFeatureTests : IDisposable
         }
         """;
 
+    private const string NoFileLocks = """
+        #include <errno.h>
+        int flock(int file, int operation) { errno = ENOLCK; return -1; }
+        """;
+
     private const string NoUnixSockets = """
         #include <errno.h>
         #include <sys/socket.h>
@@ -88,6 +93,16 @@ public sealed class MissingFeatureTests : IDisposable
         Assert.Contains("quorate status needs a control socket", ensemble.Output, StringComparison.Ordinal);
         ensemble.Signal(Signals.Terminate);
         Assert.Equal(0, await ensemble.Exit(cancel));
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task Without_file_locks_a_server_warns()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        var library = await Compile(NoFileLocks, cancel);
+        await using var server = new QuorateProcess(ServerSettings.LongSessions) { Variables = { ["LD_PRELOAD"] = library } };
+        await server.Start(cancel);
+        Assert.True(await server.Prints("cannot lock the directory", TimeSpan.FromMinutes(1), cancel), server.Output);
     }
 
     private static ProcessStartInfo With(string library, params string[] arguments)
