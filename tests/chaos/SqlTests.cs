@@ -96,6 +96,23 @@ public class SqlTests
     }
 
     [Fact]
+    public void The_run_in_which_EF_Core_builds_a_model_draws_the_same_numbers_as_later_runs()
+    {
+        var numbers = new HashSet<long>();
+        for (var run = 0; run < 2; run++)
+            RunCalm(async database =>
+            {
+                await using var context = new UnusedContext(new DbContextOptionsBuilder().UseSqlite(database.ConnectionString).Options);
+                Assert.NotNull(context.Model);
+                numbers.Add(Random.Shared.NextInt64());
+            }, expected: "");
+        Assert.Single(numbers);
+    }
+
+    /// <summary>A context whose model no other test builds.</summary>
+    private sealed class UnusedContext(DbContextOptions options) : DbContext(options);
+
+    [Fact]
     public void A_storm_loses_statements_and_answers_and_delivers_some_after_their_sender_has_given_up()
     {
         var outcomes = new SortedSet<string>();

@@ -64,11 +64,15 @@ internal sealed class RandomHooks : HookGroup
 
     private static bool Fill(Span<byte> __0)
     {
-        // A static constructor runs in only one run. If it drew from the seed, all later numbers of that run would be different.
-        if (IProcess.Current is not { } process || IsInStaticConstructor())
+        // If code that only one run executes drew from the seed, all later numbers of that run would be different.
+        if (IProcess.Current is not { } process || new StackTrace().GetFrames().Any(IsExecutedOnce))
             return RunOriginal;
         foreach (ref var one in __0)
             one = (byte)process.NextRandom();
         return SkipOriginal;
     }
+
+    // EF Core gives each model a GUID, and keeps the model for later runs.
+    private static bool IsExecutedOnce(StackFrame frame) => frame.GetMethod()
+        is ConstructorInfo { IsStatic: true } or { DeclaringType.FullName: "Microsoft.EntityFrameworkCore.Infrastructure.ModelSource" };
 }
