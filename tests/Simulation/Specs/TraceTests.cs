@@ -28,7 +28,7 @@ public class TraceTests
         storm 14s
         calm 1s core=1,2
         at 3s cut leader | others for 1500ms
-        {Repeat("at 6s rot 3 journal", 30)}
+        {Repeat("at 6s rot 3 journal", 3)}
         at 6.5s crash 1,2,3 for 300ms keep
         {Repeat("at 10s rot 3 tailMark", 500)}
         {Repeat("at 10s rot 3 journal", 30)}

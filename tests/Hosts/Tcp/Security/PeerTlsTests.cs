@@ -220,7 +220,7 @@ public sealed class PeerTlsTests : IDisposable
                 server.2=127.0.0.1:4:5;6
                 quorate.peerSecret=the-secret-until-today
                 ssl.quorum.keyStore.location={PropertiesFile.Quote(files.KeyStore)}
-                ssl.quorum.trustStore.location={PropertiesFile.Quote(files.TrustStore)}
+                ssl.quorum.trustStore.location={PropertiesFile.Quote(files.TrustStore!)}
                 portUnification={step is 1 or 2}
                 sslQuorum={step >= 2}
                 """)).Build().Peers!;
@@ -245,7 +245,7 @@ public sealed class PeerTlsTests : IDisposable
                 server.2=127.0.0.1:4:5;6
                 sslQuorum=true
                 ssl.quorum.keyStore.location={PropertiesFile.Quote(files.KeyStore)}
-                ssl.quorum.trustStore.location={PropertiesFile.Quote(files.TrustStore)}
+                ssl.quorum.trustStore.location={PropertiesFile.Quote(files.TrustStore!)}
                 ssl.quorum.ciphersuites=TLS_ECDHE_ECDSA_WITH_AES_{bits}_GCM_SHA{(bits == 128 ? 256 : 384)}
                 """)).Build().Peers!;
         }
