@@ -8,7 +8,7 @@ namespace Quorate.Tests.Processes;
 public sealed class MissingFeatureTests : IDisposable
 {
     /// <summary>.NET looks the function up in libc itself, so the library cannot replace it, and installs a seccomp filter.</summary>
-    private const string NoFadvise = """
+    private static string Failing(string call, string error) => $$"""
         #include <errno.h>
         #include <linux/filter.h>
         #include <linux/seccomp.h>
@@ -17,18 +17,13 @@ public sealed class MissingFeatureTests : IDisposable
         __attribute__((constructor)) static void install(void) {
             struct sock_filter steps[] = {
                 BPF_STMT(BPF_LD | BPF_W | BPF_ABS, 0),
-                BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_fadvise64, 0, 1),
-                BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | ENOSYS),
+                BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_{{call}}, 0, 1),
+                BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | {{error}}),
                 BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
             };
             prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
             prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &(struct sock_fprog) { 4, steps });
         }
-        """;
-
-    private const string NoFileLocks = """
-        #include <errno.h>
-        int flock(int file, int operation) { errno = ENOLCK; return -1; }
         """;
 
     private const string NoUnixSockets = """
@@ -54,7 +49,7 @@ public sealed class MissingFeatureTests : IDisposable
     public async Task Without_fadvise_a_backup_succeeds_and_a_restart_says_what_it_needs()
     {
         var cancel = TestContext.Current.CancellationToken;
-        var library = await Compile(NoFadvise, cancel);
+        var library = await Compile(Failing("fadvise64", "ENOSYS"), cancel);
         await using var server = new QuorateProcess(ServerSettings.LongSessions) { Variables = { ["LD_PRELOAD"] = library } };
         await server.Start(cancel);
         Assert.True(await server.Prints("will not be able to restart", TimeSpan.FromMinutes(1), cancel), server.Output);
@@ -99,7 +94,7 @@ public sealed class MissingFeatureTests : IDisposable
     public async Task Without_file_locks_a_server_warns()
     {
         var cancel = TestContext.Current.CancellationToken;
-        var library = await Compile(NoFileLocks, cancel);
+        var library = await Compile(Failing("flock", "ENOLCK"), cancel);
         await using var server = new QuorateProcess(ServerSettings.LongSessions) { Variables = { ["LD_PRELOAD"] = library } };
         await server.Start(cancel);
         Assert.True(await server.Prints("cannot lock the directory", TimeSpan.FromMinutes(1), cancel), server.Output);
