@@ -18,16 +18,16 @@ public class SwarmTests
     {
         var found = new List<string>();
         var missing = Enum.GetValues<InputKind>().ToList();
-        for (ulong seed = 1; seed <= Seeds; seed++)
+        foreach (var (worldKind, seed) in Runs(members))
         {
             TestContext.Current.CancellationToken.ThrowIfCancellationRequested();
-            var command = $"quorate simulate --seed {seed} --world {WorldKinds.Of(seed, members)} --members {members}";
-            var world = new World(Swarm.Expand(seed, members));
+            var command = $"quorate simulate --seed {seed} --world {worldKind} --members {members}";
+            var world = new World(worldKind.Expand(seed, members));
             var outcome = world.Run();
             missing.RemoveAll(kind => world.Inputs[(int)kind] > 0);
             if (outcome.Violation is { } violation)
                 found.Add($"{command}: {violation}");
-            if (Swarm.RunsTwice(seed) && Outcome.Of(Swarm.Expand(seed, members)).Digest != outcome.Digest)
+            if (Swarm.RunsTwice(seed) && Outcome.Of(worldKind.Expand(seed, members)).Digest != outcome.Digest)
                 found.Add($"{command}: a second run has another digest.");
         }
         Assert.True(found.Count == 0, string.Join('\n', found));
@@ -52,6 +52,15 @@ public class SwarmTests
             "simulate", "--seed", seed.ToString(CultureInfo.InvariantCulture), "--members", members.ToString(CultureInfo.InvariantCulture));
         Assert.True(code == 0, output + errors);
         Assert.Contains(Outcome.Of(Swarm.Expand((ulong)seed, members)).Digest, output, StringComparison.Ordinal);
+    }
+
+    private static IEnumerable<(WorldKind World, ulong Seed)> Runs(int members)
+    {
+        for (ulong seed = 1; seed <= Seeds; seed++)
+            yield return (WorldKinds.Of(seed, members), seed);
+        // Few runs overload the admission gate, so a hundred seeds may draw none.
+        if (members > 1)
+            yield return (WorldKinds.Named("fleets"), 3);
     }
 
     /// <summary>Returns the kinds of inputs that the documented list of gaps names.</summary>
