@@ -105,11 +105,12 @@ internal static class Snapshot
     private static FolderInspection ReadStopped(string folder, string? logs, bool replacesFile)
     {
         var inspection = StoppedMember.Read(folder, logs, acceptsLoss: true);
-        if (inspection.Loss is not { } loss)
+        if (!inspection.HasLostEntries)
             return inspection;
+        var loss = $"{folder} lacks acknowledged writes: {inspection.Loss ?? "it is outdated, or its repair has not finished."}";
         if (replacesFile)
-            throw new StartRefusedException($"{folder} is corrupt: {loss} The existing backup may hold more. Name a new file after --to.");
-        Console.Error.WriteLine($"Warning: {folder} is corrupt, so this backup lacks acknowledged writes: {loss}");
+            throw new StartRefusedException($"{loss} The existing backup may hold more. Name a new file after --to.");
+        Console.Error.WriteLine($"Warning: {loss}");
         return inspection;
     }
 

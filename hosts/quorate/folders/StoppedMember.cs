@@ -37,6 +37,9 @@ internal static class StoppedMember
             throw new StartRefusedException($"{folder} holds no state that can be rebuilt: {inspection.Notes[0]}");
         if (inspection.State is not { Index.Value: > 0 })
             throw new StartRefusedException($"{folder} holds no state: its member has never taken part in an ensemble.");
+        if (LacksJournal(inspection, found))
+            throw new StartRefusedException($"{logs} has neither a journal nor a tail mark, so the writes since the last snapshot are "
+                + "missing. Put these files back, or restore an earlier backup.");
         return inspection;
     }
 

@@ -146,7 +146,8 @@ internal sealed class FolderInspection : IRecoverySink
     /// <summary>Whether the state certainly holds everything ever acknowledged, as far as the folder of one member can show.</summary>
     internal bool IsComplete => !HasLostEntries && IsOnlyMember(Members(out var self), self);
 
-    private bool HasLostEntries => _superblock.IsOutdated || !_superblock.RepairTarget.IsNone || Loss is not null;
+    /// <summary>Whether the member lacks acknowledged entries, by this loss or by an earlier one.</summary>
+    public bool HasLostEntries => _superblock.IsOutdated || !_superblock.RepairTarget.IsNone || Loss is not null;
 
     /// <summary>The newest term in the folder, also after the target. Fencing tokens after a restore must exceed its zxids.</summary>
     internal Term NewestTerm => _newestEntryTerm > _superblock.Term ? _newestEntryTerm : _superblock.Term;

@@ -73,15 +73,18 @@ public sealed class DamagedFolderTests
     }
 
     [Fact(Timeout = 300_000)]
-    public async Task A_server_without_its_journal_and_its_tail_mark_warns()
+    public async Task A_server_without_its_journal_and_its_tail_mark_warns_and_cannot_be_backed_up()
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = new QuorateProcess(ServerSettings.LongSessions);
         await server.Start(cancel);
         await JournalFiles.Created(server.Data);
-        await server.Kill();
+        Assert.Equal(0, await server.Terminate(cancel));   // writes a snapshot
         foreach (var file in Directory.GetFiles(server.Data, "journal-*").Append(Path.Combine(server.Data, "tailmark")))
             File.Delete(file);
+        using var folder = new TempFolder();
+        var backup = await QuorateProcess.Run(cancel, "snapshot", server.Data, "--dataLogDir", server.Data, "--to", folder["backup"]);
+        Assert.Contains("neither a journal nor a tail mark", backup.Errors, StringComparison.Ordinal);
         await server.Start(cancel);
         Assert.True(await server.Prints("neither a journal nor a tail mark", TimeSpan.FromMinutes(1), cancel), server.Output);
     }
