@@ -45,7 +45,7 @@ public sealed partial class QuorateConnection
         RequestPlain(OpCode.Sync, null, client => client.SyncAsync(cancellationToken), cancellationToken);
 
     /// <inheritdoc cref="ZooClient.WatchAsync"/>
-    /// <remarks>The watch ends with its session. A <see cref="TreeCache"/> continues in the next one.</remarks>
+    /// <remarks>The watch lasts only as long as its session. Use a <see cref="TreeCache"/> to track changes across sessions.</remarks>
     public ValueTask<ZnodeWatch> WatchAsync(string path, bool isRecursive = false, CancellationToken cancellationToken = default) =>
         Request(OpCode.AddWatch, path, client => client.WatchAsync(path, isRecursive, cancellationToken), cancellationToken);
 
@@ -85,7 +85,7 @@ public sealed partial class QuorateConnection
         {
             cancellationToken.ThrowIfCancellationRequested();
             var cause = $" There is no session with '{Options.ConnectionString}'.{_lastFault} Check that these are the servers' client " +
-                "ports, and that they run. Client and port must both use TLS, or neither.";
+                "ports and that the servers are running. The client and the port must both use TLS, or neither.";
             if (gap.IsCancellationRequested)
                 throw ClientErrors.BehindGap(op, path, cause);
             if (isWrite)

@@ -1,16 +1,16 @@
 namespace Quorate;
 
 /// <summary>
-/// The connection of a program to Quorate or ZooKeeper, for data, locks and elections. Create one and share it: it is thread-safe. It
-/// connects at its first use, and opens a new session whenever the current one has ended.
+/// Represents an application's connection to Quorate or ZooKeeper, used for data, locks and elections. This class is thread-safe; create
+/// one instance and share it. It connects on first use and opens a new session whenever the current one expires or is closed.
 /// </summary>
 /// <remarks>
-/// A read or write waits for a session, and fails as <see cref="GetSessionAsync"/> does if none can be opened. If its session ends before
-/// it is carried out, it is sent in the next one. No write is carried out twice. Calls that overlap can be carried out in any order.
-/// <see cref="ZooClientOptions.RequestTimeout"/> counts from the call, across sessions.
+/// Reads and writes wait for a session, and fail like <see cref="GetSessionAsync"/> if none can be opened. If the session is lost before a
+/// request is executed, the request is sent in the next session. A write is never applied twice. Concurrent calls may execute in any order.
+/// <see cref="ZooClientOptions.RequestTimeout"/> is measured from the start of the call, across sessions.
 /// <para>
-/// Ephemeral znodes and watches end with their session: set them up for each of <see cref="GetSessionsAsync"/>. For a write that needs a
-/// lock, use <see cref="Lease.Transaction"/>.
+/// Ephemeral znodes and watches do not outlive their session, so recreate them for each session that <see cref="GetSessionsAsync"/> yields.
+/// For a write that requires a lock, use <see cref="Lease.Transaction"/>.
 /// </para>
 /// </remarks>
 public sealed partial class QuorateConnection : IAsyncDisposable
@@ -34,12 +34,12 @@ public sealed partial class QuorateConnection : IAsyncDisposable
         public TaskCompletionSource<bool> Next { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 
-    /// <summary>Creates a connection. It does not connect yet.</summary>
-    /// <param name="options">The options of each session.</param>
+    /// <summary>Initializes a new instance of the <see cref="QuorateConnection"/> class without connecting.</summary>
+    /// <param name="options">The options to use for each session.</param>
     /// <param name="prepare">
-    /// Prepares each new session before it is handed out, for example with <see cref="ZooClient.AddAuthAsync"/>.
+    /// A callback that prepares each new session before it is used, for example by calling <see cref="ZooClient.AddAuthAsync"/>.
     /// </param>
-    /// <exception cref="ArgumentException">The connection string is malformed; the message says why.</exception>
+    /// <exception cref="ArgumentException">The connection string is malformed.</exception>
     public QuorateConnection(ZooClientOptions options, Func<ZooClient, CancellationToken, ValueTask>? prepare = null)
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -51,30 +51,34 @@ public sealed partial class QuorateConnection : IAsyncDisposable
         _random = new(options.Seed ?? BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));
     }
 
-    /// <summary>Creates a connection to these servers, with default options.</summary>
+    /// <summary>
+    /// Initializes a new instance of the <see cref="QuorateConnection"/> class with the specified servers and default options.
+    /// </summary>
     /// <inheritdoc cref="QuorateConnection(ZooClientOptions, Func{ZooClient, CancellationToken, ValueTask})"/>
     public QuorateConnection(string connectionString)
         : this(new ZooClientOptions { ConnectionString = connectionString }) { }
 
     /// <summary>
-    /// Raised when the state of the current session has changed, or a new session has begun. Handlers must return quickly; their exceptions
-    /// go to <see cref="ZooClientOptions.CallbackFailed"/>.
+    /// Occurs when the session state changes or a new session starts. Handlers must return quickly. Any exceptions they throw are passed to
+    /// <see cref="ZooClientOptions.CallbackFailed"/>.
     /// </summary>
     public event Action<SessionState>? StateChanged;
 
     /// <summary>
-    /// Raised when an attempt to open a session has failed. The connection retries. Handlers must return quickly; their exceptions go to
-    /// <see cref="ZooClientOptions.CallbackFailed"/>.
+    /// Occurs when an attempt to open a session fails. The connection retries automatically. Handlers must return quickly. Any exceptions
+    /// they throw are passed to <see cref="ZooClientOptions.CallbackFailed"/>.
     /// </summary>
     public event Action<Exception>? AttemptFailed;
 
-    /// <summary>The session that was opened last, which may have ended; null before the first.</summary>
+    /// <summary>
+    /// Gets the most recently opened session, which may no longer be alive, or <see langword="null"/> if none has been opened.
+    /// </summary>
     public ZooClient? Current => Volatile.Read(ref _session).Client;
 
-    /// <summary>The clock and timers that the sessions use.</summary>
+    /// <summary>Gets the clock and timers that the sessions use.</summary>
     public TimeProvider Time => Options.Transport!.Time;
 
-    /// <summary>Why the last attempt to open a session failed; null if it succeeded.</summary>
+    /// <summary>Gets the error from the last attempt to open a session, or <see langword="null"/> if the attempt succeeded.</summary>
     public Exception? LastError { get; private set; }
 
     /// <summary>Why the last connection to a server failed, as a sentence; empty if none has failed.</summary>
@@ -85,8 +89,8 @@ public sealed partial class QuorateConnection : IAsyncDisposable
 
     internal ZooClientOptions Options { get; }
 
-    /// <summary>Begins to connect, unless it has begun already. Does not wait.</summary>
-    /// <exception cref="ObjectDisposedException">The connection is disposed.</exception>
+    /// <summary>Starts connecting in the background. Subsequent calls have no effect.</summary>
+    /// <exception cref="ObjectDisposedException">The connection has been disposed.</exception>
     public void Open()
     {
         lock (_gate)
@@ -97,9 +101,9 @@ public sealed partial class QuorateConnection : IAsyncDisposable
     }
 
     /// <summary>Returns the current session. If there is none, waits for the outcome of the current attempt to open one.</summary>
-    /// <exception cref="ConnectionLossException">The attempt failed; the message says why. The connection retries.</exception>
-    /// <exception cref="ArgumentException">The chroot does not exist, or an option is invalid; the message says which.</exception>
-    /// <exception cref="ObjectDisposedException">The connection is disposed.</exception>
+    /// <exception cref="ConnectionLossException">The attempt failed. The connection retries automatically.</exception>
+    /// <exception cref="ArgumentException">The chroot does not exist, or an option is invalid.</exception>
+    /// <exception cref="ObjectDisposedException">The connection has been disposed.</exception>
     public async ValueTask<ZooClient> GetSessionAsync(CancellationToken cancellationToken = default)
     {
         Task<ZooClient> attempt;
@@ -112,8 +116,8 @@ public sealed partial class QuorateConnection : IAsyncDisposable
         return await attempt.WaitFor(cancellationToken).ConfigureAwait(IsSimulated);
     }
 
-    /// <summary>Returns the current session, then each new session after the previous one has ended.</summary>
-    /// <exception cref="ObjectDisposedException">The connection is disposed, which ends the loop.</exception>
+    /// <summary>Yields the current session, followed by each session that replaces it.</summary>
+    /// <exception cref="ObjectDisposedException">The connection has been disposed, which terminates the enumeration.</exception>
     public async IAsyncEnumerable<ZooClient> GetSessionsAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         SessionNode session;
@@ -131,7 +135,7 @@ public sealed partial class QuorateConnection : IAsyncDisposable
         }
     }
 
-    /// <summary>Closes the current session. No other is opened.</summary>
+    /// <summary>Closes the current session and stops opening new ones.</summary>
     public async ValueTask DisposeAsync()
     {
         Task? life;

@@ -3,30 +3,37 @@ namespace Quorate;
 // The end of a session from outside, by another process than its owner.
 public sealed partial class ZooClient
 {
-    /// <summary>The session's password: 16 bytes. A client with it and the id can resume the session, or close it.</summary>
+    /// <summary>
+    /// Gets the 16-byte session password. Any client that knows the session ID and password can resume or close the session.
+    /// </summary>
     public ReadOnlyMemory<byte> SessionPassword => Ask(static client => client.Password.ToArray());
 
-    /// <summary>Closes the session of another client, which deletes its ephemeral znodes at once.</summary>
+    /// <summary>Closes another client's session, which immediately deletes its ephemeral znodes.</summary>
     /// <remarks>
-    /// Call it only when the owner has ended for certain. An owner that still runs relies on its locks until its fence, while others
-    /// already get them.
+    /// Call this method only if you are certain that the owning process has exited. An owner that is still running relies on its locks
+    /// until their lease deadline, even though other clients can already acquire them.
     /// </remarks>
-    /// <param name="options">The servers, TLS, and in <see cref="ZooClientOptions.ConnectTimeout"/> how long to try.</param>
+    /// <param name="options">The servers and TLS options. <see cref="ZooClientOptions.ConnectTimeout"/> limits how long to retry.</param>
     /// <param name="session">The owner's <see cref="Session"/>.</param>
     /// <param name="password">The owner's <see cref="SessionPassword"/>.</param>
-    /// <param name="identities">Arguments for <see cref="AddAuthAsync"/>, for servers that serve no client without an identity.</param>
-    /// <param name="cancellationToken">Ends the attempts.</param>
-    /// <returns>True if this call has closed the session; false if it had ended, or the password is wrong.</returns>
-    /// <exception cref="ArgumentException">An option, the id or the length of the password is invalid.</exception>
-    /// <exception cref="ConnectionLossException">No server confirmed the end in time. The session ends by its timeout.</exception>
-    /// <exception cref="AuthFailedException">A server refused an identity, or demands one. The session ends by its timeout.</exception>
+    /// <param name="identities">The arguments to <see cref="AddAuthAsync"/>, for servers that require authentication.</param>
+    /// <param name="cancellationToken">A token to cancel the operation.</param>
+    /// <returns>
+    /// <see langword="true"/> if this call closed the session; <see langword="false"/> if the session no longer exists or the password is
+    /// wrong.
+    /// </returns>
+    /// <exception cref="ArgumentException">An option, the session ID or the password length is invalid.</exception>
+    /// <exception cref="ConnectionLossException">No server confirmed the close in time. The session expires after its timeout.</exception>
+    /// <exception cref="AuthFailedException">
+    /// A server rejected an identity or requires authentication. The session expires after its timeout.
+    /// </exception>
     public static async ValueTask<bool> CloseSessionAsync(
         ZooClientOptions options, SessionId session, ReadOnlyMemory<byte> password,
         IEnumerable<(string Scheme, byte[] Credential)>? identities = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(options);
         if (session == SessionId.None || password.Length != ConnectResponse.PasswordLength)
-            throw new ArgumentException($"Session {session} cannot be closed. Expected: an id other than 0, and a password of 16 bytes.");
+            throw new ArgumentException($"Cannot close session {session}. Expected: a nonzero id and a 16-byte password.");
         var closer = new ZooClient(options);
         await using var disposing = closer.ConfigureAwait(IsSimulated);
         closer.StateChanged -= closer.Count;   // the meters count this process's own sessions
@@ -62,7 +69,7 @@ public sealed partial class ZooClient
         {
             throw new ConnectionLossException(OpCode.CloseSession, null, SilentFolder($"did not close session {Session}") ??
                 $"None of {string.Join(", ", _servers.Servers)} closed session {Session} within " +
-                $"{_options.ConnectTimeout.TotalSeconds:0.###} s, so it ends by its timeout.{LastFault} Check the network and TLS.");
+                $"{_options.ConnectTimeout.TotalSeconds:0.###} s, so it is left to expire.{LastFault} Check the network and TLS.");
         }
     }
 }

@@ -161,7 +161,7 @@ public sealed partial class ZooClient
             return;
         Close(link);
         var most = $"{_options.MaxReplyBytes} bytes (ZooClientOptions.MaxReplyBytes)";
-        Lose(link, $"the server sent a frame longer than {most}, or of negative length");
+        Lose(link, $"the server sent a frame longer than {most}, or with a negative length");
     }
 
     /// <summary>Carries out the effects of the client session. A failed effect can cause further effects.</summary>

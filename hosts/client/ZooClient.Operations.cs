@@ -3,7 +3,7 @@ namespace Quorate;
 // The operations. Paths are absolute and relative to the chroot.
 public sealed partial class ZooClient
 {
-    /// <summary>Matches any version, in setData, delete and the like.</summary>
+    /// <summary>Matches any version in operations such as setData and delete.</summary>
     public const int AnyVersion = -1;
 
     private readonly OperationPool<CreatedZnode> _creates = new();
@@ -26,16 +26,16 @@ public sealed partial class ZooClient
 
     /// <summary>Creates a znode.</summary>
     /// <param name="path">
-    /// The path. The parent must exist and must not be ephemeral. A sequential znode gets a number of ten digits at the end.
+    /// The znode path. The parent must exist and must not be ephemeral. For a sequential znode, a ten-digit sequence number is appended.
     /// </param>
-    /// <param name="data">The data. The servers' jute.maxbuffer limits the size.</param>
-    /// <param name="kind">The kind of znode. Containers are deleted some time after their last child.</param>
+    /// <param name="data">The data to store. Its size is limited by the servers' jute.maxbuffer setting.</param>
+    /// <param name="kind">The kind of znode. A container is deleted some time after its last child is removed.</param>
     /// <param name="acl">The access control list; <see cref="AclRule.Open"/> by default.</param>
-    /// <param name="timeToLive">
-    /// For the two kinds with a time to live: the znode is deleted after this time without changes and without children.
+    /// <param name="timeToLive">For the two TTL kinds, how long the znode can remain unmodified and childless before it is deleted.</param>
+    /// <param name="cancellationToken">
+    /// A token to cancel the wait. If the request has already been sent, the znode may still be created.
     /// </param>
-    /// <param name="cancellationToken">Ends the wait. If the request was sent, the znode may still be created.</param>
-    /// <exception cref="NodeExistsException">The znode exists already.</exception>
+    /// <exception cref="NodeExistsException">The znode already exists.</exception>
     /// <exception cref="NoNodeException">The parent does not exist.</exception>
     /// <exception cref="UnknownOutcomeException">The connection was lost. The znode may have been created.</exception>
     public ValueTask<CreatedZnode> CreateAsync(
@@ -55,8 +55,10 @@ public sealed partial class ZooClient
         return Begin(operation, cancellationToken);
     }
 
-    /// <summary>Creates a znode and its ancestors, unless they exist. The new znodes are persistent and have no data.</summary>
-    /// <remarks>Each znode is a request of its own. If a request fails, the ancestors before it remain, and you can call again.</remarks>
+    /// <summary>Creates a znode and its ancestors if they do not exist. The new znodes are persistent and empty.</summary>
+    /// <remarks>
+    /// Each znode is created by a separate request. If one fails, the ancestors created so far remain, and it is safe to retry.
+    /// </remarks>
     public ValueTask EnsureExistsAsync(string path, CancellationToken cancellationToken = default)
     {
         Check(path);
@@ -65,7 +67,7 @@ public sealed partial class ZooClient
 
     /// <summary>Deletes a znode that has no children.</summary>
     /// <exception cref="NoNodeException">The znode does not exist.</exception>
-    /// <exception cref="BadVersionException">The znode has another version.</exception>
+    /// <exception cref="BadVersionException">The znode's version does not match.</exception>
     /// <exception cref="NotEmptyException">The znode has children.</exception>
     public ValueTask DeleteAsync(string path, int version = AnyVersion, CancellationToken cancellationToken = default)
     {
@@ -74,7 +76,7 @@ public sealed partial class ZooClient
         return BeginPlain(operation, cancellationToken);
     }
 
-    /// <summary>Returns the Stat of a znode; null if it does not exist.</summary>
+    /// <summary>Returns the Stat of a znode, or <see langword="null"/> if the znode does not exist.</summary>
     public ValueTask<Stat?> ExistsAsync(string path, CancellationToken cancellationToken = default) =>
         Begin(Existence(path, watch: false), cancellationToken);
 
@@ -83,9 +85,9 @@ public sealed partial class ZooClient
     public ValueTask<ZnodeData> GetDataAsync(string path, CancellationToken cancellationToken = default) =>
         Begin(Content(path, watch: false), cancellationToken);
 
-    /// <summary>Sets the data of a znode, and returns the new Stat.</summary>
+    /// <summary>Sets a znode's data and returns the new Stat.</summary>
     /// <exception cref="NoNodeException">The znode does not exist.</exception>
-    /// <exception cref="BadVersionException">The znode has another version: another client has changed it.</exception>
+    /// <exception cref="BadVersionException">The version does not match because another client modified the znode.</exception>
     public ValueTask<Stat> SetDataAsync(
         string path, ReadOnlyMemory<byte> data, int version = AnyVersion, CancellationToken cancellationToken = default)
     {
@@ -95,12 +97,12 @@ public sealed partial class ZooClient
         return Begin(operation, cancellationToken);
     }
 
-    /// <summary>Returns the children of a znode, and its Stat.</summary>
+    /// <summary>Returns a znode's children and its Stat.</summary>
     /// <exception cref="NoNodeException">The znode does not exist.</exception>
     public ValueTask<ZnodeChildren> GetChildrenAsync(string path, CancellationToken cancellationToken = default) =>
         Begin(Listing(path, watch: false), cancellationToken);
 
-    /// <summary>Returns the number of all descendants of a znode.</summary>
+    /// <summary>Returns the total number of descendants of a znode.</summary>
     public ValueTask<int> CountDescendantsAsync(string path, CancellationToken cancellationToken = default) =>
         Begin(Named(_counts, OpCode.GetAllChildrenNumber, path, static (in _, ref reader) => reader.Int()), cancellationToken);
 
@@ -120,8 +122,8 @@ public sealed partial class ZooClient
             return new(rules, reply.Stat);
         }), cancellationToken);
 
-    /// <summary>Sets the ACL of a znode, and returns the new Stat. <paramref name="aclVersion"/> is compared with Stat.Aversion.</summary>
-    /// <exception cref="InvalidAclException">The list is empty, or an entry's id does not match its scheme.</exception>
+    /// <summary>Sets a znode's ACL and returns the new Stat. <paramref name="aclVersion"/> is compared with Stat.Aversion.</summary>
+    /// <exception cref="InvalidAclException">The list is empty, or an entry's ID is not valid for its scheme.</exception>
     public ValueTask<Stat> SetAclAsync(
         string path, IReadOnlyList<AclRule> acl, int aclVersion = AnyVersion, CancellationToken cancellationToken = default)
     {
@@ -132,15 +134,17 @@ public sealed partial class ZooClient
         return Begin(operation, cancellationToken);
     }
 
-    /// <summary>Waits until the server of this session has applied all writes acknowledged before the call. Later reads see them.</summary>
+    /// <summary>
+    /// Waits until the connected server has applied all writes acknowledged before the call. Subsequent reads see those writes.
+    /// </summary>
     public ValueTask SyncAsync(CancellationToken cancellationToken = default) =>
         BeginPlain(Named(_plainOperations, OpCode.Sync, "/", static (in _, ref _) => default), cancellationToken);
 
     /// <summary>
-    /// Adds an identity to the session; for the scheme digest, the credential is <c>user:password</c>. The client sends it again after each
-    /// reconnect.
+    /// Adds an identity to the session. For the digest scheme, the credential is <c>user:password</c>. The client resends the credential
+    /// each time it reconnects.
     /// </summary>
-    /// <exception cref="AuthFailedException">The server rejected the credential, and the session has ended.</exception>
+    /// <exception cref="AuthFailedException">The server rejected the credential, and the session is no longer usable.</exception>
     public ValueTask AddAuthAsync(string scheme, ReadOnlyMemory<byte> credential, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(scheme);
@@ -152,7 +156,7 @@ public sealed partial class ZooClient
         return BeginPlain(operation, cancellationToken);
     }
 
-    /// <summary>Returns the identities of this session, as its server sees them.</summary>
+    /// <summary>Returns this session's identities as seen by the server.</summary>
     public ValueTask<IReadOnlyList<ZooIdentity>> WhoAmIAsync(CancellationToken cancellationToken = default)
     {
         Check("/");
@@ -165,22 +169,24 @@ public sealed partial class ZooClient
         }), cancellationToken);
     }
 
-    /// <summary>Creates a transaction: several writes that succeed or fail together.</summary>
+    /// <summary>Creates a transaction, a group of writes that succeed or fail atomically.</summary>
     public ZooTransaction Transaction() => new(new(this), _servers.Chroot);
 
     /// <summary>Creates a batch of reads, sent as one request.</summary>
     public ZooReadBatch ReadBatch() => new(this, _servers.Chroot);
 
-    /// <summary>Returns the members of the ensemble.</summary>
+    /// <summary>Returns the cluster membership.</summary>
     public ValueTask<EnsembleConfig> GetConfigAsync(CancellationToken cancellationToken = default) =>
         Begin(Config(watch: false), cancellationToken);
 
-    /// <summary>Changes the members of the ensemble. Returns when the removed members are no longer needed.</summary>
+    /// <summary>Changes the cluster membership. Completes when the removed members are no longer needed.</summary>
     /// <exception cref="ReconfigRefusedException">
-    /// Reconfig is disabled, another reconfig is in progress, or a new member is not connected or not up to date.
+    /// Reconfiguration is disabled or already in progress, or a new member is not connected or has not caught up.
     /// </exception>
-    /// <exception cref="BadVersionException">The members have changed since <see cref="EnsembleChange.Version"/>.</exception>
-    /// <exception cref="NoAuthException">The session may not write /zookeeper/config. By default only the super user may.</exception>
+    /// <exception cref="BadVersionException">The membership has changed since <see cref="EnsembleChange.Version"/>.</exception>
+    /// <exception cref="NoAuthException">
+    /// The session does not have write permission on /zookeeper/config. By default, only the superuser does.
+    /// </exception>
     public ValueTask<EnsembleConfig> ReconfigAsync(EnsembleChange change, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(change);

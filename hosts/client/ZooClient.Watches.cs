@@ -6,29 +6,34 @@ public sealed partial class ZooClient
     private readonly Dictionary<(string Path, ClientWatchKinds Kind), OneShotWatch> _once = [];
     private readonly Dictionary<(string Path, bool IsRecursive), List<ZnodeWatch>> _lasting = [];
 
-    /// <summary>Returns the data of a znode, and watches for its first change or deletion.</summary>
+    /// <summary>Returns a znode's data and sets a one-shot watch that fires when the znode is modified or deleted.</summary>
     /// <exception cref="NoNodeException">
-    /// The znode does not exist, and no watch is set. Use <see cref="WatchExistsAsync"/> to wait for its creation.
+    /// The znode does not exist, so no watch was set. Use <see cref="WatchExistsAsync"/> to wait for it to be created.
     /// </exception>
     public ValueTask<Watched<ZnodeData>> WatchDataAsync(string path, CancellationToken cancellationToken = default) =>
         WatchOnce(Content(path, watch: true), new(Absolute(path), WatcherType.Data), scope: null, cancellationToken);
 
-    /// <summary>Returns the children of a znode, and watches for the first child created or deleted, or the znode's deletion.</summary>
-    /// <exception cref="NoNodeException">The znode does not exist, and no watch is set.</exception>
+    /// <summary>
+    /// Returns a znode's children and sets a one-shot watch that fires when a child is created or deleted, or the znode itself is deleted.
+    /// </summary>
+    /// <exception cref="NoNodeException">The znode does not exist, so no watch was set.</exception>
     public ValueTask<Watched<ZnodeChildren>> WatchChildrenAsync(string path, CancellationToken cancellationToken = default) =>
         WatchChildren(path, scope: null, cancellationToken);
 
-    /// <summary>Returns the Stat of a znode, null if it does not exist, and watches for its creation or first change.</summary>
+    /// <summary>
+    /// Returns a znode's Stat, or <see langword="null"/> if the znode does not exist, and sets a one-shot watch that fires when it is
+    /// created or changes.
+    /// </summary>
     public ValueTask<Watched<Stat?>> WatchExistsAsync(string path, CancellationToken cancellationToken = default) =>
         WatchExists(path, scope: null, cancellationToken);
 
-    /// <summary>Returns the members of the ensemble, and watches for their first change.</summary>
+    /// <summary>Returns the cluster membership and sets a one-shot watch that fires when it changes.</summary>
     public ValueTask<Watched<EnsembleConfig>> WatchConfigAsync(CancellationToken cancellationToken = default) =>
         WatchOnce(Config(watch: true), new(EnsembleConfig.Path, WatcherType.Data), scope: null, cancellationToken);
 
     /// <summary>
-    /// Watches a znode, whether it exists or not, until the watch is disposed. If <paramref name="isRecursive"/> is true, its descendants
-    /// are watched as well.
+    /// Watches a znode, whether or not it exists, until the watch is disposed. If <paramref name="isRecursive"/> is <see langword="true"/>,
+    /// its descendants are also watched.
     /// </summary>
     public async ValueTask<ZnodeWatch> WatchAsync(string path, bool isRecursive = false, CancellationToken cancellationToken = default)
     {
@@ -66,7 +71,10 @@ public sealed partial class ZooClient
         }
     }
 
-    /// <summary>Whether this session has a watch of this type on a path. ZooKeepers before 3.9 check the watches of all sessions.</summary>
+    /// <summary>
+    /// Determines whether this session has a watch of the specified type on a path. ZooKeeper versions before 3.9 check all sessions'
+    /// watches.
+    /// </summary>
     public ValueTask<bool> HasWatchAsync(string path, WatcherType type, CancellationToken cancellationToken = default)
     {
         var operation = Named(_answers, OpCode.CheckWatches, path, static (in answer, ref _) =>
@@ -76,9 +84,9 @@ public sealed partial class ZooClient
     }
 
     /// <summary>
-    /// Removes all watches of a type that this session has on a path. Tasks that wait for such a watch are cancelled, and a
-    /// <see cref="ZnodeWatch"/> gets no more events. ZooKeeper servers before 3.9 do not support the persistent and recursive types here;
-    /// use Any.
+    /// Removes this session's watches of the specified type from a path. Tasks waiting on those watches are cancelled, and a
+    /// <see cref="ZnodeWatch"/> receives no further events. ZooKeeper versions before 3.9 do not support the persistent and recursive types
+    /// here; use Any instead.
     /// </summary>
     /// <exception cref="NoWatcherException">There is no such watch.</exception>
     public ValueTask RemoveWatchesAsync(string path, WatcherType type, CancellationToken cancellationToken = default)

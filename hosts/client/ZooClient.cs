@@ -3,16 +3,17 @@ using Quorate.Hosts;
 namespace Quorate;
 
 /// <summary>
-/// A single session with Quorate or ZooKeeper, for code that depends on its session. Other code uses <see cref="QuorateConnection"/>. The
-/// client reconnects to any of the servers while the session lives, pipelines requests, and sets watches again. It is thread-safe.
+/// Represents a single session with Quorate or ZooKeeper. Use it for code that is tied to one session; otherwise, use
+/// <see cref="QuorateConnection"/>. The client pipelines requests, reconnects to any server while the session is alive, and restores its
+/// watches. This class is thread-safe.
 /// </summary>
 /// <remarks>
-/// After the session has expired, every call fails with <see cref="SessionExpiredException"/>. Continue in a new session then, and do not
-/// carry out decisions made under the old one. Paths begin with a slash, and are below the chroot.
+/// Once the session expires, every call throws <see cref="SessionExpiredException"/>. Open a new session, and do not act on decisions made
+/// in the old one. Paths start with a slash and are relative to the chroot.
 /// <para>
-/// Requests are carried out in the order of the calls. Without a connection they wait for the next one. Requests that were outstanding when
-/// a connection was lost, or reach <see cref="ZooClientOptions.RequestTimeout"/>, fail with <see cref="ConnectionLossException"/>, or with
-/// <see cref="UnknownOutcomeException"/> if they may have been carried out.
+/// Requests execute in call order, and are queued while the client is disconnected. A request that is in flight when the connection is
+/// lost, or that exceeds <see cref="ZooClientOptions.RequestTimeout"/>, fails with <see cref="ConnectionLossException"/>, or with
+/// <see cref="UnknownOutcomeException"/> if it may have been applied.
 /// </para>
 /// </remarks>
 public sealed partial class ZooClient : IAsyncDisposable
@@ -79,10 +80,10 @@ public sealed partial class ZooClient : IAsyncDisposable
 
     /// <summary>Opens a session.</summary>
     /// <exception cref="ArgumentException">
-    /// An option is invalid, the chroot does not exist, or the session file cannot be written. The message says which and what to do.
+    /// An option is invalid, the chroot does not exist, or the session file cannot be written.
     /// </exception>
     /// <exception cref="ConnectionLossException">
-    /// No server opened a session within <see cref="ZooClientOptions.ConnectTimeout"/>. The message says why.
+    /// No session could be opened within <see cref="ZooClientOptions.ConnectTimeout"/>.
     /// </exception>
     public static async ValueTask<ZooClient> ConnectAsync(ZooClientOptions options, CancellationToken cancellationToken = default)
     {
@@ -115,24 +116,24 @@ public sealed partial class ZooClient : IAsyncDisposable
         ConnectAsync(new ZooClientOptions { ConnectionString = connectionString }, cancellationToken);
 
     /// <summary>
-    /// Raised when the state of the session has changed. Calls come in order and do not overlap. Handlers must return quickly; their
-    /// exceptions go to <see cref="ZooClientOptions.CallbackFailed"/>.
+    /// Occurs when the session state changes. Events are raised in order, one at a time. Handlers must return quickly. Any exceptions they
+    /// throw are passed to <see cref="ZooClientOptions.CallbackFailed"/>.
     /// </summary>
     public event Action<SessionState>? StateChanged;
 
-    /// <summary>The state of the session, as far as the client knows.</summary>
+    /// <summary>Gets the last known session state.</summary>
     public SessionState State => _state;
 
     /// <summary>
-    /// The local address of the last connection. Other computers on that network can reach this computer there. Null if the transport has
-    /// none.
+    /// Gets the local address of the most recent connection, or <see langword="null"/> if the transport has none. Other hosts on that
+    /// network can reach this machine at this address.
     /// </summary>
     public IPAddress? LocalAddress { get; private set; }
 
-    /// <summary>The session's id.</summary>
+    /// <summary>Gets the session ID.</summary>
     public SessionId Session => Ask(static client => client.Session);
 
-    /// <summary>The session timeout that the server granted.</summary>
+    /// <summary>Gets the session timeout that the server granted.</summary>
     public TimeSpan SessionTimeout => Ask(static client => client.Timeout);
 
     /// <summary>
@@ -143,23 +144,23 @@ public sealed partial class ZooClient : IAsyncDisposable
     internal Instant FenceAt => _failure is null ? Ask(static client => client.FenceAt) + FenceLead : Instant.Origin;
 
     /// <summary>
-    /// Whether a pong proves that the current leader has renewed the session. Quorate servers announce that in the handshake. ZooKeeper
-    /// followers answer pings on their own.
+    /// Gets a value indicating whether a ping response proves that the current leader has renewed the session. Quorate servers advertise
+    /// this during the handshake, whereas ZooKeeper followers answer pings locally.
     /// </summary>
     public bool ArePongsConfirmed => Ask(static client => client.ArePongsConfirmed);
 
     /// <summary>The current time of the client's clock, which continues while the computer is suspended.</summary>
     internal Instant Now => NowOf(_transport.Time);
 
-    /// <summary>The clock and timers of the client's transport.</summary>
+    /// <summary>Gets the clock and timers of the client's transport.</summary>
     public TimeProvider Time => _transport.Time;
 
-    /// <summary>Completes when the session has ended, with its final state: expired, closed, or authentication failed.</summary>
+    /// <summary>Gets a task that completes with the session's final state: expired, closed, or authentication failed.</summary>
     public Task<SessionState> Ended => _ended.Task;
 
     /// <summary>
-    /// Closes the session, which deletes its ephemeral znodes and its watches. Waits for the server for at most
-    /// <see cref="ZooClientOptions.CloseTimeout"/>.
+    /// Closes the session, which deletes its ephemeral znodes and watches. Waits up to <see cref="ZooClientOptions.CloseTimeout"/> for the
+    /// server to confirm.
     /// </summary>
     public async ValueTask DisposeAsync()
     {
@@ -235,8 +236,8 @@ public sealed partial class ZooClient : IAsyncDisposable
             cancellationToken.ThrowIfCancellationRequested();
             throw new ConnectionLossException(OpCode.CreateSession, null, SilentFolder("opened no session") ??
                 $"None of {string.Join(", ", _servers.Servers)} opened a session within {_options.ConnectTimeout.TotalSeconds:0.###} s " +
-                $"(ZooClientOptions.ConnectTimeout).{LastFault} Check that these are the servers' client ports, and that they run. " +
-                "Client and port must both use TLS, or neither. For a host name, also check the name servers.");
+                $"(ZooClientOptions.ConnectTimeout).{LastFault} Check that these are the servers' client ports and that the servers are " +
+                "running. The client and the port must both use TLS, or neither. For a hostname, also check DNS.");
         }
     }
 
@@ -245,8 +246,8 @@ public sealed partial class ZooClient : IAsyncDisposable
     private string? Folder => (_transport as TcpTransport)?.Folder;
 
     private string? SilentFolder(string what) => Folder is not { } folder ? null
-        : $"The server of {folder} {what} within {_options.ConnectTimeout.TotalSeconds:0.###} s.{LastFault} "
-            + $"quorate status --dir {folder} says why.";
+        : $"The server in {folder} {what} within {_options.ConnectTimeout.TotalSeconds:0.###} s.{LastFault} "
+            + $"Run quorate status --dir {folder} to find out why.";
 
     private async Task CheckChroot(CancellationToken cancellationToken)
     {
@@ -268,7 +269,7 @@ public sealed partial class ZooClient : IAsyncDisposable
     internal static Instant NowOf(TimeProvider time) =>
         new((long)(time.GetTimestamp() * ((double)TimeSpan.TicksPerSecond / time.TimestampFrequency)));
 
-    private string LastFault => _lastFault.Length == 0 ? "" : $" The last attempt: {_lastFault.TrimEnd('.')}.";
+    private string LastFault => _lastFault.Length == 0 ? "" : $" Last attempt: {_lastFault.TrimEnd('.')}.";
 
     private T Ask<T>(Func<Kernel.Clients.ClientSession, T> question)
     {

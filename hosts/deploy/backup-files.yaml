@@ -1,4 +1,4 @@
-# A pod with the chart's backups at /backups, to list them and to copy them in and out: chart/README.md. The image of Quorate has no
+# Mounts the chart's backups at /backups, so that you can list them and copy them in and out (see chart/README.md). The Quorate image has no
 # shell. Delete the pod afterwards: while it holds the volume, jobs on other nodes cannot mount it.
 apiVersion: v1
 kind: Pod
@@ -8,7 +8,7 @@ spec:
   restartPolicy: Never
   terminationGracePeriodSeconds: 1
   automountServiceAccountToken: false
-  # The first pod that uses a claim decides where its volume is made.
+  # The first pod to use a claim determines where its volume is provisioned.
   affinity:
     podAffinity:
       preferredDuringSchedulingIgnoredDuringExecution:
@@ -17,7 +17,7 @@ spec:
             topologyKey: kubernetes.io/hostname
             labelSelector:
               matchLabels: { statefulset.kubernetes.io/pod-name: quorate-0 }
-  # As the chart's podSecurityContext, because only its owner can read a backup.
+  # Must match the chart's podSecurityContext, because backups are readable only by their owner.
   securityContext:
     runAsNonRoot: true
     runAsUser: 65532

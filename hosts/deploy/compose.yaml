@@ -1,6 +1,6 @@
 # Three members on one Docker host, for tests and development: docker compose -f compose.yaml up
-# Clients connect to 127.0.0.1:2181, 2182 or 2183. A member knows by its host name which server line is its own.
-# An application waits until the ensemble serves with: depends_on: { quorate1: { condition: service_healthy } }
+# Clients connect to 127.0.0.1:2181, 2182 or 2183. Each member finds its own server line by host name.
+# To make an application wait until the cluster is serving: depends_on: { quorate1: { condition: service_healthy } }
 x-member: &member
   image: &image quorate:0.1.0
   restart: unless-stopped
@@ -8,12 +8,12 @@ x-member: &member
     QUORATE_SERVER_1: "quorate1:2888:3888"
     QUORATE_SERVER_2: "quorate2:2888:3888"
     QUORATE_SERVER_3: "quorate3:2888:3888"
-    # With this port in the server lines, Curator would replace its servers by names that only the containers know.
+    # If this port were in the server lines, Curator would switch to host names that resolve only inside the containers.
     QUORATE_CLIENT_PORT: "2181"
-    # A member that has lost its volume returns by itself.
+    # A member that loses its volume rejoins automatically.
     QUORATE_AUTOPILOT: "true"
     QUORATE_PEER_SECRET_FILE: /secret/peer-secret
-  # The check of the image also passes without a leader.
+  # The image's default health check passes even without a leader.
   healthcheck:
     test: [CMD, /usr/bin/quorate, hook, check-serving]
     interval: 5s
@@ -22,7 +22,7 @@ x-member: &member
     secret: { condition: service_completed_successfully }
 
 services:
-  # Makes the random secret by which the members know each other, at the first start.
+  # On first start, generates the random secret that members use to authenticate each other.
   secret:
     image: *image
     command: [hook, make-secret, /data/peer-secret]

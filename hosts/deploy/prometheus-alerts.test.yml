@@ -16,15 +16,15 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: quorate, instance: a }
             exp_annotations:
-              summary: Member a does not answer.
-              description: Look at its log. An ensemble of three serves without one member, but not without two.
+              summary: Member a is not responding.
+              description: Check its log. A three-member cluster tolerates the loss of one member, but not two.
       - alertname: QuorateNotServing
         eval_time: 2m
         exp_alerts:
           - exp_labels: { severity: critical, job: quorate, instance: b }
             exp_annotations:
-              summary: Member b runs, but serves no clients.
-              description: Its page /readyz says why.
+              summary: Member b is running but not serving clients.
+              description: See its /readyz endpoint for the reason.
 
   - name: Elections that go on raise an alert, and those of rolling restarts do not
     interval: 1m

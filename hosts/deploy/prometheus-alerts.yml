@@ -1,16 +1,16 @@
-# Alert rules for the metrics of Quorate. The alert rules for ZooKeeper work as well.
+# Alerting rules for Quorate. Existing ZooKeeper alerting rules also work.
 groups:
   - name: quorate
     rules:
       - alert: QuorateMemberDown
-        # Without a filter for the job, every target of this Prometheus would count.
+        # Without the job filter, this would match every Prometheus target.
         expr: up{job="quorate"} == 0
         for: 1m
         labels:
           severity: critical
         annotations:
-          summary: Member {{ $labels.instance }} does not answer.
-          description: Look at its log. An ensemble of three serves without one member, but not without two.
+          summary: Member {{ $labels.instance }} is not responding.
+          description: Check its log. A three-member cluster tolerates the loss of one member, but not two.
 
       - alert: QuorateNotServing
         expr: quorate_serving == 0
@@ -18,18 +18,18 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Member {{ $labels.instance }} runs, but serves no clients.
-          description: Its page /readyz says why.
+          summary: Member {{ $labels.instance }} is running but not serving clients.
+          description: See its /readyz endpoint for the reason.
 
       - alert: QuorateVoterMissing
-        # Also a member that answers Prometheus can be cut off, or belong to another ensemble.
+        # Even a member that Prometheus can scrape may be partitioned or belong to another cluster.
         expr: synced_followers < quorum_size - 1 and on (instance) quorate_serving
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: Only {{ $value }} other voters keep up with the leader {{ $labels.instance }}.
-          description: The ensemble survives fewer failures. quorate status says which member is missing, and why.
+          summary: Only {{ $value }} other voters are in sync with the leader {{ $labels.instance }}.
+          description: Fault tolerance is reduced. Run quorate status to see which member is missing and why.
 
       - alert: QuorateMembersNotConnected
         # Two followers that cannot reach each other keep up with the leader, but cannot elect its successor.
@@ -39,10 +39,10 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} is not connected to {{ $value }} of the other members."
-          description: The ensemble may not survive the loss of its leader. quorate status on that machine says why.
+          description: The cluster may not survive the loss of its leader. Run quorate status on that host for details.
 
       - alert: QuorateDiskReplaced
-        # The number belongs to the whole ensemble, and a restarted pod is another instance.
+        # The count is cluster-wide, and a restarted pod appears as a new instance.
         expr: >-
           max by (job) (quorate_autopilot_replaced_disks)
           > min_over_time((max by (job) (quorate_autopilot_replaced_disks))[1h:])
@@ -50,17 +50,17 @@ groups:
           severity: warning
         annotations:
           summary: A member of {{ $labels.job }} has lost its data, and the autopilot has accepted its new disk.
-          description: The leader's log names the member. Check that its data folder is on a volume that lasts.
+          description: The leader's log identifies the member. Check that its data directory is on a persistent volume.
 
       - alert: QuorateFrequentElections
-        # A rolling restart can change the leader once for each member. So the elections must go on for longer than that.
+        # A rolling restart can change the leader once per member, so alert only if elections continue for longer.
         expr: increase(election_time_count[15m]) > 3
         for: 30m
         labels:
           severity: warning
         annotations:
-          summary: The leader changed {{ $value | humanize }} times in 15 minutes, as {{ $labels.instance }} saw it.
-          description: The network, the disk or the processor of a member is overloaded.
+          summary: The leader changed {{ $value | humanize }} times in 15 minutes, as seen by {{ $labels.instance }}.
+          description: A member's network, disk or CPU is overloaded.
 
       - alert: QuorateMemberBehind
         expr: quorate_log_lag > 10000
@@ -68,8 +68,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} or a follower of it lacks {{ $value | humanize }} entries."
-          description: The slowest member cannot keep up with the writes. Look at its disk and network.
+          summary: "{{ $labels.instance }} or one of its followers is {{ $value | humanize }} entries behind."
+          description: The slowest member cannot keep up with the write load. Check its disk and network.
 
       - alert: QuorateSlowDisk
         expr: rate(fsynctime_sum[5m]) / rate(fsynctime_count[5m]) > 100
@@ -77,8 +77,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: A flush at {{ $labels.instance }} takes {{ $value | humanize }} ms on average.
-          description: Every write waits for a flush on a majority of the members.
+          summary: An fsync on {{ $labels.instance }} takes {{ $value | humanize }} ms on average.
+          description: Every write waits for an fsync on a majority of the members.
 
       - alert: QuorateDiskFull
         expr: quorate_disk_free_bytes / quorate_disk_size_bytes < 0.1
@@ -86,8 +86,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The disk of {{ $labels.instance }} is {{ $value | humanizePercentage }} free.
-          description: A server whose journal finds no space stops.
+          summary: The disk on {{ $labels.instance }} has only {{ $value | humanizePercentage }} free space.
+          description: A server stops when its journal disk is full.
 
       - alert: QuorateDataAtRisk
         expr: quorate_storage_problems > 0
@@ -95,8 +95,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: A problem of its disk or its files threatens the data of {{ $labels.instance }}.
-          description: Do not restart it yet. Its log and quorate status say what to do.
+          summary: A disk or file problem puts {{ $labels.instance }} at risk of data loss.
+          description: Do not restart it yet. Check its log and quorate status for next steps.
 
       - alert: QuorateDescriptors
         expr: open_file_descriptor_count / max_file_descriptor_count > 0.7
@@ -104,7 +104,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors."
+          summary: "{{ $labels.instance }} is using {{ $value | humanizePercentage }} of its file descriptors."
           description: Raise the limit (ulimit -n, LimitNOFILE) before connections are refused.
 
       - alert: QuorateRefusesConnections
@@ -113,8 +113,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} refuses connections because of a limit."
-          description: The log names the limit. A single address may have maxClientCnxns connections.
+          summary: "{{ $labels.instance }} is rejecting connections because it reached a limit."
+          description: The log shows which limit. Each client address is limited to maxClientCnxns connections.
 
       - alert: QuorateClientsWait
         expr: quorate_admission_queue_delay_seconds > 1
@@ -122,8 +122,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} keeps new connections waiting."
-          description: Restart nothing. If it does not catch up, give the members more CPU, or find the clients that keep connecting.
+          summary: "{{ $labels.instance }} is queuing new connections."
+          description: Do not restart anything. If this persists, give the members more CPU, or find the clients that keep connecting.
 
       - alert: QuorateStateNearLimit
         expr: >-
@@ -135,8 +135,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of a limit on the tree or on sessions."
-          description: quorate status names the limit. Look for a leak, or give all members more memory.
+          summary: "{{ $labels.instance }} is using {{ $value | humanizePercentage }} of a tree or session limit."
+          description: Run quorate status to see which limit. Look for a leak, or give all members more memory.
 
       - alert: QuorateClientsNearLimit
         expr: quorate_client_memory_lasting_bytes / quorate_client_memory_limit_bytes >= 0.8
@@ -144,7 +144,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory for connections and watches."
+          summary: "{{ $labels.instance }} is using {{ $value | humanizePercentage }} of its memory for connections and watches."
           description: Look for a client that leaks them, or give the member more memory.
 
       - alert: QuorateClientsNeedAllMembers
@@ -156,7 +156,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The connections and watches of {{ $labels.job }} would not fit on one member less.
+          summary: The connections and watches of {{ $labels.job }} would not fit if one member failed.
           description: Add an observer, or give the members more memory.
 
       - alert: QuorateCertificateExpires
@@ -164,8 +164,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: A certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.
-          description: Replace its file. The server reads it again within a few seconds.
+          summary: A certificate on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.
+          description: Replace the certificate file. The server reloads it within a few seconds.
 
       - alert: QuorateReloadRefused
         expr: quorate_refused_reloads > 0
@@ -173,5 +173,5 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} does not use a changed certificate, secret or list of users.'
-          description: A restart may fail, or cut the member off. Run quorate status on its machine first.
+          summary: '{{ $labels.instance }} has not reloaded a changed certificate, secret or user list.'
+          description: A restart may fail or isolate the member. Run quorate status on its host first.

@@ -1,5 +1,5 @@
-# An application with a witness as its sidecar: hosts/docs/operating/witness.md. When the container "billing" crashes or is killed, its
-# locks pass to another pod at once. When the pod or its node is lost, the session timeout applies.
+# An application with a witness as its sidecar: hosts/docs/operating/witness.md. When the "billing" container crashes or is killed, its
+# locks pass to another pod immediately. If the pod or its node is lost, the session timeout applies.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -14,7 +14,7 @@ spec:
     spec:
       shareProcessNamespace: true
       enableServiceLinks: false
-      # The same user in both containers, because only its owner can read a session file.
+      # Both containers run as the same user, because session files are readable only by their owner.
       securityContext: { runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, seccompProfile: { type: RuntimeDefault } }
       initContainers:
         - name: witness

@@ -90,7 +90,7 @@ internal sealed class AdminCommands(ServerOptions options)
         foreach (var (names, instead) in Refused)
             if (names.Contains(name))
                 return Answer(
-                    names[0], $"{names[0]} changes something, and this port has no authentication. Use {instead}.", static _ => { },
+                    names[0], $"{names[0]} modifies state, and this port has no authentication. Use {instead}.", static _ => { },
                     StatusCodes.Status403Forbidden);
         return Find(name) is { } command
             ? Answer(command.Names[0], Stopped, static _ => { })

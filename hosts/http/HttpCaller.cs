@@ -4,7 +4,7 @@ namespace Quorate.Hosts.Http;
 
 /// <summary>
 /// The caller of an HTTP port. It has no identity and no TLS. Beyond health and counters, it gets only what it would get from the port for
-/// clients (SECURITY.md#ways-in).
+/// clients (SECURITY.md#entry-points).
 /// </summary>
 /// <param name="options">The options of the server.</param>
 /// <param name="clients">The address on which the port for clients without TLS listens; null while there is none.</param>
@@ -15,11 +15,11 @@ internal sealed class HttpCaller(ServerOptions options, IPAddress? clients, IPAd
     /// <param name="word">The four-letter word that shows it; null if every client can read it.</param>
     public string? Refusal(string? word = null) =>
         options.Settings is { RequiredSchemes.Count: > 0 } or { RequiresVerifiedIdentity: true }
-            ? "Clients of this server must authenticate, and callers of this port cannot. Use the command quorate."
-        : options.Clients is null ? "Clients of this server must use TLS, and this port has none. Use the command quorate."
-        : !ReachesClientPort ? $"This server serves no clients without TLS on {local}. Use the command quorate."
+            ? "This server requires authentication, which this port does not support. Use the quorate command."
+        : options.Clients is null ? "This server requires TLS, which this port does not support. Use the quorate command."
+        : !ReachesClientPort ? $"This server does not accept plaintext clients on {local}. Use the quorate command."
         : word is not null && !new FourLetterWords(options.Settings, options.Limits).IsAllowed(word)
-            ? $"This is what the four-letter word {word} shows. To allow both, add {word} to 4lw.commands.whitelist."
+            ? $"This shows the same data as the four-letter word {word}. To allow both, add {word} to 4lw.commands.whitelist."
         : null;
 
     /// <summary>Returns why the caller may not see the list of the members; null if it may. Kernel thread only.</summary>
@@ -28,13 +28,13 @@ internal sealed class HttpCaller(ServerOptions options, IPAddress? clients, IPAd
         if (Refusal() is { } refusal)
             return refusal;
         if (server.HasReleasedState)
-            return "The server loads a snapshot, and cannot tell who may read the list of the members. Use the command quorate.";
+            return "The server is loading a snapshot and cannot check who may read the member list. Use the quorate command.";
         if (server.State is ServerState.Recovering)
             return null;
         var list = server.Machine.Tree.Find("/zookeeper/config"u8);
         if (list == Tree.None || new CallerAccess(server.Machine.Tree, [], options.Settings.SkipAcl).MayRead(list))
             return null;
-        return "Only clients that authenticate may read the list of the members, /zookeeper/config. Use the command quorate.";
+        return "Only authenticated clients may read the member list (/zookeeper/config). Use the quorate command.";
     }
 
     private bool ReachesClientPort =>

@@ -96,7 +96,8 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IListener
             Interlocked.Add(ref _unread, -size);
             size = 0;
             page = Page.Text(
-                StatusCodes.Status503ServiceUnavailable, "Other callers have not read their pages (quorate.maxClientBytes). Try again.");
+                StatusCodes.Status503ServiceUnavailable,
+                "Too many responses are waiting to be read by other clients (quorate.maxClientBytes). Try again.");
         }
         try
         {
@@ -143,12 +144,12 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IListener
         if (_isLocal && !IsThisMachine(request.Host.Host))
             return Page.Text(
                 StatusCodes.Status403Forbidden,
-                $"This port answers only requests for localhost, not for {request.Host.Host}. To open it for other machines, configure an "
-                + "address that is not loopback.");
+                $"This port only accepts requests for localhost, not for {request.Host.Host}. "
+                + "To allow remote access, configure a non-loopback address.");
         if (request.Headers.Origin is [var origin, ..] && origin != $"http://{request.Host}" && origin != $"https://{request.Host}")
-            return Page.Text(StatusCodes.Status403Forbidden, $"This port answers only its own page, not a page of {origin}.");
+            return Page.Text(StatusCodes.Status403Forbidden, $"This port does not accept cross-origin requests from {origin}.");
         if (!HttpMethods.IsGet(request.Method) && !HttpMethods.IsHead(request.Method))
-            return Page.Text(StatusCodes.Status405MethodNotAllowed, "This port changes nothing: use GET.");
+            return Page.Text(StatusCodes.Status405MethodNotAllowed, "This port is read-only. Use GET.");
         try
         {
             return await _find(request);
@@ -156,7 +157,7 @@ internal sealed class HttpPort : IHttpApplication<HttpContext>, IListener
         catch (Exception e)
         {
             HttpLog.PageFailed(_log, e, request.Path.Value);
-            return Page.Text(StatusCodes.Status500InternalServerError, $"The page could not be made ({e.GetType().Name}).");
+            return Page.Text(StatusCodes.Status500InternalServerError, $"Could not generate the page ({e.GetType().Name}).");
         }
     }
 

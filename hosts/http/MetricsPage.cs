@@ -41,40 +41,41 @@ internal sealed class MetricsPage(ServerOptions options, QuorateServer server)
     {
         var text = new PrometheusText();
         text.Gauge(
-            "quorate_info", "The version and the id of the server, as labels.", 1, ("version", options.Settings.Version),
+            "quorate_info", "Server version and ID, as labels.", 1, ("version", options.Settings.Version),
             ("id", $"{options.Settings.Id}"));
         text.Gauge(
-            "quorate_serving", "1 if the server serves clients, otherwise 0.", state?.IsServing == true && !server.LacksClientPort ? 1 : 0);
+            "quorate_serving", "1 if the server is serving clients, otherwise 0.",
+            state?.IsServing == true && !server.LacksClientPort ? 1 : 0);
         if (state is not null)
             WriteState(text, state);
         WriteProcess(text);
         var space = _space.Get(TimeSpan.Zero, CancellationToken.None);
         if (await Task.WhenAny(space, Task.Delay(2 * DiskTimeout)) == space && await space is [var free, var size])
         {
-            text.Gauge("quorate_disk_free_bytes", "Free space on the fuller disk of journal and snapshots.", free);
-            text.Gauge("quorate_disk_size_bytes", "Size of that disk.", size);
+            text.Gauge("quorate_disk_free_bytes", "Free space on the journal disk or the snapshot disk, whichever is fuller.", free);
+            text.Gauge("quorate_disk_size_bytes", "Size of the journal disk or the snapshot disk, whichever is fuller.", size);
         }
         text.Gauge(
-            "quorate_storage_problems", "Problems of the disks and files that threaten the data. The log names them.",
+            "quorate_storage_problems", "Disk and file problems that put data at risk. See the log for details.",
             server.StorageAlarm.Count);
         text.Gauge(
-            "quorate_refused_reloads", "Certificates, secrets and lists of users whose changed files are not in use.",
+            "quorate_refused_reloads", "Certificates, secrets and user lists whose files changed but were not reloaded.",
             server.Files?.Values.Count(static value => value.Refusal is not null) ?? 0);
         if (server.Files?.FirstExpiry is { } expiry)
             text.Gauge(
-                "quorate_certificate_expiry_timestamp_seconds", "When the first certificate of the server expires, in seconds since 1970.",
+                "quorate_certificate_expiry_timestamp_seconds", "Earliest expiry of the server's certificates, as a Unix timestamp.",
                 expiry.ToUnixTimeSeconds());
         return new(StatusCodes.Status200OK, Type, text.ToBytes());
     }
 
     private static void WriteState(PrometheusText text, State state)
     {
-        text.Gauge("quorate_role", "The role of the server, as a label.", 1, ("role", state.Mode));
+        text.Gauge("quorate_role", "Server role, as a label.", 1, ("role", state.Mode));
         if (state.Leader is { } leader)
-            text.Gauge("quorate_leader_id", "The id of the leader; 0 if the server knows none.", leader.Value);
-        text.Gauge("quorate_unconnected_members", "Members with which the server has no connection.", state.Unconnected);
-        text.Gauge("quorate_snapshot_bytes", "Size of the snapshots on the disk.", state.DiskBytes.Snapshots);
-        text.Gauge("quorate_journal_bytes", "Size of the journal on the disk.", state.DiskBytes.Journal);
+            text.Gauge("quorate_leader_id", "ID of the leader, or 0 if no leader is known.", leader.Value);
+        text.Gauge("quorate_unconnected_members", "Members that this server is not connected to.", state.Unconnected);
+        text.Gauge("quorate_snapshot_bytes", "Size of the snapshots on disk.", state.DiskBytes.Snapshots);
+        text.Gauge("quorate_journal_bytes", "Size of the journal on disk.", state.DiskBytes.Journal);
         for (var i = 0; i < state.Values.Count; i++)
             if (state.Values[i] is { } value)
                 Write(text, Metrics.All[i], value);
@@ -100,14 +101,14 @@ internal sealed class MetricsPage(ServerOptions options, QuorateServer server)
                 text.Gauge(name, about, value.Number / RatioUnits);
                 break;
             case MetricKind.Sizes:
-                text.Gauge($"last_{name}", $"{about} The last one.", value.Sizes.Last);
-                text.Gauge($"min_{name}", $"{about} The smallest one.", value.Sizes.Min);
-                text.Gauge($"max_{name}", $"{about} The largest one.", value.Sizes.Max);
+                text.Gauge($"last_{name}", $"{about} Most recent value.", value.Sizes.Last);
+                text.Gauge($"min_{name}", $"{about} Minimum.", value.Sizes.Min);
+                text.Gauge($"max_{name}", $"{about} Maximum.", value.Sizes.Max);
                 break;
             case MetricKind.Latency:
-                text.Gauge($"avg_{name}", $"{about} The average in milliseconds.", latency.Average.TotalMilliseconds);
-                text.Gauge($"min_{name}", $"{about} The shortest in milliseconds.", latency.Min.TotalMilliseconds);
-                text.Gauge($"max_{name}", $"{about} The longest in milliseconds.", latency.Max.TotalMilliseconds);
+                text.Gauge($"avg_{name}", $"{about} Average, in milliseconds.", latency.Average.TotalMilliseconds);
+                text.Gauge($"min_{name}", $"{about} Minimum, in milliseconds.", latency.Min.TotalMilliseconds);
+                text.Gauge($"max_{name}", $"{about} Maximum, in milliseconds.", latency.Max.TotalMilliseconds);
                 break;
             case MetricKind.Summary:
                 text.Summary(name, $"{about} In milliseconds.", latency);
@@ -118,7 +119,7 @@ internal sealed class MetricsPage(ServerOptions options, QuorateServer server)
     /// <summary>Writes the values of the process, with the names that other exporters use too.</summary>
     private static void WriteProcess(PrometheusText text)
     {
-        const string Open = "Open files and connections.", Limit = "The limit of open files and connections (ulimit -n).";
+        const string Open = "Open file descriptors.", Limit = "Maximum number of open file descriptors (ulimit -n).";
         if (FileDescriptors.InUse is { } used && FileDescriptors.Max is { } max)
         {
             text.Gauge("open_file_descriptor_count", Open, used);
@@ -127,14 +128,14 @@ internal sealed class MetricsPage(ServerOptions options, QuorateServer server)
             text.Gauge("process_max_fds", Limit, max);
         }
         using var process = Process.GetCurrentProcess();
-        text.Counter("process_cpu_seconds_total", "Processor time of the process.", process.TotalProcessorTime.TotalSeconds);
-        text.Gauge("process_resident_memory_bytes", "Physical memory of the process.", process.WorkingSet64);
-        text.Gauge("process_virtual_memory_bytes", "Virtual memory of the process.", process.VirtualMemorySize64);
+        text.Counter("process_cpu_seconds_total", "CPU time used by the process.", process.TotalProcessorTime.TotalSeconds);
+        text.Gauge("process_resident_memory_bytes", "Resident memory size.", process.WorkingSet64);
+        text.Gauge("process_virtual_memory_bytes", "Virtual memory size.", process.VirtualMemorySize64);
         text.Gauge(
-            "process_start_time_seconds", "When the process started, in seconds since 1970.",
+            "process_start_time_seconds", "Process start time, as a Unix timestamp.",
             (process.StartTime.ToUniversalTime() - DateTime.UnixEpoch).TotalSeconds);
         text.Counter(
-            "dotnet_gc_pause_seconds_total", "Time for which the garbage collector has stopped the process.",
+            "dotnet_gc_pause_seconds_total", "Total garbage collection pause time.",
             GC.GetTotalPauseDuration().TotalSeconds);
     }
 

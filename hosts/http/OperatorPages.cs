@@ -9,7 +9,7 @@ namespace Quorate.Hosts.Http;
 internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
 {
     /// <summary>The reason names files, and every caller gets the health.</summary>
-    private const string Failed = "The server has failed. Its log says why.";
+    private const string Failed = "The server has failed. See its log for the cause.";
 
     private const int RankedSessions = 100, RankedSubtrees = 50;
 
@@ -38,7 +38,8 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
         if (hasCommands && !IsOwnName(request.Host.Host))
             return Page.Text(
                 StatusCodes.Status403Forbidden,
-                $"{request.Host.Host} is not a known name of this server. Use its IP address, or add the name to quorate.httpHostNames.");
+                $"{request.Host.Host} is not a known hostname for this server. "
+                + "Use its IP address, or add the name to quorate.httpHostNames.");
         var caller = CallerOf(request);
         var gone = request.HttpContext.RequestAborted;
         if (hasCommands && (BrowserPage.Find(path) ?? await FindData(path, request.Query, caller, gone)) is { } page)
@@ -59,7 +60,8 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
         }
         return Page.Text(
             StatusCodes.Status404NotFound,
-            $"There is no page {path}. This port has /metrics, /livez{(hasCommands ? $", /readyz and {_commandPath}" : " and /readyz")}.");
+            $"Page not found: {path}. "
+            + $"This port serves /metrics, /livez{(hasCommands ? $", /readyz and {_commandPath}" : " and /readyz")}.");
     }
 
     private HttpCaller CallerOf(HttpRequest request)
@@ -156,7 +158,7 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
         var turn = turns.WaitAsync(gone);
         await turn.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (turn.IsCanceled)
-            return Unavailable("The caller has gone.");
+            return Unavailable("The client has disconnected.");
         try
         {
             return await make();
@@ -187,18 +189,19 @@ internal sealed class OperatorPages(ServerOptions options, QuorateServer server)
     /// <summary>Says whether clients can use the server, and if not, why.</summary>
     private Page Readiness(Server state) => state.State switch
     {
-        ServerState.Serving when server.LacksClientPort => Unavailable("A port for clients is not open. quorate status says why."),
+        ServerState.Serving when server.LacksClientPort => Unavailable("A client port is not open. Run quorate status for details."),
         ServerState.Serving when state is { ServesReads: true, Readiness.WasReady: false } => Unavailable(
-            $"The server is not connected to member {string.Join(", ", state.Readiness.UnlinkedVoters)} yet. Stop no other member."),
+            $"The server is not connected to member {string.Join(", ", state.Readiness.UnlinkedVoters)} yet. "
+            + "Do not stop any other member."),
         ServerState.Serving when state.RejectsNewClients =>
-            Unavailable("The leader does not respond to this server. Check the network between them."),
+            Unavailable("The leader is not responding to this server. Check the network between them."),
         ServerState.Serving when state.ServesReads => Page.Text($"ready: {state.Admin.Mode}"),
-        ServerState.Recovering => Unavailable("The server reads its data from the disk."),
-        ServerState.Serving or ServerState.Looking when state.WritesAreStopped => Unavailable("An export has stopped the ensemble."),
+        ServerState.Recovering => Unavailable("The server is loading its data from disk."),
+        ServerState.Serving or ServerState.Looking when state.WritesAreStopped => Unavailable("The cluster was stopped by an export."),
         ServerState.Looking when state.MemberList is null =>
-            Unavailable("The server belongs to no ensemble yet. It waits for the other members."),
+            Unavailable("The server has not joined a cluster yet. It is waiting for the other members."),
         ServerState.Looking when state.MemberList is { } list && list.Members.All(member => member.Id != options.Settings.Id) =>
-            Unavailable("The server is not a member of the ensemble. quorate status says what to do."),
+            Unavailable("The server is not a member of the cluster. Run quorate status for next steps."),
         ServerState.Looking => Unavailable(state.Admin.Missing ?? WhyNotServing(state.Admin.Ensemble)),
         ServerState.Failed => Unavailable(Failed),
         _ => Unavailable("The server is stopping."),

@@ -69,7 +69,8 @@ internal sealed class OtlpExport(ServerOptions options) : IHostedService, IDispo
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
             throw new StartRefusedException(
-                $"{Prefix}CERTIFICATE, CLIENT_CERTIFICATE or CLIENT_KEY cannot be used: {e.Message} Name PEM files without a password.", e);
+                $"{Prefix}CERTIFICATE, CLIENT_CERTIFICATE or CLIENT_KEY cannot be used: {e.Message} "
+                + "Use PEM files that are not password-protected.", e);
         }
 
         static string? Pem(string name) => Variable(name) is { } file ? ConfigFiles.ReadFile(file, $"{Prefix}{name}={file}") : null;

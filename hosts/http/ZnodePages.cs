@@ -23,10 +23,10 @@ internal sealed class ZnodePages(ServerOptions options)
         var access = new CallerAccess(tree, [], options.Settings.SkipAcl);
         var slot = tree.Find(Encoding.UTF8.GetBytes(path));
         if (slot == Tree.None)
-            return Page.Text(StatusCodes.Status404NotFound, $"There is no znode {path}.");
+            return Page.Text(StatusCodes.Status404NotFound, $"Znode {path} does not exist.");
         if (!access.MayRead(slot))
             return Page.Text(
-                StatusCodes.Status403Forbidden, $"Only clients that authenticate may read {path}. Use the command quorate get.");
+                StatusCodes.Status403Forbidden, $"Only authenticated clients may read {path}. Use quorate get.");
         return Page.Json(json =>
         {
             json.WriteString("path", path);

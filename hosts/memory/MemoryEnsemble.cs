@@ -3,13 +3,13 @@ using System.Buffers.Binary;
 namespace Quorate.Hosts.Memory;
 
 /// <summary>
-/// A server, or several members of an ensemble, in this process. It uses no ports and no folders, so any number of tests can run in
-/// parallel. With <see cref="ManualTime"/>, tests need not wait either.
+/// Represents an in-process server or cluster. It uses no ports or directories, so any number of tests can run in parallel. With
+/// <see cref="ManualTime"/>, tests also avoid waiting in real time.
 /// </summary>
 /// <remarks>
-/// Thread-safe; calls are processed one after the other. Messages between members arrive at once and in order, except across a
-/// <see cref="Partition"/>. Single members can be paused, killed and restarted. Disks outlive the ensemble: to restart it, start another
-/// ensemble with the same disks.
+/// This class is thread-safe; calls are serialized. Messages between members are delivered immediately and in order, except across a
+/// <see cref="Partition"/>. Individual members can be paused, killed and restarted. Disks outlive the cluster, so you can restart it by
+/// starting a new cluster with the same disks.
 /// </remarks>
 public sealed class MemoryEnsemble : IDisposable
 {
@@ -35,10 +35,8 @@ public sealed class MemoryEnsemble : IDisposable
         _timer = Time is ManualTime ? null : new(_ => Tick());
     }
 
-    /// <summary>Starts a server, or several members of an ensemble. Returns when they serve clients.</summary>
-    /// <exception cref="InvalidOperationException">
-    /// The data on a disk cannot be used, or no leader was elected. The message says why.
-    /// </exception>
+    /// <summary>Starts a single server or a cluster, and returns once it is serving clients.</summary>
+    /// <exception cref="InvalidOperationException">The data on a disk is unusable, or no leader was elected.</exception>
     public static MemoryEnsemble Start(MemoryOptions? options = null, int members = 1)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(members, 1);
@@ -54,10 +52,10 @@ public sealed class MemoryEnsemble : IDisposable
     }
 
     /// <summary>
-    /// A connection string with which all clients in this process reach the members, without a <see cref="MemoryTransport"/> of their own.
-    /// Give it to an application under test in place of its real connection string.
+    /// Gets a connection string that any client in this process can use without its own <see cref="MemoryTransport"/>. Pass it to the
+    /// application under test instead of the real connection string.
     /// </summary>
-    /// <exception cref="ObjectDisposedException">The ensemble is disposed.</exception>
+    /// <exception cref="ObjectDisposedException">The cluster has been disposed.</exception>
     public string ConnectionString
     {
         get
@@ -71,10 +69,13 @@ public sealed class MemoryEnsemble : IDisposable
         }
     }
 
-    /// <summary>The members, sorted by id.</summary>
+    /// <summary>Gets the members, sorted by ID.</summary>
     public IReadOnlyList<MemoryMember> Members => _members;
 
-    /// <summary>The current leader; null if there is none. If two consider themselves leader, the one with the higher term.</summary>
+    /// <summary>
+    /// Gets the current leader, or <see langword="null"/> if there is none. If two members claim leadership, the one with the higher term
+    /// is returned.
+    /// </summary>
     public MemoryMember? Leader
     {
         get
@@ -86,7 +87,7 @@ public sealed class MemoryEnsemble : IDisposable
 
     internal ServerState State => _members[0].State;
 
-    /// <summary>The time of the members and their clients.</summary>
+    /// <summary>Gets the clock shared by the members and their clients.</summary>
     public MemoryTime Time => _options.Time;
 
     internal ClockReading Now => Time.Now;
@@ -95,14 +96,14 @@ public sealed class MemoryEnsemble : IDisposable
     internal event Action<ServerId, ServerId, byte[]>? FrameArrives;
 
     /// <summary>
-    /// Starts another server, with an empty disk unless one was given for its id. If <see cref="Settings.ReconfigEnabled"/> is set, it
-    /// follows the ensemble as a non-member until a reconfig adds it.
+    /// Starts an additional server, with an empty disk unless one was supplied for its ID. If <see cref="Settings.ReconfigEnabled"/> is
+    /// set, it follows the cluster as a non-member until a reconfiguration adds it.
     /// </summary>
-    /// <exception cref="InvalidOperationException">The ensemble has a single member, which does not listen for others.</exception>
+    /// <exception cref="InvalidOperationException">The cluster has a single member, which does not accept peer connections.</exception>
     public MemoryMember Join()
     {
         if (_members.Count == 1)
-            throw new InvalidOperationException("An ensemble of one member does not listen for others. Start it with several members.");
+            throw new InvalidOperationException("A single-member cluster does not listen for peers. Start it with several members.");
         return Settled(() =>
         {
             var id = (byte)(_members.Count + 1);
@@ -114,7 +115,7 @@ public sealed class MemoryEnsemble : IDisposable
         }) ?? throw new ObjectDisposedException(nameof(MemoryEnsemble));
     }
 
-    /// <summary>Partitions these members from all others. Messages between the sides are lost, and neither side is notified.</summary>
+    /// <summary>Partitions the specified members from the rest. Messages across the partition are silently dropped.</summary>
     public void Partition(params ReadOnlySpan<int> side)
     {
         var inside = side.ToArray();
@@ -127,7 +128,7 @@ public sealed class MemoryEnsemble : IDisposable
         });
     }
 
-    /// <summary>Ends all partitions. Links that were affected are restored.</summary>
+    /// <summary>Heals all partitions and restores the affected links.</summary>
     public void Heal() => Settled(() =>
     {
         foreach (var (from, to) in _cut)
@@ -140,9 +141,9 @@ public sealed class MemoryEnsemble : IDisposable
     });
 
     /// <summary>
-    /// Expires a session, as if its timeout had passed without a message. The client learns of it with its next request. Until then it may
-    /// rely on the session by its own clock; this method does not wait for that. With real time, the call waits for an election in
-    /// progress.
+    /// Expires a session as if it had timed out. The client finds out on its next request. Until then, it may still consider the session
+    /// valid based on its own clock; this method does not wait for the client. When running in real time, the call waits for any election
+    /// in progress.
     /// </summary>
     /// <exception cref="InvalidOperationException">There is no leader.</exception>
     public void ExpireSession(SessionId session)
@@ -156,16 +157,16 @@ public sealed class MemoryEnsemble : IDisposable
     }
 
     /// <summary>
-    /// Advances the time, through every deadline and every timer of <see cref="MemoryTime.Provider"/> in between. Before each step it waits
-    /// until the clients have processed all messages from the servers. Timers fire on the calling thread. The call does not wait for work
-    /// of your own code on other threads.
+    /// Advances the clock, stepping through every deadline and <see cref="MemoryTime.Provider"/> timer along the way. Before each step, it
+    /// waits for clients to process all server messages. Timers fire on the calling thread. This method does not wait for your own code
+    /// running on other threads.
     /// </summary>
-    /// <exception cref="InvalidOperationException">The ensemble uses real time.</exception>
-    /// <exception cref="TimeoutException">A client has not processed its messages within half a minute of real time.</exception>
+    /// <exception cref="InvalidOperationException">The cluster runs in real time.</exception>
+    /// <exception cref="TimeoutException">A client did not process its messages within 30 seconds of real time.</exception>
     public void Advance(TimeSpan span)
     {
         if (Time is not ManualTime manual)
-            throw new InvalidOperationException("Advance needs a ManualTime; this ensemble runs on real time.");
+            throw new InvalidOperationException("Advance requires a ManualTime; this cluster uses real time.");
         ArgumentOutOfRangeException.ThrowIfLessThan(span, TimeSpan.Zero);
         lock (_advancing)
         {

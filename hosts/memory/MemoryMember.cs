@@ -2,7 +2,9 @@ using System.Text;
 
 namespace Quorate.Hosts.Memory;
 
-/// <summary>A server of a <see cref="MemoryEnsemble"/>: the production kernel and driver, with no real sockets or files.</summary>
+/// <summary>
+/// Represents a server in a <see cref="MemoryEnsemble"/>. It runs the production kernel and driver without real sockets or files.
+/// </summary>
 public sealed class MemoryMember
 {
     private readonly SortedDictionary<ulong, ServerEnd> _connections = [];
@@ -52,22 +54,22 @@ public sealed class MemoryMember
         (_driver, _scheduler) = NewProcess();
     }
 
-    /// <summary>The id of the member. The first member has 1.</summary>
+    /// <summary>Gets the member ID. IDs start at 1.</summary>
     public ServerId Id { get; }
 
-    /// <summary>The state of the server.</summary>
+    /// <summary>Gets the state of the server.</summary>
     public ServerState State => _driver.Server.State;
 
-    /// <summary>The reason for the state <see cref="ServerState.Failed"/>.</summary>
+    /// <summary>Gets the reason the server is in the <see cref="ServerState.Failed"/> state.</summary>
     public string? Failure => _driver.Server.Failure;
 
-    /// <summary>Whether the member considers itself the leader.</summary>
+    /// <summary>Gets a value indicating whether the member considers itself the leader.</summary>
     public bool Leads => !IsDown && _driver.Server.Leads;
 
-    /// <summary>Whether the member was killed and not restarted.</summary>
+    /// <summary>Gets a value indicating whether the member was killed and not restarted.</summary>
     public bool IsDown { get; private set; }
 
-    /// <summary>Whether the member is paused.</summary>
+    /// <summary>Gets a value indicating whether the member is paused.</summary>
     public bool IsPaused { get; private set; }
 
     /// <summary>Whether requests are waiting for a disk that hangs.</summary>
@@ -96,13 +98,13 @@ public sealed class MemoryMember
         return connection;
     }) ?? throw new ObjectDisposedException(nameof(MemoryEnsemble));
 
-    /// <summary>Asks the server to stop, to write a snapshot, or to transfer its leadership.</summary>
+    /// <summary>Asks the server to stop, write a snapshot, or transfer leadership.</summary>
     public void Ask(OperatorRequest request) => Ask(request, ReadOnlyMemory<byte>.Empty);
 
-    /// <summary>Pauses the process, as SIGSTOP does. Messages to it wait.</summary>
+    /// <summary>Pauses the process, like SIGSTOP. Incoming messages are queued.</summary>
     public void Pause() => _ensemble.Settled(() => IsPaused = true);
 
-    /// <summary>Resumes a paused process, which then receives its messages.</summary>
+    /// <summary>Resumes a paused process and delivers its queued messages.</summary>
     public void Resume() => _ensemble.Settled(() =>
     {
         IsPaused = false;
@@ -111,8 +113,8 @@ public sealed class MemoryMember
     });
 
     /// <summary>
-    /// Kills the process, as <c>kill -9</c> does. With <paramref name="power"/>, simulates a power failure: the disk also loses all data
-    /// that were not flushed. Connections end; sessions live on.
+    /// Kills the process, like <c>kill -9</c>. If <paramref name="power"/> is <see langword="true"/>, simulates a power failure, which also
+    /// discards all unflushed data. Connections are dropped, but sessions survive.
     /// </summary>
     public void Kill(bool power = false) => _ensemble.Settled(() =>
     {
@@ -122,7 +124,7 @@ public sealed class MemoryMember
         _ensemble.Unlink(this);
     });
 
-    /// <summary>Restarts a member that was killed or has stopped, on its disk.</summary>
+    /// <summary>Restarts a killed or stopped member with its existing disk.</summary>
     public void Restart() => _ensemble.Settled(() =>
     {
         if (!IsDown)
@@ -136,7 +138,7 @@ public sealed class MemoryMember
         _ensemble.Link(this);
     });
 
-    /// <summary>Replaces the disk of a member by an empty one. The member must be down.</summary>
+    /// <summary>Replaces the member's disk with an empty one. The member must be down.</summary>
     /// <exception cref="InvalidOperationException">The member is running.</exception>
     public void Wipe()
     {
@@ -145,10 +147,10 @@ public sealed class MemoryMember
         Disk.Wipe();
     }
 
-    /// <summary>Makes the disk hang: requests wait until <see cref="ReleaseDisk"/>.</summary>
+    /// <summary>Simulates a hung disk. Requests are queued until <see cref="ReleaseDisk"/> is called.</summary>
     public void HangDisk() => _ensemble.Settled(() => _diskHangs = true);
 
-    /// <summary>Ends the hang of the disk, and executes the waiting requests in order.</summary>
+    /// <summary>Resumes a hung disk and executes the queued requests in order.</summary>
     public void ReleaseDisk() => _ensemble.Settled(() =>
     {
         _diskHangs = false;

@@ -1,18 +1,18 @@
 namespace Quorate.Hosts.Memory;
 
-/// <summary>Options of an in-memory server.</summary>
+/// <summary>Provides options for an in-memory server.</summary>
 public sealed record MemoryOptions
 {
-    /// <summary>The settings of the server.</summary>
+    /// <summary>Gets or initializes the server settings.</summary>
     public Settings Settings { get; init; } = new();
 
-    /// <summary>The limits of the server. The defaults are small, so that many servers fit into one process.</summary>
+    /// <summary>Gets or initializes the server limits. The defaults are small so that many servers fit in one process.</summary>
     public Limits Limits { get; init; } = new() { LogRingBytes = 8 << 20, LogRingEntries = 1 << 12 };
 
-    /// <summary>The seed of all its random numbers.</summary>
+    /// <summary>Gets or initializes the server's random seed.</summary>
     public ulong Seed { get; init; } = 1;
 
-    /// <summary>The clock.</summary>
+    /// <summary>Gets or initializes the clock.</summary>
     public MemoryTime Time { get; init; } = MemoryTime.Real;
 
     /// <summary>The disk. The default is empty; to restart a server, use its disk.</summary>

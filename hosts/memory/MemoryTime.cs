@@ -2,17 +2,17 @@ using System.Diagnostics;
 
 namespace Quorate.Hosts.Memory;
 
-/// <summary>The clock of an in-memory server: the system's clock, or one that advances only on request.</summary>
+/// <summary>Represents an in-memory server's clock: either the system clock or one that is advanced manually.</summary>
 public abstract class MemoryTime
 {
     private protected MemoryTime() { }
 
-    /// <summary>The system's clock.</summary>
+    /// <summary>Gets the system clock.</summary>
     public static MemoryTime Real { get; } = new RealTime();
 
     internal abstract ClockReading Now { get; }
 
-    /// <summary>The same clock, with timers, for clients and other programs.</summary>
+    /// <summary>Gets a time provider backed by this clock, for use by clients and other code.</summary>
     public abstract TimeProvider Provider { get; }
 
     private sealed class RealTime : MemoryTime
@@ -25,12 +25,12 @@ public abstract class MemoryTime
     }
 }
 
-/// <summary>A clock that stands still until <see cref="MemoryEnsemble.Advance"/> advances it.</summary>
+/// <summary>Represents a clock that advances only when <see cref="MemoryEnsemble.Advance"/> is called.</summary>
 public sealed class ManualTime : MemoryTime
 {
     private ClockReading _now;
 
-    /// <summary>Creates a clock that starts at <paramref name="start"/>.</summary>
+    /// <summary>Initializes a new instance of the <see cref="ManualTime"/> class that starts at <paramref name="start"/>.</summary>
     public ManualTime(DateTimeOffset start) => (_now, Clock) = (new(Instant.Origin, new(start.ToUnixTimeMilliseconds())), new(this));
 
     /// <inheritdoc/>

@@ -4,8 +4,10 @@ using System.Net;
 
 namespace Quorate.Hosts.Memory;
 
-/// <summary>Connects a <see cref="ZooClient"/> to an in-memory ensemble. The host <c>member-2</c> is member 2, with any port.</summary>
-/// <remarks>To partition a single client from the ensemble, give it its own transport and call <see cref="CutOff"/>.</remarks>
+/// <summary>
+/// Connects a <see cref="ZooClient"/> to an in-memory cluster. The host name <c>member-2</c> refers to member 2; the port is ignored.
+/// </summary>
+/// <remarks>To partition a single client from the cluster, give it its own transport and call <see cref="CutOff"/>.</remarks>
 public sealed class MemoryTransport : ClientTransport
 {
     private const string Prefix = "member-";
@@ -15,7 +17,7 @@ public sealed class MemoryTransport : ClientTransport
     private readonly List<Link> _links = [];
     private TaskCompletionSource? _healed;   // null before the first partition
 
-    /// <summary>Creates a transport to the members of an ensemble.</summary>
+    /// <summary>Initializes a new instance of the <see cref="MemoryTransport"/> class for the specified cluster.</summary>
     public MemoryTransport(MemoryEnsemble ensemble)
     {
         ArgumentNullException.ThrowIfNull(ensemble);
@@ -50,7 +52,7 @@ public sealed class MemoryTransport : ClientTransport
 
     private Task Healed => _healed?.Task ?? Task.CompletedTask;
 
-    /// <summary>Partitions the clients of this transport from the ensemble. All messages are lost, and neither side is notified.</summary>
+    /// <summary>Partitions this transport's clients from the cluster. All messages are silently dropped.</summary>
     public void CutOff()
     {
         lock (_gate)
@@ -58,7 +60,7 @@ public sealed class MemoryTransport : ClientTransport
                 _healed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 
-    /// <summary>Ends the partition. Connections that have lost messages end; the others continue.</summary>
+    /// <summary>Heals the partition. Connections that lost messages are closed; the others stay open.</summary>
     public void Heal()
     {
         Link[] links;
@@ -166,7 +168,7 @@ public sealed class MemoryTransport : ClientTransport
             }
             catch (OperationCanceledException)
             {
-                return _isBroken ? $"the connection to member {member.Id} broke" : null;
+                return _isBroken ? $"the connection to member {member.Id} was lost" : null;
             }
             catch (InvalidOperationException problem)
             {

@@ -8,7 +8,7 @@ namespace Quorate.Cli;
 /// <summary>Parses and runs a command line, of the process or in quorate shell.</summary>
 internal static class CommandLines
 {
-    public const string EmptyArgument = "An argument is empty. Name a file or a folder in its place.";
+    public const string EmptyArgument = "An argument is empty. Specify a file or directory.";
 
     private const int Refused = 1, Failed = 2;
 
@@ -22,7 +22,7 @@ internal static class CommandLines
         var ofProgram = parsed.CommandResult.Children.OfType<ArgumentResult>()
             .Where(static result => result.Argument.Name == JobOptions.ProgramName).Sum(static result => result.Tokens.Count);
         return InputText.FindDamaged(arguments, arguments.Length - ofProgram) is { } index
-            ? Fail($"argument {index + 1} is not UTF-8, so the command did not run. {InputText.Advice}", FailureOf(parsed, Refused))
+            ? Fail($"argument {index + 1} is not valid UTF-8, so the command did not run. {InputText.Advice}", FailureOf(parsed, Refused))
             : await Run(parsed);
     }
 
@@ -37,16 +37,17 @@ internal static class CommandLines
         if (parsed.Action is ParseErrorAction
             && parsed.UnmatchedTokens.FirstOrDefault(token => verb.Options.Any(it => it.Name == token.Split('=')[0])) is { } early
             && parsed.Tokens.TakeWhile(it => it.Value != early).All(it => it.Value != verb.Name))
-            return Fail($"{early.Split('=')[0]} is an option of {verb.Name}. Put it after that word.", FailureOf(parsed, Refused));
+            return Fail($"{early.Split('=')[0]} is an option for {verb.Name}. Put it after the command name.", FailureOf(parsed, Refused));
         try
         {
             foreach (var token in parsed.CommandResult.Children.Where(NamesFiles).SelectMany(static result => result.Tokens))
                 if (token.Value.Contains('\0', StringComparison.Ordinal))
-                    throw new StartRefusedException($"{token.Value} has a null character, which no name of a file has. Remove it.");
+                    throw new StartRefusedException(
+                        $"{token.Value} contains a null character, which is not allowed in file names. Remove it.");
                 else if (SessionOptions.Shared is not null && (token.Value is "-" || PrivateFiles.DescriptorOf(token.Value) is "0"))
-                    throw new StartRefusedException($"In the shell, {token.Value} would take its input or output. Name a file.");
+                    throw new StartRefusedException($"{token.Value} would take over the shell's input or output. Specify a file.");
                 else if (Terminal.IsNotInherited(token.Value))
-                    throw new StartRefusedException($"{token.Value} was not passed to quorate; sudo closes it. Use - or name a file.");
+                    throw new StartRefusedException($"{token.Value} was not passed to quorate; sudo closes it. Use - or specify a file.");
                 else
                     SafePaths.RefusePlanted(token.Value);
             var code = await parsed.InvokeAsync(new() { ProcessTerminationTimeout = null, EnableDefaultExceptionHandler = false });
@@ -67,8 +68,8 @@ internal static class CommandLines
                 Console.Error.WriteLines($"quorate: {e}".ReplaceLineEndings("\n  "));
             else
                 await Console.Error.WriteLineAsync(
-                    $"quorate: {parsed.CommandResult.Command.Name} has failed: {e.GetBaseException().Reason().TrimEnd('.')}. Check the "
-                    + "files that it reads. If they are intact, run it with QUORATE_LOG_LEVEL=debug, and report the output as a bug.");
+                    $"quorate: {parsed.CommandResult.Command.Name} failed: {e.GetBaseException().Reason().TrimEnd('.')}. Check the files "
+                    + "it reads. If they are intact, rerun it with QUORATE_LOG_LEVEL=debug and report the output as a bug.");
             return FailureOf(parsed, Failed);
         }
     }
@@ -87,8 +88,8 @@ internal static class CommandLines
         .Replace("(AddAuthAsync adds", "(QUORATE_AUTH, or addauth in the shell, adds", StringComparison.Ordinal)
         .Replace(", or let the client do it: CreateChroot = true", " without the chroot: quorate create PATH", StringComparison.Ordinal)
         .Replace(" and ZooClientOptions.MaxRequestBytes", "", StringComparison.Ordinal)
-        .Replace("TLS, or neither.", "TLS, or neither. With TLS, the server may need a certificate that it trusts (--tls-cert); its log "
-            + "says so.", StringComparison.Ordinal)
+        .Replace("TLS, or neither.", "TLS, or neither. With TLS, the server may require a trusted client certificate (--tls-cert); "
+            + "check its log.", StringComparison.Ordinal)
         .Replace(" (ZooClientOptions.RequestTimeout)", "", StringComparison.Ordinal)
         .Replace("(ZooClientOptions.ConnectTimeout)", "(--wait)", StringComparison.Ordinal);
 

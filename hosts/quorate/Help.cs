@@ -16,9 +16,9 @@ internal sealed class Help(VerbGroup[] groups, VerbGroup znodes, HelpAction deta
 
     public static Command Command(RootCommand root)
     {
-        var words = new Argument<string[]>("COMMAND") { Description = "A command, as in: members add", HelpName = "COMMAND" };
+        var words = new Argument<string[]>("COMMAND") { Description = "A command, such as: members add", HelpName = "COMMAND" };
         words.CompletionSources.Add(_ => root.Subcommands.Select(static verb => verb.Name));
-        var command = new Command(Name, "Lists the commands, or describes one of them.") { words };
+        var command = new Command(Name, "Lists all commands, or shows help for one.") { words };
         command.SetAction(parsed => Describe(root, parsed.GetValue(words) ?? []));
         return command;
     }
@@ -39,7 +39,7 @@ internal sealed class Help(VerbGroup[] groups, VerbGroup znodes, HelpAction deta
         Command verb = root;
         foreach (var word in words)
             verb = verb.Subcommands.FirstOrDefault(it => it.Name == word)
-                ?? throw new StartRefusedException($"There is no command {string.Join(' ', words)}. See: quorate help");
+                ?? throw new StartRefusedException($"Unknown command: {string.Join(' ', words)}. See: quorate help");
         return root.Parse([.. words, "--help"], CommandLines.Literal).Invoke();
     }
 
@@ -54,20 +54,20 @@ internal sealed class Help(VerbGroup[] groups, VerbGroup znodes, HelpAction deta
             PrintGroup(group);
             Console.WriteLine();
         }
-        Console.WriteLine("quorate help COMMAND shows the arguments and options of a command.");
+        Console.WriteLine("Run quorate help COMMAND to see a command's arguments and options.");
     }
 
     private void PrintShellOverview()
     {
         PrintGroup(znodes);
         Console.WriteLine();
-        Console.WriteLine("In the shell:");
-        PrintRow("addauth", "Adds an identity, as in: addauth digest user:password");
-        PrintRow(Name, "Describes a command, as in: help create");
-        PrintRow(ShellCommand.Quit, "Ends the shell, and deletes its ephemeral znodes.");
+        Console.WriteLine("Shell commands:");
+        PrintRow("addauth", "Adds credentials, for example: addauth digest user:password");
+        PrintRow(Name, "Shows help for a command, for example: help create");
+        PrintRow(ShellCommand.Quit, "Exits the shell and deletes its ephemeral znodes.");
         Console.WriteLine();
         Console.WriteLine("Try: create /greeting hello, and then: get /greeting");
-        Console.WriteLine("The other commands of quorate and the common ones of zkCli.sh work here, too.");
+        Console.WriteLine("All other quorate commands and the common zkCli.sh commands also work here.");
     }
 
     private static void PrintGroup(VerbGroup group)

@@ -7,7 +7,7 @@ namespace Quorate.Cli;
 /// <remarks>A command must not store such a text, or take it for a password or the name of a file.</remarks>
 internal static class InputText
 {
-    public const string Advice = "Convert the text to UTF-8, as with iconv. To store other bytes in a znode, use --file.";
+    public const string Advice = "Convert the text to UTF-8, for example with iconv. To store binary data in a znode, use --file.";
 
     /// <summary>What .NET puts in the place of such bytes. Correct text can contain this character too.</summary>
     public const char Replacement = '\ufffd';

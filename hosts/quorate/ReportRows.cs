@@ -11,7 +11,7 @@ internal static class ReportRows
         // Root without CAP_CHOWN keeps the files in the folder of a user.
         if ((FileStatus.Of(folder)?.Owner == 0 || FileStatus.Of(Path.Combine(folder, "superblock"))?.Owner == 0)
             && !FolderAccess.IsOfGroup(folder))
-            Write("owner", $"root; for a server that runs as another user: chown -R USER {FolderAccess.QuotedTree(folder)}"
+            Write("owner", $"root; if the server runs as another user: chown -R USER {FolderAccess.QuotedTree(folder)}"
                 + CommandToOpen(Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder)))));
 
         // Missing folders above it were created as private as itself. They contain nothing else.

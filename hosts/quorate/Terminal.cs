@@ -43,7 +43,7 @@ internal static class Terminal
 
     /// <summary>Describes a failed write to the standard output.</summary>
     public static string Describe(Exception failure) =>
-        $"The standard output cannot be written: {failure.GetBaseException().Message.TrimEnd('.')}. Check where you send it.";
+        $"Cannot write to standard output: {failure.GetBaseException().Message.TrimEnd('.')}. Check where it is redirected.";
 
     /// <summary>Begins to escape. Call this first.</summary>
     public static void EscapeOutput()

@@ -14,7 +14,7 @@ internal static class ValueOption
 
     /// <summary>Creates the option --dataLogDir, for a command that reads the files of a member.</summary>
     public static Option<string?> Journal() =>
-        Of<string?>("--dataLogDir", "DIR", "Folder of the journal, if the command reads it and it is not the data folder.");
+        Of<string?>("--dataLogDir", "DIR", "The journal directory, if it is separate from the data directory and the command reads it.");
 
     /// <summary>Creates the option --wait, for up to a day.</summary>
     public static Option<int> Wait(string description, int byDefault, int least)
@@ -24,7 +24,7 @@ internal static class ValueOption
         {
             if (result.Tokens is [{ Value: var text }]
                 && (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var time) || time < least || time > 86_400))
-                result.AddError($"--wait {text} is not allowed: {least} to 86400 seconds.");
+                result.AddError($"--wait {text} is not allowed: expected {least} to 86400 seconds.");
         });
         return wait;
     }

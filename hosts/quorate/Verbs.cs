@@ -11,7 +11,7 @@ internal static class Verbs
 {
     public static RootCommand Root()
     {
-        var root = new RootCommand("Quorate is a coordination service that speaks ZooKeeper's protocol.");
+        var root = new RootCommand("Quorate is a coordination service that speaks the ZooKeeper protocol.");
         var znodes = new VerbGroup("Read and write znodes",
         [
             List.Command(), Get.Command(), Create.Command(), Set.Command(), Delete.Command(), Watch.Command(), Acl.Command(),
@@ -34,7 +34,7 @@ internal static class Verbs
                     Rankings.Sessions(), Rankings.Subtrees(), Inspect.Command(), History.Command(), ChaosCommand.Command(),
                     Simulate.Command(),
                 ]),
-            new("About this program", [Help.Command(root), Version(root), Completion.Command()]),
+            new("Other commands", [Help.Command(root), Version(root), Completion.Command()]),
         ];
         foreach (var verb in groups.SelectMany(static group => group.Verbs))
             root.Add(verb);

@@ -2,11 +2,11 @@ using Microsoft.Extensions.Hosting;
 
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>A server over TCP as a hosted service: it starts and stops with the application.</summary>
+/// <summary>Runs a TCP server as a hosted service that starts and stops with the application.</summary>
 /// <remarks>
-/// The start throws a <see cref="StartRefusedException"/> for errors that the operator can correct. It completes when the server accepts
-/// clients; a member of an ensemble only needs to have recovered, since the others may be started later. If the server fails after the
-/// start, it stops the application, and <see cref="Failure"/> has the reason.
+/// Startup throws <see cref="StartRefusedException"/> for errors that the operator can fix, and completes once the server accepts clients.
+/// A cluster member only has to finish recovery, because its peers may start later. If the server fails after startup, it stops the
+/// application and reports the reason in <see cref="Failure"/>.
 /// </remarks>
 public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetime application, ILogger<QuorateServer> log)
     : IHostedService, IDisposable
@@ -34,13 +34,13 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     private BackupRequests? _backups;
     private ControlSocket? _control;
 
-    /// <summary>The endpoints for clients after the start: plain, then TLS.</summary>
+    /// <summary>Gets the client endpoints, plaintext first and then TLS. Available after startup.</summary>
     public IReadOnlyList<IPEndPoint> Endpoints => _listeners?.Clients ?? [];
 
-    /// <summary>The endpoint for other members after the start; null in an ensemble of one.</summary>
+    /// <summary>Gets the peer endpoint, or <see langword="null"/> in a single-member cluster. Available after startup.</summary>
     public IPEndPoint? PeerEndpoint => _listeners?.Peers;
 
-    /// <summary>Why the server has failed; null if it has not.</summary>
+    /// <summary>Gets the reason the server failed, or <see langword="null"/> if it has not failed.</summary>
     public string? Failure { get; private set; }
 
     /// <summary>The address on which the port for clients without TLS listens; null while there is none.</summary>
@@ -70,8 +70,10 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
     /// <summary>The latest leaders. Read them with <see cref="Queries"/>.</summary>
     internal LeaderHistory Leaders { get; } = new();
 
-    /// <summary>Reads the certificates and secrets whose files have changed. The server also does that within a few seconds.</summary>
-    /// <remarks>The call returns when the files have been read, so it blocks while their file system hangs.</remarks>
+    /// <summary>
+    /// Reloads certificates and secrets whose files have changed. The server also does this automatically within a few seconds.
+    /// </summary>
+    /// <remarks>This method reads the files synchronously, so it blocks if the file system hangs.</remarks>
     public void ReloadFiles() => Files?.Reload();
 
     /// <inheritdoc cref="FileReloader.RequestReload"/>
@@ -156,7 +158,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         if (_kernel.Ended.IsCompleted)
         {
             _disk.Stop();
-            throw new StartRefusedException(await _kernel.Ended ?? "The server stopped while it was starting.");
+            throw new StartRefusedException(await _kernel.Ended ?? "The server stopped during startup.");
         }
         await TakePorts(runner, cancellationToken);
         var host = new HostReporter(_folder, files, Files, [.. _listeners.All, .. HttpListeners], _links, _mailbox, options, _listeners,
@@ -245,7 +247,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         {
             if (runner.LacksLinks)
                 throw new StartRefusedException(
-                    $"{Wording.LacksLines(_folder!.Path)} If these are lost for good: {Wording.LostMajority}.");
+                    $"{Wording.LacksLines(_folder!.Path)} If they are permanently lost, see {Wording.LostMajority}.");
             await (options.BeforeServing?.Invoke(new(Queries!, Request, _listeners!.TryBind), cancellationToken) ?? Task.CompletedTask);
             _listeners!.Bind();
             new TakeoverFiles(_folder!.Path, _folder.LogPath).RefuseOutdated();

@@ -4,13 +4,13 @@ using Microsoft.Extensions.Hosting;
 namespace Quorate.Hosts.Embedded;
 
 /// <summary>
-/// Adds a Quorate server to an application of the generic host. It starts before the application's other services and stops after them,
-/// whatever the order of registration.
+/// Provides extension methods for adding a Quorate server to a generic host application. The server starts before the application's other
+/// services and stops after them, regardless of registration order.
 /// </summary>
 public static class ServerHosting
 {
-    /// <summary>Adds a server with options from the section Quorate of the app's configuration and from QUORATE_ variables.</summary>
-    /// <exception cref="StartRefusedException">The configuration is invalid. The message says where.</exception>
+    /// <summary>Adds a server configured from the Quorate configuration section and QUORATE_ environment variables.</summary>
+    /// <exception cref="StartRefusedException">The configuration is invalid.</exception>
     public static IHostApplicationBuilder AddQuorateServer(this IHostApplicationBuilder builder)
     {
         // An application does not take the place of a ZooKeeper, so the options for a JVM in its environment are those of other programs.
@@ -23,14 +23,14 @@ public static class ServerHosting
             .Build();
         if (options.Http is { } http && (http.Admin ?? http.Metrics) is { } port)
         {
-            var note = new ConfigNote(LogLevel.Warning, $"{port.Key} has no effect here: only the command quorate serve has HTTP ports.");
+            var note = new ConfigNote(LogLevel.Warning, $"{port.Key} has no effect here: only quorate serve opens HTTP ports.");
             options = options with { Notes = [.. options.Notes, note] };
         }
         builder.Services.AddQuorateServer(options);
         return builder;
     }
 
-    /// <summary>Adds a server with these <paramref name="options"/> only.</summary>
+    /// <summary>Adds a server configured only from <paramref name="options"/>.</summary>
     public static IServiceCollection AddQuorateServer(this IServiceCollection services, ServerOptions options)
     {
         // Services start in the order of the list, and stop in the reverse order.

@@ -8,7 +8,7 @@ namespace Quorate.Hosts;
 internal static class HostConnector
 {
     /// <summary>The words with which the error of a lookup without an answer begins.</summary>
-    public const string NoNameServer = "no name server answers";
+    public const string NoNameServer = "no name server responded";
 
     /// <summary>How long a name server or an address may be silent before the last answer or the next address is used.</summary>
     public static readonly TimeSpan AttemptDelay = TimeSpan.FromMilliseconds(250);

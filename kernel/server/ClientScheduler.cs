@@ -2,11 +2,15 @@ using Quorate.Kernel.Admission;
 
 namespace Quorate.Kernel;
 
-/// <summary>The services that a host provides to its <see cref="ClientScheduler{TPorts}"/>. Spans are valid only during the call.</summary>
+/// <summary>
+/// Defines the services that a host provides to its <see cref="ClientScheduler{TPorts}"/>. Spans are valid only during the call.
+/// </summary>
 public interface IClientPorts
 {
     /// <summary>Passes an input to <see cref="Driver{TPorts}.Deliver"/>.</summary>
-    /// <param name="connection">The connection that the input is about; null for <see cref="InputKind.QueuedInputs"/>.</param>
+    /// <param name="connection">
+    /// The connection that the input belongs to, or <see langword="null"/> for <see cref="InputKind.QueuedInputs"/>.
+    /// </param>
     /// <param name="input">The input.</param>
     void Deliver(ScheduledConnection? connection, in Input input);
 
@@ -21,14 +25,14 @@ public interface IClientPorts
 }
 
 /// <summary>
-/// The choice of the client frame that the server gets next (docs/design/admission.md#the-scheduler-of-clients). Hosts and the simulator
-/// share it.
+/// Decides which client frame the server receives next (docs/design/admission.md#the-scheduler-of-clients). Used by both hosts and the
+/// simulator.
 /// </summary>
 /// <remarks>
-/// In a batch, call <see cref="BeginBatch"/>, pass on what has happened, call <see cref="Serve"/>, and end the batch of the driver. The
-/// queues hold passwords. So the scheduler is no part of <see cref="Server"/>, whose state a host may record.
+/// For each batch, call <see cref="BeginBatch"/>, report any events, call <see cref="Serve"/>, and then end the driver's batch. Because its
+/// queues contain passwords, the scheduler is not part of <see cref="Server"/>, whose state a host may record.
 /// </remarks>
-/// <typeparam name="TPorts">The ports of the host; a struct, so that the compiler binds the calls statically.</typeparam>
+/// <typeparam name="TPorts">The host's ports. This is a struct so that calls are dispatched statically.</typeparam>
 public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TPorts ports) where TPorts : struct, IClientPorts
 {
     private const int FramesPerTurn = 32;
@@ -52,18 +56,18 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
     private long _queuedBytes;
 
     /// <summary>
-    /// Returns whether the operator has listed a digest id (user:base64); null if there is no list. The server gets only the answer, with
-    /// the auth packet, so the list may change while the server runs.
+    /// Gets or initializes a predicate that checks whether a digest ID (user:base64) is on the operator's list, or <see langword="null"/>
+    /// if there is no list. The server receives only the result, along with the auth packet, so the list can change at run time.
     /// </summary>
     public Func<string, bool>? IsListedDigest { get; init; }
 
-    /// <summary>Whether connections wait for a turn. Then run the next batch at once.</summary>
+    /// <summary>Gets a value indicating whether any connections are waiting for a turn. If so, run the next batch immediately.</summary>
     public bool HasWork => _scheduled.Count > 0;
 
     /// <summary>The size of the buffers that wait for a turn, in bytes.</summary>
     internal long QueuedBytes => _queuedBytes;
 
-    /// <summary>Sets the time of the batch, and tells the server which clients have stopped reading their replies.</summary>
+    /// <summary>Sets the batch time and notifies the server of clients that have stopped reading their replies.</summary>
     public void BeginBatch(ClockReading now)
     {
         _now = now;
@@ -72,15 +76,18 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
                 Deliver(connection, InputKind.ClientStalled, []);
     }
 
-    /// <summary>Queues an input until the connection has its turn.</summary>
-    /// <param name="connection">The connection. The server must get its <see cref="InputKind.ClientOpened"/> before the turn.</param>
+    /// <summary>Queues an input until it is the connection's turn.</summary>
+    /// <param name="connection">
+    /// The connection. The server must receive its <see cref="InputKind.ClientOpened"/> input before its turn.
+    /// </param>
     /// <param name="kind">
     /// <see cref="InputKind.ClientFrame"/>, <see cref="InputKind.ClientFourLetterWord"/>, or <see cref="InputKind.ClientClosed"/> as the
     /// last input.
     /// </param>
     /// <param name="buffer">
-    /// Whole frames, each preceded by its length; or the word; or null for the end. The scheduler keeps it until
-    /// <see cref="ScheduledConnection.Release"/>, and counts its whole size towards <see cref="Limits.QueuedRequestBytes"/>.
+    /// Complete length-prefixed frames, a four-letter word, or <see langword="null"/> if the connection has closed. The scheduler holds the
+    /// buffer until it calls <see cref="ScheduledConnection.Release"/>, and counts its full size against
+    /// <see cref="Limits.QueuedRequestBytes"/>.
     /// </param>
     /// <param name="length">The number of bytes in the buffer.</param>
     public void Received(ScheduledConnection connection, InputKind kind, byte[]? buffer, int length)
@@ -112,7 +119,7 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
         Continue(connection);
     }
 
-    /// <summary>Handles the end of <see cref="ScheduledConnection.IsCongested"/>, also if the replies were dropped.</summary>
+    /// <summary>Reports that <see cref="ScheduledConnection.IsCongested"/> has cleared, even if the replies were dropped.</summary>
     public void Drained(ScheduledConnection connection)
     {
         // A client whose connection has failed stays stalled, so that the server creates no replies for it.
@@ -127,8 +134,8 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
     }
 
     /// <summary>
-    /// Handles a paused client that has read a part of its replies, but is still congested. A few calls a second are enough. Without them,
-    /// the server takes a slow reader for a frozen one, and lets its session expire (docs/design/flow.md#throttled-connections).
+    /// Reports that a paused client has read some of its replies but is still congested. A few calls per second are enough. Without them,
+    /// the server mistakes a slow reader for a hung one and lets its session expire (docs/design/flow.md#throttled-connections).
     /// </summary>
     public void Progressed(ScheduledConnection connection)
     {
@@ -147,7 +154,7 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
         _stalled.Enqueue(connection);
     }
 
-    /// <summary>Handles <see cref="IPorts.Close"/>. The end of the connection may be queued already, and waits no longer.</summary>
+    /// <summary>Handles <see cref="IPorts.Close"/>. If the connection's close event is already queued, it is no longer held back.</summary>
     public void ClosedByServer(ScheduledConnection connection) => Schedule(connection);
 
     /// <summary>Handles <see cref="IPorts.Throttle"/>.</summary>
@@ -160,11 +167,13 @@ public sealed class ClientScheduler<TPorts>(Settings settings, Limits limits, TP
     }
 
     /// <summary>
-    /// Gives each waiting connection a turn until the batch is full, and tells the server whether inputs remain. Call it after all other
-    /// inputs of the batch.
+    /// Gives each waiting connection a turn until the batch is full, and tells the server whether any inputs remain. Call this method after
+    /// delivering all other inputs in the batch.
     /// </summary>
-    /// <param name="taken">The inputs of all kinds that this batch took from the host's own queue, unless they passed older ones.</param>
-    /// <param name="queued">The inputs that remain in that queue.</param>
+    /// <param name="taken">
+    /// The number of inputs of any kind that this batch took from the host's own queue, excluding those that overtook older inputs.
+    /// </param>
+    /// <param name="queued">The number of inputs remaining in that queue.</param>
     /// <returns>The number of inputs that were delivered or dropped.</returns>
     public int Serve(int taken, int queued)
     {

@@ -1,10 +1,10 @@
 namespace Quorate.Kernel;
 
 /// <summary>
-/// The loop that runs a server: deliver a batch of inputs, then end the batch. Hosts and the simulator share it; they differ in their ports
+/// Runs the server loop: delivers a batch of inputs, then ends the batch. Used by both hosts and the simulator, which differ in their ports
 /// and in what calls <see cref="Deliver"/>.
 /// </summary>
-/// <typeparam name="TPorts">The ports of the host; a struct, so that the compiler binds the calls statically.</typeparam>
+/// <typeparam name="TPorts">The host's ports. This is a struct so that calls are dispatched statically.</typeparam>
 public sealed class Driver<TPorts>(Server server, TPorts ports) where TPorts : struct, IPorts
 {
     /// <summary>The number of reply bytes after which they are handed to the ports.</summary>
@@ -19,14 +19,17 @@ public sealed class Driver<TPorts>(Server server, TPorts ports) where TPorts : s
     private readonly Effects _effects = new();
     private TPorts _ports = ports;
 
-    /// <summary>The server.</summary>
+    /// <summary>Gets the server.</summary>
     public Server Server => server;
 
     /// <summary>The bytes of the effects that have collected, until all of them are performed.</summary>
     internal int EffectBytes => _effects.Arena.Length;
 
-    /// <summary>Passes one input of the batch to the server.</summary>
-    /// <remarks>Large effects are performed at once: a batch has hundreds of inputs, and four letters can ask for a long listing.</remarks>
+    /// <summary>Delivers one input to the server as part of the current batch.</summary>
+    /// <remarks>
+    /// Large effects are performed immediately, because a batch holds hundreds of inputs and a single four-letter word can produce a long
+    /// listing.
+    /// </remarks>
     public void Deliver(in Input input)
     {
         server.Step(input, _effects);
@@ -39,9 +42,8 @@ public sealed class Driver<TPorts>(Server server, TPorts ports) where TPorts : s
     /// performs the effects.
     /// </summary>
     /// <remarks>
-    /// A request of a few bytes can have a reply of a megabyte, and thousands of reads become ready together when an earlier write is
-    /// applied. Replies are therefore handed over in slices, and their size per batch is limited. The server asks for the next batch at
-    /// once.
+    /// A tiny request can produce a one-megabyte reply, and applying one write can unblock thousands of reads. Replies are therefore handed
+    /// over in slices, with a size limit per batch. The server then requests the next batch immediately.
     /// </remarks>
     public void EndBatch()
     {

@@ -1,6 +1,6 @@
 namespace Quorate.Kernel;
 
-/// <summary>The kinds of effects that a server requests from its host.</summary>
+/// <summary>Specifies the kind of effect that a server requests from its host.</summary>
 public enum EffectKind : byte
 {
     /// <summary>Send a frame to another member. The frame may be lost.</summary>
@@ -13,24 +13,26 @@ public enum EffectKind : byte
     Throttle,
     /// <summary>Resume reading from a throttled connection.</summary>
     Unthrottle,
-    /// <summary>Write bytes at a position in a file. Creates the file if necessary, and flushes its folder then.</summary>
+    /// <summary>Write bytes at an offset in a file. If the file does not exist, create it and fsync its directory.</summary>
     DiskWrite,
-    /// <summary>Read bytes at a position in a file.</summary>
+    /// <summary>Read bytes at an offset in a file.</summary>
     DiskRead,
     /// <summary>Make all earlier writes to a file durable.</summary>
     DiskFlush,
     /// <summary>Delete a file.</summary>
     DiskDrop,
-    /// <summary>List the files: for each its kind (1 byte), number and length (8 bytes each, little-endian).</summary>
+    /// <summary>List the files, giving each file's kind (1 byte), number and length (8 bytes each, little-endian).</summary>
     DiskList,
     /// <summary>
-    /// Copy a file to <see cref="DiskFile.ToSetAside"/>, durably, and completely or not at all. Segments and snapshots do not change any
-    /// more, so a second name for them is enough.
+    /// Copy a file to <see cref="DiskFile.ToSetAside"/> durably and atomically. Segments and snapshots no longer change, so a hard link is
+    /// sufficient for them.
     /// </summary>
     DiskSetAside,
 }
 
-/// <summary>An action that the host must perform. None depends on the result of another: the server emits a dependent one later.</summary>
+/// <summary>
+/// Represents an action that the host must perform. No effect depends on the result of another; the server emits dependent effects later.
+/// </summary>
 public readonly record struct Effect(EffectKind Kind, ulong Subject, Slice Bytes, DiskPlace Place, DiskTicket Ticket)
 {
     /// <summary>For a reply whose body is not in <see cref="Bytes"/>: the number of its <see cref="CachedBody"/>, from 1.</summary>
@@ -57,8 +59,8 @@ internal readonly record struct CachedBody(Arena Cache, Slice Place)
 }
 
 /// <summary>
-/// The effects of a batch of steps, in order, and the arena that holds their bytes. Effects on one subject are performed in order; effects
-/// on different subjects may be reordered.
+/// Holds the ordered effects from a batch of steps, and the arena that stores their bytes. Effects on the same subject are performed in
+/// order; effects on different subjects may be reordered.
 /// </summary>
 public sealed class Effects
 {
@@ -67,10 +69,10 @@ public sealed class Effects
     private readonly List<CachedBody> _bodies = [];
     private Effect[] _effects = new Effect[64];
 
-    /// <summary>The number of effects.</summary>
+    /// <summary>Gets the number of effects.</summary>
     public int Count { get; private set; }
 
-    /// <summary>The effect at a position.</summary>
+    /// <summary>Gets the effect at the specified index.</summary>
     public ref readonly Effect this[int position] => ref _effects[position];
 
     /// <summary>The arena that holds the bytes of the effects.</summary>
@@ -79,7 +81,7 @@ public sealed class Effects
     /// <summary>A writer at the end of the arena; <see cref="Reply(ConnectionId, int)"/> turns the written bytes into an effect.</summary>
     internal JuteWriter Writer => new(Arena);
 
-    /// <summary>The bytes of an effect. They are valid until the next call, since large replies share their memory.</summary>
+    /// <summary>Returns an effect's bytes. They are valid only until the next call, because large replies share memory.</summary>
     public ReadOnlySpan<byte> Bytes(in Effect effect) =>
         effect.Body == 0 ? Arena[effect.Bytes] : _bodies[effect.Body - 1].Within(Arena[effect.Bytes]);
 

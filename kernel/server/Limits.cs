@@ -1,78 +1,92 @@
 namespace Quorate.Kernel;
 
-/// <summary>All limits of a server. Each property says what happens at the limit.</summary>
+/// <summary>Defines the server limits. Each property describes what happens when its limit is reached.</summary>
 /// <remarks>
-/// Each limit that clients can reach has a key in the zoo.cfg. The others are the sizes of buffers between members and for the disk. They
-/// delay work and refuse none. Buffers that each connection has are constants.
+/// Every limit that clients can reach has a zoo.cfg key. The others size the peer and disk buffers, and delay work rather than reject it.
+/// Per-connection buffer sizes are constants.
 /// <para>
-/// Limits that can change the result of an entry are set through the log (docs/design.md#settings-in-the-log). They are marked as
-/// replicated. Limits on sockets, TLS and files are enforced by hosts that have them. They are marked as limits of the host.
+/// Limits that can change the result of an entry are set through the log (docs/design.md#settings-in-the-log) and are marked "Replicated".
+/// Limits on sockets, TLS and files apply to hosts that use them and are marked as enforced by the host.
 /// </para>
-/// <para>Limits that only tune a server are internal. A zoo.cfg sets them by their keys.</para>
+/// <para>
+/// Tuning limits are internal. Set them through their zoo.cfg keys.
+/// </para>
 /// </remarks>
 public sealed record Limits
 {
     /// <summary>The number of reads of a new connection that are admitted at once.</summary>
     internal const int InitialReadWindow = 2;
 
-    /// <summary>The maximum of <see cref="FrameBytes"/>.</summary>
+    /// <summary>The largest allowed value of <see cref="FrameBytes"/>.</summary>
     public const int FrameBytesMax = 256 << 20;
 
     /// <summary>
-    /// The largest frame between members. It does not depend on <see cref="FrameBytes"/>: while you change that setting member by member, a
-    /// member receives entries that are larger than it would propose.
+    /// The maximum peer frame size. It is independent of <see cref="FrameBytes"/> because, during a rolling change of that setting, a
+    /// member receives larger entries than it would propose itself.
     /// </summary>
     public const int PeerFrameBytesMax = FrameBytesMax + (1 << 20);
 
-    /// <summary>The largest client frame in bytes (jute.maxbuffer). A connection that sends a larger one is closed.</summary>
+    /// <summary>
+    /// Gets or initializes the maximum client frame size in bytes (jute.maxbuffer). A connection that sends a larger frame is closed.
+    /// </summary>
     public int FrameBytes { get; init; } = 0xfffff;
 
-    /// <summary>The number of client connections. Further connections are closed at once.</summary>
+    /// <summary>Gets or initializes the maximum number of client connections. Additional connections are closed immediately.</summary>
     public int Connections { get; init; } = 100_000;
 
-    /// <summary>Connections from one address; 0 for no limit. Further connections are closed at once. Limit of the host.</summary>
+    /// <summary>
+    /// Gets or initializes the maximum number of connections per address, or 0 for no limit. Additional connections are closed immediately.
+    /// Enforced by the host.
+    /// </summary>
     public int ConnectionsPerAddress { get; init; } = 60;
 
     /// <summary>
-    /// TLS handshakes of clients at a time. At the limit, the oldest is ended if it takes too long, otherwise the new one waits. Limit of
-    /// the host.
+    /// TLS handshakes of clients at a time. At the limit, the oldest is ended if it takes too long, otherwise the new one waits. Enforced
+    /// by the host.
     /// </summary>
     internal int TlsHandshakes { get; init; } = 512;
 
     /// <summary>
     /// Handshakes on the port for members at a time, whether or not the peer is a member. At the limit, the oldest is ended if it takes too
-    /// long, otherwise the new one. Limit of the host.
+    /// long, otherwise the new one. Enforced by the host.
     /// </summary>
     internal int PeerHandshakes { get; init; } = 256;
 
-    /// <summary>Sasl packets that are evaluated at a time. Further ones wait, since Kerberos may block. Limit of the host.</summary>
+    /// <summary>Sasl packets that are evaluated at a time. Further ones wait, since Kerberos may block. Enforced by the host.</summary>
     internal int SaslExchanges { get; init; } = 16;
 
-    /// <summary>Connections of each HTTP port. Further connections are closed at once. Limit of the host.</summary>
+    /// <summary>Connections of each HTTP port. Further connections are closed at once. Enforced by the host.</summary>
     internal int HttpConnections { get; init; } = 128;
 
     /// <summary>
     /// File descriptors reserved for files and members. A client connection that would take one is closed at once. Members can take half of
-    /// them. Null for an eighth of those that the process can have, 64 to 1024. Limit of the host.
+    /// them. Null for an eighth of those that the process can have, 64 to 1024. Enforced by the host.
     /// </summary>
     internal int? ReservedDescriptors { get; init; }
 
-    /// <summary>Unanswered requests per connection. At the limit, the server stops reading from it until half are answered.</summary>
+    /// <summary>
+    /// Gets or initializes the maximum number of outstanding requests per connection. At the limit, the server stops reading from the
+    /// connection until half have been answered.
+    /// </summary>
     public int RequestsPerConnection { get; init; } = 1_000;
 
-    /// <summary>Bytes of unanswered requests per connection. At the limit, the server stops reading it until half are answered.</summary>
+    /// <summary>
+    /// Gets or initializes the maximum total size of outstanding requests per connection, in bytes. At the limit, the server stops reading
+    /// from the connection until half have been answered.
+    /// </summary>
     public int RequestBytesPerConnection { get; init; } = 4 << 20;
 
     /// <summary>
-    /// Unanswered requests of all connections. At the limit, the server stops reading from connections that send. ZooKeeper's
-    /// globalOutstandingLimit has another meaning; this limit bounds memory.
+    /// Gets or initializes the maximum number of outstanding requests across all connections. At the limit, the server stops reading from
+    /// connections that send more. This limit bounds memory use and is not equivalent to ZooKeeper's globalOutstandingLimit.
     /// </summary>
     public int RequestsOutstanding { get; init; } = 200_000;
 
     /// <summary>
-    /// Memory for all clients of this member, in bytes: connections, watches, requests, unread replies and cached replies. Each of them can
-    /// take most of it. Near the limit, large reads wait, and connections with many watches get no further ones. New sessions and
-    /// connections with few watches keep their room (docs/design/flow.md#the-budget-of-clients).
+    /// Gets or initializes this member's client memory budget, in bytes. It covers connections, watches, requests, unread replies and
+    /// cached replies, any one of which can use most of it. Near the limit, large reads are delayed and connections with many watches
+    /// cannot add more. Capacity remains reserved for new sessions and connections with few watches
+    /// (docs/design/flow.md#the-budget-of-clients).
     /// </summary>
     public long ClientBytes { get; init; } = 16L << 30;
 
@@ -81,7 +95,7 @@ public sealed record Limits
 
     /// <summary>
     /// Bytes of received requests that wait to be processed, of all connections. Beyond it, the server stops reading from connections that
-    /// send until theirs are processed. Limit of the host.
+    /// send until theirs are processed. Enforced by the host.
     /// </summary>
     internal long QueuedRequestBytes { get; init; } = 64L << 20;
 
@@ -94,12 +108,16 @@ public sealed record Limits
     /// <summary>The most reads of a connection that the server admits at once. The size of their replies does not matter.</summary>
     internal int ReadWindowMax { get; init; } = 256;
 
-    /// <summary>Bytes of the reply to a multiRead. Beyond it, each further read in the request fails with SystemError.</summary>
+    /// <summary>
+    /// Gets or initializes the maximum size of a multiRead reply, in bytes. Once it is exceeded, the remaining reads in the request fail
+    /// with SystemError.
+    /// </summary>
     public int MultiReadBytes { get; init; } = 16 << 20;
 
     /// <summary>
-    /// Bytes of the names in the reply to getChildren or getEphemerals. A longer list fails with SystemError, since other clients wait
-    /// while it is written. So does a long list for which <see cref="ClientBytes"/> has no room.
+    /// Gets or initializes the maximum total size of the names in a getChildren or getEphemerals reply, in bytes. A longer list fails with
+    /// SystemError, because writing it would stall other clients. A long list also fails if it does not fit within
+    /// <see cref="ClientBytes"/>.
     /// </summary>
     public int ListBytes { get; init; } = 64 << 20;
 
@@ -144,12 +162,14 @@ public sealed record Limits
     /// </summary>
     internal long UnflushedBytes { get; init; } = 16L << 20;
 
-    /// <summary>Bytes of recent entries kept in memory. The oldest applied entries are dropped.</summary>
+    /// <summary>
+    /// Gets or initializes the total size of recent entries kept in memory, in bytes. The oldest applied entries are evicted.
+    /// </summary>
     public int LogRingBytes { get; init; } = 16 << 20;
 
     /// <summary>
-    /// The largest frame that this member sends to other members, in bytes. Entries, commands and snapshots are sent in portions of at most
-    /// this size. A single larger entry of another member is the exception.
+    /// Gets or initializes the maximum size of a frame that this member sends to its peers, in bytes. Entries, commands and snapshots are
+    /// sent in chunks of up to this size, except for a single larger entry that originated on another member.
     /// </summary>
     public int PeerFrameBytes { get; init; } = 2 << 20;
 
@@ -159,18 +179,23 @@ public sealed record Limits
     /// <summary>Bytes of unacknowledged entries per follower, and of its forwarded proposals that the leader's log still lacks.</summary>
     internal int InflightBytes { get; init; } = 8 << 20;
 
-    /// <summary>The number of recent entries kept in memory. A few hundred small entries of the leader itself may exceed it.</summary>
+    /// <summary>
+    /// Gets or initializes the number of recent entries kept in memory. The leader may exceed it by a few hundred small entries of its own.
+    /// </summary>
     public int LogRingEntries { get; init; } = 1 << 16;
 
-    /// <summary>The number of sessions. Further sessions are refused. Replicated.</summary>
+    /// <summary>Gets or initializes the maximum number of sessions. Additional sessions are rejected. Replicated.</summary>
     public int Sessions { get; init; } = 1_000_000;
 
-    /// <summary>Watches per connection; by default as many as fit into the memory. Beyond it, the connection is closed.</summary>
+    /// <summary>
+    /// Gets or initializes the maximum number of watches per connection. A connection that exceeds it is closed. By default, watches are
+    /// limited only by memory.
+    /// </summary>
     public int WatchesPerConnection { get; init; } = int.MaxValue;
 
     /// <summary>
-    /// Notifications for one transaction. Beyond it, the connections of further watchers are closed. Their sessions continue, and the
-    /// clients set their watches again.
+    /// Gets or initializes the maximum number of notifications per transaction. Once it is exceeded, the remaining watchers are
+    /// disconnected. Their sessions survive, and the clients restore their watches.
     /// </summary>
     public int NotificationsPerTransaction { get; init; } = 250_000;
 
@@ -198,18 +223,24 @@ public sealed record Limits
     /// </summary>
     internal int AclEntriesPerTransaction { get; init; } = 1_000_000;
 
-    /// <summary>Encoded bytes of the authenticated identities per connection. Beyond it, an auth request fails.</summary>
+    /// <summary>
+    /// Gets or initializes the maximum encoded size of a connection's authenticated identities, in bytes. An auth request that would exceed
+    /// it fails.
+    /// </summary>
     public int IdentityBytes { get; init; } = 16 << 10;
 
-    /// <summary>Ephemerals per session, which one transaction deletes. Beyond it, create fails with QuotaExceeded. Replicated.</summary>
+    /// <summary>
+    /// Gets or initializes the maximum number of ephemeral znodes per session, all of which are deleted in one transaction. Creating more
+    /// fails with QuotaExceeded. Replicated.
+    /// </summary>
     public int EphemeralsPerSession { get; init; } = 50_000;
 
     /// <summary>
-    /// The budget of the tree in bytes: all paths and data, 160 for each znode, and six times the size of each different ACL. Beyond it,
-    /// writes that add bytes fail with QuotaExceeded. Replicated.
+    /// Gets or initializes the tree's memory budget, in bytes. It counts all paths and data, 160 bytes per znode, and six times the size of
+    /// each distinct ACL. Over the limit, writes that add bytes fail with QuotaExceeded. Replicated.
     /// </summary>
     /// <remarks>
-    /// The last 32nd of it is a reserve for small ephemerals and containers. So is that of <see cref="Znodes"/> and of
+    /// The last 1/32 of the budget is reserved for small ephemeral znodes and containers. The same applies to <see cref="Znodes"/> and
     /// <see cref="DataBytes"/> (docs/design/limits.md#the-reserve).
     /// </remarks>
     public long StateBytes { get; init; } = 24L << 30;
@@ -217,28 +248,34 @@ public sealed record Limits
     /// <summary>Whether a member releases its state for each received snapshot, however small. Only the simulator sets it.</summary>
     internal bool HoldsOneState { get; init; }
 
-    /// <summary>The number of znodes. Beyond it, create fails with QuotaExceeded. Replicated.</summary>
+    /// <summary>Gets or initializes the maximum number of znodes. Creating more fails with QuotaExceeded. Replicated.</summary>
     public int Znodes { get; init; } = 64_000_000;
 
-    /// <summary>Bytes of all paths and data. Beyond it, writes that add bytes fail with QuotaExceeded. Replicated.</summary>
+    /// <summary>
+    /// Gets or initializes the maximum total size of all paths and data, in bytes. Over the limit, writes that add bytes fail with
+    /// QuotaExceeded. Replicated.
+    /// </summary>
     public long DataBytes { get; init; } = 24L << 30;
 
     /// <summary>
-    /// The depth of a path; /a/b has depth 2. Beyond it, create fails with QuotaExceeded. Events and quotas visit every level of a path.
-    /// Replicated.
+    /// Gets or initializes the maximum path depth; /a/b has depth 2. Creating a deeper znode fails with QuotaExceeded. Watch events and
+    /// quota checks traverse every level of a path. Replicated.
     /// </summary>
     public int PathDepth { get; init; } = 256;
 
-    /// <summary>Entries per access control list. A longer list fails with InvalidACL. Replicated.</summary>
+    /// <summary>Gets or initializes the maximum number of entries per ACL. A longer list fails with InvalidACL. Replicated.</summary>
     public int AclEntries { get; init; } = 1000;
 
     /// <summary>
-    /// Bytes per access control list, after each auth entry was replaced by the identities of the client. A larger list fails with
-    /// InvalidACL. Replicated.
+    /// Gets or initializes the maximum ACL size in bytes, after auth entries are expanded to the client's identities. A larger list fails
+    /// with InvalidACL. Replicated.
     /// </summary>
     public int BytesPerAcl { get; init; } = 1 << 20;
 
-    /// <summary>Operations per multi; by default as many as fit into a frame. A longer multi is treated as malformed. Replicated.</summary>
+    /// <summary>
+    /// Gets or initializes the maximum number of operations per multi. A longer multi is treated as malformed. By default, the only limit
+    /// is the frame size. Replicated.
+    /// </summary>
     public int MultiOperations { get; init; } = int.MaxValue;
 
     /// <summary>Bytes of a snapshot on their way to the disk, or to another member. At the limit, the snapshot waits.</summary>

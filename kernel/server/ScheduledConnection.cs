@@ -1,20 +1,23 @@
 namespace Quorate.Kernel;
 
-/// <summary>A client connection of a host, with its state in the <see cref="ClientScheduler{TPorts}"/>.</summary>
-/// <remarks>Other threads of the host may change the abstract properties. So the scheduler keeps no copies of them.</remarks>
-/// <param name="id">The first value of <see cref="Id"/>.</param>
+/// <summary>Represents a host's client connection and its <see cref="ClientScheduler{TPorts}"/> state.</summary>
+/// <remarks>Other host threads may change the abstract properties, so the scheduler does not cache them.</remarks>
+/// <param name="id">The initial value of <see cref="Id"/>.</param>
 public abstract class ScheduledConnection(ConnectionId id)
 {
-    /// <summary>The id that the server knows from <see cref="InputKind.ClientOpened"/>.</summary>
+    /// <summary>Gets or sets the ID passed to the server in <see cref="InputKind.ClientOpened"/>.</summary>
     public ConnectionId Id { get; set; } = id;
 
-    /// <summary>Whether too many replies are unread. When that ends, call <see cref="ClientScheduler{TPorts}.Drained"/>.</summary>
+    /// <summary>
+    /// Gets a value indicating whether too many replies are unread. When the congestion clears, call
+    /// <see cref="ClientScheduler{TPorts}.Drained"/>.
+    /// </summary>
     public abstract bool IsCongested { get; }
 
-    /// <summary>Whether the server or the host is closing the connection. Its frames are dropped.</summary>
+    /// <summary>Gets a value indicating whether the server or the host is closing the connection. Its frames are dropped.</summary>
     public abstract bool IsClosing { get; }
 
-    /// <summary>Whether replies can no longer be sent.</summary>
+    /// <summary>Gets a value indicating whether replies can no longer be sent.</summary>
     public abstract bool IsOutputOver { get; }
 
     /// <summary>The queued inputs, oldest first.</summary>
@@ -57,9 +60,11 @@ public abstract class ScheduledConnection(ConnectionId id)
     /// <summary>Returns whether the client has ended the connection, although the host has not read up to that end yet.</summary>
     internal virtual bool IsEndOnItsWay() => false;
 
-    /// <summary>Stops or resumes reading from the connection. A call may repeat the present state.</summary>
+    /// <summary>
+    /// Pauses or resumes reading from the connection. May be called when the connection is already in the requested state.
+    /// </summary>
     public abstract void Pause(bool pause);
 
-    /// <summary>Takes back a buffer whose frames were delivered or dropped.</summary>
+    /// <summary>Reclaims a buffer whose frames have been delivered or dropped.</summary>
     public abstract void Release(byte[] buffer);
 }

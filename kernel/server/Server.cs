@@ -10,8 +10,8 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Kernel;
 
 /// <summary>
-/// A member of an ensemble as a function of state and input: storage, consensus, machine and front, and the connections between them. It
-/// does no I/O and never waits. It appends the required actions to <see cref="Effects"/>, and takes the time from its input.
+/// Implements a cluster member as a function of state and input, wiring together storage, consensus, the state machine and the front end.
+/// It performs no I/O and never blocks. It appends the required actions to <see cref="Effects"/> and reads the time from its input.
 /// </summary>
 /// <remarks>
 /// The contract of a step (README.md#the-contract-of-a-step):
@@ -46,12 +46,14 @@ public sealed class Server : IReplica
     private QueuedInputs _queuedInputs;
     private bool _isStarted;
 
-    /// <summary>Creates a server. It starts to read its disk at the first tick.</summary>
-    /// <param name="settings">The identity and the settings.</param>
+    /// <summary>
+    /// Initializes a new instance of the <see cref="Server"/> class. The server starts reading its disk on the first tick.
+    /// </summary>
+    /// <param name="settings">The server's identity and settings.</param>
     /// <param name="limits">The limits. The constructor validates them.</param>
-    /// <param name="seed">The seed of all random numbers. Production hosts take it from the operating system.</param>
+    /// <param name="seed">The random seed. Production hosts obtain it from the operating system.</param>
     /// <param name="trace">An observer. The server does not depend on it.</param>
-    /// <exception cref="ArgumentException">Settings or limits are invalid or contradict each other. The message says which.</exception>
+    /// <exception cref="ArgumentException">The settings or limits are invalid or conflict with each other.</exception>
     public Server(Settings settings, Limits limits, ulong seed, ITrace trace)
     {
         _context = new(settings.Validated(), limits.Validated(), new(seed), trace, this);
@@ -75,19 +77,25 @@ public sealed class Server : IReplica
         _diskCompletions = new(_context, _lifecycle, _proposals, _snapshots, _takeover, _membership.Bootstrap, _apply.Stall);
     }
 
-    /// <summary>The state of the server.</summary>
+    /// <summary>Gets the state of the server.</summary>
     public ServerState State => _lifecycle.State;
 
-    /// <summary>Why the state is <see cref="ServerState.Failed"/>: error, place and remedy; otherwise null.</summary>
+    /// <summary>
+    /// Gets the error, its location and the remedy if the state is <see cref="ServerState.Failed"/>; otherwise, <see langword="null"/>.
+    /// </summary>
     public string? Failure => _lifecycle.Failure;
 
-    /// <summary>Whether this member leads, as far as it knows. Another leader may have been elected since.</summary>
+    /// <summary>
+    /// Gets a value indicating whether this member believes it is the leader. Another leader may have been elected in the meantime.
+    /// </summary>
     public bool Leads => _raft.IsEstablishedLeader;
 
-    /// <summary>The current term.</summary>
+    /// <summary>Gets the current term.</summary>
     public Term Term => _raft.Term;
 
-    /// <summary>When the server needs a tick if no other input comes before. Valid after <see cref="EndBatch"/>.</summary>
+    /// <summary>
+    /// Gets the time at which the server needs a tick if no other input arrives first. Valid after <see cref="EndBatch"/>.
+    /// </summary>
     public Instant NextDeadline => _sessions.HostDeadline.Next;
 
     /// <summary>What <see cref="ITrace.RoleChanged"/> last told. A new leader has its role before it <see cref="Leads"/>.</summary>
@@ -102,8 +110,8 @@ public sealed class Server : IReplica
     internal MemberList? MemberList => _membership.Contacts.MemberList;
 
     /// <summary>
-    /// The servers that this server connects to. A member with several possible addresses is listed several times. Each change creates a
-    /// new list; hosts compare it after each batch.
+    /// Gets the servers that this server connects to. A member with several possible addresses is listed several times. Each change creates
+    /// a new list; hosts compare it after each batch.
     /// </summary>
     public IReadOnlyList<EnsembleMember> Contacts => _membership.Contacts.Servers;
 
@@ -401,7 +409,7 @@ public sealed class Server : IReplica
     /// <summary>Tells the server that no effect refers to its cache of large replies any more.</summary>
     internal void EffectsPerformed() => _context.Front?.TrimReplies();
 
-    /// <summary>Sends the frames of this batch, writes its records in one request, and sets the next deadline. Call it last.</summary>
+    /// <summary>Sends the batch's frames, writes its records in one request, and sets the next deadline. Call this method last.</summary>
     public void EndBatch(Effects effects)
     {
         if (_lifecycle.IsActive)

@@ -1,6 +1,6 @@
 namespace Quorate.Kernel;
 
-/// <summary>The states of a server.</summary>
+/// <summary>Specifies the state of a server.</summary>
 public enum ServerState : byte
 {
     /// <summary>Reading the superblock, the snapshot and the journal.</summary>
@@ -13,6 +13,6 @@ public enum ServerState : byte
     Stopping,
     /// <summary>Stopped gracefully. The host may exit.</summary>
     Stopped,
-    /// <summary>Failed; <see cref="Server.Failure"/> has the reason. Nothing more is acknowledged.</summary>
+    /// <summary>Failed; see <see cref="Server.Failure"/> for the reason. Nothing further is acknowledged.</summary>
     Failed,
 }

@@ -2,35 +2,40 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel;
 
-/// <summary>A configured member (a server.N line).</summary>
-/// <param name="Id">The N of the line.</param>
-/// <param name="PeerAddress">The address for other members. The kernel only compares and stores it.</param>
-/// <param name="ClientAddress">The address for clients; empty if unknown.</param>
+/// <summary>Represents a configured member (a server.N line).</summary>
+/// <param name="Id">The N in server.N.</param>
+/// <param name="PeerAddress">The address that other members connect to. The kernel only compares and stores it.</param>
+/// <param name="ClientAddress">The address that clients connect to, or an empty string if it is unknown.</param>
 /// <param name="IsObserver">Whether the member is an observer, which does not vote.</param>
 public sealed record EnsembleMember(ServerId Id, string PeerAddress, string ClientAddress = "", bool IsObserver = false);
 
-/// <summary>The identity and the settings of a server. They do not change while it runs.</summary>
+/// <summary>Defines a server's identity and settings, which are fixed while it is running.</summary>
 public sealed record Settings
 {
-    /// <summary>This member's id (ZooKeeper's myid); 1 on a server of one member.</summary>
+    /// <summary>Gets or initializes this member's ID (ZooKeeper's myid). A standalone server uses 1.</summary>
     public ServerId Id { get; init; } = new(1);
 
     /// <summary>
-    /// The configured members of the ensemble, including this member; empty for an ensemble of one. They bootstrap the ensemble. Afterwards
-    /// the log determines the members, and this list only provides addresses to connect to.
+    /// Gets or initializes the configured cluster members, including this one, or an empty list for a single-member cluster. The list
+    /// bootstraps the cluster. After that, the log determines membership, and the list only supplies addresses to connect to.
     /// </summary>
     public IReadOnlyList<EnsembleMember> Ensemble { get; init; } = [];
 
-    /// <summary>The priority of this member, 0 to 7. A leader hands the leadership over to a healthy voter with a higher one.</summary>
+    /// <summary>
+    /// Gets or initializes this member's priority, from 0 to 7. The leader transfers leadership to a healthy voter with a higher priority.
+    /// </summary>
     public int Priority { get; init; }
 
-    /// <summary>Whether reads wait for a read index, so that they see every write acknowledged by any member before they started.</summary>
+    /// <summary>
+    /// Gets or initializes a value indicating whether reads wait for a read index, so that they see every write acknowledged by any member
+    /// before they started.
+    /// </summary>
     public bool LinearizableReads { get; init; }
 
-    /// <summary>The smallest session timeout granted. ZooKeeper's default is 2 × tickTime.</summary>
+    /// <summary>Gets or initializes the minimum session timeout that the server grants. ZooKeeper's default is 2 × tickTime.</summary>
     public TimeSpan MinSessionTimeout { get; init; } = TimeSpan.FromSeconds(4);
 
-    /// <summary>The largest session timeout granted. ZooKeeper's default is 20 × tickTime.</summary>
+    /// <summary>Gets or initializes the maximum session timeout that the server grants. ZooKeeper's default is 20 × tickTime.</summary>
     public TimeSpan MaxSessionTimeout { get; init; } = TimeSpan.FromSeconds(40);
 
     /// <summary>
@@ -43,92 +48,96 @@ public sealed record Settings
     internal TimeSpan FlowControlTimeoutMax { get; init; } = TimeSpan.FromSeconds(60);
 
     /// <summary>
-    /// The interval between heartbeats of the leader. At most a sixth of <see cref="MinSessionTimeout"/>, because pongs may wait for a
-    /// heartbeat (docs/design/sessions.md#heartbeat-interval).
+    /// Gets or initializes the leader's heartbeat interval. It must not exceed one sixth of <see cref="MinSessionTimeout"/>, because ping
+    /// responses may wait for a heartbeat (docs/design/sessions.md#heartbeat-interval).
     /// </summary>
     public TimeSpan HeartbeatInterval { get; init; } = TimeSpan.FromMilliseconds(100);
 
     /// <summary>The time after which the next confirmation round or touch report does not wait for the last response.</summary>
     internal TimeSpan PipelineInterval => HeartbeatInterval / 20;
 
-    /// <summary>The minimum time without a leader after which a member starts an election.</summary>
+    /// <summary>Gets or initializes the minimum time that a member waits without a leader before starting an election.</summary>
     public TimeSpan ElectionTimeout { get; init; } = TimeSpan.FromMilliseconds(500);
 
     /// <summary>The largest adaptive election timeout, for slow machines, disks or networks: eight times the configured one.</summary>
     internal TimeSpan ElectionTimeoutMax => 8 * ElectionTimeout;
 
     /// <summary>
-    /// The time without a leader after which a member closes its client connections, so that clients try another member. It must be longer
-    /// than an ordinary election, which takes one to two <see cref="ElectionTimeout"/> and a few flushes.
+    /// Gets or initializes how long a member waits without a leader before closing its client connections so that clients try another
+    /// member. It must be longer than a normal election, which takes one to two times <see cref="ElectionTimeout"/> plus a few flushes.
     /// </summary>
     public TimeSpan LeaderlessTimeout { get; init; } = TimeSpan.FromSeconds(3);
 
     /// <summary>The limit to which <see cref="LeaderlessTimeout"/> grows with the election timeout.</summary>
     internal TimeSpan LeaderlessTimeoutMax => LeaderlessTimeout * 5 / 3;
 
-    /// <summary>The time within which a new connection must send its ConnectRequest.</summary>
+    /// <summary>Gets or initializes the time within which a new connection must send its ConnectRequest.</summary>
     public TimeSpan HandshakeTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>The longest interval between checks for expired containers and TTL znodes.</summary>
+    /// <summary>Gets or initializes the maximum interval between checks for expired containers and TTL znodes.</summary>
     public TimeSpan ContainerCheckInterval { get; init; } = TimeSpan.FromSeconds(60);
 
-    /// <summary>The largest number of containers and TTL znodes deleted per minute. By default there is no limit.</summary>
+    /// <summary>
+    /// Gets or initializes the maximum number of containers and TTL znodes deleted per minute. By default, there is no limit.
+    /// </summary>
     public int ContainerDeletesPerMinute { get; init; } = int.MaxValue;
 
-    /// <summary>The time after which a container that never had a child is deleted; zero disables this.</summary>
+    /// <summary>Gets or initializes the time after which a container that never had a child is deleted; zero disables this.</summary>
     public TimeSpan ContainerNeverUsed { get; init; }
 
     /// <summary>
-    /// The number of entries after which a snapshot is taken. If the tree is large, the log must also have grown by about the size of the
-    /// last snapshot. Depending on its id, a member takes it up to a quarter earlier, so that members do so at different times.
+    /// Gets or initializes the number of entries between snapshots. For a large tree, the log must also have grown by roughly the size of
+    /// the last snapshot. To stagger snapshots, each member takes them up to 25% early, depending on its ID.
     /// </summary>
     public int SnapshotEveryEntries { get; init; } = 100_000;
 
-    /// <summary>The number of journal bytes after which a snapshot is taken.</summary>
+    /// <summary>Gets or initializes the number of journal bytes after which a snapshot is taken.</summary>
     public long SnapshotEveryBytes { get; init; } = 256L << 20;
 
-    /// <summary>The number of snapshots kept.</summary>
+    /// <summary>Gets or initializes the number of snapshots to retain.</summary>
     public int SnapshotsKept { get; init; } = 3;
 
-    /// <summary>The size of a journal segment in bytes.</summary>
+    /// <summary>Gets or initializes the size of a journal segment in bytes.</summary>
     public long SegmentBytes { get; init; } = 64L << 20;
 
     /// <summary>
-    /// Whether writes are flushed before they are acknowledged. If false (forceSync=no), a crash of the computer or of the server may lose
-    /// the last acknowledged writes.
+    /// Gets or initializes a value indicating whether writes are flushed before they are acknowledged. If <see langword="false"/>
+    /// (forceSync=no), a machine or server crash may lose the most recently acknowledged writes.
     /// </summary>
     public bool FlushBeforeReply { get; init; } = true;
 
-    /// <summary>Whether clients may create TTL znodes.</summary>
+    /// <summary>Gets or initializes a value indicating whether clients may create TTL znodes.</summary>
     public bool ExtendedTypes { get; init; } = true;
 
-    /// <summary>Whether writes that exceed a hard quota are refused.</summary>
+    /// <summary>Gets or initializes a value indicating whether writes that exceed a hard quota are rejected.</summary>
     public bool EnforceQuota { get; init; }
 
-    /// <summary>Whether access control lists are ignored.</summary>
+    /// <summary>Gets or initializes a value indicating whether access control lists are ignored.</summary>
     public bool SkipAcl { get; init; }
 
     /// <summary>
-    /// Whether only the super user may create and delete znodes directly below the root, until the root gets an access control list of its
-    /// own. Only the super user may then change /zookeeper and the znodes below it.
+    /// Gets or initializes a value indicating whether only the superuser may create and delete top-level znodes until an access control
+    /// list is set on the root. When enabled, only the superuser may modify /zookeeper and its descendants.
     /// </summary>
     public bool ClosedRoot { get; init; }
 
     /// <summary>
-    /// Whether a connection needs a verified identity before it sends other requests: a certificate, a SASL login, the digest of the super
-    /// user, or a digest that <see cref="ClientScheduler{TPorts}.IsListedDigest"/> accepts.
+    /// Gets or initializes a value indicating whether a connection must present a verified identity before sending other requests: a
+    /// certificate, a SASL login, the superuser digest, or a digest that <see cref="ClientScheduler{TPorts}.IsListedDigest"/> accepts.
     /// </summary>
     public bool RequiresVerifiedIdentity { get; init; }
 
-    /// <summary>Whether a member without a leader serves reads to clients that accept a read-only server.</summary>
+    /// <summary>
+    /// Gets or initializes a value indicating whether a member without a leader serves reads to clients that accept a read-only server.
+    /// </summary>
     public bool ReadOnlyMode { get; init; }
 
-    /// <summary>Whether reconfig is enabled.</summary>
+    /// <summary>Gets or initializes a value indicating whether dynamic reconfiguration is enabled.</summary>
     public bool ReconfigEnabled { get; init; }
 
     /// <summary>
-    /// ZooKeeper's standaloneEnabled. If true, a reconfig cannot leave a single voter, because in ZooKeeper that would be a standalone
-    /// server.
+    /// Gets or initializes the equivalent of ZooKeeper's standaloneEnabled. If <see langword="true"/>, a reconfiguration cannot shrink the
+    /// cluster to one voter, which ZooKeeper would treat as a standalone server.
     /// </summary>
     public bool StandaloneEnabled { get; init; } = true;
 
@@ -150,13 +159,16 @@ public sealed record Settings
     /// <summary>The shortest time between two new disks that the autopilot accepts for one member.</summary>
     internal TimeSpan ReplacementInterval { get; init; } = TimeSpan.FromHours(1);
 
-    /// <summary>The digest identity (user:base64) with superuser rights; null for none.</summary>
+    /// <summary>Gets or initializes the digest identity (user:base64) with superuser rights, or <see langword="null"/> for none.</summary>
     public string? SuperDigest { get; init; }
 
-    /// <summary>Whether clients can connect over TLS. If so, access control lists may contain x509 identities.</summary>
+    /// <summary>
+    /// Gets or initializes a value indicating whether clients can connect over TLS. If so, access control lists may contain x509
+    /// identities.
+    /// </summary>
     public bool X509Enabled { get; init; }
 
-    /// <summary>The x509 distinguished name with superuser rights; null for none.</summary>
+    /// <summary>Gets or initializes the x509 distinguished name with superuser rights, or <see langword="null"/> for none.</summary>
     public string? SuperX509 { get; init; }
 
     /// <summary>Whether clients can authenticate with SASL. If so, access control lists may contain sasl identities.</summary>
@@ -168,22 +180,24 @@ public sealed record Settings
     /// <summary>Whether a client whose SASL exchange fails is served without a sasl identity, unless that is required.</summary>
     internal bool ServesAfterFailedSasl { get; init; }
 
-    /// <summary>The hash of the digest scheme: SHA1 (ZooKeeper's default), SHA256 or SHA512.</summary>
+    /// <summary>Gets or initializes the hash algorithm for the digest scheme: SHA1 (ZooKeeper's default), SHA256 or SHA512.</summary>
     public string DigestAlgorithm { get; init; } = "SHA1";
 
-    /// <summary>Whether the digest scheme accepts credentials.</summary>
+    /// <summary>Gets or initializes a value indicating whether the digest scheme accepts credentials.</summary>
     public bool DigestEnabled { get; init; } = true;
 
     /// <summary>
-    /// The accepted names for the auth scheme ensemble. A connection that sends another name is closed. An empty list accepts every name;
-    /// null disables the scheme.
+    /// Gets or initializes the names accepted by the <c>ensemble</c> auth scheme. A connection that sends any other name is closed. An
+    /// empty list accepts every name; <see langword="null"/> disables the scheme.
     /// </summary>
     public IReadOnlyList<string>? EnsembleNames { get; init; }
 
-    /// <summary>The schemes that a connection must authenticate with before it sends other requests; empty for none.</summary>
+    /// <summary>
+    /// Gets or initializes the schemes that a connection must authenticate with before it sends other requests; empty for none.
+    /// </summary>
     public IReadOnlyList<string> RequiredSchemes { get; init; } = [];
 
-    /// <summary>The enabled four-letter words; "*" enables all.</summary>
+    /// <summary>Gets or initializes the enabled four-letter words; "*" enables all.</summary>
     public IReadOnlyList<string> FourLetterWordsAllowed { get; init; } = ["srvr"];
 
     /// <summary>The version reported by srvr, stat, mntr and envi. Clients parse its leading digits.</summary>
@@ -219,7 +233,7 @@ public sealed record Settings
     /// <summary>The newest format version of folders and members that the server accepts. Tests raise it.</summary>
     internal uint NewestFormat { get; init; } = FormatVersion.Newest;
 
-    /// <summary>Returns the member, and no secret.</summary>
+    /// <summary>Returns the member ID, omitting secrets.</summary>
     public override string ToString() => $"Settings {{ Id = {Id} }}";
 
     /// <summary>Checks that the settings are valid and consistent.</summary>
@@ -228,10 +242,10 @@ public sealed record Settings
     {
         Demand(Id.Value >= 1, "Id must be 1 to 255");
         Demand(Priority is >= 0 and <= 7, "Priority must be 0 to 7");
-        Demand(Ensemble.Count == 0 || Ensemble.Exists(member => member.Id == Id), $"Ensemble does not name this member, {Id}");
+        Demand(Ensemble.Count == 0 || Ensemble.Exists(member => member.Id == Id), $"Ensemble does not include this member, {Id}");
         Demand(MinSessionTimeout > TimeSpan.Zero && MinSessionTimeout <= MaxSessionTimeout,
             "MinSessionTimeout must be positive and at most MaxSessionTimeout");
-        Demand(MaxSessionTimeout <= TimeSpan.FromMilliseconds(int.MaxValue), "MaxSessionTimeout must fit into 31 bits of milliseconds");
+        Demand(MaxSessionTimeout <= TimeSpan.FromMilliseconds(int.MaxValue), "MaxSessionTimeout must fit in 31 bits of milliseconds");
         Demand(HeartbeatInterval > TimeSpan.Zero && HeartbeatInterval * 6 <= MinSessionTimeout,
             "HeartbeatInterval must be positive and at most a sixth of MinSessionTimeout");
         Demand(ElectionTimeout > HeartbeatInterval, "ElectionTimeout must be longer than HeartbeatInterval");

@@ -2,7 +2,7 @@ using Quorate.Kernel.StateMachine;
 
 namespace Quorate.Kernel;
 
-/// <summary>The severity of a log message.</summary>
+/// <summary>Specifies the severity of a log message.</summary>
 public enum LogSeverity : byte
 {
     /// <summary>Details for debugging.</summary>
@@ -11,26 +11,26 @@ public enum LogSeverity : byte
     Information,
     /// <summary>A problem that an operator should look at.</summary>
     Warning,
-    /// <summary>The server cannot continue, or has refused something permanently.</summary>
+    /// <summary>The server cannot continue or has permanently rejected something.</summary>
     Error,
 }
 
-/// <summary>An observer of the server. The kernel never depends on it.</summary>
+/// <summary>Represents an observer of the server. The kernel never depends on it.</summary>
 public interface ITrace
 {
     /// <summary>Writes a message to the operator's log. Never called once per successful request.</summary>
     /// <param name="level">The severity.</param>
-    /// <param name="subject">The connection concerned; 0 for none.</param>
+    /// <param name="subject">The related connection, or 0 for none.</param>
     /// <param name="text">The message. It names what is affected and, for a problem, the remedy.</param>
     void Log(LogSeverity level, ulong subject, string text);
 
     /// <summary>Whether <see cref="Applied"/> is called. It costs a digest of the state for each entry.</summary>
     internal bool SeesEntries => false;
 
-    /// <summary>Reports a new role, term or leader of this member.</summary>
+    /// <summary>Reports a change in this member's role, term or leader.</summary>
     /// <param name="role">The role of this member.</param>
     /// <param name="term">The term.</param>
-    /// <param name="leader">The leader, as far as this member knows; default for none.</param>
+    /// <param name="leader">The leader known to this member, or the default value if there is none.</param>
     void RoleChanged(Role role, Term term, ServerId leader);
 
     /// <summary>Whether <see cref="Committed"/> is called.</summary>
@@ -92,7 +92,7 @@ internal readonly ref struct AppliedEntry
     public required Digest Digest { get; init; }
 }
 
-/// <summary>A trace that does nothing.</summary>
+/// <summary>Represents a trace that does nothing.</summary>
 public sealed class NullTrace : ITrace
 {
     /// <summary>The shared instance.</summary>

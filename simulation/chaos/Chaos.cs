@@ -1,8 +1,8 @@
 namespace Quorate.Simulation;
 
 /// <summary>
-/// Runs your own asynchronous code against the real kernel, in virtual time and under faults, and reports the seed that breaks it. It only
-/// throws exceptions, so it works in any test runner.
+/// Runs your asynchronous code against the real kernel in virtual time, injects faults, and reports the seed that causes a failure.
+/// Failures are reported as exceptions, so any test runner works.
 /// </summary>
 /// <example><code>
 /// [Fact]
@@ -30,13 +30,13 @@ public static class Chaos
     /// <summary>Interval of the seeds that run twice, starting with the first. Both runs must be identical.</summary>
     private const ulong TwiceEvery = 16;
 
-    /// <summary>Runs a simulated world with each seed from 1 on. If QUORATE_SEED is set, only that seed runs.</summary>
+    /// <summary>Runs a simulated world once per seed, starting at seed 1. If QUORATE_SEED is set, only that seed runs.</summary>
     /// <param name="seeds">The number of seeds.</param>
     /// <param name="world">
-    /// Describes the world and what must hold in it. It is called again for each seed and must not keep state between calls.
+    /// A function that sets up the world and its requirements. It is called for each seed and must not keep state between calls.
     /// </param>
     /// <param name="name">The name of the diagram file. The default is the name of the calling method.</param>
-    /// <exception cref="ChaosException">A seed was found that breaks a requirement.</exception>
+    /// <exception cref="ChaosException">A seed violated a requirement.</exception>
     public static void Check(int seeds, Func<ChaosWorld, Task> world, [CallerMemberName] string name = "")
     {
         ArgumentNullException.ThrowIfNull(world);
@@ -58,12 +58,12 @@ public static class Chaos
         Check(seed, world, name, twice: true, reads: true);
     }
 
-    /// <summary>Runs the world of a scenario. The scenario lists all faults. Computers that it does not name stay off.</summary>
-    /// <param name="scenario">The scenario, as printed by a failure.</param>
-    /// <param name="world">Describes the world.</param>
+    /// <summary>Replays a scenario, which lists every fault to inject. Machines that it does not mention stay powered off.</summary>
+    /// <param name="scenario">The scenario, as printed in a failure report.</param>
+    /// <param name="world">A function that sets up the world.</param>
     /// <param name="name">The name of the diagram file. The default is the name of the calling method.</param>
     /// <exception cref="FormatException">The text is not a valid scenario. The message names the line.</exception>
-    /// <exception cref="ChaosException">The scenario breaks a requirement.</exception>
+    /// <exception cref="ChaosException">The scenario violated a requirement.</exception>
     public static void Replay(string scenario, Func<ChaosWorld, Task> world, [CallerMemberName] string name = "")
     {
         ArgumentNullException.ThrowIfNull(scenario);
@@ -102,6 +102,6 @@ public static class Chaos
     {
         null or "" => null,
         var text when ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var seed) => seed,
-        var text => throw new ArgumentException($"{SeedVariable}={text} is not a seed. Use a number, as in {SeedVariable}=17."),
+        var text => throw new ArgumentException($"{SeedVariable}={text} is not a seed. Use a number, such as {SeedVariable}=17."),
     };
 }

@@ -3,9 +3,9 @@ using Quorate.Simulation.Programs;
 namespace Quorate.Simulation;
 
 /// <summary>
-/// A simulated computer that runs your code, with one thread, drifting clocks and connections to the ensemble. It can be paused,
-/// partitioned and crashed. After a crash its programs restart from their first line. Their memory is lost, and their finally blocks have
-/// not run.
+/// Represents a simulated machine that runs your code, with a single thread, drifting clocks and connections to the cluster. It can be
+/// paused, partitioned and crashed. A crash discards its programs' memory without running their finally blocks, and they restart from the
+/// beginning.
 /// </summary>
 public sealed class ChaosComputer
 {
@@ -14,12 +14,12 @@ public sealed class ChaosComputer
 
     internal ChaosComputer(ChaosRun run, string name) => (_run, Name) = (run, name);
 
-    /// <summary>The name of the computer.</summary>
+    /// <summary>Gets the machine name.</summary>
     public string Name { get; }
 
     /// <summary>
-    /// The clocks and timers of the computer. Your code must take all its times and delays from here, or from <see cref="ZooClient.Time"/>,
-    /// which is the same.
+    /// Gets the machine's clocks and timers. Your code must use this provider, or the equivalent <see cref="ZooClient.Time"/>, for all
+    /// timestamps and delays.
     /// </summary>
     public TimeProvider Time => Started.Time;
 
@@ -37,18 +37,18 @@ public sealed class ChaosComputer
         ?? throw new InvalidOperationException($"{Name} has not started. Use this only in the program that it runs.");
 
     /// <summary>
-    /// Installs a program that runs when the computer starts. A computer can have several programs. A program that ends with
+    /// Installs a program that runs when the machine starts. A machine can run multiple programs. A program that throws
     /// <see cref="ConnectionLossException"/>, <see cref="UnknownOutcomeException"/>, <see cref="SessionExpiredException"/> or
-    /// <see cref="StaleFencingTokenException"/> restarts after a second, as under a supervisor. Any other exception fails the run, also in
-    /// a task that the program does not await.
+    /// <see cref="StaleFencingTokenException"/> restarts after one second, as it would under a supervisor. Any other exception fails the
+    /// run, even in a task that the program does not await.
     /// </summary>
-    /// <exception cref="InvalidOperationException">Time has started in the world.</exception>
+    /// <exception cref="InvalidOperationException">The simulation has already started.</exception>
     public void Run(Func<ChaosComputer, Task> program)
     {
         ArgumentNullException.ThrowIfNull(program);
         _run.RequireNotStarted("Run must be called");
         if (NewApplication is not null)
-            throw new InvalidOperationException($"{Name} runs an application. Give the program a computer of its own.");
+            throw new InvalidOperationException($"{Name} runs an application. Give the program its own computer.");
         _programs.Add(() => program(this));
     }
 
@@ -57,7 +57,7 @@ public sealed class ChaosComputer
     {
         _run.RequireNotStarted("RunApplication must be called");
         if (NewApplication is not null || _programs.Count > 0)
-            throw new InvalidOperationException($"{Name} already runs something. Give the application a computer of its own.");
+            throw new InvalidOperationException($"{Name} already runs something. Give the application its own computer.");
         NewApplication = newApplication;
         _run.WorldThread.HasApplications = true;
     }
@@ -66,7 +66,7 @@ public sealed class ChaosComputer
     public ValueTask<ZooClient> ConnectAsync(ChaosEnsemble ensemble, CancellationToken cancellationToken = default) =>
         ZooClient.ConnectAsync(Options(ensemble), cancellationToken);
 
-    /// <summary>Creates the options of a client on this computer. Change them with <c>with</c>, as in production.</summary>
+    /// <summary>Creates options for a client on this machine. Customize them using a <c>with</c> expression, as in production.</summary>
     public ZooClientOptions Options(ChaosEnsemble ensemble)
     {
         ArgumentNullException.ThrowIfNull(ensemble);

@@ -1,8 +1,8 @@
 namespace Quorate.Simulation;
 
 /// <summary>
-/// A database whose transactions begin with <see cref="SqlFence.GuardAsync"/>. It runs no SQL: its data are variables of your test, which
-/// outlive the crashes of computers.
+/// Represents a database whose transactions begin with <see cref="SqlFence.GuardAsync"/>. It does not run SQL; its data is held in your
+/// test's variables, which survive machine crashes.
 /// </summary>
 public sealed class ChaosDatabase : ChaosResource
 {
@@ -14,10 +14,10 @@ public sealed class ChaosDatabase : ChaosResource
     private protected override bool MayBeSlow => !_run.IsCalm;
 
     /// <summary>
-    /// Returns the part of the database that has its own highest token, such as an order or a partition. The actions and requirements of
-    /// the database include those of all its keys.
+    /// Returns a part of the database that tracks its own highest token, such as an order or a partition. The database's actions and
+    /// requirements cover all of its keys.
     /// </summary>
-    /// <param name="key">The name that your code passes to <see cref="SqlFence.GuardAsync"/> as the resource.</param>
+    /// <param name="key">The resource name that your code passes to <see cref="SqlFence.GuardAsync"/>.</param>
     public ChaosDatabase Key(string key)
     {
         ArgumentException.ThrowIfNullOrEmpty(key);
@@ -26,13 +26,16 @@ public sealed class ChaosDatabase : ChaosResource
     }
 
     /// <summary>
-    /// Sends a transaction. It arrives even if its sender has crashed or cancelled: within milliseconds, or in a storm after up to 30 s.
+    /// Sends a transaction. It arrives within milliseconds, or up to 30 seconds later during a storm, even if the sender has crashed or
+    /// cancelled.
     /// </summary>
-    /// <param name="token">The fencing token of the sender.</param>
+    /// <param name="token">The sender's fencing token.</param>
     /// <param name="what">A description for reports, such as "add invoice 7".</param>
-    /// <param name="transaction">Reads and changes the data in one step, if the token is accepted. Its exceptions go to the sender.</param>
-    /// <param name="cancellationToken">Cancels the wait for the answer.</param>
-    /// <exception cref="StaleFencingTokenException">The database has seen a higher token. The transaction has not run.</exception>
+    /// <param name="transaction">
+    /// A function that atomically reads and modifies the data if the token is accepted. Exceptions propagate to the sender.
+    /// </param>
+    /// <param name="cancellationToken">A token to cancel waiting for the response.</param>
+    /// <exception cref="StaleFencingTokenException">The database has seen a higher token. The transaction did not run.</exception>
     public ValueTask<T> TransactAsync<T>(long token, string what, Func<T> transaction, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(transaction);
@@ -46,12 +49,12 @@ public sealed class ChaosDatabase : ChaosResource
         new(TransactAsync(token, what, WithResult(transaction), cancellationToken).AsTask());
 
     /// <summary>
-    /// Sends a transaction without a fencing token. It is delayed like the others, and never refused. Your own invariants are checked after
-    /// it, but it counts for none of the database's requirements.
+    /// Sends a transaction without a fencing token. It is delayed like any other but never rejected. Your own invariants are checked after
+    /// it runs, but it does not count toward the database's requirements.
     /// </summary>
     /// <param name="what">A description for reports, such as "count the invoices".</param>
-    /// <param name="transaction">Reads and changes the data in one step. Its exceptions go to the sender.</param>
-    /// <param name="cancellationToken">Cancels the wait for the answer.</param>
+    /// <param name="transaction">A function that atomically reads and modifies the data. Exceptions propagate to the sender.</param>
+    /// <param name="cancellationToken">A token to cancel waiting for the response.</param>
     public ValueTask<T> TransactAsync<T>(string what, Func<T> transaction, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(transaction);

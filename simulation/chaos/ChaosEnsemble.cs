@@ -1,6 +1,6 @@
 namespace Quorate.Simulation;
 
-/// <summary>The ensemble of a simulated world. Its members run the real kernel, under the faults of the world.</summary>
+/// <summary>Represents the cluster in a simulated world. Its members run the real kernel and are subject to the injected faults.</summary>
 public sealed class ChaosEnsemble
 {
     private readonly ChaosRun _run;
@@ -12,18 +12,17 @@ public sealed class ChaosEnsemble
         Settings = settings;
     }
 
-    /// <summary>The number of voting members.</summary>
+    /// <summary>Gets the number of voting members.</summary>
     public int Members { get; }
 
-    /// <summary>The settings of the members.</summary>
+    /// <summary>Gets the member settings.</summary>
     public Settings Settings { get; }
 
-    /// <summary>The connection string for clients in the same world.</summary>
+    /// <summary>Gets the connection string for clients in the same world.</summary>
     public string ConnectionString => Programs.ProgramTransport.ConnectionString(Members);
 
     /// <summary>
-    /// The time of the member whose wall clock is furthest behind. During a storm clocks jump, and a scheduled job also waits for the
-    /// clock of the ensemble.
+    /// Gets the earliest wall-clock time on any member. Clocks jump during a storm, and a scheduled job also waits for the cluster's clock.
     /// </summary>
     public DateTimeOffset EarliestTime => DateTimeOffset.FromUnixTimeMilliseconds(_run.EarliestMemberTime.Milliseconds);
 }

@@ -19,7 +19,7 @@ internal sealed class ChaosReport(Func<ChaosWorld, Task> world, string name, Cha
         var seed = outcome.Scenario.Seed;
         var text = new StringBuilder();
         text.Append(CultureInfo.InvariantCulture, $"{_violation.Checker} at {_violation.At}: {_violation.Text}\n\n");
-        text.Append(CultureInfo.InvariantCulture, $"Seed {seed}. To repeat it, run the same test with {Chaos.SeedVariable}={seed}, ");
+        text.Append(CultureInfo.InvariantCulture, $"Seed {seed}. To reproduce it, run the same test with {Chaos.SeedVariable}={seed}, ");
         text.Append(CultureInfo.InvariantCulture, $"or call Chaos.Replay({seed}, world).\n");
         // Code that leaves the simulation does so at a different time in each run, so the scenario cannot be shrunk.
         if (_violation.Checker == nameof(Programs.Escape))
@@ -32,7 +32,7 @@ internal sealed class ChaosReport(Func<ChaosWorld, Task> world, string name, Cha
             text.Append(CultureInfo.InvariantCulture, $"# {verdict.Checker} at {verdict.At}: {verdict.Text}\n");
         var (summary, diagram, repeats) = Record(scenario, verdict);
         if (!repeats)
-            return new(_violation.Checker, seed, $"{text}\nAnother run did not fail in this way, so there is no story. {Causes(failed)}");
+            return new(_violation.Checker, seed, $"{text}\nThe failure did not reproduce, so there is no timeline. {Causes(failed)}");
         var page = Draw(scenario, summary, diagram, out var why);
         text.Append(CultureInfo.InvariantCulture, $"\n{(page is null ? $"The run could not be drawn: {why}" : $"Drawn in {page}")}");
         var told = FailureSummary.Print(summary.Events);
@@ -56,10 +56,10 @@ internal sealed class ChaosReport(Func<ChaosWorld, Task> world, string name, Cha
     }
 
     private static string Causes(ChaosRun run) => run.HasApplications
-        ? "The code depends on something outside of the simulation: a static field, a file, or a variable that the test creates outside "
-            + "of its world. All computers and all runs share these. Keep such state in a service."
-        : "The code depends on something outside of the simulation: DateTime.Now, Stopwatch, Random, Guid.NewGuid, the order of a hash "
-            + "table, or a static field. Take the time from computer.Time, and random numbers from the world's Seed.";
+        ? "The code depends on something outside the simulation: a static field, a file, or a variable that the test creates outside "
+            + "its world. All computers and all runs share these. Keep such state in a service."
+        : "The code depends on something outside the simulation: DateTime.Now, Stopwatch, Random, Guid.NewGuid, the order of a hash "
+            + "table, or a static field. Get the time from computer.Time, and random numbers from the world's Seed.";
 
     private (Scenario Scenario, Violation Violation, int Runs) Shrink()
     {

@@ -3,8 +3,8 @@ using Quorate.Simulation.Timelines;
 namespace Quorate.Simulation;
 
 /// <summary>
-/// A resource that programs write to while they hold a lock or lead, such as a ledger or a file store. It records each action with its true
-/// time. It refuses fencing tokens older than the newest it has seen, unless it cannot compare tokens.
+/// Represents a resource, such as a ledger or file store, that programs write to while they hold a lock or leadership. It records each
+/// action with its true time. Unless token comparison is disabled, it rejects fencing tokens older than the newest it has seen.
 /// </summary>
 public class ChaosResource
 {
@@ -28,22 +28,24 @@ public class ChaosResource
         KeepsAdvancing = new(nameof(KeepsAdvancing), () => FindIdleCalm() is { } text ? (text, run.Now) : null) { Resource = this };
     }
 
-    /// <summary>The name of the resource.</summary>
+    /// <summary>Gets the name of the resource.</summary>
     public string Name => Fenced.Name;
 
-    /// <summary>All actions with a token in the order of true time, including refused ones.</summary>
+    /// <summary>Gets all actions that carried a token, including rejected ones, ordered by true time.</summary>
     public IReadOnlyList<Act> Acts => _acts;
 
     /// <summary>
-    /// Requires that no program acts after another has begun to act with a newer token, accepted or not, and that no program acts after its
-    /// own fence. For delayed actions the time of sending counts. The name in reports is StaleMaster.
+    /// Gets the requirement that no program acts after another has begun acting with a newer token, whether or not the action is accepted,
+    /// or after its own lease deadline. Delayed actions are judged by send time. Reported as StaleMaster.
     /// </summary>
     public Requirement NeverTwoActors { get; }
 
-    /// <summary>Requires that no older token is accepted after a newer one. The name in reports is FencedResource.</summary>
+    /// <summary>Gets the requirement that an older token is never accepted after a newer one. Reported as FencedResource.</summary>
     public Requirement NeverAcceptsOlder { get; }
 
-    /// <summary>Requires at least one accepted action in each calm period so far, and at least one in the run.</summary>
+    /// <summary>
+    /// Gets the requirement that at least one action was accepted in each calm period so far, and at least one in the run.
+    /// </summary>
     public Requirement KeepsAdvancing { get; }
 
     internal FencedResource Fenced { get; }
@@ -58,10 +60,11 @@ public class ChaosResource
     private protected virtual bool MayBeSlow => true;
 
     /// <summary>
-    /// Acts on the resource at once, in the name of the calling program. Returns false if the resource has seen a newer token and refuses.
+    /// Acts on the resource immediately on behalf of the calling program. Returns <see langword="false"/> if the resource rejects the
+    /// action because it has seen a newer token.
     /// </summary>
     /// <param name="token">The fencing token: the czxid of the znode that makes the program the leader or lock holder.</param>
-    /// <param name="mayAct">Whether the program believes that it may act.</param>
+    /// <param name="mayAct">Whether the program believes it is allowed to act.</param>
     /// <param name="what">A description for reports.</param>
     public bool Act(long token, bool mayAct = true, string what = "")
     {
@@ -71,8 +74,10 @@ public class ChaosResource
         return act.IsAccepted;
     }
 
-    /// <summary>Acts on the resource at once, with the fencing token of a lock or leadership. Returns false on a refusal.</summary>
-    /// <param name="lease">The lock or leadership that the program holds, or believes to hold.</param>
+    /// <summary>
+    /// Acts on the resource immediately, using a lease's fencing token. Returns <see langword="false"/> if the action is rejected.
+    /// </summary>
+    /// <param name="lease">The lock or leadership that the program holds, or believes it holds.</param>
     /// <param name="what">A description for reports.</param>
     public bool Act(Lease lease, string what = "")
     {
@@ -81,17 +86,17 @@ public class ChaosResource
     }
 
     /// <summary>
-    /// Sends an action that takes effect when it arrives, even if the program has been paused, cut off, crashed or replaced by then.
-    /// <see cref="NeverTwoActors"/> goes by the time of sending, <see cref="NeverAcceptsOlder"/> by the time of arrival.
+    /// Sends an action that takes effect on arrival, even if the program has since been paused, partitioned, crashed or replaced.
+    /// <see cref="NeverTwoActors"/> uses the send time, and <see cref="NeverAcceptsOlder"/> uses the arrival time.
     /// </summary>
-    /// <param name="token">The fencing token of the sender.</param>
-    /// <param name="mayAct">Whether the program believes that it may act.</param>
+    /// <param name="token">The sender's fencing token.</param>
+    /// <param name="mayAct">Whether the program believes it is allowed to act.</param>
     /// <param name="what">A description for reports.</param>
     /// <param name="delay">
-    /// The time until the action arrives. The default is random: usually milliseconds, sometimes up to 30 s, which is longer than a usual
-    /// session timeout.
+    /// The delivery delay. The default is random: usually milliseconds, but sometimes up to 30 seconds, which exceeds a typical session
+    /// timeout.
     /// </param>
-    /// <returns>Whether the resource accepted the action when it arrived.</returns>
+    /// <returns><see langword="true"/> if the resource accepted the action on arrival; otherwise, <see langword="false"/>.</returns>
     public ValueTask<bool> SendAsync(long token, bool mayAct = true, string what = "", TimeSpan? delay = null)
     {
         if (delay is { } given)
@@ -102,23 +107,23 @@ public class ChaosResource
         return new(answer.Task);
     }
 
-    /// <summary>Sends an action that takes effect when it arrives, with the fencing token of a lock or leadership.</summary>
-    /// <param name="lease">The lock or leadership that the program holds, or believes to hold.</param>
+    /// <summary>Sends an action that carries a lease's fencing token and takes effect on arrival.</summary>
+    /// <param name="lease">The lock or leadership that the program holds, or believes it holds.</param>
     /// <param name="what">A description for reports.</param>
-    /// <param name="delay">The time until the action arrives. The default is random.</param>
-    /// <returns>Whether the resource accepted the action when it arrived.</returns>
+    /// <param name="delay">The delivery delay. The default is random.</param>
+    /// <returns><see langword="true"/> if the resource accepted the action on arrival; otherwise, <see langword="false"/>.</returns>
     public ValueTask<bool> SendAsync(Lease lease, string what = "", TimeSpan? delay = null)
     {
         ArgumentNullException.ThrowIfNull(lease);
         return SendAsync(lease.FencingToken, lease.MayAct, what, delay);
     }
 
-    /// <summary>Sends an action as <see cref="SendAsync(long, bool, string, TimeSpan?)"/> does, without waiting for its arrival.</summary>
+    /// <summary>Sends an action like <see cref="SendAsync(long, bool, string, TimeSpan?)"/>, without waiting for it to arrive.</summary>
     /// <inheritdoc cref="SendAsync(long, bool, string, TimeSpan?)"/>
     public void Send(long token, bool mayAct = true, string what = "", TimeSpan? delay = null) =>
         _ = SendAsync(token, mayAct, what, delay).AsTask();
 
-    /// <summary>Sends an action as <see cref="SendAsync(Lease, string, TimeSpan?)"/> does, and does not wait for its arrival.</summary>
+    /// <summary>Sends an action like <see cref="SendAsync(Lease, string, TimeSpan?)"/>, without waiting for it to arrive.</summary>
     /// <inheritdoc cref="SendAsync(Lease, string, TimeSpan?)"/>
     public void Send(Lease lease, string what = "", TimeSpan? delay = null) => _ = SendAsync(lease, what, delay).AsTask();
 
@@ -252,7 +257,7 @@ public class ChaosResource
     {
         foreach (var (from, to) in _run.Calms)
             if (!_acts.Any(act => act.Accepted && act.At >= from && act.At < to))
-                return $"No act on {Name} was accepted in the calm from {from} to {to}.";
-        return _acts.Any(static act => act.Accepted) ? null : $"No act on {Name} was accepted during the run.";
+                return $"No action on {Name} was accepted during the calm period from {from} to {to}.";
+        return _acts.Any(static act => act.Accepted) ? null : $"No action on {Name} was accepted during the run.";
     }
 }

@@ -174,7 +174,7 @@ internal sealed class ChaosRun : IEventTarget
     {
         RequireNotStarted("Ensemble must be called");
         if (_ensemble is not null)
-            throw new InvalidOperationException("A world can have only one ensemble.");
+            throw new InvalidOperationException("A world can have only one cluster.");
         return _ensemble = new(this, _given?.Members ?? members, settings);
     }
 
@@ -186,7 +186,7 @@ internal sealed class ChaosRun : IEventTarget
         RequireNotStarted($"Computer {name} must be created");
         if (!name.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_' or '.'))
             throw new ArgumentException(
-                $"'{name}' cannot be the name of a computer. Use letters, digits, dashes, dots and underscores.", nameof(name));
+                $"'{name}' is not a valid computer name. Use letters, digits, dashes, dots and underscores.", nameof(name));
         var computer = new ChaosComputer(this, name);
         _computers.Add(name, computer);
         return computer;
@@ -202,7 +202,7 @@ internal sealed class ChaosRun : IEventTarget
             if (name == _expected?.Resource?.Name)
                 Invariants.AddRange(new[] { resource.NeverTwoActors, resource.NeverAcceptsOlder }.Where(own => own.Name == _expected.Name));
         }
-        return resource as T ?? throw new ArgumentException($"{name} is another kind of resource. Choose another name.", nameof(name));
+        return resource as T ?? throw new ArgumentException($"{name} is a different kind of resource. Choose another name.", nameof(name));
     }
 
     /// <summary>Throws if time has started, since the world can no longer be set up then.</summary>
@@ -258,7 +258,7 @@ internal sealed class ChaosRun : IEventTarget
     public void Deliver(TimeSpan delay, Action arrival)
     {
         if (_world is not { } world)
-            throw new InvalidOperationException("Nothing can be sent before the first Storm or Calm, because time does not pass yet.");
+            throw new InvalidOperationException("Nothing can be sent before the first Storm or Calm, because time has not started yet.");
         _inTransit.Add(arrival);
         world.Events.Add(world.Now + delay, this, Arrives, (ulong)_inTransit.Count - 1);
     }
@@ -358,7 +358,7 @@ internal sealed class ChaosRun : IEventTarget
             {
                 world.Checkers.Report(
                     "WaitsOutsideTime",
-                    "The code that describes the world must wait only for a Storm or a Calm, because time passes only in them.");
+                    "The code that describes the world must await only a Storm or a Calm, because time passes only during those.");
                 return;
             }
             if (!RunUntil(world.Now + IdleLimit, () => _period is not { HasBegun: true }))
@@ -400,8 +400,8 @@ internal sealed class ChaosRun : IEventTarget
         if (starting is [var first, ..])
             _world!.Checkers.Report(
                 "NeverStarts",
-                $"{first.Name} has not started its host, even after another minute without faults. Find what its Main, or the StartAsync "
-                + "of a hosted service, waits for.");
+                $"{first.Name} has not started its host, even after another minute without faults. Find out what its Main, or the "
+                + "StartAsync of a hosted service, is waiting for.");
 
         bool HaveStarted()
         {

@@ -3,8 +3,9 @@ using System.Net;
 namespace Quorate.Simulation;
 
 /// <summary>
-/// A web service whose endpoints require a fencing token. It answers 409 to a stale token, 428 to a request without a token, and 400 to a
-/// malformed token. A request arrives after milliseconds, sometimes after up to 30 s, even if its sender has crashed or cancelled.
+/// Represents a web service whose endpoints require a fencing token. It returns 409 for a stale token, 428 for a missing token, and 400 for
+/// a malformed token. Requests usually arrive within milliseconds but can take up to 30 seconds, and arrive even if the sender has crashed
+/// or cancelled.
 /// </summary>
 public sealed class ChaosWebService : ChaosResource
 {
@@ -14,7 +15,7 @@ public sealed class ChaosWebService : ChaosResource
         : base(run, name, comparesTokens) => _respond = respond;
 
     /// <summary>
-    /// Creates a client with a <see cref="FencingTokenHandler"/>, all of whose requests go to this service. It has no timeout, because
+    /// Creates a client that sends all requests to this service through a <see cref="FencingTokenHandler"/>. It has no timeout, because
     /// <see cref="HttpClient.Timeout"/> uses real time.
     /// </summary>
     public HttpClient CreateClient() => new(new FencingTokenHandler { InnerHandler = new Handler(this) })

@@ -1,8 +1,8 @@
 namespace Quorate.Simulation;
 
 /// <summary>
-/// A simulated world with an ensemble, computers that run your code, and faults. Set up the world first. Time starts with the first
-/// <see cref="StormAsync"/> or <see cref="CalmAsync"/>, after a warm-up of a few seconds.
+/// Represents a simulated world with a cluster, machines that run your code, and faults. Set up the world first; the simulation starts with
+/// the first call to <see cref="StormAsync"/> or <see cref="CalmAsync"/>, after a warm-up of a few seconds.
 /// </summary>
 public sealed class ChaosWorld
 {
@@ -12,13 +12,13 @@ public sealed class ChaosWorld
 
     internal ChaosRun ChaosRun => _run;
 
-    /// <summary>The seed of all random numbers in this world.</summary>
+    /// <summary>Gets the world's random seed.</summary>
     public ulong Seed => _run.Seed;
 
-    /// <summary>Adds the ensemble. A world has only one.</summary>
+    /// <summary>Adds the cluster. A world can have only one.</summary>
     /// <param name="members">The number of voting members, 1 to 9.</param>
-    /// <param name="settings">The settings of the members, or null for the defaults.</param>
-    /// <exception cref="InvalidOperationException">The world already has an ensemble, or time has started.</exception>
+    /// <param name="settings">The member settings, or <see langword="null"/> for the defaults.</param>
+    /// <exception cref="InvalidOperationException">The world already has a cluster, or the simulation has already started.</exception>
     public ChaosEnsemble Ensemble(int members = 3, Settings? settings = null)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(members, 1);
@@ -26,51 +26,55 @@ public sealed class ChaosWorld
         return _run.NewEnsemble(members, settings ?? new());
     }
 
-    /// <summary>Returns the computer with this name, and adds it if there is none.</summary>
-    /// <param name="name">The name: letters, digits, dashes, dots and underscores.</param>
+    /// <summary>Returns the machine with the specified name, creating it if necessary.</summary>
+    /// <param name="name">The name, which can contain letters, digits, hyphens, dots and underscores.</param>
     public ChaosComputer Computer(string name) => _run.ComputerOf(name);
 
-    /// <summary>Returns the resource with this name, and adds it if there is none.</summary>
+    /// <summary>Returns the resource with the specified name, creating it if necessary.</summary>
     /// <param name="name">The name of the resource.</param>
     /// <param name="comparesTokens">
-    /// Whether the resource refuses tokens older than the newest it has seen. Many real resources cannot do this;
-    /// <see cref="ChaosResource.NeverAcceptsOlder"/> shows the consequences. Only the first call for a name sets this.
+    /// Whether the resource rejects tokens older than the newest it has seen. Many real resources cannot do this;
+    /// <see cref="ChaosResource.NeverAcceptsOlder"/> shows the consequences. Applies only to the first call for a given name.
     /// </param>
     public ChaosResource Resource(string name, bool comparesTokens = true) =>
         _run.ResourceOf(name, () => new ChaosResource(_run, name, comparesTokens));
 
-    /// <summary>Returns the guarded database with this name, and adds it if there is none.</summary>
+    /// <summary>Returns the guarded database with the specified name, creating it if necessary.</summary>
     /// <inheritdoc cref="Resource"/>
     public ChaosDatabase Database(string name, bool comparesTokens = true) =>
         _run.ResourceOf(name, () => new ChaosDatabase(_run, name, comparesTokens));
 
-    /// <summary>Returns the fenced web service with this name, and adds it if there is none.</summary>
+    /// <summary>Returns the fenced web service with the specified name, creating it if necessary.</summary>
     /// <param name="name">The name of the service.</param>
-    /// <param name="respond">Handles an accepted request, given with its body as UTF-8 text. By default the answer is 200.</param>
-    /// <param name="comparesTokens">Whether the service refuses tokens older than the newest it has seen.</param>
+    /// <param name="respond">
+    /// A handler that receives each accepted request and its body as UTF-8 text. The default responds with 200.
+    /// </param>
+    /// <param name="comparesTokens">Whether the service rejects tokens older than the newest it has seen.</param>
     public ChaosWebService WebService(
         string name, Func<HttpRequestMessage, string, HttpResponseMessage>? respond = null, bool comparesTokens = true) =>
         _run.ResourceOf(name, () => new ChaosWebService(_run, name, respond, comparesTokens));
 
     /// <summary>
-    /// Excludes a type from the scan for real time, randomness and hash codes, such as DateTime.UtcNow or Guid.NewGuid. Use it for code
-    /// that does not run in the simulation, such as a production clock that your test replaces. If the code runs after all, a difference
-    /// between two runs reveals it, except for hash codes.
+    /// Excludes a type from the scan for uses of real time, randomness and hash codes, such as DateTime.UtcNow or Guid.NewGuid. Use this
+    /// method for code that does not run in the simulation, such as a production clock that your test replaces. If the code does run, it
+    /// shows up as a difference between two runs, except in the case of hash codes.
     /// </summary>
-    /// <param name="type">The type. Nested types and lambdas are included.</param>
-    /// <exception cref="InvalidOperationException">Time has started in the world.</exception>
+    /// <param name="type">The type to exclude, along with its nested types and lambdas.</param>
+    /// <exception cref="InvalidOperationException">The simulation has already started.</exception>
     public void Trust(Type type)
     {
         ArgumentNullException.ThrowIfNull(type);
         _run.Trust(type);
     }
 
-    /// <summary>Lets virtual time pass with faults. All faults end with the period. The call must be awaited.</summary>
-    /// <param name="faults">The classes of faults that may occur. The seed decides which occur, when, how often and for how long.</param>
+    /// <summary>
+    /// Advances virtual time while injecting faults. All faults are cleared at the end of the period. The call must be awaited.
+    /// </summary>
+    /// <param name="faults">The fault classes to enable. The seed determines which faults occur, when, how often and for how long.</param>
     /// <param name="duration">The length of the period, in virtual time.</param>
     public ValueTask StormAsync(Faults faults, TimeSpan duration) => new(_run.PassTime(faults, duration));
 
-    /// <summary>Lets virtual time pass without faults. The call must be awaited.</summary>
+    /// <summary>Advances virtual time without injecting faults. The call must be awaited.</summary>
     /// <param name="duration">The length of the period, in virtual time.</param>
     public ValueTask CalmAsync(TimeSpan duration) => new(_run.PassTime(Faults.None, duration));
 
@@ -82,8 +86,8 @@ public sealed class ChaosWorld
     }
 
     /// <summary>
-    /// Adds invariants: requirements that are checked after each action on a resource, once a second, and after each storm and calm.
-    /// The run and its story end at the action that breaks one.
+    /// Adds invariants, which are requirements checked after each action on a resource, once per second, and after each storm or calm
+    /// period. The run and its report stop at the action that violates one.
     /// </summary>
     public void RequireAlways(params IReadOnlyList<Requirement> invariants)
     {

@@ -1,16 +1,18 @@
 namespace Quorate.Simulation;
 
-/// <summary>A requirement on a simulated world, checked by <see cref="ChaosWorld.Require"/> or as an invariant.</summary>
+/// <summary>Represents a requirement on a simulated world, checked by <see cref="ChaosWorld.Require"/> or as an invariant.</summary>
 public sealed class Requirement
 {
     internal Requirement(string name, Func<(string Text, TrueTime At)?> finding) => (Name, Find) = (name, finding);
 
-    /// <summary>The name of the requirement in reports.</summary>
+    /// <summary>Gets the name of the requirement in reports.</summary>
     public string Name { get; }
 
-    /// <summary>Creates a requirement of your own.</summary>
+    /// <summary>Creates a custom requirement.</summary>
     /// <param name="name">The name of the requirement in reports.</param>
-    /// <param name="finding">Returns a description of what is wrong, or null if the requirement holds.</param>
+    /// <param name="finding">
+    /// A function that returns a description of the violation, or <see langword="null"/> if the requirement holds.
+    /// </param>
     public static Requirement That(string name, Func<string?> finding)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(name);

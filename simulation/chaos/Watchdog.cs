@@ -24,7 +24,7 @@ internal static class Watchdog
             () => run?.Progress ?? 0,
             () => new ChaosException("Blocked", run!.Seed, string.Create(
                 CultureInfo.InvariantCulture,
-                $"{run.CurrentProgram} blocks the simulation in seed {run.Seed}, at {run.Now}: it waits with .Result, .Wait() or "
+                $"{run.CurrentProgram} is blocking the simulation in seed {run.Seed}, at {run.Now}: it waits with .Result, .Wait() or "
                 + $"Thread.Sleep, or loops without awaiting.")),
             () => run is { HasApplications: true } ? ApplicationStallTimeout : timeout ?? StallTimeout);
     }

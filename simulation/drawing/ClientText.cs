@@ -38,7 +38,7 @@ internal sealed class ClientText
     }
 
     private static (Layer, string) Attach(ReadOnlySpan<byte> frame) => (Layer.Connections, !ConnectRequest.TryRead(frame, out var request)
-        ? "a ConnectRequest that cannot be read"
+        ? "a malformed ConnectRequest"
         : request.Session.Value == 0
             ? $"open a session with timeout {request.TimeoutMilliseconds} ms"
             : $"resume session {request.Session}, last zxid {request.LastZxidSeen}");
@@ -54,7 +54,7 @@ internal sealed class ClientText
     private (Layer, string) Asked(ulong connection, ReadOnlySpan<byte> frame)
     {
         if (!RequestHeader.TryRead(frame, out var header, out var record))
-            return (Layer.Clients, "a request that cannot be read");
+            return (Layer.Clients, "a malformed request");
         var request = RequestReader.Read(header.Op, record);
         _asked[(connection, header.Xid)] = request;
         return header.Op == OpCode.Ping ? (Layer.Heartbeats, "ping") : (Layer.Clients, $"{request} (xid {header.Xid})");

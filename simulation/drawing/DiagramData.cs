@@ -188,7 +188,7 @@ internal sealed class DiagramData(TrueTime from, bool isNewest) : MemberChecker
                 : [];
             var words = World.Scenario.Others == OthersState.CutOff ? "cut off" : ScenarioValueText.Name(World.Scenario.Others);
             _faults.Add(new(
-                Now, World.Scenario.Others == OthersState.Down ? "crash" : "cut", $"member {member.Id} is {words} for good", [member.Node],
+                Now, World.Scenario.Others == OthersState.Down ? "crash" : "cut", $"member {member.Id} stays {words}", [member.Node],
                 [.. outward, .. inward]));
         }
     }

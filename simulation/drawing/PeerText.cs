@@ -56,10 +56,10 @@ internal static class PeerText
         PeerKind.SnapshotResponse =>
             body.Length < SnapshotProgressReport.Length ? "reply to part of a snapshot" : Progress(SnapshotProgressReport.Read(body)),
         PeerKind.Forward => Forward(body),
-        PeerKind.Refused => "refused: send it again",
+        PeerKind.Refused => "rejected: resend",
         PeerKind.TouchReport => TouchReport(body),
         PeerKind.Confirmed => Confirmed(body),
-        PeerKind.ClientsWait => "clients wait: postpone expiry",
+        PeerKind.ClientsWait => "clients are waiting: postpone expiry",
         PeerKind.SurveyQuery => "which members are wanted?",
         PeerKind.SurveyResponse => "wanted members and links",
         PeerKind.DiskQuery => "do your disks work?",
@@ -94,7 +94,7 @@ internal static class PeerText
         if ((response.Flags & ResponseFlags.Rejected) != 0)
             text.Append(CultureInfo.InvariantCulture, $"no match at {response.Rejected}, try {response.Hint.Index}/{response.Hint.Term}\n");
         if ((response.Flags & ResponseFlags.Contradicts) != 0)
-            text.Append(CultureInfo.InvariantCulture, $"logs contradict each other at {response.Hint.Index}\n");
+            text.Append(CultureInfo.InvariantCulture, $"logs conflict at {response.Hint.Index}\n");
         text.Append(CultureInfo.InvariantCulture, $"flushed {response.Matched}\nreceived {response.Received}, round {response.Round}");
         if ((response.Flags & ResponseFlags.Full) != 0)
             text.Append("; buffer full");

@@ -33,8 +33,8 @@ const stands = [];
   stands.push(...last.filter(Boolean));
 }
 const standText = s => ({
-  down: 'is not running', starting: 'starts: reads its disk', follower: `follows member ${s.leader} in term ${s.term}`,
-  seeking: `knows no leader, term ${s.term}`, candidate: `stands for election, term ${s.term}`, leader: `leads term ${s.term}`,
+  down: 'is not running', starting: 'is starting: reading its disk', follower: `follows member ${s.leader} in term ${s.term}`,
+  seeking: `has no leader, term ${s.term}`, candidate: `is a candidate, term ${s.term}`, leader: `leads term ${s.term}`,
 })[s.state];
 
 // Faults, side by side where they overlap.
@@ -70,7 +70,7 @@ const flights = run.flights.map(([from, to, sent, arrives, lost, layer, copy, lo
 }));
 
 // Operations of clients, side by side where they overlap.
-const FATES = ['not answered when the run ended', 'answered', 'outcome unknown: the connection broke'];
+const FATES = ['not answered when the run ended', 'answered', 'outcome unknown: connection lost'];
 const operations = run.operations.map(([lane, called, returned, fate, kind, text, answer, number, server]) => ({
   lane, from: called, to: endOf(returned), fate, kind, text: word(text), answer: word(answer), number, server, column: 0,
 }));
@@ -98,7 +98,7 @@ const sessions = [], connections = [];
     }
     if (what === CONNECTED) {
       if (session[lane] && session[lane].id !== word(id))
-        session[lane] = Object.assign(session[lane], { to: at, how: 'given up' }) && null;
+        session[lane] = Object.assign(session[lane], { to: at, how: 'abandoned' }) && null;
       if (!session[lane])
         sessions.push(session[lane] = { lane, from: at, to: run.end, id: word(id), timeout, how: '' });
       connections.push(connection[lane] = { lane, from: at, to: run.end, server, id: word(id) });
@@ -114,7 +114,7 @@ const tenures = (run.tenures ?? []).map(([lane, from, to, fence, queue, token]) 
 
 const works = run.works.map(([lane, from, to, flush, outcome, text]) => ({
   lane, from, to: endOf(to), flush: flush === 1, text: word(text), failed: outcome > 0,
-  how: outcome < 0 ? (to < 0 ? 'under way when the run ended' : 'the server stopped before it ended') : ['done', 'no such file', 'disk full', 'failed'][outcome],
+  how: outcome < 0 ? (to < 0 ? 'in flight when the run ended' : 'the server stopped before it completed') : ['done', 'no such file', 'disk full', 'failed'][outcome],
 }));
 const commits = run.commits.map(([lane, at, first, last, texts]) => ({ lane, at, first, last, text: word(texts) }));
 const events = run.events.map(([lane, at, text]) => ({ lane, at, text: word(text) }));

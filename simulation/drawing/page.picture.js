@@ -72,7 +72,7 @@ function draw() {
   const outside = view.from < run.from - 1 || view.to > run.to + 1;
   const notice = document.getElementById('notice');
   notice.textContent = notice.title = thinned.length > 0
-    ? `Too much to draw it all: ${[...new Set(thinned)].join(', ')}. Zoom in.`
+    ? `Too many to draw: ${[...new Set(thinned)].join(', ')}. Zoom in.`
     : outside && run.from > view.from && run.from > 0 ? `No messages are drawn before ${seconds(run.from, 2)}: see --draw-from.`
     : outside && run.to < Math.min(view.to, run.end) ? `No messages are drawn after ${seconds(run.to, 2)}: see --draw-from.` : '';
 }
@@ -323,7 +323,7 @@ function drawLabels(inView, room) {
   for (const s of stands)
     if (s.from >= view.from && s.from <= view.to)
       labels.push({ lane: s.lane, at: s.from, rank: ['leader', 'down', 'candidate', 'starting', 'seeking', 'follower'].indexOf(s.state),
-        text: { leader: `★ leads term ${s.term}`, down: 'stopped', candidate: `stands, term ${s.term}`, starting: 'starts', seeking: '', follower: `follows ${s.leader}` }[s.state] });
+        text: { leader: `★ leads term ${s.term}`, down: 'stopped', candidate: `candidate, term ${s.term}`, starting: 'starting', seeking: '', follower: `follows ${s.leader}` }[s.state] });
   for (const c of connections)
     if (c.from >= view.from && c.from <= view.to)
       labels.push({ lane: c.lane, at: c.from, rank: 4, text: `to member ${c.server}` });

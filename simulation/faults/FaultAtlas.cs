@@ -6,11 +6,11 @@ namespace Quorate.Simulation;
 /// committed data is lost.
 /// </summary>
 /// <remarks>
-/// No entry rots without a flush mark that covers it, since no server could detect its loss (kernel/docs/design.md#torn-tail-or-damage).
+/// No entry rots without a flush mark that covers it, as no server could detect its loss (kernel/docs/design.md#torn-tail-or-corruption).
 /// Apart from that, the other members may suffer any damage as long as the core is undamaged, because the core is that majority. Otherwise
 /// a sector rots only if its content is flushed and intact on a majority without this member. And one voter of the core must stay
 /// undamaged, since a damaged server keeps only what lies before its damage, though more may be intact
-/// (kernel/docs/design.md#damaged-members).
+/// (kernel/docs/design.md#corrupt-members).
 /// <para>
 /// These checks hold only for the current state. A member with undetected damage continues to acknowledge entries, and discards all entries
 /// after the damage when it restarts. If the undamaged voter missed those entries, they are lost. Only the disks can prove this.

@@ -68,7 +68,7 @@ internal static class FaultText
         if (fault.Lasts && fault.Duration <= TimeSpan.Zero)
             throw new FormatException($"a {words[2]} needs a duration, as in: for 2s");
         if (fault.Period != TimeSpan.Zero && (fault.Period <= fault.Duration || fault.Cue != FaultCue.None || fault.Trigger is not null))
-            throw new FormatException("a fault that repeats must end before it begins again, and cannot wait for a flush or a failpoint");
+            throw new FormatException("a repeating fault must end before its next occurrence, and cannot wait for a flush or a failpoint");
         return fault;
     }
 
@@ -93,7 +93,7 @@ internal static class FaultText
                 return fault with
                 {
                     Cue = ScenarioValueText.ParseName<FaultCue>(word, "cue"),
-                    FileKind = ScenarioValueText.ParseName<DiskFileKind>(Next(words, ref at, "a kind of file"), "kind of file"),
+                    FileKind = ScenarioValueText.ParseName<DiskFileKind>(Next(words, ref at, "the file type"), "file type"),
                 };
         }
         return fault.Kind switch
@@ -101,16 +101,16 @@ internal static class FaultText
             FaultKind.Slow when word[0] == 'x' => fault with { Amount = ScenarioValueText.ParseInt(word[1..]) },
             FaultKind.Rate or FaultKind.FailWrites or FaultKind.FailFlushes or FaultKind.FailReads =>
                 fault with { Amount = ScenarioValueText.ParsePerMillion(word) },
-            FaultKind.Crash => fault with { Mode = ScenarioValueText.ParseName<CrashMode>(word, "mode of a crash") },
-            FaultKind.Reconfig => fault with { Change = ScenarioValueText.ParseName<MemberChange>(word, "change of a member") },
+            FaultKind.Crash => fault with { Mode = ScenarioValueText.ParseName<CrashMode>(word, "crash mode") },
+            FaultKind.Reconfig => fault with { Change = ScenarioValueText.ParseName<MemberChange>(word, "membership change") },
             FaultKind.Want => fault with { Wanted = [.. word.Split(',').Select(WantedLine.Parse)] },
             FaultKind.Ask when !char.IsAsciiLetter(word[0]) => fault with { Amount = ScenarioValueText.ParseInt(word) },
-            FaultKind.Ask => fault with { Request = ScenarioValueText.ParseName<OperatorRequest>(word, "request of an operator") },
+            FaultKind.Ask => fault with { Request = ScenarioValueText.ParseName<OperatorRequest>(word, "known operator request") },
             FaultKind.Rot or FaultKind.Misdirect or FaultKind.Tamper or FaultKind.Hang =>
-                fault with { FileKind = ScenarioValueText.ParseName<DiskFileKind>(word, "kind of file") },
+                fault with { FileKind = ScenarioValueText.ParseName<DiskFileKind>(word, "file type") },
             FaultKind.Enable when ScenarioValueText.ParseName<Failpoint>(word, "failpoint") is < Failpoints.FirstMoment and var branch =>
                 fault with { Branch = branch },
-            FaultKind.Drop or FaultKind.Hold => fault with { FrameKind = ScenarioValueText.ParseName<PeerKind>(word, "kind of frame") },
+            FaultKind.Drop or FaultKind.Hold => fault with { FrameKind = ScenarioValueText.ParseName<PeerKind>(word, "frame type") },
             _ => throw new FormatException($"'{word}' is not valid for a {ScenarioValueText.Name(fault.Kind)}"),
         };
     }

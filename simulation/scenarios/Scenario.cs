@@ -211,18 +211,18 @@ internal sealed record Scenario
                 return $"frames can be selected by kind only between members: {FaultText.Print(fault)}";
             if (fault.IsDamage && (!fault.IsEffectKnown || ChangesMembers)
                 && fault.Targets.Any(target => target.Kind != FaultTargetKind.Member || Core.Contains(new((byte)target.Number))))
-                return "members of the core can only be damaged by rot of journals and snapshots, "
-                    + $"and only if members do not change: {FaultText.Print(fault)}";
+                return "the only corruption allowed on core members is journal or snapshot rot, "
+                    + $"and only if the membership does not change: {FaultText.Print(fault)}";
         }
         foreach (var client in Clients)
             if (client.Program is null && !WorkloadFactory.Workloads.Contains(client.Workload))
                 return $"unknown workload {client.Workload}. Known workloads: {string.Join(", ", WorkloadFactory.Workloads)}";
         foreach (var client in Clients)
             if (client.WritesGuarded && LockWorkload.Of(client.Workload) is null)
-                return $"client {client.Number} cannot write guarded, because only these workloads hold locks: "
+                return $"client {client.Number} cannot use guarded writes, because only these workloads hold locks: "
                     + $"{string.Join(", ", LockWorkload.Names)}";
         if (Faults.Any(static it => it.Kind == FaultKind.Restore) && Clients.Any(static it => it is { Workload: "probe", Program: null }))
-            return "a restore loses writes, which the workload probe reports: choose another workload";
+            return "a restore loses writes, which the probe workload reports: choose another workload";
         if ((CheckMigrations() ?? CheckAutopilot()) is { } problem)
             return problem;
         if (Drift is < 0 or >= 1_000_000 || AssumedDrift is < 0 or >= 1_000_000)
@@ -234,16 +234,16 @@ internal sealed record Scenario
             return $"client {hasty.Number} must think for at least 1ms";
         foreach (var client in Clients)
             if (client.Count != 1 && (client.Count is < 1 or > FleetMax || !FleetClient.Runs(client) || client.Witness != default))
-                return $"client {client.Number} cannot be a fleet, which is 1 to {FleetMax} providers, consumers or waiters alone";
+                return $"client {client.Number} is not a valid fleet: use 1 to {FleetMax} providers, consumers or waiters, and no witness";
             else if (client.Start < TimeSpan.Zero || client.Start + client.Spread > WarmUp + Storm)
                 return $"client {client.Number} must start before the storm ends";
             else if (client.WriteBytes < 0 || client.WriteBytes > Limits.FrameBytes)
-                return $"the bytes of client {client.Number} must fit into a frame";
+                return $"the data size (bytes=) of client {client.Number} must fit in a frame";
             else if (client.SessionTimeout.TotalMilliseconds is < 1 or > int.MaxValue)
-                return $"the session of client {client.Number} must be from 1ms to 24 days";
+                return $"the session timeout of client {client.Number} must be from 1ms to 24 days";
         foreach (var expectation in Expectations)
             if (!Expectation.Names.Contains(expectation.What))
-                return $"unknown expectation {expectation.What}. Known ones: {string.Join(", ", Expectation.Names)}";
+                return $"unknown expectation {expectation.What}. Known expectations: {string.Join(", ", Expectation.Names)}";
         if ((Faults.Any(static fault => fault.Kind == FaultKind.Reconfig) || (Spares > 0 && !Settings.Autopilot))
             && !(ChangesMembers && Settings.ReconfigEnabled && Servers > 1))
             return "spares and reconfigs need several servers, a client with workload=operator, and settings reconfig=yes";
@@ -290,7 +290,7 @@ internal sealed record Scenario
         if (ZooKeeper is not null && (HasCutovers || Has(FaultKind.Downgrade)))
             return "members that take over from a zookeeper cannot restore, import, export or downgrade";
         if (ZooKeeper is not null && Settings.ReadOnlyMode)
-            return "the model knows the state of a zookeeper only from the first leader on, so readOnly must be off";
+            return "the model does not know a zookeeper's state until the first leader is elected, so readOnly must be off";
         if (Has(FaultKind.Export) && Has(FaultKind.Backup, FaultKind.Restore, FaultKind.Import, FaultKind.Downgrade))
             return "a scenario with an export cannot back up, restore, import or downgrade";
         return null;
@@ -301,7 +301,7 @@ internal sealed record Scenario
         if (!Settings.Autopilot)
             return Has(FaultKind.Want, FaultKind.NewDisk, FaultKind.OldDisk) ? "want, newDisk and oldDisk need autopilot=yes" : null;
         if (Servers == 1 || ZooKeeper is not null || HasCutovers || HasStrangers || Has(FaultKind.Reconfig))
-            return "an autopilot needs several servers, and no reconfigs or other ensembles";
+            return "the autopilot needs several servers, and cannot be combined with reconfigs or other clusters";
         if (Faults.FirstOrDefault(fault => fault.Wanted.Select(static line => line.Id).Except(Ids).Any()) is { } wrong)
             return $"a wanted server does not exist: {FaultText.Print(wrong)}";
         return null;

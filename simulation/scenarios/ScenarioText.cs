@@ -147,7 +147,7 @@ internal static class ScenarioText
     {
         if (words.IsEmpty || ScenarioValueText.ParseInt(words[0]) != number)
             throw new FormatException(
-                string.Create(CultureInfo.InvariantCulture, $"clients must be in order: this must be client {number}"));
+                string.Create(CultureInfo.InvariantCulture, $"clients must be numbered in order: expected client {number}"));
         return Set(Knobs.Client, new() { Number = number }, words[1..]);
     }
 
@@ -175,7 +175,7 @@ internal static class ScenarioText
             scenario = word.Split('=', 2) switch
             {
                 ["core", var ids] => scenario with { Core = [.. ids.Split(',').Select(ScenarioValueText.ParseId)] },
-                ["others", var fate] => scenario with { Others = ScenarioValueText.ParseName<OthersState>(fate, "state of others") },
+                ["others", var fate] => scenario with { Others = ScenarioValueText.ParseName<OthersState>(fate, "value for others=") },
                 ["long", var isLong] => scenario with { HasLongCalm = ScenarioValueText.ParseYes(isLong) },
                 _ => throw new FormatException($"'{word}' is not core=, others= or long="),
             };
@@ -193,14 +193,14 @@ internal static class ScenarioText
             $"only {least} to {Scenario.MembersMax} are allowed"));
 
     private static string Only(ReadOnlySpan<string> words) =>
-        words.Length == 1 ? words[0] : throw new FormatException("a single value is needed");
+        words.Length == 1 ? words[0] : throw new FormatException("expected a single value");
 
     private static T Set<T>(Knob<T>[] knobs, T record, ReadOnlySpan<string> words)
     {
         foreach (var word in words)
         {
             if (word.Split('=', 2) is not [var name, var value])
-                throw new FormatException($"'{word}' does not have the form name=value");
+                throw new FormatException($"'{word}' is not of the form name=value");
             var knob = Array.Find(knobs, knob => knob.Name == name)
                 ?? throw new FormatException(
                     $"unknown name '{name}'. Known names: {string.Join(", ", knobs.Select(static knob => knob.Name))}");

@@ -101,7 +101,7 @@ public sealed partial class CommandTests : IDisposable
         var (_, output, _) = await Simulate("--seed", "5", "--seeds", "2", "--members", "1");
         var missed = WorldKinds.All.Where(static world => world.Allows(1)).Except([WorldKinds.Of(5, 1), WorldKinds.Of(6, 1)]);
         Assert.Contains($"worlds that never ran: {string.Join(", ", missed)}", output.Split(Environment.NewLine));
-        Assert.Matches("worlds that --members 1 excludes: .*hung-disk", output);
+        Assert.Matches("worlds excluded by --members 1: .*hung-disk", output);
     }
 
     [Fact]

@@ -48,7 +48,7 @@ public class DivergenceTests
         Assert.NotNull(flip.Victim);
         Assert.Equal([flip.Victim.Id], stops.Members.Distinct());
         Assert.NotNull(flip.Victim.Failure);
-        Assert.Contains("differs from a majority", flip.Victim.Failure, StringComparison.Ordinal);
+        Assert.Contains("differs from the majority", flip.Victim.Failure, StringComparison.Ordinal);
         // The world does not know about the damage, so its own check would report a false alarm.
         var checker = new SpuriousFailure(world);
         checker.Failed(flip.Victim.Id, flip.Victim.Failure!);

@@ -97,9 +97,9 @@ public class FleetTests
         StringComparison.Ordinal);
 
     [Theory]
-    [InlineData("workload=mixed count=2", "cannot be a fleet")]
-    [InlineData("workload=waiter count=0", "cannot be a fleet")]
-    [InlineData("workload=waiter count=10001", "cannot be a fleet")]
+    [InlineData("workload=mixed count=2", "is not a valid fleet")]
+    [InlineData("workload=waiter count=0", "is not a valid fleet")]
+    [InlineData("workload=waiter count=10001", "is not a valid fleet")]
     [InlineData("workload=waiter start=40s", "must start before the storm ends")]
     public void An_impossible_fleet_is_refused(string client, string error) => Assert.Contains(
         error, Assert.Throws<FormatException>(() => ScenarioText.Parse($"client 1 {client}")).Message, StringComparison.Ordinal);

@@ -134,7 +134,7 @@ public class RuntimeTests
     {
         var runs = 0;
         var found = Assert.Throws<ChaosException>(() => RunAlone(() => runs++ == 0 ? throw new IOException() : Task.CompletedTask));
-        Assert.Contains("Another run did not fail in this way", found.Message, StringComparison.Ordinal);
+        Assert.Contains("The failure did not reproduce", found.Message, StringComparison.Ordinal);
     }
 
     [Fact]

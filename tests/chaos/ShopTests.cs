@@ -38,13 +38,13 @@ public class ShopTests
 
     [Theory]
     [InlineData(Bug.IgnoresCancellation, "worker-1", "at 43s pause c1 for 20s", "StaleMaster",
-        "lease of worker-1 ended.*(ignores its cancellation token|only MayAct showed).*guard bills.*after its lease had ended$")]
+        "worker-1's lease (ended|expired).*(ignores its cancellation token|only MayAct showed).*guard bills.*after its lease had ended$")]
     [InlineData(Bug.CheckpointFirst, "worker-1", Crashes, "BilledOnce",
         @"worker-1 crashed.*logged: Billing continues with bill \S+.*Bill \S+ was left out.$")]
     [InlineData(Bug.BillsTwice, "worker-1", Crashes, "BilledOnce",
         @"INTO bills.*worker-1 crashed.*logged: Billing continues with bill ([\d-]+).*INTO bills.*COMMIT.*Bill \1 exists twice.$")]
     [InlineData(Bug.NeverRetakes, "worker-1", "at 20s pause c1 for 15s", "KeepsAdvancing",
-        "worker-1 was paused.*lease of worker-1 ended.*warned: Lost partition-0.*No act on shop/partition-0")]
+        "worker-1 was paused.*worker-1's lease (ended|expired).*warned: Lost partition-0.*No action on shop/partition-0")]
     [InlineData(Bug.RetryPaysTwice, "orders-1 checkout-1 checkout-2", "", "PaidOnce",
         @"logged: Sending payment (\w+).*logged: Added payment \1.*accepted .REPLACE INTO orders[^\n]*\1.*Payment \1 is stored twice.$")]
     public void The_story_of_a_planted_bug_shows_its_cause(Bug bug, string computers, string faults, string verdict, string story)

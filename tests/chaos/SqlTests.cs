@@ -355,7 +355,7 @@ public class SqlTests
                 await hall.SellAsync();
             }
         }));
-        Assert.Contains("No act on hall/prices", found.Story, StringComparison.Ordinal);
+        Assert.Contains("No action on hall/prices", found.Story, StringComparison.Ordinal);
     }
 
     [Theory, MemberData(nameof(RefusedNames))]

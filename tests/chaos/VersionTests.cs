@@ -10,6 +10,6 @@ public class VersionTests
         if (Environment.Version.Major == 10)
             Assert.Null(failure);
         else
-            Assert.Contains("need the runtime of .NET 10", failure?.Message, StringComparison.Ordinal);
+            Assert.Contains("require the .NET 10 runtime", failure?.Message, StringComparison.Ordinal);
     }
 }

@@ -55,13 +55,13 @@ public sealed class BackupStories
 
         await release.Quorate("set /kept later");
         await release.Uninstall();
-        await release.AssertInstallRefused("--set members=1,restore=mine.backup", "would replace the data on the kept volumes");
+        await release.AssertInstallRefused("--set members=1,restore=mine.backup", "would replace the data on the retained volumes");
         await release.Install("--set members=1");
         await release.Upgrade("--set restore=mine.backup");
         Assert.Equal("later", await release.Quorate("get /kept"));
 
         await release.LoseVolume(0);
-        await Until("the member waits", () => release.Home.Log("quorate-0").Contains("It starts no new one", StringComparison.Ordinal));
+        await Until("the member waits", () => release.Home.Log("quorate-0").Contains("will not bootstrap one", StringComparison.Ordinal));
         var notes = await release.Upgrade("--wait=hookOnly");
         Assert.NotEqual(0, (await release.Home.Try("kubectl exec quorate-0 -- quorate ls /")).Exit);
 

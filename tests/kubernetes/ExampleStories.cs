@@ -115,7 +115,7 @@ public sealed class ExampleStories
         Assert.Equal("yes", await Succeeds(Shell($"{Client} get /kept {Login}")));
         Assert.NotEqual(0, (await Shell($"{Client} get /kept --wait 2")).Exit);
         Assert.Contains("/volume/quorate", await Succeeds(Shell("docker exec own quorate status")), StringComparison.Ordinal);
-        Assert.DoesNotContain("outside of a volume", await Succeeds(Shell("docker logs own")), StringComparison.Ordinal);
+        Assert.DoesNotContain("not on a volume", await Succeeds(Shell("docker logs own")), StringComparison.Ordinal);
         await Succeeds(Shell("docker rm --force --volumes own"));
 
         async Task Start()

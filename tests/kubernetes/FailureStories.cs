@@ -19,13 +19,13 @@ public sealed partial class FailureStories
         await Until("the autopilot waits", () => release.Home.Log("quorate-?").Contains("lost its data again", StringComparison.Ordinal));
         Assert.NotEqual(0, (await release.Home.Try("helm test quorate")).Exit);
         await release.AssertRefused("--set members=1", "would have no majority. Not ready: quorate-0.");
-        var refusal = await release.AssertRefused("--set image.tag=next", "would now cost the majority. Not ready: quorate-0.");
+        var refusal = await release.AssertRefused("--set image.tag=next", "now would lose the majority. Not ready: quorate-0.");
         var force = ForceOption().Match(refusal).Value;
         await release.Upgrade($"--set image.tag=next {force} --dry-run=server");
 
         // The value stays in the release, but overrules nothing later. A change that restarts no pod does not need it.
         await release.Upgrade($"{force} --wait=hookOnly");
-        await release.AssertRefused("--set image.tag=next", "would now cost the majority");
+        await release.AssertRefused("--set image.tag=next", "now would lose the majority");
         await release.Upgrade("--set networkPolicy.enabled=true --wait=hookOnly");
 
         await release.Quorate("members replace 1 --wait 120", pod: 1);

@@ -23,7 +23,7 @@ public sealed class InstallStories
 
         await release.Uninstall();
         await release.Home.Type("kubectl delete pvc data-quorate-0");
-        await release.AssertInstallRefused("--set members=1", "beside the volumes data-quorate-1, data-quorate-2");
+        await release.AssertInstallRefused("--set members=1", "without the volumes data-quorate-1, data-quorate-2");
         await release.Install();
         Assert.Equal("yes", await release.Quorate("get /kept"));
     }

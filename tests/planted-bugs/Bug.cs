@@ -72,7 +72,7 @@ internal enum Bug
     [Planted("The reserve", 1, "Persistent znodes may use the reserve.")]
     ReserveOpenToAll,
 
-    [Planted("S-30, Damaged members", 3, "A member with a damaged journal votes and acknowledges as if it were intact.")]
+    [Planted("S-30, Corrupt members", 3, "A member with a damaged journal votes and acknowledges as if it were intact.")]
     DamageForgotten,
 
     [Planted("S-29, S-68, Disk ids", 3, "A member whose disk was emptied votes and counts under its old identity.")]
@@ -330,7 +330,7 @@ internal enum Bug
     [Planted("Reconfigurations", 3, "A member starts no election once its removal is in its log, committed or not.")]
     RemovedNeverCampaigns,
 
-    [Planted("Damaged members", 3, "A damaged member starts an election before its log has reached the repair target.")]
+    [Planted("Corrupt members", 3, "A damaged member starts an election before its log has reached the repair target.")]
     DamagedCampaigns,
 
     [Planted("Outdated disks", 3, "Only a leader checks whether the disk of another member is an older copy.")]
@@ -357,7 +357,7 @@ internal enum Bug
     [Planted("Snapshots", 1, "The superblock names a snapshot that is written and not flushed.")]
     SnapshotNotFlushed,
 
-    [Planted("Damaged members", 3, "Further damage during a repair replaces the repair target with an earlier one.")]
+    [Planted("Corrupt members", 3, "Further damage during a repair replaces the repair target with an earlier one.")]
     RepairTargetLowered,
 
     [Planted("Late hosts", 1, "After a pause, the leader closes sessions before it has read the touches that have arrived.")]
@@ -426,16 +426,16 @@ internal enum Bug
     [Planted("Reconfigurations", 3, "A reconfig counts each voter whose link is up, and waits for no answer.")]
     ReconfigWithoutRound,
 
-    [Planted("Damaged members", 3, "A member whose journal no longer has the lost entries of another sends nothing.")]
+    [Planted("Corrupt members", 3, "A member whose journal no longer has the lost entries of another sends nothing.")]
     RepairWithoutSnapshot,
 
     [Planted("Lost targets", 3, "A restart before the first write of a repair makes the repair target unknown.")]
     InterruptedRepairLosesTarget,
     [Planted("Failed reads", 3, "A snapshot that cannot be read counts as damaged.")]
     FailedReadIsDamage,
-    [Planted("Damaged members", 3, "The superblock keeps its membership when the member takes a snapshot.")]
+    [Planted("Corrupt members", 3, "The superblock keeps its membership when the member takes a snapshot.")]
     MembershipNotInSuperblock,
-    [Planted("Damaged members", 3, "Recovery ignores a change of the membership that lies behind damage.")]
+    [Planted("Corrupt members", 3, "Recovery ignores a change of the membership that lies behind damage.")]
     MembershipBehindDamageIgnored,
     [Planted("Files set aside", 3, "Recovery deletes the files of a damaged folder without setting them aside.")]
     NothingSetAside,
@@ -493,7 +493,7 @@ internal enum Bug
     ReportedTouchIgnored,
     [Planted("Confirmed pongs", 3, "A follower reports a touch again and again, for as long as its connection is open.")]
     ReportsRepeatTouches,
-    [Planted("Damaged members", 3, "A damaged member waits for an entry that it never had.")]
+    [Planted("Corrupt members", 3, "A damaged member waits for an entry that it never had.")]
     RepairTargetInflated,
     [Planted("Room in the log", 3, "A member refuses to start with more than four entries that are not known to be committed.")]
     RecoveryRefusesTail,
@@ -559,7 +559,7 @@ internal enum Bug
     HalfLoadedStateKept,
     [Planted("Replaced journals", 3, "If recovery finds no segment that counts, it numbers new segments from 1.")]
     SegmentNumbersRestartAfterInstall,
-    [Planted("Torn tail or damage", 1, "Damage in exactly the last flushed entry is cut as a torn tail.")]
+    [Planted("Torn tail or corruption", 1, "Damage in exactly the last flushed entry is cut as a torn tail.")]
     LastFlushedEntryCutAsTorn,
     [Planted("Fair queueing", 3, "If the leader's own clients wait when its term ends, they get no turn in its later terms.")]
     OwnTurnFlagSurvivesClear,
@@ -571,11 +571,11 @@ internal enum Bug
     ReplayKeepsChildWatchOfDeletedZnode,
     [Planted("Touches at append", 3, "A follower drops the reply to a closeSession if the leader refuses the session's touch first.")]
     CloseReplyDropped,
-    [Planted("Damaged members", 3, "A received snapshot clears the repair target in the superblock, even if it ends before it.")]
+    [Planted("Corrupt members", 3, "A received snapshot clears the repair target in the superblock, even if it ends before it.")]
     InstallClearsRepairTarget,
     [Planted("Durable before it counts", 1, "Recovery does not flush the newest segment.")]
     RecoverySkipsFlush,
-    [Planted("Torn tail or damage", 1, "The flush mark of a segment covers the batch with which it is written.")]
+    [Planted("Torn tail or corruption", 1, "The flush mark of a segment covers the batch with which it is written.")]
     SegmentMarkAheadOfFlush,
     [Planted("Catching up", 3, "A leader forgets that its snapshot was unreadable, and begins to send it again.")]
     DamagedSnapshotOfferedAgain,
@@ -597,9 +597,9 @@ internal enum Bug
     SecondGapStaysLogged,
     [Planted("Confirmation rounds", 3, "The read index is what the leader has applied instead of what it has committed.")]
     ReadIndexFromApplied,
-    [Planted("Damaged members", 3, "A start that finds no damage clears a repair target that the log has not reached.")]
+    [Planted("Corrupt members", 3, "A start that finds no damage clears a repair target that the log has not reached.")]
     CleanRestartEndsRepair,
-    [Planted("Damaged members", 3, "A damaged member never ends its recovery if another one has connected in the meantime.")]
+    [Planted("Corrupt members", 3, "A damaged member never ends its recovery if another one has connected in the meantime.")]
     LinkStallsRecovery,
     [Planted("Members without a leader", 3, "A member without a leader reports its role and waits anew, and closes no connection.")]
     NewRoleRestartsWait,
@@ -613,11 +613,11 @@ internal enum Bug
     OldMajorityConfirms,
     [Planted("Segments", 3, "Recovery ignores the second copy of a segment header.")]
     SecondHeaderCopyIgnored,
-    [Planted("Damaged members", 3, "A member that finds damage forgets for whom it has voted.")]
+    [Planted("Corrupt members", 3, "A member that finds damage forgets for whom it has voted.")]
     DamageForgetsVote,
     [Planted("Members without a leader", 3, "A member answers a sync on a read-only connection as if a leader had confirmed it.")]
     ReadOnlyAnswersSync,
-    [Planted("Damaged members", 3, "A damaged member refuses to start, although the others could repair it.")]
+    [Planted("Corrupt members", 3, "A damaged member refuses to start, although the others could repair it.")]
     DamageStopsMember,
     [Planted("Reconfigurations", 3, "A reconfig changes the data of /zookeeper/config, and keeps its mzxid.")]
     ReconfigKeepsConfigZxid,

@@ -4,7 +4,7 @@ namespace Quorate;
 internal static class ClientErrors
 {
     /// <summary>Describes a request for an error message.</summary>
-    public static string Describe(OpCode op, string? path) => path is null ? op.ToString() : $"{op} of {path}";
+    public static string Describe(OpCode op, string? path) => path is null ? op.ToString() : $"{op} on {path}";
 
     /// <summary>Creates the exception for an error that a server returned.</summary>
     public static ZooException Of(ErrorCode error, OpCode op, string? path, bool isSequential = false) => error switch
@@ -20,14 +20,14 @@ internal static class ClientErrors
         ErrorCode.NoWatcher => new NoWatcherException(op, path),
         ErrorCode.AuthFailed => new AuthFailedException(op, path),
         ErrorCode.SessionExpired => new SessionExpiredException(op, path, "The session has expired. Continue in a new session."),
-        ErrorCode.ThrottledOp => new TooManyRequestsException(op, path, "the server is overloaded and did not carry it out"),
+        ErrorCode.ThrottledOp => new TooManyRequestsException(op, path, "the server is overloaded and did not execute it"),
         ErrorCode.ReconfigDisabled or ErrorCode.ReconfigInProgress or ErrorCode.NewConfigNoQuorum => new ReconfigRefusedException(error),
         ErrorCode.SessionClosedRequireSaslAuth => new(error, op, path,
-            $"{Describe(op, path)} was refused: the servers demand an identity ({error}). Give the client a password or a certificate."),
-        ErrorCode.Unimplemented => new(error, op, path, $"The server does not offer {op}, or it is disabled there."),
-        ErrorCode.BadArguments => new(error, op, path, $"{Describe(op, path)} was refused: an argument is not valid (BadArguments)."),
+            $"{Describe(op, path)} was rejected: the servers require authentication ({error}). Configure a password or a certificate."),
+        ErrorCode.Unimplemented => new(error, op, path, $"The server does not support {op}, or has it disabled."),
+        ErrorCode.BadArguments => new(error, op, path, $"{Describe(op, path)} was rejected: an argument is invalid (BadArguments)."),
         ErrorCode.MarshallingError =>
-            new(error, op, path, $"{Describe(op, path)} was refused: the server does not know this request, "
+            new(error, op, path, $"{Describe(op, path)} was rejected: the server does not recognize this request, "
                 + "or it is larger than the leader's jute.maxbuffer (MarshallingError)."),
         ErrorCode.SystemError or ErrorCode.DataInconsistency or ErrorCode.OperationTimeout when Operations.Changes(op) =>
             new UnknownOutcomeException(error, op, path, $"The server failed during {Describe(op, path)} ({error})"),
@@ -43,11 +43,11 @@ internal static class ClientErrors
         return error switch
         {
             ErrorCode.ConnectionLoss =>
-                new ConnectionLossException(op, path, $"{Describe(op, path)} was not carried out: the connection broke.{lastFault}"),
+                new ConnectionLossException(op, path, $"{Describe(op, path)} was not executed: the connection was lost.{lastFault}"),
             ErrorCode.SessionExpired => new SessionExpiredException(op, path, state switch
             {
                 SessionState.Closed => $"{Describe(op, path)} was not sent: the session is closed.",
-                _ => $"{Describe(op, path)} was not carried out: the session has expired. Continue in a new session.",
+                _ => $"{Describe(op, path)} was not executed: the session has expired. Continue in a new session.",
             }),
             ErrorCode.AuthFailed => new AuthFailedException(op, path),
             _ => OfThisClient(error, op, path),
@@ -59,8 +59,8 @@ internal static class ClientErrors
     {
         var what = $"{Describe(op, path)} timed out after {timeout.TotalSeconds:0.###} s (ZooClientOptions.RequestTimeout)";
         return outcome == RequestOutcome.Unknown
-            ? new UnknownOutcomeException(ErrorCode.ConnectionLoss, op, path, $"{what}, and was sent before") { IsTimeout = true }
-            : new ConnectionLossException(op, path, $"{what}, and has changed nothing.{cause}") { IsTimeout = true };
+            ? new UnknownOutcomeException(ErrorCode.ConnectionLoss, op, path, $"{what}, but had already been sent") { IsTimeout = true }
+            : new ConnectionLossException(op, path, $"{what}, and had no effect.{cause}") { IsTimeout = true };
     }
 
     /// <summary>Creates the exception for a write that was queued behind one that has timed out unsent.</summary>
@@ -76,27 +76,27 @@ internal static class ClientErrors
         var path = operation.RequiredLock!.Path;
         return outcome == RequestOutcome.Unknown
             ? new UnknownOutcomeException(ErrorCode.ConnectionLoss, operation.Op, operation.Path,
-                $"{path} is no longer held, and no server has answered {Describe(operation.Op, operation.Path)}")
+                $"{path} is no longer held, and no server has responded to {Describe(operation.Op, operation.Path)}")
             : new TransactionFailedException(
                 0, new ConnectionLossException(OpCode.Check, path, $"{path} is no longer held."), [], isGuard: true);
     }
 
     /// <summary>A wait for a lock timed out before a server said whether others hold it.</summary>
     public static ConnectionLossException NotAnswered(string queue) =>
-        new(OpCode.Create, queue, $"Timed out before a server answered whether {queue} is free.");
+        new(OpCode.Create, queue, $"Timed out before a server reported whether {queue} is free.");
 
     /// <summary>Creates the exception for a wait for a lock that timed out while the connection had no session.</summary>
     public static ConnectionLossException NoSession(string queue, QuorateConnection connection) => new(OpCode.Create, queue,
         $"Timed out waiting for {queue}: there is no session with '{connection.Options.ConnectionString}'. "
-        + (connection.LastError?.Message ?? "Check that the servers run."));
+        + (connection.LastError?.Message ?? "Check that the servers are running."));
 
     /// <summary>Creates the exception for a request that this client refused to send.</summary>
     public static ZooException OfThisClient(ErrorCode error, OpCode op, string? path) => error switch
     {
         ErrorCode.ThrottledOp => new TooManyRequestsException(op, path,
-            "this client has too many waiting requests or bytes, or watches too many paths (ZooClientOptions.MaxOutstandingRequests)"),
+            "this client has too many pending requests or bytes, or watches too many paths (ZooClientOptions.MaxOutstandingRequests)"),
         ErrorCode.BadArguments => new(error, op, path,
-            $"{Describe(op, path)} was not sent: it is longer than the servers accept. Shorten its data, or raise the servers' "
+            $"{Describe(op, path)} was not sent: it is larger than the servers accept. Send less data, or raise the servers' "
             + "jute.maxbuffer and ZooClientOptions.MaxRequestBytes."),
         _ => Of(error, op, path),
     };
@@ -120,7 +120,7 @@ internal static class ClientErrors
     /// <summary>Creates the exception for a reply that cannot be decoded.</summary>
     public static ZooException Undecodable(OpCode op, string? path, Exception? cause)
     {
-        var reason = $"The server's answer to {Describe(op, path)} cannot be decoded";
+        var reason = $"Cannot decode the server's response to {Describe(op, path)}";
         return Operations.Changes(op)
             ? new UnknownOutcomeException(ErrorCode.MarshallingError, op, path, reason, cause)
             : new ZooException(ErrorCode.MarshallingError, op, path, $"{reason}.", cause);
@@ -129,19 +129,19 @@ internal static class ClientErrors
     /// <summary>Creates the exception for a request that was outstanding when the client failed with an internal error.</summary>
     public static ZooException Interrupted(OpCode op, string? path, Exception cause) => Operations.Changes(op)
         ? new UnknownOutcomeException(ErrorCode.SystemError, op, path,
-            $"The client failed with an internal error during {Describe(op, path)}; create a new one", cause)
+            $"The client failed with an internal error during {Describe(op, path)}; create a new client", cause)
         : ClientFailed(op, path, cause);
 
     /// <summary>Creates the exception for a request after the client has failed with an internal error.</summary>
     public static ZooException ClientFailed(OpCode op, string? path, Exception cause) => new(ErrorCode.SystemError, op, path,
-        $"{Describe(op, path)} was not carried out: the client has failed with an internal error. Create a new client.", cause);
+        $"{Describe(op, path)} was not executed: the client failed with an internal error. Create a new client.", cause);
 
     /// <summary>Describes why the client disconnected from a server.</summary>
     public static string Of(LinkFault fault) => fault switch
     {
         LinkFault.Unreachable => "it cannot be reached",
-        LinkFault.Broken => "the connection broke",
-        LinkFault.HandshakeTimedOut => "it did not answer in time",
+        LinkFault.Broken => "the connection was lost",
+        LinkFault.HandshakeTimedOut => "it did not respond in time",
         LinkFault.Refused => "it did not open a session",
         LinkFault.Unconfirmed => "it confirmed nothing for two thirds of the session timeout; it may have lost its leader",
         LinkFault.WatchesNotSet => "it did not restore the watches",

@@ -1,27 +1,27 @@
 namespace Quorate;
 
 /// <summary>
-/// Base class of the errors that the service or the client reports. Unless the error is an <see cref="UnknownOutcomeException"/>, the
-/// request changed nothing.
+/// The base class for errors reported by the service or the client. Unless the error is an <see cref="UnknownOutcomeException"/>, the
+/// request had no effect.
 /// </summary>
 public class ZooException : Exception
 {
-    /// <summary>Creates an exception for an error code.</summary>
+    /// <summary>Initializes a new instance of the <see cref="ZooException"/> class with the specified error code.</summary>
     public ZooException(ErrorCode code, OpCode operation, string? path, string message, Exception? cause = null)
         : base(message, cause) => (Code, Operation, Path) = (code, operation, path);
 
-    /// <summary>ZooKeeper's error code.</summary>
+    /// <summary>Gets the ZooKeeper error code.</summary>
     public ErrorCode Code { get; }
 
-    /// <summary>The operation that failed.</summary>
+    /// <summary>Gets the operation that failed.</summary>
     public OpCode Operation { get; }
 
-    /// <summary>The path of the znode, as the caller gave it; null if the operation has none.</summary>
+    /// <summary>Gets the znode path as specified by the caller, or <see langword="null"/> if the operation has no path.</summary>
     public string? Path { get; }
 
     /// <summary>
-    /// Whether the same request can be repeated safely and may then succeed: it changed nothing, and the cause is temporary. A retry policy
-    /// needs no other condition.
+    /// Gets a value indicating whether the request is safe to retry and may then succeed: it had no effect, and the cause is temporary.
+    /// This is the only condition that a retry policy needs to check.
     /// </summary>
     public virtual bool IsTransient => false;
 
@@ -29,7 +29,7 @@ public class ZooException : Exception
     internal bool IsTimeout { get; init; }
 }
 
-/// <summary>The znode, or the parent of a znode to be created, does not exist.</summary>
+/// <summary>The exception that is thrown when a znode, or the parent of a znode being created, does not exist.</summary>
 public sealed class NoNodeException(OpCode operation, string? path) : ZooException(ErrorCode.NoNode, operation, path, operation switch
 {
     OpCode.Create or OpCode.Create2 or OpCode.CreateContainer or OpCode.CreateTtl =>
@@ -37,81 +37,88 @@ public sealed class NoNodeException(OpCode operation, string? path) : ZooExcepti
     _ => $"{path} does not exist.",
 });
 
-/// <summary>The znode exists already.</summary>
+/// <summary>The exception that is thrown when a znode already exists.</summary>
 public sealed class NodeExistsException : ZooException
 {
-    /// <summary>Creates the exception for a path.</summary>
+    /// <summary>Initializes a new instance of the <see cref="NodeExistsException"/> class with the specified path.</summary>
     public NodeExistsException(OpCode operation, string? path)
         : this(operation, path, isSequential: false) { }
 
     internal NodeExistsException(OpCode operation, string? path, bool isSequential)
         : base(ErrorCode.NodeExists, operation, path, isSequential
-            ? $"{path} with the next sequence number exists already. The counter of a parent stops at 2147483647. "
-                + "Give each znode a prefix of its own, or delete the parent and create it again."
-            : $"{path} exists already.")
+            ? $"{path} with the next sequence number already exists. A parent's counter stops at 2147483647. "
+                + "Give each znode its own prefix, or delete and recreate the parent."
+            : $"{path} already exists.")
     { }
 }
 
-/// <summary>The znode has another version than expected: another client has changed it.</summary>
+/// <summary>The exception that is thrown when a znode is not at the expected version because another client modified it.</summary>
 public sealed class BadVersionException(OpCode operation, string? path)
-    : ZooException(ErrorCode.BadVersion, operation, path, $"{path} has another version than expected: another client has changed it.");
+    : ZooException(ErrorCode.BadVersion, operation, path, $"{path} is not at the expected version: another client changed it.");
 
-/// <summary>The znode has children, so it cannot be deleted.</summary>
+/// <summary>The exception that is thrown when a znode cannot be deleted because it has children.</summary>
 public sealed class NotEmptyException(OpCode operation, string? path)
     : ZooException(ErrorCode.NotEmpty, operation, path, $"{path} has children and cannot be deleted.");
 
-/// <summary>The parent is ephemeral. Ephemeral znodes cannot have children.</summary>
+/// <summary>The exception that is thrown when an attempt is made to create a child of an ephemeral znode.</summary>
 public sealed class NoChildrenForEphemeralsException(OpCode operation, string? path) : ZooException(
     ErrorCode.NoChildrenForEphemerals, operation, path,
     $"{path} cannot be created: its parent is ephemeral, and ephemeral znodes cannot have children.");
 
-/// <summary>The access control list of the znode does not permit the operation to this session.</summary>
+/// <summary>The exception that is thrown when a znode's access control list does not allow this session to perform the operation.</summary>
 public sealed class NoAuthException(OpCode operation, string? path) : ZooException(
     ErrorCode.NoAuth, operation, path,
-    $"{operation} of {path} is not permitted for the identities of this session (AddAuthAsync adds an identity).");
+    $"{operation} on {path} is not permitted for this session's identities (AddAuthAsync adds an identity).");
 
-/// <summary>The given access control list is invalid.</summary>
+/// <summary>The exception that is thrown when an access control list is invalid.</summary>
 public sealed class InvalidAclException(OpCode operation, string? path) : ZooException(
     ErrorCode.InvalidAcl, operation, path,
-    $"The access control list for {path} is not valid: it is empty, or the id of an entry does not fit its scheme.");
+    $"The access control list for {path} is invalid: it is empty, or an entry's id does not match its scheme.");
 
-/// <summary>A hard quota or a limit of the server would be exceeded.</summary>
+/// <summary>The exception that is thrown when an operation would exceed a hard quota or a server limit.</summary>
 public sealed class QuotaExceededException(OpCode operation, string? path)
-    : ZooException(ErrorCode.QuotaExceeded, operation, path, $"{operation} of {path} would exceed a quota, or a limit of the server.");
+    : ZooException(ErrorCode.QuotaExceeded, operation, path, $"{operation} on {path} would exceed a quota or a server limit.");
 
-/// <summary>The watch does not exist.</summary>
+/// <summary>The exception that is thrown when a watch does not exist.</summary>
 public sealed class NoWatcherException(OpCode operation, string? path)
     : ZooException(ErrorCode.NoWatcher, operation, path, $"This session has no such watch on {path}.");
 
-/// <summary>The server rejected a credential. The session has ended.</summary>
+/// <summary>The exception that is thrown when the server rejects a credential. The session is no longer usable.</summary>
 public sealed class AuthFailedException(OpCode operation, string? path) : ZooException(ErrorCode.AuthFailed, operation, path,
-    "The server rejected a credential (AddAuthAsync): it does not know the scheme, or does not accept the credential. " +
+    "The server rejected a credential (AddAuthAsync): it does not recognize the scheme, or does not accept the credential. " +
     "The session is closed. Check the scheme, the user and the password.");
 
-/// <summary>The session has ended. Its ephemeral znodes are deleted. A <see cref="QuorateConnection"/> opens the next one.</summary>
+/// <summary>
+/// The exception that is thrown when the session has expired or been closed. Its ephemeral znodes are deleted. A
+/// <see cref="QuorateConnection"/> opens a new session automatically.
+/// </summary>
 public sealed class SessionExpiredException(OpCode operation, string? path, string reason)
     : ZooException(ErrorCode.SessionExpired, operation, path, reason);
 
-/// <summary>The client or the server has too many outstanding requests. The request was not carried out.</summary>
+/// <summary>
+/// The exception that is thrown when the client or server has too many outstanding requests. The request was not executed.
+/// </summary>
 public sealed class TooManyRequestsException(OpCode operation, string? path, string bound)
-    : ZooException(ErrorCode.ThrottledOp, operation, path, $"{ClientErrors.Describe(operation, path)} was not carried out: {bound}.")
+    : ZooException(ErrorCode.ThrottledOp, operation, path, $"{ClientErrors.Describe(operation, path)} was not executed: {bound}.")
 {
     /// <inheritdoc/>
     public override bool IsTransient => true;
 }
 
-/// <summary>The request is longer than the servers accept. It was not sent, and the connection is kept.</summary>
+/// <summary>
+/// The exception that is thrown when a request exceeds the servers' size limit. The request was not sent, and the connection stays open.
+/// </summary>
 public sealed class RequestTooLongException(OpCode operation, string? path, int length, int most) : ZooException(
     ErrorCode.BadArguments, operation, path,
-    $"{ClientErrors.Describe(operation, path)} was not sent: it has {length} bytes, and {most} are allowed " +
-    "(ZooClientOptions.MaxRequestBytes, which must equal jute.maxbuffer of the servers).");
+    $"{ClientErrors.Describe(operation, path)} was not sent: it is {length} bytes, but the limit is {most} " +
+    "(ZooClientOptions.MaxRequestBytes, which must equal the servers' jute.maxbuffer).");
 
 /// <summary>
-/// The members of the ensemble were not changed: reconfig is disabled, another reconfig is in progress, or a new member is not connected or
-/// not up to date.
+/// The exception that is thrown when a membership change is rejected because reconfiguration is disabled or already in progress, or a new
+/// member is not connected or has not caught up.
 /// </summary>
 public sealed class ReconfigRefusedException(ErrorCode code)
-    : ZooException(code, OpCode.Reconfig, null, "The members were not changed: " + code switch
+    : ZooException(code, OpCode.Reconfig, null, "The membership was not changed: " + code switch
     {
         ErrorCode.ReconfigDisabled => "reconfig is disabled on the servers (reconfigEnabled=true enables it).",
         ErrorCode.ReconfigInProgress => "another change is in progress. Try again when it has finished.",
@@ -123,8 +130,8 @@ public sealed class ReconfigRefusedException(ErrorCode code)
 }
 
 /// <summary>
-/// There was no connection, it was lost, or the request timed out. The request has changed nothing, and will not. The session may still be
-/// alive; the client continues to reconnect.
+/// The exception that is thrown when the connection is unavailable or lost, or a request times out. The request has not taken effect and
+/// never will. The session may still be alive, and the client keeps trying to reconnect.
 /// </summary>
 public sealed class ConnectionLossException(OpCode operation, string? path, string message)
     : ZooException(ErrorCode.ConnectionLoss, operation, path, message)
@@ -134,19 +141,25 @@ public sealed class ConnectionLossException(OpCode operation, string? path, stri
 }
 
 /// <summary>
-/// A write was sent, but there was no valid reply in time. It may have been carried out, or may still be until the session has the reply to
-/// a later request. Read the data before you repeat the write, or it may be carried out twice.
+/// The exception that is thrown when a write was sent but no valid reply arrived in time. The write may have been applied, and can still be
+/// applied until the session receives a reply to a later request. Read the data before retrying, or the write may be applied twice.
 /// </summary>
-/// <remarks>Not derived from <see cref="ConnectionLossException"/>, so that a retry policy for that does not repeat the write.</remarks>
+/// <remarks>
+/// This class does not derive from <see cref="ConnectionLossException"/>, so a policy that retries on connection loss does not retry the
+/// write.
+/// </remarks>
 public sealed class UnknownOutcomeException : ZooException
 {
-    /// <summary>Creates the exception for a connection that was lost before the reply.</summary>
+    /// <summary>
+    /// Initializes a new instance of the <see cref="UnknownOutcomeException"/> class for a connection that was lost before the reply
+    /// arrived.
+    /// </summary>
     public UnknownOutcomeException(OpCode operation, string? path)
         : this(
             ErrorCode.ConnectionLoss, operation, path,
-            $"The connection broke while {ClientErrors.Describe(operation, path)} was under way")
+            $"The connection was lost while {ClientErrors.Describe(operation, path)} was in flight")
     { }
 
     internal UnknownOutcomeException(ErrorCode code, OpCode operation, string? path, string reason, Exception? cause = null)
-        : base(code, operation, path, $"{reason}: it may or may not have been carried out.", cause) { }
+        : base(code, operation, path, $"{reason}: it may or may not have been executed.", cause) { }
 }

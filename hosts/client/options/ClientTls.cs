@@ -5,16 +5,16 @@ namespace Quorate;
 /// <summary>Creates TLS options from PEM files.</summary>
 public static class ClientTls
 {
-    /// <summary>Creates TLS options from PEM files: the authorities to trust, and the client's certificate if it has one.</summary>
+    /// <summary>Creates TLS options from PEM files that contain the trusted CA certificates and an optional client certificate.</summary>
     /// <remarks>
-    /// Quorate's client reads the files again for each new connection, so certificate rotation needs no restart. While a file is missing
-    /// or half written, or the key does not match the certificate, the client uses what it last loaded.
+    /// The Quorate client reloads the files for each new connection, so certificate rotation does not require a restart. If a file is
+    /// missing or partially written, or the key does not match the certificate, the client keeps using the last version it loaded.
     /// </remarks>
-    /// <param name="authorityFile">The certificates of the trusted authorities; null for those that the system trusts.</param>
+    /// <param name="authorityFile">The trusted CA certificates, or <see langword="null"/> to use the system trust store.</param>
     /// <param name="certificateFile">
-    /// The client's certificate; null for none. Servers may use it as an identity of the session (x509).
+    /// The client certificate, or <see langword="null"/> for none. Servers may use it as the session's x509 identity.
     /// </param>
-    /// <param name="keyFile">The private key; null if <paramref name="certificateFile"/> contains it.</param>
+    /// <param name="keyFile">The private key, or <see langword="null"/> if <paramref name="certificateFile"/> contains it.</param>
     /// <exception cref="ArgumentException">A file cannot be used. The message names the file and the reason.</exception>
     public static SslClientAuthenticationOptions FromPem(string? authorityFile, string? certificateFile = null, string? keyFile = null) =>
         new PemTlsOptions(authorityFile, certificateFile, keyFile, OpenShared);

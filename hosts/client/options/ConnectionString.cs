@@ -1,17 +1,19 @@
 namespace Quorate;
 
 /// <summary>
-/// A ZooKeeper connection string: <c>host[:port],host[:port],…[/chroot]</c>. The default port is 2181. An IPv6 address with a port needs
-/// brackets. All paths of the client are relative to the chroot.
+/// Represents a ZooKeeper connection string: <c>host[:port],host[:port],…[/chroot]</c>. The default port is 2181. An IPv6 address followed
+/// by a port must be enclosed in brackets. All client paths are relative to the chroot.
 /// </summary>
 /// <param name="Servers">The servers. <see cref="Parse"/> returns at least one.</param>
-/// <param name="Chroot">Empty, or a path without a slash at the end.</param>
+/// <param name="Chroot">A path without a trailing slash, or an empty string.</param>
 public sealed record ConnectionString(IReadOnlyList<ServerAddress> Servers, string Chroot)
 {
     private const int DefaultPort = 2181;
 
     /// <summary>Parses a connection string.</summary>
-    /// <exception cref="ArgumentException">The string is malformed. The message names the part and the expected form.</exception>
+    /// <exception cref="ArgumentException">
+    /// The string is malformed. The message identifies the invalid part and the expected format.
+    /// </exception>
     public static ConnectionString Parse(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -20,7 +22,7 @@ public sealed record ConnectionString(IReadOnlyList<ServerAddress> Servers, stri
         var parts = list.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         var servers = parts.Select(part => ParseServer(part, text)).ToList();
         if (servers.Count == 0)
-            throw Wrong(text, "it names no server", "host:port,host:port/chroot");
+            throw Wrong(text, "it lists no servers", "host:port,host:port/chroot");
         if (chroot.Length > 0 && ZnodePath.Fault(chroot) is { } fault)
             throw Wrong(text, $"its chroot '{chroot}' {fault}", "a path such as /production");
         return new(servers, chroot);
@@ -38,7 +40,7 @@ public sealed record ConnectionString(IReadOnlyList<ServerAddress> Servers, stri
         if (bracket >= 0 || part[0] == '[')
         {
             if (part[0] != '[' || bracket < 0 || (bracket != part.Length - 1 && colon != bracket + 1))
-                throw Wrong(text, $"'{part}' has a bracket in the wrong place", "[::1]:2181");
+                throw Wrong(text, $"'{part}' has a misplaced bracket", "[::1]:2181");
             host = part[1..bracket];
             port = part[(bracket + 1)..].TrimStart(':');
         }
@@ -55,5 +57,5 @@ public sealed record ConnectionString(IReadOnlyList<ServerAddress> Servers, stri
     }
 
     private static ArgumentException Wrong(string text, string fault, string expected) =>
-        new($"The connection string '{text}' cannot be used: {fault}. Expected: {expected}.", nameof(text));
+        new($"The connection string '{text}' is invalid: {fault}. Expected: {expected}.", nameof(text));
 }

@@ -79,7 +79,7 @@ internal sealed class PemSource<T>
         {
             throw new ArgumentException(
                 $"'{file}' cannot be used for TLS: {problem.Message} " +
-                "Expected: a PEM file with a certificate, and with its key if the file is the client's own.", problem);
+                "Expected: a PEM file with a certificate and, for a client certificate, its private key.", problem);
         }
     }
 }

@@ -60,7 +60,7 @@ internal sealed class PemTlsOptions : SslClientAuthenticationOptions
     {
         var authorities = new X509Certificate2Collection();
         authorities.ImportFromPem(pem);
-        return authorities.Count > 0 ? authorities : throw new ArgumentException("It holds no certificate (-----BEGIN CERTIFICATE-----).");
+        return authorities.Count > 0 ? authorities : throw new ArgumentException("It has no certificate (-----BEGIN CERTIFICATE-----).");
     }
 
     private static SslStreamCertificateContext ParseIdentity(string certificates, string key)
@@ -68,7 +68,7 @@ internal sealed class PemTlsOptions : SslClientAuthenticationOptions
         var isEncrypted = key.Contains("ENCRYPTED PRIVATE KEY-----", StringComparison.Ordinal)
             || key.Contains("Proc-Type: 4,ENCRYPTED", StringComparison.Ordinal);
         if (isEncrypted)
-            throw new ArgumentException("Its key is encrypted. Make a plain one: openssl pkey -in FILE -out NEWFILE.");
+            throw new ArgumentException("Its key is encrypted. Decrypt it: openssl pkey -in FILE -out NEWFILE.");
         return PemKeys.LoadChain(certificates, key);
     }
 }

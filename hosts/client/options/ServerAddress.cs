@@ -1,7 +1,7 @@
 namespace Quorate;
 
-/// <summary>The address of a server's client port.</summary>
-/// <param name="Host">A host name or an IP address. A name is resolved again for each connection.</param>
+/// <summary>Represents the address of a server's client port.</summary>
+/// <param name="Host">A host name or IP address. Host names are resolved on every connection attempt.</param>
 /// <param name="Port">The port, 1 to 65535.</param>
 public readonly record struct ServerAddress(string Host, int Port)
 {

@@ -2,78 +2,103 @@ using System.Net.Security;
 
 namespace Quorate;
 
-/// <summary>Options of a client. They cannot change later.</summary>
+/// <summary>Provides immutable options for a client.</summary>
 public sealed record ZooClientOptions
 {
-    /// <summary>The servers and the chroot: <c>host:2181,host:2181/chroot</c>.</summary>
+    /// <summary>Gets or initializes the servers and the chroot: <c>host:2181,host:2181/chroot</c>.</summary>
     public required string ConnectionString { get; init; }
 
-    /// <summary>The session timeout to request. The server may adjust it to its limits: <see cref="ZooClient.SessionTimeout"/>.</summary>
+    /// <summary>
+    /// Gets or initializes the session timeout to request. The server may clamp it to its own limits; see
+    /// <see cref="ZooClient.SessionTimeout"/>.
+    /// </summary>
     public TimeSpan SessionTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>How long <see cref="ZooClient.ConnectAsync(ZooClientOptions, CancellationToken)"/> tries to open a session.</summary>
+    /// <summary>
+    /// Gets or initializes how long <see cref="ZooClient.ConnectAsync(ZooClientOptions, CancellationToken)"/> tries to open a session.
+    /// </summary>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// How long a read or write may take, with its wait for a connection; <see cref="Timeout.InfiniteTimeSpan"/> for no limit. It then
-    /// fails with <see cref="ConnectionLossException"/>, or with <see cref="UnknownOutcomeException"/> if it is a write that was sent. A
-    /// wait for a lock or an event is no request.
+    /// Gets or initializes the timeout for a read or write, including time spent waiting for a connection, or
+    /// <see cref="Timeout.InfiniteTimeSpan"/> for no timeout. A request that times out fails with <see cref="ConnectionLossException"/>, or
+    /// with <see cref="UnknownOutcomeException"/> if it is a write that was already sent. The timeout does not apply to waiting for a lock
+    /// or an event.
     /// </summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// How long <see cref="ZooClient.DisposeAsync"/> waits for the server to close the session. After that, the session ends by its
-    /// timeout.
+    /// Gets or initializes how long <see cref="ZooClient.DisposeAsync"/> waits for the server to close the session. After that, the session
+    /// is left to expire.
     /// </summary>
     public TimeSpan CloseTimeout { get; init; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>The largest error of the clock's rate, in parts per million. Fences are safe only within it.</summary>
+    /// <summary>
+    /// Gets or initializes the maximum clock drift, in parts per million. Lease deadlines are safe only within this bound.
+    /// </summary>
     public int ClockDrift { get; init; } = 1000;
 
-    /// <summary>The limit of outstanding requests. Further ones fail at once with <see cref="TooManyRequestsException"/>.</summary>
+    /// <summary>
+    /// Gets or initializes the maximum number of outstanding requests. Additional requests fail immediately with
+    /// <see cref="TooManyRequestsException"/>.
+    /// </summary>
     public int MaxOutstandingRequests { get; init; } = 10_000;
 
-    /// <summary>The largest request in bytes; the servers' jute.maxbuffer. A longer one fails unsent, and the connection is kept.</summary>
+    /// <summary>
+    /// Gets or initializes the maximum request size in bytes, which corresponds to the servers' jute.maxbuffer. A larger request fails
+    /// without being sent, and the connection stays open.
+    /// </summary>
     public int MaxRequestBytes { get; init; } = 1_048_575;
 
-    /// <summary>The largest reply in bytes. If a server sends a longer one, the client disconnects from it.</summary>
+    /// <summary>
+    /// Gets or initializes the maximum reply size in bytes. The client disconnects from a server that sends a larger reply.
+    /// </summary>
     public int MaxReplyBytes { get; init; } = 64 << 20;
 
     /// <summary>
-    /// The largest number of queued events of a watch. If there are more, the watch ends with an error, and the reader must read the znodes
-    /// again.
+    /// Gets or initializes the maximum number of queued events per watch. If the queue overflows, the watch fails and the consumer must
+    /// reread the znodes.
     /// </summary>
     public int MaxQueuedEvents { get; init; } = 100_000;
 
-    /// <summary>Whether to create the chroot if it does not exist. If false, a missing chroot is an error.</summary>
+    /// <summary>
+    /// Gets or initializes a value indicating whether to create the chroot if it does not exist. If <see langword="false"/>, a missing
+    /// chroot is an error.
+    /// </summary>
     public bool CreateChroot { get; init; }
 
     /// <summary>
-    /// A local folder for session files; null for none. With it, the session ends as soon as this process has ended, instead of after its
-    /// timeout: <c>quorate witness</c> closes it, or the next process of this user that connects with the same folder. It has no effect
-    /// outside Linux. Leave it out if child processes work under this session's locks, or if another process is to resume the session.
+    /// Gets or initializes a local directory for session files, or <see langword="null"/> for none. When this is set, the session can be
+    /// closed as soon as this process exits instead of timing out. It is closed by <c>quorate witness</c>, or by the same user's next
+    /// process that connects with the same directory. This option takes effect only on Linux. Do not set it if child processes rely on this
+    /// session's locks, or if another process will resume the session.
     /// </summary>
     public string? SessionFolder { get; init; }
 
     /// <summary>
-    /// With <see cref="SessionFolder"/>: how long the session stays after the end of this process, for requests to other systems that are
-    /// still on their way. At most a minute. The session timeout applies if it comes first.
+    /// Gets or initializes how long the session stays open after this process exits, to allow for in-flight requests to other systems.
+    /// Applies only with <see cref="SessionFolder"/>. The maximum is one minute, and the session still expires if its timeout elapses
+    /// first.
     /// </summary>
     public TimeSpan LockDelay { get; init; }
 
     /// <summary>
-    /// Receives the exceptions that your event handlers throw. If null, they are thrown again on a thread of the pool, where, as
-    /// from a timer's callback, they end the process.
+    /// Gets or initializes the callback that receives exceptions thrown by your event handlers. If <see langword="null"/>, they are
+    /// rethrown on a thread pool thread and terminate the process, like unhandled exceptions in a timer callback.
     /// </summary>
     public Action<Exception>? CallbackFailed { get; init; }
 
-    /// <summary>The TLS options; null for plain TCP. <see cref="ClientTls"/> creates them from PEM files.</summary>
+    /// <summary>
+    /// Gets or initializes the TLS options, or <see langword="null"/> for plain TCP. <see cref="ClientTls"/> creates them from PEM files.
+    /// </summary>
     public SslClientAuthenticationOptions? Tls { get; init; }
 
-    /// <summary>The transport; null for TCP.</summary>
+    /// <summary>Gets or initializes the transport, or <see langword="null"/> for TCP.</summary>
     public ClientTransport? Transport { get; init; }
 
-    /// <summary>The seed of the client's random numbers, for the order of servers and for retry delays. Null for a random seed.</summary>
+    /// <summary>
+    /// Gets or initializes the seed used to randomize server order and retry delays, or <see langword="null"/> for a random seed.
+    /// </summary>
     public ulong? Seed { get; init; }
 
     /// <inheritdoc cref="ClientSettings.AcceptsReadOnly"/>
@@ -97,14 +122,14 @@ public sealed record ZooClientOptions
         ArgumentNullException.ThrowIfNull(ConnectionString);
         Demand(
             ConnectTimeout > TimeSpan.Zero || ConnectTimeout == Timeout.InfiniteTimeSpan, nameof(ConnectTimeout),
-            "must be positive, or infinite");
+            "must be positive or infinite");
         Demand(
             RequestTimeout > TimeSpan.Zero || RequestTimeout == Timeout.InfiniteTimeSpan, nameof(RequestTimeout),
-            "must be positive, or infinite");
+            "must be positive or infinite");
         Demand(CloseTimeout >= TimeSpan.Zero || CloseTimeout == Timeout.InfiniteTimeSpan, nameof(CloseTimeout), "must not be negative");
         Demand(MaxReplyBytes >= 1024, nameof(MaxReplyBytes), "must be at least 1024");
-        Demand(SessionFolder is not "", nameof(SessionFolder), "must name a folder, or be null");
-        Demand(LockDelay >= TimeSpan.Zero && LockDelay <= SessionFile.LockDelayMax, nameof(LockDelay), "must be from zero to a minute");
+        Demand(SessionFolder is not "", nameof(SessionFolder), "must be a directory path or null");
+        Demand(LockDelay >= TimeSpan.Zero && LockDelay <= SessionFile.LockDelayMax, nameof(LockDelay), "must be between 0 and 1 minute");
         Demand(MaxQueuedEvents >= 1, nameof(MaxQueuedEvents), "must be at least 1");
         return this with
         {

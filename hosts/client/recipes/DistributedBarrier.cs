@@ -1,22 +1,25 @@
 namespace Quorate;
 
-/// <summary>A barrier: while its znode exists, all callers of <see cref="WaitAsync"/> wait.</summary>
+/// <summary>Represents a barrier that blocks all callers of <see cref="WaitAsync"/> as long as its znode exists.</summary>
 public sealed class DistributedBarrier
 {
     private readonly string _path;
     private readonly SessionSource _sessions;
 
-    /// <summary>Creates a barrier that you can use until the session ends.</summary>
+    /// <summary>Initializes a new instance of the <see cref="DistributedBarrier"/> class that is bound to a single session.</summary>
     /// <param name="client">The session to use.</param>
-    /// <param name="path">The znode of the barrier. It is persistent, so the barrier outlives the session.</param>
+    /// <param name="path">The path of the barrier znode. The znode is persistent, so the barrier outlives the session.</param>
     public DistributedBarrier(ZooClient client, string path) => (_sessions, _path) = (new(client), ZnodePath.Checked(path));
 
-    /// <summary>Creates a barrier whose calls wait for a session, and continue in the next session if theirs ends.</summary>
+    /// <summary>
+    /// Initializes a new instance of the <see cref="DistributedBarrier"/> class whose operations wait for a session and resume in a new one
+    /// if it is lost.
+    /// </summary>
     /// <param name="connection">The connection to use.</param>
-    /// <param name="path">The znode of the barrier. It is persistent, so the barrier outlives the session.</param>
+    /// <param name="path">The path of the barrier znode. The znode is persistent, so the barrier outlives the session.</param>
     public DistributedBarrier(QuorateConnection connection, string path) => (_sessions, _path) = (new(connection), ZnodePath.Checked(path));
 
-    /// <summary>Raises the barrier. Returns false if it was raised already.</summary>
+    /// <summary>Raises the barrier. Returns <see langword="false"/> if it was already raised.</summary>
     /// <exception cref="UnknownOutcomeException">
     /// The connection was lost. The barrier may have been raised; it is safe to retry.
     /// </exception>
@@ -34,7 +37,7 @@ public sealed class DistributedBarrier
             }
         }, cancellationToken));
 
-    /// <summary>Lifts the barrier, which releases all callers that wait. Returns false if it was not raised.</summary>
+    /// <summary>Lifts the barrier, releasing all waiters. Returns <see langword="false"/> if it was not raised.</summary>
     /// <exception cref="UnknownOutcomeException">
     /// The connection was lost. The barrier may have been lifted; it is safe to retry.
     /// </exception>
@@ -53,10 +56,10 @@ public sealed class DistributedBarrier
         }, cancellationToken));
 
     /// <summary>
-    /// Waits until the barrier is lifted. Returns only after a server has reported that the znode does not exist. An event alone is not
+    /// Waits until the barrier is lifted. Completes only after a server confirms that the znode does not exist; a watch event alone is not
     /// enough (simulation/docs/incidents.md#s-54-barrier-passed-on-an-unrelated-event).
     /// </summary>
-    /// <exception cref="SessionExpiredException">The session of a <see cref="ZooClient"/> has ended.</exception>
+    /// <exception cref="SessionExpiredException">The <see cref="ZooClient"/> session has expired or been closed.</exception>
     public ValueTask WaitAsync(CancellationToken cancellationToken = default) => new(_sessions.Run(async client =>
     {
         using var watches = new WatchScope();

@@ -1,13 +1,13 @@
 namespace Quorate;
 
 /// <summary>
-/// A first-in, first-out queue for any number of producers and consumers. Use it for work items, not for large amounts of data: the servers
-/// keep all items in memory.
+/// Represents a first-in, first-out queue for any number of producers and consumers. Use it for work items, not for large amounts of data:
+/// the servers keep all items in memory.
 /// </summary>
 /// <remarks>
-/// An item is a znode <c>PATH/items/ID-item-NUMBER</c>. The client that deletes it has taken it, so no other client gets it, and it is lost
-/// if that client then fails. Clients that wait for items queue for a <see cref="DistributedLock"/> at <c>PATH/line</c>; only its holder
-/// watches the list.
+/// Each item is a znode named <c>PATH/items/ID-item-NUMBER</c>. A client dequeues an item by deleting it, so no other client receives the
+/// item, and it is lost if that client then fails. Waiting consumers queue for a <see cref="DistributedLock"/> at <c>PATH/line</c>; only
+/// the lock holder watches the item list.
 /// </remarks>
 public sealed class DistributedQueue
 {
@@ -17,22 +17,25 @@ public sealed class DistributedQueue
     private readonly SessionSource _sessions;
     private Dictionary<string, Zxid> _czxids = [];   // replaced, never changed: calls may overlap
 
-    /// <summary>Creates a queue that you can use until the session ends.</summary>
+    /// <summary>Initializes a new instance of the <see cref="DistributedQueue"/> class that is bound to a single session.</summary>
     /// <param name="client">The session to use.</param>
-    /// <param name="path">The znode of the queue.</param>
+    /// <param name="path">The path of the queue znode.</param>
     public DistributedQueue(ZooClient client, string path)
         : this(new SessionSource(client), path) { }
 
-    /// <summary>Creates a queue whose calls wait for a session, and continue in the next session if theirs ends.</summary>
+    /// <summary>
+    /// Initializes a new instance of the <see cref="DistributedQueue"/> class whose operations wait for a session and resume in a new one
+    /// if it is lost.
+    /// </summary>
     /// <param name="connection">The connection to use.</param>
-    /// <param name="path">The znode of the queue.</param>
+    /// <param name="path">The path of the queue znode.</param>
     public DistributedQueue(QuorateConnection connection, string path)
         : this(new SessionSource(connection), path) { }
 
     private DistributedQueue(SessionSource sessions, string path) =>
         (_sessions, _items, _line) = (sessions, ZnodePath.Child(ZnodePath.Checked(path), "items"), ZnodePath.Child(path, "line"));
 
-    /// <summary>Adds an item, and returns the path of its znode.</summary>
+    /// <summary>Adds an item to the queue and returns its znode path.</summary>
     /// <exception cref="UnknownOutcomeException">The connection was lost. The item may have been added.</exception>
     /// <exception cref="ConnectionLossException">The connection was lost. The item was not added.</exception>
     public ValueTask<string> EnqueueAsync(ReadOnlyMemory<byte> item, CancellationToken cancellationToken = default) =>
@@ -44,20 +47,24 @@ public sealed class DistributedQueue
             OpCode.GetChildren, _items, async (client, givenUp) => (await Items(client, givenUp).ConfigureAwait(IsSimulated)).Count,
             cancellationToken));
 
-    /// <summary>Takes the first item. Returns null if the queue is empty.</summary>
-    /// <param name="cancellationToken">Cancels the call. If an item is being taken already, the call completes and returns it.</param>
+    /// <summary>Removes and returns the first item, or returns <see langword="null"/> if the queue is empty.</summary>
+    /// <param name="cancellationToken">
+    /// A token to cancel the operation. If an item is already being removed, the call completes and returns it.
+    /// </param>
     /// <exception cref="UnknownOutcomeException">
-    /// The connection was lost while an item was taken, and this call may have taken the item.
+    /// The connection was lost while an item was being removed. This call may have removed it.
     /// </exception>
     public ValueTask<byte[]?> TryDequeueAsync(CancellationToken cancellationToken = default) =>
         new(_sessions.Call(OpCode.GetChildren, _items, TryDequeue, cancellationToken));
 
-    /// <summary>Takes the first item. If the queue is empty, waits for one.</summary>
-    /// <param name="cancellationToken">Cancels the wait. If an item is being taken already, the call completes and returns it.</param>
+    /// <summary>Removes and returns the first item, waiting for one if the queue is empty.</summary>
+    /// <param name="cancellationToken">
+    /// A token to cancel the wait. If an item is already being removed, the call completes and returns it.
+    /// </param>
     /// <exception cref="UnknownOutcomeException">
-    /// The connection was lost while an item was taken, and this call may have taken the item.
+    /// The connection was lost while an item was being removed. This call may have removed it.
     /// </exception>
-    /// <exception cref="SessionExpiredException">The session of a <see cref="ZooClient"/> has ended.</exception>
+    /// <exception cref="SessionExpiredException">The <see cref="ZooClient"/> session has expired or been closed.</exception>
     public ValueTask<byte[]> DequeueAsync(CancellationToken cancellationToken = default) =>
         new(_sessions.Run(client => Dequeue(client, cancellationToken), cancellationToken));
 

@@ -4,8 +4,8 @@ public sealed partial class QuorateConnection
 {
     /// <inheritdoc cref="ZooClient.Election"/>
     /// <remarks>
-    /// A wait continues while no server can be reached. If its session ends, it joins the end of the queue in the next session. A lease
-    /// ends with the session in which it was acquired.
+    /// A contender keeps waiting while the servers are unreachable. If its session is lost, it rejoins at the back of the queue in the next
+    /// session. A lease never outlives the session in which it was acquired.
     /// </remarks>
     public LeaderElection Election(string path, LeaseOptions? options = null) => new(Queue(path, options));
 

@@ -42,7 +42,7 @@ internal sealed class SessionSource
         catch (OperationCanceledException ended) when (ended.CancellationToken == givenUp.Token)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            throw ClientErrors.TimedOut(RequestOutcome.NotExecuted, op, path, timeout, " Check that the servers run.");
+            throw ClientErrors.TimedOut(RequestOutcome.NotExecuted, op, path, timeout, " Check that the servers are running.");
         }
     }
 

@@ -1,9 +1,12 @@
 namespace Quorate;
 
-/// <summary>A number that many clients can change. It is decimal text, as in kazoo's Counter. A missing znode counts as 0.</summary>
+/// <summary>
+/// Represents a counter that multiple clients can update. It is stored as decimal text, like kazoo's Counter. A missing znode is treated as
+/// 0.
+/// </summary>
 /// <remarks>
-/// Each write checks the version of the value that it is based on, so no change is lost. After an <see cref="UnknownOutcomeException"/> the
-/// change may have been made. Reading the number tells you only if you know all other changes.
+/// Each write is conditional on the version that was read, so no update is lost. After an <see cref="UnknownOutcomeException"/>, the update
+/// may or may not have been applied. Reading the counter resolves this only if you can account for all other updates.
 /// </remarks>
 public sealed class SharedCounter
 {
@@ -12,14 +15,17 @@ public sealed class SharedCounter
     private readonly string _path;
     private readonly SessionSource _sessions;
 
-    /// <summary>Creates a counter that you can use until the session ends.</summary>
+    /// <summary>Initializes a new instance of the <see cref="SharedCounter"/> class that is bound to a single session.</summary>
     /// <param name="client">The session to use.</param>
-    /// <param name="path">The znode of the counter. It is persistent.</param>
+    /// <param name="path">The path of the counter's persistent znode.</param>
     public SharedCounter(ZooClient client, string path) => (_sessions, _path) = (new(client), ZnodePath.Checked(path));
 
-    /// <summary>Creates a counter whose calls wait for a session, and continue in the next session if theirs ends.</summary>
+    /// <summary>
+    /// Initializes a new instance of the <see cref="SharedCounter"/> class whose operations wait for a session and resume in a new one if
+    /// it is lost.
+    /// </summary>
     /// <param name="connection">The connection to use.</param>
-    /// <param name="path">The znode of the counter. It is persistent.</param>
+    /// <param name="path">The path of the counter's persistent znode.</param>
     public SharedCounter(QuorateConnection connection, string path) => (_sessions, _path) = (new(connection), ZnodePath.Checked(path));
 
     /// <summary>Returns the current value.</summary>
@@ -29,10 +35,10 @@ public sealed class SharedCounter
             OpCode.GetData, _path, async (client, givenUp) => (await Read(client, givenUp).ConfigureAwait(IsSimulated)).Value,
             cancellationToken));
 
-    /// <summary>Adds to the value, and returns the sum. Retries if other clients change the value at the same time.</summary>
+    /// <summary>Adds to the counter and returns the new value. Retries if other clients update it concurrently.</summary>
     /// <exception cref="UnknownOutcomeException">The connection was lost. The value may have been changed.</exception>
     /// <exception cref="ConnectionLossException">The connection was lost. The value was not changed.</exception>
-    /// <exception cref="OverflowException">The sum is too large or too small.</exception>
+    /// <exception cref="OverflowException">The result is out of range.</exception>
     /// <exception cref="InvalidDataException">The znode does not contain a number.</exception>
     public ValueTask<long> AddAsync(long difference, CancellationToken cancellationToken = default) =>
         new(_sessions.Call(OpCode.SetData, _path, async (client, _) =>
@@ -46,7 +52,7 @@ public sealed class SharedCounter
             }
         }, cancellationToken));
 
-    /// <summary>Sets the value if it is <paramref name="expected"/>. Returns false if it is not.</summary>
+    /// <summary>Sets the value if it currently equals <paramref name="expected"/>; otherwise, returns <see langword="false"/>.</summary>
     /// <exception cref="UnknownOutcomeException">The connection was lost. The value may have been changed.</exception>
     /// <exception cref="ConnectionLossException">The connection was lost. The value was not changed.</exception>
     /// <exception cref="InvalidDataException">The znode does not contain a number.</exception>
@@ -72,7 +78,7 @@ public sealed class SharedCounter
             if (long.TryParse(data, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var value))
                 return (value, stat.Version);
             var text = Encoding.UTF8.GetString(data.AsSpan(0, Math.Min(data.Length, ShownMax)));
-            throw new InvalidDataException($"{_path} holds '{text}', which is not a number. Use a separate znode for the counter.");
+            throw new InvalidDataException($"{_path} contains '{text}', which is not a number. Use a separate znode for the counter.");
         }
         catch (NoNodeException)
         {

@@ -8,26 +8,26 @@ public sealed partial class ZooClient
     private SeededRandom? _recipeRandom;
     private bool _isClosing;   // the session is being closed; for recipes it has ended
 
-    /// <summary>Creates a leader election: one candidate leads at a time, in request order.</summary>
-    /// <param name="path">The znode below which the candidates queue; not the root. It is created if necessary.</param>
-    /// <param name="options">The options, for example to share it with programs that use other libraries.</param>
+    /// <summary>Creates a leader election in which candidates lead one at a time, in request order.</summary>
+    /// <param name="path">The znode under which contenders queue. It is created if necessary and must not be the root.</param>
+    /// <param name="options">The queue options, for example to interoperate with other client libraries.</param>
     public LeaderElection Election(string path, LeaseOptions? options = null) => new(Queue(path, options));
 
-    /// <summary>Creates a lock that one client holds at a time, granted in request order. Not reentrant.</summary>
+    /// <summary>Creates an exclusive, non-reentrant lock that is granted in request order.</summary>
     /// <inheritdoc cref="Election"/>
     public DistributedLock Lock(string path, LeaseOptions? options = null) => new(Queue(path, options));
 
-    /// <summary>Creates a lock that either one writer or any number of readers hold, granted in request order. Not reentrant.</summary>
+    /// <summary>Creates a non-reentrant lock that allows one writer or multiple readers and is granted in request order.</summary>
     /// <inheritdoc cref="Election"/>
     public DistributedReadWriteLock ReadWriteLock(string path, LeaseOptions? options = null) => new(Queue(path, options));
 
     /// <summary>
-    /// Creates a semaphore with a fixed number of permits, granted in request order. Semaphores with different numbers on one path exclude
-    /// each other.
+    /// Creates a semaphore with a fixed number of permits, granted in request order. Semaphores that share a path but have different permit
+    /// counts are mutually exclusive.
     /// </summary>
-    /// <param name="path">The znode below which the holders queue; not the root. It is created if necessary.</param>
+    /// <param name="path">The znode under which contenders queue. It is created if necessary and must not be the root.</param>
     /// <param name="permits">The number of permits.</param>
-    /// <param name="options">The data and the access control list of the znodes. The layout cannot be changed.</param>
+    /// <param name="options">The data and access control list for the znodes. The layout cannot be changed.</param>
     public DistributedSemaphore Semaphore(string path, int permits, LeaseOptions? options = null) => new(Queue(path, options), permits);
 
     /// <summary>Starts a recipe. Its first step runs before the call returns.</summary>

@@ -159,7 +159,7 @@ internal sealed class ClientOperation<T>(OperationPool<T> pool) : ClientOperatio
     }
 
     private void CompleteCancelled() => _core.SetException(new OperationCanceledException(
-        $"{ClientErrors.Describe(Op, Path)} was canceled. If it was sent already, the server may still carry it out.", _cancel));
+        $"{ClientErrors.Describe(Op, Path)} was canceled. If it was already sent, the server may still execute it.", _cancel));
 
     private void Release()
     {

@@ -3,12 +3,12 @@ using System.Diagnostics.Metrics;
 namespace Quorate;
 
 /// <summary>
-/// Metrics and activities of all clients in the process: operations, sessions, locks and leaderships. Names follow the OpenTelemetry
-/// conventions for databases. Without a listener, operations are not measured.
+/// Provides metrics and activities for all clients in the process, covering operations, sessions, locks and leadership. Names follow the
+/// OpenTelemetry database conventions. Operations are measured only while a listener is attached.
 /// </summary>
 public static class ClientTelemetry
 {
-    /// <summary>The name of the meter and of the activity source.</summary>
+    /// <summary>The name of the meter and the activity source.</summary>
     public const string Name = "Quorate.Client";
 
     internal const string PathTag = "quorate.path";
@@ -19,13 +19,13 @@ public static class ClientTelemetry
     internal static readonly Meter Meter = new(Name);
 
     private static readonly Histogram<double> Durations = Meter.CreateHistogram<double>(
-        "db.client.operation.duration", "s", "How long operations take, from the call to the answer.",
+        "db.client.operation.duration", "s", "Operation duration, from call to response.",
         advice: new() { HistogramBucketBoundaries = [0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.5, 1, 5, 10] });
 
     private static readonly Counter<long> Sessions = Meter.CreateCounter<long>("quorate.client.sessions", "{session}", "Sessions opened.");
 
     private static readonly Counter<long> Interruptions = Meter.CreateCounter<long>(
-        "quorate.client.interruptions", "{interruption}", "Connections lost while their session may have lived on.");
+        "quorate.client.interruptions", "{interruption}", "Connections lost while their session may still have been alive.");
 
     private static readonly Counter<long> Expirations = Meter.CreateCounter<long>(
         "quorate.client.expirations", "{session}", "Sessions that expired.");

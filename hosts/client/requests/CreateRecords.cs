@@ -9,9 +9,9 @@ internal static class CreateRecords
     {
         var lives = kind is ZnodeKind.PersistentTtl or ZnodeKind.PersistentSequentialTtl;
         if (lives != timeToLive.HasValue)
-            throw new ArgumentException($"A znode of kind {kind} {(lives ? "needs a" : "has no")} time to live.", nameof(timeToLive));
+            throw new ArgumentException($"A znode of kind {kind} {(lives ? "needs a" : "takes no")} time to live.", nameof(timeToLive));
         if (timeToLive is { TotalMilliseconds: < 1 })
-            throw new ArgumentException("A time to live is at least a millisecond.", nameof(timeToLive));
+            throw new ArgumentException("The time to live must be at least one millisecond.", nameof(timeToLive));
         return kind == ZnodeKind.Container ? OpCode.CreateContainer : lives ? OpCode.CreateTtl : OpCode.Create2;
     }
 
@@ -37,7 +37,7 @@ internal static class CreateRecords
         {
             if (rule.Scheme is null || rule.Id is null)
                 throw new ArgumentException(
-                    "An AclRule has no scheme or no id. AclRule.Open, ReadOnly and Creator are complete rules.", nameof(acl));
+                    "An AclRule is missing its scheme or id. AclRule.Open, ReadOnly and Creator are complete rules.", nameof(acl));
             writer.Int((int)rule.Permissions);
             writer.Buffer(Encoding.UTF8.GetBytes(rule.Scheme));
             writer.Buffer(Encoding.UTF8.GetBytes(rule.Id));

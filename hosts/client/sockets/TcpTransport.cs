@@ -4,14 +4,16 @@ using Quorate.Hosts;
 
 namespace Quorate;
 
-/// <summary>Connections over TCP, optionally with TLS.</summary>
+/// <summary>Provides TCP connections with optional TLS.</summary>
 public sealed class TcpTransport : ClientTransport
 {
     private readonly SslClientAuthenticationOptions? _tls;
     private readonly Func<ServerAddress, CancellationToken, Socket> _open;
 
-    /// <summary>Creates the transport.</summary>
-    /// <param name="tls">The TLS options; null for plain TCP. If TargetHost is not set, the name of the server is used.</param>
+    /// <summary>Initializes a new instance of the <see cref="TcpTransport"/> class.</summary>
+    /// <param name="tls">
+    /// The TLS options, or <see langword="null"/> for plain TCP. If TargetHost is not set, the server's host name is used.
+    /// </param>
     public TcpTransport(SslClientAuthenticationOptions? tls = null) =>
         (_tls, _open, ResolvesNames) = (tls, new BlockingConnector().Connect, true);
 
@@ -29,8 +31,8 @@ public sealed class TcpTransport : ClientTransport
     /// <summary>The data folder whose socket takes the place of the servers, for messages; otherwise null.</summary>
     internal string? Folder { get; }
 
-    /// <summary>Creates a transport over sockets that you open, such as Unix sockets, or connections through a proxy.</summary>
-    /// <param name="open">Returns a socket that is connected to the server. The transport owns it from then on.</param>
+    /// <summary>Creates a transport that uses sockets you open yourself, such as Unix domain sockets or proxied connections.</summary>
+    /// <param name="open">A function that returns a socket connected to the server. The transport takes ownership of the socket.</param>
     public static TcpTransport Over(Func<ServerAddress, CancellationToken, Task<Socket>> open) => new(folder: null, open);
 
     /// <inheritdoc/>

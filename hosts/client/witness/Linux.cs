@@ -79,7 +79,7 @@ internal static partial class Linux
         using var file = Handle(Open(path, NonBlocking | NoFollow | CloseOnExec))
             ?? throw new IOException($"it cannot be read ({Marshal.GetLastPInvokeErrorMessage()}); run the witness as its owner or root");
         if (Statx((int)file.DangerousGetHandle(), "", OfDescriptor, BasicStatus, out var opened) != 0 || opened != status)
-            throw new IOException("it changed while it was read; write it under another name, and rename it");
+            throw new IOException("it changed while being read; write it under another name, then rename it");
         var bytes = new byte[status.Size];
         return bytes[..RandomAccess.Read(file, bytes, 0)];
     }

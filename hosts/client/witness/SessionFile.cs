@@ -24,7 +24,7 @@ internal sealed record SessionFile(
     {
         // The last value of a file that was cut short could be the pid of another process.
         if (!text.EndsWith('\n'))
-            throw new FormatException("it does not end with a line feed");
+            throw new FormatException("it does not end with a newline");
         var values = text.Split('\n').Select(static line => line.Split('=', 2)).Where(static pair => pair.Length == 2)
             .ToLookup(static pair => pair[0], static pair => pair[1]);
         var scope = new ProcessScope(Text("boot_id"), Text("pid_namespace"), Text("time_namespace", ""));
@@ -104,5 +104,5 @@ internal sealed record SessionFile(
         }
     }
 
-    private static FormatException Invalid(string key) => new($"its key '{key}' is missing, repeated or invalid");
+    private static FormatException Invalid(string key) => new($"its key '{key}' is missing, duplicated or invalid");
 }

@@ -93,12 +93,12 @@ internal sealed class SessionWitness
             {
                 var users = _watched.Keys.Select(static file => file.Status.User).Concat(_closings.Select(static closing => closing.User));
                 if (users.Count(user => user == status.User) >= SessionsPerUserMax)
-                    throw new IOException($"user {status.User} has {SessionsPerUserMax} sessions here already; use a second witness");
+                    throw new IOException($"user {status.User} already has {SessionsPerUserMax} sessions here; use a second witness");
                 _watched.Add((path, status), new(path, status, _scope, status.User == Linux.User() ? null : _servers));
             }
             catch (Exception e) when (e is IOException or FormatException)
             {
-                Log($"{path} is ignored, so its session ends by its timeout: {e.Message}.");
+                Log($"{path} is ignored, so its session is left to expire: {e.Message}.");
             }
         _seen = files;
     }
@@ -116,7 +116,7 @@ internal sealed class SessionWitness
     private async Task Close(WatchedSession session, CancellationToken cancellationToken)
     {
         var result = await session.CloseAsync(_options, _identities, cancellationToken).ConfigureAwait(false);
-        Log($"Process {session.File.Owner.Pid} has ended. Its session {session.File.Session} {result}");
+        Log($"Process {session.File.Owner.Pid} has exited. Its session {session.File.Session} {result}");
     }
 
     /// <summary>Logs a line. Other users choose the names of files, which must not be able to forge lines.</summary>

@@ -23,16 +23,16 @@ internal sealed class WatchedSession : IDisposable
     {
         // A user who writes a file can put the pid of a dead process beside the password of a living one.
         if (!status.IsPrivateFile || status.Size > SessionFile.BytesMax)
-            throw new IOException($"it is not a regular file with one name, mode 0600 and at most {SessionFile.BytesMax} bytes");
+            throw new IOException($"it is not a regular file with one hard link, mode 0600 and at most {SessionFile.BytesMax} bytes");
         var file = SessionFile.Parse(Encoding.UTF8.GetString(Linux.Read(path, status)));
         _path = path;
         _status = status;
         _scope = scope;
         File = allowed is null ? file : file with { Servers = [.. file.Servers.Intersect(allowed)] };
         if (!ProofOfDeath.CanSee(scope, file.Owner.Scope))
-            throw new IOException("it is from another machine, boot or PID namespace; run a witness beside its process, or delete it");
+            throw new IOException("it is from another machine, boot or PID namespace; run a witness alongside its process, or delete it");
         if (File.Servers.Count == 0)
-            throw new IOException($"it belongs to user {status.User}, and names none of {string.Join(", ", allowed!)}; add its servers");
+            throw new IOException($"it belongs to user {status.User} and lists none of {string.Join(", ", allowed!)}; add its servers");
     }
 
     public SessionFile File { get; }
@@ -77,23 +77,23 @@ internal sealed class WatchedSession : IDisposable
         await Task.Delay(File.LockDelay, cancellationToken).ConfigureAwait(false);
         // Only a look after the death shows that the owner has not deleted the file, to hand its session to another process.
         if (Linux.StatusOf(_path) != _status)
-            return "is left alone, because its file was removed.";
+            return "was left open because its file was removed.";
         try
         {
             options = options with { ConnectionString = string.Join(',', File.Servers) };
             var closed = await ZooClient.CloseSessionAsync(options, File.Session, File.Password, identities, cancellationToken)
                 .ConfigureAwait(false);
             SessionFile.Delete(_path);
-            return closed ? "is closed." : "had ended.";
+            return closed ? "was closed." : "had already ended.";
         }
         catch (AuthFailedException)
         {
             SessionFile.Delete(_path);   // each further attempt would renew the session
-            return "ends by its timeout: the servers refuse the identities of the witness. Give it one that they accept.";
+            return "is left to expire: the servers reject the witness's credentials. Give it a credential they accept.";
         }
         catch (ZooException e)
         {
-            return $"is not closed. {e.Message}";
+            return $"could not be closed. {e.Message}";
         }
     }
 

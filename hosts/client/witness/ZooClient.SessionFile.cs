@@ -51,8 +51,8 @@ public sealed partial class ZooClient
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new ArgumentException(
-                $"No session file can be written to {_options.SessionFolder}: {e.Message} Let SessionFolder name a local folder in which " +
-                "this user may create files, or leave it out.", e);
+                $"Cannot write a session file to {_options.SessionFolder}: {e.Message} Set SessionFolder to a local directory that " +
+                "this user can write to, or leave it unset.", e);
         }
     }
 

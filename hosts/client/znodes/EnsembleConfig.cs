@@ -1,10 +1,10 @@
 namespace Quorate;
 
-/// <summary>The members of an ensemble, as <c>/zookeeper/config</c> lists them.</summary>
+/// <summary>Represents the cluster membership as listed in <c>/zookeeper/config</c>.</summary>
 /// <param name="Servers">The members.</param>
 /// <param name="Version">
-/// The version of the configuration; it grows with every change. Set <see cref="EnsembleChange.Version"/> to it to change only this
-/// version.
+/// The configuration version, which increases with every change. Assign it to <see cref="EnsembleChange.Version"/> to make a change
+/// conditional on this version.
 /// </param>
 /// <param name="Stat">The Stat of the znode.</param>
 public sealed record EnsembleConfig(IReadOnlyList<EnsembleServer> Servers, long Version, Stat Stat)
@@ -32,8 +32,8 @@ public sealed record EnsembleConfig(IReadOnlyList<EnsembleServer> Servers, long 
     }
 }
 
-/// <summary>A member of an ensemble.</summary>
-/// <param name="Id">The member's id.</param>
+/// <summary>Represents a cluster member.</summary>
+/// <param name="Id">The member's ID.</param>
 /// <param name="Address">The member's addresses and role, as in zoo.cfg: <c>host:2888:3888:participant;0.0.0.0:2181</c>.</param>
 public readonly record struct EnsembleServer(int Id, string Address)
 {
@@ -41,25 +41,28 @@ public readonly record struct EnsembleServer(int Id, string Address)
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"server.{Id}={Address}");
 }
 
-/// <summary>A change of the ensemble's members: either the members to add and remove, or the complete new list.</summary>
+/// <summary>Represents a cluster membership change: either the members to add and remove, or a complete new member list.</summary>
 public sealed record EnsembleChange
 {
-    /// <summary>Members to add, and members whose address or role changes.</summary>
+    /// <summary>Gets or initializes the members to add, or whose address or role should change.</summary>
     public IReadOnlyList<EnsembleServer> Joining { get; init; } = [];
 
-    /// <summary>The ids of the members to remove.</summary>
+    /// <summary>Gets or initializes the IDs of the members to remove.</summary>
     public IReadOnlyList<int> Leaving { get; init; } = [];
 
-    /// <summary>The complete new list of members; null if <see cref="Joining"/> and <see cref="Leaving"/> describe the change.</summary>
+    /// <summary>
+    /// Gets or initializes the complete new list of members, or <see langword="null"/> if <see cref="Joining"/> and <see cref="Leaving"/>
+    /// describe the change.
+    /// </summary>
     public IReadOnlyList<EnsembleServer>? Members { get; init; }
 
-    /// <summary>The expected version of the configuration, <see cref="EnsembleConfig.Version"/>; −1 for any.</summary>
+    /// <summary>Gets or initializes the expected <see cref="EnsembleConfig.Version"/>, or −1 to match any version.</summary>
     public long Version { get; init; } = -1;
 
     internal void Write(JuteWriter writer)
     {
         if (Members is null == (Joining.Count + Leaving.Count == 0))
-            throw new ArgumentException("An EnsembleChange names either the members that join or leave, or all members.");
+            throw new ArgumentException("An EnsembleChange must specify either the joining and leaving members or the full member list.");
         RequestRecord.Reconfig(
             writer,
             Encoding.UTF8.GetBytes(string.Join(',', Joining)),

@@ -1,50 +1,50 @@
 namespace Quorate;
 
-/// <summary>A znode's data and Stat.</summary>
-/// <param name="Data">The data; empty if the znode has null.</param>
+/// <summary>Represents a znode's data and Stat.</summary>
+/// <param name="Data">The data, or an empty array if the znode's data is <see langword="null"/>.</param>
 /// <param name="Stat">The Stat.</param>
 public readonly record struct ZnodeData(byte[] Data, Stat Stat);
 
-/// <summary>A znode's children.</summary>
+/// <summary>Represents a znode's children.</summary>
 /// <param name="Names">The names of the children, without the parent's path, in no particular order.</param>
 /// <param name="Stat">The parent's Stat.</param>
 public readonly record struct ZnodeChildren(IReadOnlyList<string> Names, Stat Stat);
 
-/// <summary>A created znode.</summary>
-/// <param name="Path">The path, with the sequence number of a sequential znode.</param>
+/// <summary>Represents a newly created znode.</summary>
+/// <param name="Path">The path, including the sequence number if the znode is sequential.</param>
 /// <param name="Stat">The Stat.</param>
 public readonly record struct CreatedZnode(string Path, Stat Stat);
 
-/// <summary>A znode's access control list.</summary>
+/// <summary>Represents a znode's access control list.</summary>
 /// <param name="Entries">The entries.</param>
-/// <param name="Stat">The znode's Stat. SetAclAsync compares its Aversion.</param>
+/// <param name="Stat">The znode's Stat. Its Aversion is the version that SetAclAsync checks.</param>
 public readonly record struct ZnodeAcl(IReadOnlyList<AclRule> Entries, Stat Stat);
 
-/// <summary>An entry of an access control list.</summary>
-/// <param name="Permissions">The permissions that it grants.</param>
+/// <summary>Represents an access control list entry.</summary>
+/// <param name="Permissions">The permissions to grant.</param>
 /// <param name="Scheme">The scheme: world, auth, digest, ip or x509.</param>
-/// <param name="Id">The identity, in the format of the scheme.</param>
+/// <param name="Id">The identity, in the scheme's format.</param>
 public readonly record struct AclRule(Permissions Permissions, string Scheme, string Id)
 {
-    /// <summary>All permissions for everyone. The default for new znodes.</summary>
+    /// <summary>Gets an ACL that grants all permissions to everyone. This is the default for new znodes.</summary>
     public static IReadOnlyList<AclRule> Open { get; } = [new(Permissions.All, "world", "anyone")];
 
-    /// <summary>Read permission for everyone.</summary>
+    /// <summary>Gets an ACL that grants read permission to everyone.</summary>
     public static IReadOnlyList<AclRule> ReadOnly { get; } = [new(Permissions.Read, "world", "anyone")];
 
-    /// <summary>All permissions for the creator, under all identities added with AddAuthAsync, and none for others.</summary>
+    /// <summary>
+    /// Gets an ACL that grants all permissions to the identities that the creator added with AddAuthAsync, and none to anyone else.
+    /// </summary>
     public static IReadOnlyList<AclRule> Creator { get; } = [new(Permissions.All, "auth", "")];
 }
 
-/// <summary>An identity of a session.</summary>
+/// <summary>Represents an identity associated with a session.</summary>
 /// <param name="Scheme">The authentication scheme.</param>
-/// <param name="Id">The id; for the scheme digest, the user name only.</param>
+/// <param name="Id">The ID. For the digest scheme, this is just the user name.</param>
 public readonly record struct ZooIdentity(string Scheme, string Id);
 
-/// <summary>A change of a watched znode.</summary>
+/// <summary>Represents a change to a watched znode.</summary>
 /// <param name="Kind">The kind of change.</param>
 /// <param name="Path">The path of the znode.</param>
-/// <param name="Zxid">
-/// The zxid of the change; −1 if the server does not send it, and for changes that were missed during a reconnect.
-/// </param>
+/// <param name="Zxid">The zxid of the change, or −1 if the server does not send it or the change was missed while reconnecting.</param>
 public readonly record struct ZnodeEvent(WatchEvent Kind, string Path, Zxid Zxid);

@@ -11,7 +11,7 @@ internal static class ZnodePath
         if (Fault(path, isSequential) is not { } fault)
             return path;
         var repaired = "/" + string.Join('/', path.Split('/', StringSplitOptions.RemoveEmptyEntries));
-        var advice = repaired != "/" && Fault(repaired) is null ? $"Write '{repaired}'." : "Write a path such as '/jobs/nightly'.";
+        var advice = repaired != "/" && Fault(repaired) is null ? $"Did you mean '{repaired}'?" : "Use a path such as '/jobs/nightly'.";
         throw new ArgumentException($"'{path}' is not a valid path: it {fault}. {advice}", nameof(path));
     }
 
@@ -28,19 +28,19 @@ internal static class ZnodePath
         {
             var name = path[1..][range];
             if (name is "." or "..")
-                return "has a relative part (. or ..)";
+                return "contains a relative segment (. or ..)";
             if (name.IsEmpty && path.Length > 1 && !(isSequential && range.End.Value == path.Length - 1))
-                return "has an empty part (//)";
+                return "contains an empty segment (//)";
         }
         foreach (var character in path)
             if (character is < ' ' or (>= '\u007f' and <= '\u009f') or (>= '\ud800' and <= '\uf8ff') or >= '\ufff0')
-                return $"has a character that znodes may not have (U+{(int)character:X4})";
+                return $"contains an illegal character (U+{(int)character:X4})";
         return null;
     }
 
     /// <summary>Returns what is wrong with the name of a znode, as the end of a sentence; null if the name is valid.</summary>
     public static string? NameFault(string name) =>
-        name.Length == 0 ? "is empty" : name.Contains('/', StringComparison.Ordinal) ? "has a slash" : Fault("/" + name);
+        name.Length == 0 ? "is empty" : name.Contains('/', StringComparison.Ordinal) ? "contains a slash" : Fault("/" + name);
 
     /// <summary>Whether a path needs no further checks, as most do not.</summary>
     private static bool IsPlain(ReadOnlySpan<char> path) =>

@@ -3,14 +3,15 @@ using System.Threading.Channels;
 namespace Quorate;
 
 /// <summary>
-/// A persistent watch: reports every change to a znode and its list of children, or to everything at and below it. The watch continues
-/// after a reconnect. Changes during the reconnect are not reported: read the znodes again, or use <see cref="TreeCache"/>, which does.
+/// Represents a persistent watch, which reports every change to a znode and its child list, or to an entire subtree. The watch survives a
+/// reconnect, but changes made while disconnected are not reported. Reread the znodes, or use <see cref="TreeCache"/>, which does so
+/// automatically.
 /// </summary>
 /// <remarks>
-/// Read it with <c>await foreach</c>, by one reader at a time. It ends when it is disposed. It ends with
-/// <see cref="SessionExpiredException"/> when the session ends, and with <see cref="TooManyRequestsException"/> when more than
-/// <see cref="ZooClientOptions.MaxQueuedEvents"/> events are queued; then read the znodes again. After
-/// <see cref="ZooClient.RemoveWatchesAsync"/> it reports no more events.
+/// Consume the watch with <c>await foreach</c>, one consumer at a time. The enumeration completes when the watch is disposed. It throws
+/// <see cref="SessionExpiredException"/> if the session expires or is closed, and <see cref="TooManyRequestsException"/> if more than
+/// <see cref="ZooClientOptions.MaxQueuedEvents"/> events are queued; reread the znodes if that happens. No further events are reported
+/// after <see cref="ZooClient.RemoveWatchesAsync"/>.
 /// </remarks>
 public sealed class ZnodeWatch : IAsyncEnumerable<ZnodeEvent>, IAsyncDisposable
 {
@@ -21,15 +22,15 @@ public sealed class ZnodeWatch : IAsyncEnumerable<ZnodeEvent>, IAsyncDisposable
     internal ZnodeWatch(ZooClient client, string path, string absolute, bool isRecursive, int eventsMax) =>
         (_client, Path, Absolute, IsRecursive, _eventsMax) = (client, path, absolute, isRecursive, eventsMax);
 
-    /// <summary>The path of the znode.</summary>
+    /// <summary>Gets the path of the znode.</summary>
     public string Path { get; }
 
     /// <summary>The path of the znode, with the chroot.</summary>
     internal string Absolute { get; }
 
     /// <summary>
-    /// Whether everything below the znode is watched as well. If so, changes of lists of children are not reported, since the changes of
-    /// the children are.
+    /// Gets a value indicating whether the znode's descendants are also watched. A recursive watch reports changes to the children
+    /// themselves instead of child list changes.
     /// </summary>
     public bool IsRecursive { get; }
 
@@ -47,10 +48,10 @@ public sealed class ZnodeWatch : IAsyncEnumerable<ZnodeEvent>, IAsyncDisposable
                 yield return next;
     }
 
-    /// <summary>Takes the next event, if there is one.</summary>
+    /// <summary>Reads the next event if one is available.</summary>
     public bool TryRead(out ZnodeEvent next) => _events.Reader.TryRead(out next);
 
-    /// <summary>Removes the watch. Events that are queued can still be read.</summary>
+    /// <summary>Removes the watch. Events that are already queued can still be read.</summary>
     public async ValueTask DisposeAsync()
     {
         _events.Writer.TryComplete();
@@ -63,7 +64,7 @@ public sealed class ZnodeWatch : IAsyncEnumerable<ZnodeEvent>, IAsyncDisposable
     {
         if (_events.Reader.Count >= _eventsMax)
             _events.Writer.TryComplete(new TooManyRequestsException(
-                OpCode.AddWatch, Path, $"the reader of the watch is {_eventsMax} events behind (ZooClientOptions.MaxQueuedEvents)"));
+                OpCode.AddWatch, Path, $"the watch's consumer is {_eventsMax} events behind (ZooClientOptions.MaxQueuedEvents)"));
         else
             _events.Writer.TryWrite(what);
     }
@@ -71,8 +72,10 @@ public sealed class ZnodeWatch : IAsyncEnumerable<ZnodeEvent>, IAsyncDisposable
     internal void End(Exception? reason) => _events.Writer.TryComplete(reason);
 }
 
-/// <summary>A value that was read, with a task for its first change.</summary>
+/// <summary>Represents a value that was read, along with a task that completes when it next changes.</summary>
 /// <typeparam name="T">The type of the value.</typeparam>
 /// <param name="Value">The value.</param>
-/// <param name="Changed">Completes with the first change after <paramref name="Value"/> was read. Fails when the session ends.</param>
+/// <param name="Changed">
+/// A task that completes on the first change after <paramref name="Value"/> was read. It faults if the session expires or is closed.
+/// </param>
 public readonly record struct Watched<T>(T Value, Task<ZnodeEvent> Changed);

@@ -1,7 +1,7 @@
 namespace Quorate;
 
-/// <summary>Several reads in one request, each with its own result.</summary>
-/// <remarks>Chain the reads, then call <see cref="ReadAsync"/> once. Not thread-safe.</remarks>
+/// <summary>Represents a batch of reads that is sent as one request. Each read has its own result.</summary>
+/// <remarks>Chain the reads, then call <see cref="ReadAsync"/> once. This class is not thread-safe.</remarks>
 public sealed class ZooReadBatch
 {
     private readonly ZooClient _client;
@@ -12,17 +12,19 @@ public sealed class ZooReadBatch
 
     internal ZooReadBatch(ZooClient client, string chroot) => (_client, _chroot) = (client, chroot);
 
-    /// <summary>Adds a read of a znode's data and Stat.</summary>
+    /// <summary>Adds an operation that reads a znode's data and Stat.</summary>
     public ZooReadBatch GetData(string path) => Add(OpCode.GetData, path);
 
-    /// <summary>Adds a read of the names of a znode's children.</summary>
+    /// <summary>Adds an operation that lists a znode's children.</summary>
     public ZooReadBatch GetChildren(string path) => Add(OpCode.GetChildren, path);
 
-    /// <summary>Sends the reads, and returns their results in order. A failed read has its error there, and affects no other.</summary>
+    /// <summary>
+    /// Sends the reads and returns their results in order. A failed read reports the error in its result and does not affect the others.
+    /// </summary>
     public async ValueTask<IReadOnlyList<ReadResult>> ReadAsync(CancellationToken cancellationToken = default)
     {
         if (_isSent)
-            throw new InvalidOperationException("This ZooReadBatch was sent already. Create a new one.");
+            throw new InvalidOperationException("This ZooReadBatch has already been sent. Create a new one.");
         _isSent = true;
         if (_operations.Count == 0)
             return [];
@@ -55,7 +57,7 @@ public sealed class ZooReadBatch
     }
 }
 
-/// <summary>The result of one read.</summary>
+/// <summary>Represents the result of one read in a batch.</summary>
 public sealed class ReadResult
 {
     private byte[] _data = [];
@@ -66,24 +68,24 @@ public sealed class ReadResult
     {
     }
 
-    /// <summary>The error of the read, or Ok.</summary>
+    /// <summary>Gets the error code, or Ok if the read succeeded.</summary>
     public ErrorCode Error { get; private init; }
 
-    /// <summary>The operation: GetData or GetChildren.</summary>
+    /// <summary>Gets the operation: GetData or GetChildren.</summary>
     public OpCode Operation { get; private set; }
 
-    /// <summary>The path of the znode.</summary>
+    /// <summary>Gets the path of the znode.</summary>
     public string Path { get; private set; } = "";
 
-    /// <summary>The data of the znode; empty if it has null.</summary>
+    /// <summary>Gets the znode's data, or an empty array if the data is <see langword="null"/>.</summary>
     /// <exception cref="ZooException">The read failed.</exception>
     public byte[] Data => Given(_data);
 
-    /// <summary>The Stat of the znode. Only reads of data have it.</summary>
+    /// <summary>Gets the znode's Stat. Available only for GetData reads.</summary>
     /// <exception cref="ZooException">The read failed.</exception>
     public Stat Stat => Given(_stat);
 
-    /// <summary>The names of the children, in no particular order.</summary>
+    /// <summary>Gets the names of the children, in no particular order.</summary>
     /// <exception cref="ZooException">The read failed.</exception>
     public IReadOnlyList<string> Children => Given(_children);
 

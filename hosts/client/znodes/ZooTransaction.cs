@@ -1,7 +1,7 @@
 namespace Quorate;
 
-/// <summary>Several writes that succeed or fail together. No client sees an intermediate state.</summary>
-/// <remarks>Chain the operations, then call <see cref="CommitAsync"/> once. Not thread-safe.</remarks>
+/// <summary>Represents a group of writes that succeed or fail atomically. No client sees an intermediate state.</summary>
+/// <remarks>Chain the operations, then call <see cref="CommitAsync"/> once. This class is not thread-safe.</remarks>
 public sealed class ZooTransaction
 {
     /// <summary>How many paths of a transaction an error message names.</summary>
@@ -16,7 +16,7 @@ public sealed class ZooTransaction
 
     internal ZooTransaction(SessionSource sessions, string chroot) => (_sessions, _chroot) = (sessions, chroot);
 
-    /// <summary>Adds the creation of a znode. Its result has the path, with the sequence number of a sequential znode.</summary>
+    /// <summary>Adds an operation that creates a znode. Its result contains the path, including any sequence number.</summary>
     public ZooTransaction Create(
         string path, ReadOnlyMemory<byte> data = default, ZnodeKind kind = ZnodeKind.Persistent, IReadOnlyList<AclRule>? acl = null,
         TimeSpan? timeToLive = null)
@@ -27,13 +27,13 @@ public sealed class ZooTransaction
         return this;
     }
 
-    /// <summary>Adds the deletion of a znode.</summary>
+    /// <summary>Adds an operation that deletes a znode.</summary>
     public ZooTransaction Delete(string path, int version = ZooClient.AnyVersion) => AddVersioned(OpCode.Delete, path, version);
 
-    /// <summary>Adds a check that the znode exists and has this version.</summary>
+    /// <summary>Adds a check that the znode exists and has the specified version.</summary>
     public ZooTransaction Check(string path, int version = ZooClient.AnyVersion) => AddVersioned(OpCode.Check, path, version);
 
-    /// <summary>Adds a write of a znode's data. Its result has the new Stat.</summary>
+    /// <summary>Adds an operation that sets a znode's data. Its result contains the new Stat.</summary>
     public ZooTransaction SetData(string path, ReadOnlyMemory<byte> data, int version = ZooClient.AnyVersion)
     {
         var writer = Add(OpCode.SetData, path);
@@ -48,12 +48,13 @@ public sealed class ZooTransaction
     /// An operation failed, or the lock or leadership ended before the transaction was sent. Nothing was changed.
     /// </exception>
     /// <exception cref="UnknownOutcomeException">
-    /// The connection was lost, or the lock or leadership ended before the reply. Either all or none of the operations were carried out.
+    /// The connection was lost, or the lock or leadership ended before the reply arrived. Either all of the operations were applied or none
+    /// were.
     /// </exception>
     public async ValueTask<IReadOnlyList<TransactionResult>> CommitAsync(CancellationToken cancellationToken = default)
     {
         if (_isSent)
-            throw new InvalidOperationException("This ZooTransaction was sent already. Create a new one.");
+            throw new InvalidOperationException("This ZooTransaction has already been sent. Create a new one.");
         _isSent = true;
         if (_operations.Count == 0)
             return [];
@@ -112,13 +113,17 @@ public sealed class ZooTransaction
     }
 }
 
-/// <summary>The result of one operation of a transaction.</summary>
-/// <param name="Error">The error, or Ok. If the transaction failed, operations that were not tried have RuntimeInconsistency.</param>
+/// <summary>Represents the result of one operation in a transaction.</summary>
+/// <param name="Error">
+/// The error code, or Ok. In a failed transaction, operations that were not attempted report RuntimeInconsistency.
+/// </param>
 /// <param name="Path">The path of a created znode.</param>
-/// <param name="Stat">The Stat, if the server sends it: for setData always, for creates from protocol level 3.5 on.</param>
+/// <param name="Stat">
+/// The Stat, if the server sends one. It is always sent for setData, and for creates at protocol level 3.5 or later.
+/// </param>
 public readonly record struct TransactionResult(ErrorCode Error, string? Path, Stat? Stat);
 
-/// <summary>An operation of the transaction failed, so nothing was changed.</summary>
+/// <summary>The exception that is thrown when an operation in a transaction fails. No changes were made.</summary>
 public sealed class TransactionFailedException : ZooException
 {
     /// <summary>Creates the exception for a failed operation.</summary>
@@ -128,16 +133,16 @@ public sealed class TransactionFailedException : ZooException
     /// <param name="isGuard">Whether the operation is the check of a lock or leadership, which the client has added.</param>
     internal TransactionFailedException(int failed, ZooException problem, IReadOnlyList<TransactionResult> results, bool isGuard = false)
         : base(problem.Code, OpCode.Multi, problem.Path, isGuard
-            ? $"The transaction was not carried out: {problem.Path} is no longer held."
-            : $"Operation {failed} of the transaction failed, so none was carried out: {problem.Message}") =>
+            ? $"The transaction was not executed: {problem.Path} is no longer held."
+            : $"Operation {failed} of the transaction failed, so none were applied: {problem.Message}") =>
         (FailedIndex, Error, Results) = (failed, problem, results);
 
-    /// <summary>The index of the failed operation, from 0.</summary>
+    /// <summary>Gets the zero-based index of the failed operation.</summary>
     public int FailedIndex { get; }
 
-    /// <summary>The error of the failed operation.</summary>
+    /// <summary>Gets the exception for the failed operation.</summary>
     public ZooException Error { get; }
 
-    /// <summary>One result for each operation; empty if the transaction was not sent.</summary>
+    /// <summary>Gets the result of each operation, or an empty list if the transaction was not sent.</summary>
     public IReadOnlyList<TransactionResult> Results { get; }
 }

@@ -1,10 +1,10 @@
-# Values for production: helm install -f values-production.yaml. README.md has the steps, and values.yaml describes all values.
+# Production values: helm install -f values-production.yaml. See README.md for the steps and values.yaml for all values.
 
-# Clients need a certificate from the authority in this secret, which you create first. The plain port is closed.
+# Clients need a certificate issued by the CA in this secret, which you must create first. The plaintext port is closed.
 clientTls:
   existingSecret: quorate-clients
 
-# Only the release's namespace and those with these labels reach the members.
+# Only the release's namespace and those with these labels can reach the members.
 networkPolicy:
   enabled: true
   clients:
@@ -19,7 +19,7 @@ networkPolicy:
 # The three members need three nodes.
 podAntiAffinity: required
 
-# A member that uses no more memory than it has requested is among the last pods that a full node evicts.
+# A member that stays within its memory request is among the last pods to be evicted under memory pressure.
 resources:
   requests: { memory: 1Gi }
   limits: { memory: 1Gi }

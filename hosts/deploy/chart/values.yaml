@@ -1,58 +1,58 @@
-# With these values, every pod of the cluster can read and change the data. For production, start from values-production.yaml.
+# With these defaults, any pod in the Kubernetes cluster can read and modify the data. For production, start from values-production.yaml.
 
-# The number of voters. Three survive the loss of one, five the loss of two. helm upgrade can change it.
+# Number of voters. Three tolerate one failure; five tolerate two. Can be changed with helm upgrade.
 members: 3
 
 image:
   repository: quorate
-  tag: ""   # the chart's appVersion
+  tag: ""   # defaults to the chart's appVersion
   pullSecrets: []
 
-# Members talk to each other over TLS. Without a secret of yours, the chart makes an authority and a certificate.
+# Members communicate over TLS. Unless you provide a secret, the chart generates a CA and a certificate.
 peerTls:
   existingSecret: ""
 
-# Without a secret, members serve every client on the plain port 2181. With a secret, they close that port, and serve TLS on port 2281 to
-# clients that have a certificate from its authority.
+# Without a secret, members accept any client on plaintext port 2181. With a secret, they close that port and serve TLS on port 2281 to
+# clients with a certificate issued by its CA.
 clientTls:
   existingSecret: ""
-  # only: false   # keeps the plain port open beside TLS, while you move your clients
+  # only: false   # keeps the plaintext port open alongside TLS while you migrate your clients
 
-# More keys of zoo.cfg, such as maxClientCnxns: 0.
+# Additional zoo.cfg settings, such as maxClientCnxns: 0.
 config: {}
 
-# Secrets with files that those keys name. Each is mounted at /secrets/NAME.
+# Secrets containing files that those settings refer to. Each is mounted at /secrets/NAME.
 secrets: []
 
 storage:
   size: 10Gi
-  className: ""   # the cluster's default
+  className: ""   # empty for the default storage class
 
-# The server derives its limits from the limit on memory.
+# The server derives its limits from the memory limit.
 resources:
   requests: { cpu: 250m, memory: 512Mi }
   limits: { memory: 1Gi }
 
 backup:
-  schedule: ""   # as in cron, such as "0 * * * *"; no backups if it is empty
+  schedule: ""   # a cron expression, such as "0 * * * *"; empty disables backups
   keep: 24       # the number of backups to keep
-  member: 0      # the number of the pod on whose node backups are made and restored
-  # The volume claim for the backups. Without one of yours, the chart makes NAME-backups, and never deletes it.
+  member: 0      # the ordinal of the pod whose node runs backups and restores
+  # The volume claim for backups. Unless you provide one, the chart creates NAME-backups and never deletes it.
   existingClaim: ""
   storage:
     size: 10Gi
     className: ""
 
-# The name of a file in the volume of the backups. It replaces all data, once: in the Helm command that first names it.
+# A file on the backup volume to restore. It replaces all data, but only in the first Helm command that specifies it.
 restore: ""
 
-# Overrules the chart's refusals for the revision with this number, which the refusal names. Later upgrades are checked again.
+# Overrides the chart's safety checks for this revision number, which the error message gives. Later upgrades are checked again.
 force: 0
 
-# The pause between two restarts of an upgrade. It outlasts the 30 s for which many clusters cache the former address of a pod.
+# The delay between restarts in a rolling upgrade. It exceeds the 30 s for which DNS often caches a pod's previous address.
 minReadySeconds: 35
 
-# Only members may reach the peer port. The lists are the "from" of a NetworkPolicy. An empty list admits the release's namespace only.
+# Only members may reach the peer port. The lists are the "from" of a NetworkPolicy. An empty list allows only the release's namespace.
 networkPolicy:
   enabled: false
   clients: []
@@ -61,14 +61,14 @@ networkPolicy:
 # Members prefer different nodes and zones. With "required", two members never share a node.
 podAntiAffinity: preferred
 
-# The values from here on also apply to the chart's jobs. If your cluster assigns ids and levels, set them to null.
+# The values below also apply to the chart's jobs. If your platform assigns IDs and SELinux levels, set them to null.
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 65532
   runAsGroup: 65532
   fsGroup: 65532
   seccompProfile: { type: RuntimeDefault }
-  # Jobs mount the volume of a running member. These two keep Kubernetes from changing the modes and labels of its files then.
+  # Jobs mount a running member's volume. These two settings stop Kubernetes from changing its file modes and labels.
   fsGroupChangePolicy: OnRootMismatch
   seLinuxOptions: { level: "s0:c218,c288" }
 

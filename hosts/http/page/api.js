@@ -19,7 +19,7 @@ export async function read(path, query, signal) {
     response = await fetch(`api/${path}?${new URLSearchParams(query)}`, { signal: end });
     text = await response.text();
   } catch {
-    throw new Refusal(0, 'The server does not answer.');
+    throw new Refusal(0, 'The server is not responding.');
   }
   if (!response.ok)
     throw new Refusal(response.status, text.trim());

@@ -13,9 +13,9 @@ export const traffic = { counters: null, refusal: null };
 
 const samples = [];
 const graphs = [
-  { id: 'rate', title: 'Requests', aside: 'per second, at this member', unit: '/s', kinds },
+  { id: 'rate', title: 'Requests', aside: 'per second, on this member', unit: '/s', kinds },
   // Reads have no line: the kernel's clock stands still during a batch, and most reads are answered in the batch in which they arrive.
-  { id: 'latency', title: 'Latency', aside: 'average in ms, at this member', unit: ' ms', kinds: ['writes'] },
+  { id: 'latency', title: 'Latency', aside: 'average in ms, on this member', unit: ' ms', kinds: ['writes'] },
 ];
 
 /** Takes a sample every second, and calls back after each. */

@@ -77,7 +77,7 @@ function placeOf(queue, at) {
 
 function queueCard(queue) {
   const dataOf = one => tag('code.clamp', one.data || (queue.showsNames && nameOf(one.path)));
-  return card(link('znode', queue.path), queue.kind, tag('div.tall', table(['Place', 'Data.long', 'Fencing token', 'Since', 'Session'],
+  return card(link('znode', queue.path), queue.kind, tag('div.tall', table(['Position', 'Data.long', 'Fencing token', 'Since', 'Session'],
     queue.waiting.map((one, at) => [placeOf(queue, at), dataOf(one), one.token, dateOf(one.created), sessionLink(one.session)]),
     null, 'stacked.even')));
 }
@@ -86,11 +86,11 @@ function view(list, { find }) {
   const queues = locksOf(list.znodes);
   const shown = queues.filter(queue => contains(queue.path, find));
   return [
-    heading('Locks and leaders', 'The locks and elections of your applications'),
+    heading('Locks and leaders', 'Locks and elections used by your applications'),
     tag('section.card',
       toolbar(search('Search by path', find), tag('p.muted', count(shown.length, 'result'))),
-      !list.isComplete && notice('This list is incomplete: there are more ephemeral znodes than the console reads.'),
-      queues.length === 0 && tag('p.empty', 'No lock and no leader was found. The command quorate lock takes a lock.'),
+      !list.isComplete && notice('This list is incomplete: the number of ephemeral znodes exceeds the console limit.'),
+      queues.length === 0 && tag('p.empty', 'No locks or leaders found. Use quorate lock to acquire a lock.'),
       hiddenNote(list)),
     shown.map(queueCard),
   ];

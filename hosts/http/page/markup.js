@@ -94,7 +94,7 @@ export const choice = (name, chosen, labels) => tag('div.choice', Object.entries
 
 /** Says that a list lacks what the ACLs hide. */
 export const hiddenNote = list => list.hasHidden
-  && footnote('Znodes that only some clients may read are left out, so this list may be incomplete. The command quorate can read them.');
+  && footnote('Znodes with restricted read access are omitted, so this list may be incomplete. Use the quorate command to read them.');
 
 /** Links to a path and to all its ancestors. */
 export function breadcrumbs(page, path) {

@@ -8,8 +8,8 @@ import { explain } from './refusals.js';
 const near = 0.8;
 
 const budgets = {
-  'quorate.maxStateBytes': ['Memory of the tree', bytes],
-  'quorate.maxClientBytes': ['Memory of clients', bytes],
+  'quorate.maxStateBytes': ['Tree memory', bytes],
+  'quorate.maxClientBytes': ['Client memory', bytes],
   'quorate.maxDataBytes': ['Paths and data', bytes],
   'quorate.maxZnodes': ['Znodes', number],
   'quorate.maxSessions': ['Sessions', number],
@@ -23,7 +23,7 @@ export const overview = {
     graphCards(),
     tag('div.columns.uneven',
       tag('div.stack', status ? [members(status), history(leaders)] : explain(refusal, place)),
-      card('Budgets', 'used of limit', tag('div.budgets', traffic.counters?.budgets.toSorted(fullestFirst).map(budget)))),
+      card('Budgets', 'used / limit', tag('div.budgets', traffic.counters?.budgets.toSorted(fullestFirst).map(budget)))),
   ],
 };
 
@@ -32,8 +32,8 @@ const verdict = (tone, title, text) => tag(`div.verdict.${tone}`, tag('div', tag
 function healthOf(status) {
   const serving = status.members.filter(member => member.isConnected && member.mode).length;
   if (status.failuresSurvived === undefined)
-    return verdict('bad', 'Unavailable', 'This member reaches no Raft leader with a majority.');
-  const text = status.members.length === 1 ? 'This is a single server.' : `${serving} of ${status.members.length} members are serving.`;
+    return verdict('bad', 'Unavailable', 'This member cannot reach a Raft leader with a majority.');
+  const text = status.members.length === 1 ? 'This is a standalone server.' : `${serving} of ${status.members.length} members are serving.`;
   return status.problems.length === 0 ? verdict('good', 'Healthy', text) : verdict('warn', 'Needs attention', text);
 }
 
@@ -52,19 +52,19 @@ function figures(status) {
     figure('Survives', number(survived), survived === 1 ? 'more failure' : 'more failures'),
     figure('Sessions', number(counters.sessions), `${count(counters.connections, 'connection')} here`),
     figure('Znodes', number(counters.znodes), `${number(counters.ephemerals)} ephemeral`),
-    figure('Watches', number(counters.watches), 'at this member'));
+    figure('Watches', number(counters.watches), 'on this member'));
 }
 
 function problems(status) {
   const all = [...status.problems, ...status.notes ?? []];
   if (all.length === 0)
     return null;
-  const textOf = ({ member, detail }) => detail || (member !== undefined && `This concerns member ${member}.`);
+  const textOf = ({ member, detail }) => detail || (member !== undefined && `Affects member ${member}.`);
   return [
     tag('ul.problems', all.map(problem => tag('li',
       tag(`code.badge.${problem.severity === 'note' ? 'plain' : 'bad'}`, problem.code),
       tag('p', textOf(problem), ' ', tag('span.muted', problem.nextStep))))),
-    footnote('The guide hosts/docs/operating/problems.md has the steps for each code.',
+    footnote('See hosts/docs/operating/problems.md for how to resolve each code.',
       !status.notes && ' To see all codes and their details here, add conf to 4lw.commands.whitelist.'),
   ];
 }
@@ -75,7 +75,7 @@ function roleOf(member) {
   if (member.hasOtherEnsemble || member.hasOtherDisk)
     return badge('bad', 'not accepted');
   switch (member.mode) {
-    case undefined: return badge('bad', 'no answer');
+    case undefined: return badge('bad', 'no response');
     case '': return badge('warn', 'not serving');
     case 'read-only': return badge('warn', member.mode);
     case 'leader': return badge('accent', member.mode);
@@ -83,17 +83,17 @@ function roleOf(member) {
   }
 }
 
-const members = status => card('Members', `as member ${status.id} sees them`, table(
-  ['Id', 'Role', 'For clients', 'For members', 'Lag.number', 'Clients.number', 'Disk.number', 'Free.number'],
+const members = status => card('Members', `as seen by member ${status.id}`, table(
+  ['ID', 'Role', 'Client address', 'Peer address', 'Lag.number', 'Clients.number', 'Disk.number', 'Free.number'],
   status.members.map(member => [
     tag('strong', member.id), roleOf(member), member.clientAddress || member.host?.clients, member.peerAddress || null, number(member.lag),
     number(member.connections), bytes(member.diskBytes), bytes(member.host?.freeBytes)]),
-  'This server belongs to no cluster yet.', 'stacked'));
+  'This server has not joined a cluster yet.', 'stacked'));
 
-const history = leaders => card('Raft leaders', 'the latest changes', tag('div.short', table(
+const history = leaders => card('Raft leaders', 'recent changes', tag('div.short', table(
   ['Since', 'Leader', 'Term.number.extra'],
   leaders.map(leader => [dateOf(leader.since), leader.member === 0 ? badge('warn', 'none') : `member ${leader.member}`, leader.term]),
-  'The server has known no leader since its start.')));
+  'The server has not seen a leader since it started.')));
 
 const percentOf = use => Math.floor(100 * use.used / use.limit);
 const fullestFirst = (a, b) => percentOf(b) - percentOf(a);

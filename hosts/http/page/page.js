@@ -64,7 +64,7 @@ function draw() {
 /** The last data stay while the server is away, but must not look current. */
 function drawStaleness() {
   const reason = data && (traffic.refusal ?? refusal);
-  const text = reason ? `${reason.message} What you see is no longer current.` : '';
+  const text = reason ? `${reason.message} The data shown is out of date.` : '';
   if (problem.textContent !== text)
     problem.textContent = text;
   document.body.classList.toggle('stale', Boolean(reason));

@@ -17,7 +17,7 @@ export const subtrees = {
   view: rankedSubtrees,
 };
 
-const extent = (shown, total, noun) => shown < total ? `The top ${shown} of ${count(total, noun)}` : count(total, noun);
+const extent = (shown, total, noun) => shown < total ? `Top ${shown} of ${count(total, noun)}` : count(total, noun);
 
 function sessionTable(list, by, empty) {
   const most = list.reduce((max, session) => Math.max(max, session[by] ?? 0), 0);
@@ -26,7 +26,7 @@ function sessionTable(list, by, empty) {
     : number(session[column]);
   return table(['Session', 'Client', 'Watches.number', 'Ephemerals.number', 'Requests.number', 'Timeout.number', 'Connected.extra'],
     list.map(session => [
-      sessionLink(session.id), session.client ?? tag('span.muted', 'not at this member'), amount(session, 'watches'),
+      sessionLink(session.id), session.client ?? tag('span.muted', 'not on this member'), amount(session, 'watches'),
       amount(session, 'ephemerals'), amount(session, 'requests'), `${session.timeout / 1000} s`,
       session.connected && dateOf(session.connected)]), empty, 'stacked');
 }
@@ -36,10 +36,10 @@ function rankedSessions(ranking, place) {
   return [
     heading('Sessions', extent(ranking.sessions.length, ranking.total, place.find ? 'matching session' : 'session')),
     tag('section.card',
-      toolbar(search('Search by id or address', place.find),
+      toolbar(search('Search by ID or address', place.find),
         choice('by', by, { watches: 'Watches', ephemerals: 'Ephemerals', requests: 'Requests' })),
-      sessionTable(ranking.sessions, by, 'No session was found.'),
-      footnote('A member knows the address, watches and requests only of its own clients. Requests count since the client connected.')),
+      sessionTable(ranking.sessions, by, 'No sessions found.'),
+      footnote('A member reports addresses, watches and requests only for its own clients. Requests are counted per connection.')),
   ];
 }
 
@@ -52,8 +52,8 @@ async function loadSession(read, id) {
 const oneSession = ({ found, ephemerals }, id) => [
   heading(tag('span.path', link('sessions', '', 'Sessions'), tag('span.muted', '/'), id)),
   tag('section.card', found
-    ? sessionTable(found, null, 'This session is not open. Search the logs of the members for its id.')
-    : tag('p.empty', 'To see the client of this session, ', link('sessions', '', 'allow the list of sessions'), '.')),
+    ? sessionTable(found, null, 'This session is not open. Search the member logs for its ID.')
+    : tag('p.empty', 'To see which client owns this session, ', link('sessions', '', 'enable the session list'), '.')),
   card('Ephemeral znodes', null,
     !ephemerals.isComplete && notice(`This list is incomplete: the console reads only ${count(ephemerals.znodes.length, 'znode')}.`),
     table(['Path.long', 'Created.extra'], ephemerals.znodes.map(znode => [link('znode', znode.path), dateOf(znode.created)]), 'None.'),
@@ -79,7 +79,7 @@ function rankedSubtrees(ranking, place) {
       hiddenNote(ranking),
       table(['Path.long', 'Znodes.number', 'Size.number', 'Children.number.extra'], ranking.subtrees.map(subtree =>
         [pathOf(subtree), amount(subtree, 'znodes', number), amount(subtree, 'bytes', bytes), number(subtree.children)]),
-        'No znode was found at this path.'),
-      footnote('A subtree includes all znodes below it. Its size is that of their paths and data.')),
+        'No znodes found at this path.'),
+      footnote('A subtree includes all znodes below it. Its size includes their paths and data.')),
   ];
 }

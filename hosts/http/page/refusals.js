@@ -14,7 +14,7 @@ function commandFor({ name, path }) {
     case 'sessions': return 'quorate sessions';
     case 'subtrees': return `quorate du ${argument(path)}`;
     case 'services': return 'quorate ls /services --dir DATA_DIR';
-    case 'locks': return 'quorate history PATH_OF_THE_LOCK';
+    case 'locks': return 'quorate history LOCK_PATH';
     default: return `quorate get ${argument(path)} --dir DATA_DIR`;
   }
 }
@@ -23,18 +23,18 @@ export function explain(refusal, place) {
   if (refusal.status === 404)
     return panel('Not found', tag('p', refusal.message, ' ', link(place.name, parentOf(place.path), 'Go to its parent.')));
   if (refusal.status !== 403)
-    return panel('Waiting for the server', tag('p', refusal.message), tag('p.muted', 'This page keeps trying.'));
+    return panel('Waiting for the server', tag('p', refusal.message), tag('p.muted', 'Retrying automatically.'));
   const command = tag('pre', commandFor(place));
   if (place.name === 'sessions' && traffic.counters?.isOpen)
-    return panel('Allow the list of sessions',
-      tag('p', 'This page is off by default. Once you allow it, everybody who reaches this port or the client port can list ',
+    return panel('Enable the session list',
+      tag('p', 'This page is disabled by default. Once it is enabled, anyone who can reach this port or the client port can list ',
         'the addresses of your clients. ',
-        'To turn it on, add ', tag('code', 'cons'), ' to the words of this key in zoo.cfg, and restart the server:'),
+        'To enable it, add ', tag('code', 'cons'), ' to this setting in zoo.cfg and restart the server:'),
       tag('pre', '4lw.commands.whitelist=cons'),
       tag('p', 'If you run the server without a zoo.cfg, start it like this:'),
       tag('pre', 'quorate serve --4lw.commands.whitelist cons'),
-      tag('p', 'On the machine of the server, this command shows the same list without any change:'), command);
-  return panel('This needs a permission', tag('p', refusal.message),
+      tag('p', 'To see the same list without changing any settings, run this on the server host:'), command);
+  return panel('Permission required', tag('p', refusal.message),
     tag('p', 'The web console has no login, so it shows only what every client may see. ',
-      'On the machine of the server, its user and root may see everything:'), command);
+      'For full access, run this on the server host as root or as the user that runs the server:'), command);
 }

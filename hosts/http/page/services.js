@@ -66,16 +66,16 @@ function all(list, { find, only }) {
         bad: label('None ready', withTone('bad')),
         warn: label('Partly ready', withTone('warn')),
       })),
-      !list.isComplete && notice('This list is incomplete: there are more services, or larger entries, than the console reads.'),
+      !list.isComplete && notice('This list is incomplete: the number or size of the service entries exceeds the console limit.'),
       hiddenNote(list),
       table(['Service.long', 'Health', 'Instances.extra', ...columns.map(state => `${states[state].label}.number.extra`)],
         (only ? [only] : worstFirst).flatMap(withTone).map(service => [
           tag('strong', link('services', service.path, titleOf(service.path))),
           [healthOf(service), countsOf(service, troubles).map(text => tag('p.phone.small.muted', text))],
           marksOf(service), ...columns.map(state => amount(service, state))]),
-        list.services.length > 0 ? 'No service matches.' : 'No service was found. The command quorate register adds an instance.'),
-      footnote('The console lists all services in /services, and elsewhere the ephemerals in the formats of Quorate, Curator and Dubbo.',
-        hasUnknown && ' An unknown instance is private, malformed, or in another form.')),
+        list.services.length > 0 ? 'No matching services.' : 'No services found. Use quorate register to add an instance.'),
+      footnote('The console lists all services under /services, plus ephemerals elsewhere in Quorate, Curator or Dubbo format.',
+        hasUnknown && ' Instances marked unknown are private, malformed, or in another format.')),
   ];
 }
 
@@ -94,6 +94,6 @@ function one(list, { path, find }) {
         instance.endpoint === null ? tag('span.muted', instance.fault) : tag('code', instance.endpoint),
         badge(states[instance.status].tone, states[instance.status].label), instance.zone, instance.weight,
         tag('span.clamp', link('znode', `${path}/${instance.id}`, instance.id)), dateOf(instance.created),
-        instance.session && sessionLink(instance.session)]), 'No instance was found.', 'stacked.instances')),
+        instance.session && sessionLink(instance.session)]), 'No instances found.', 'stacked.instances')),
   ];
 }

@@ -19,15 +19,15 @@ function children(found, path) {
     .map(child => [nameOf(child), number(child.children), bytes(child.bytes)]);
   return card('Children', number(found.childCount),
     rows.length < found.childCount
-      && notice(`These are only the oldest ${rows.length} of ${number(found.childCount)} children. The command quorate ls lists all.`),
+      && notice(`Showing the oldest ${rows.length} of ${number(found.childCount)} children. Use quorate ls to list them all.`),
     tag('div.tall', table(['Name.long', 'Children.number', 'Data.number'], rows, found.childCount === 0 && 'This znode has no children.')));
 }
 
 const data = found => card('Data', [bytes(found.stat.dataLength), found.dataBase64 && ', shown in Base64'],
-  found.isCut && notice('This is only the beginning. The command quorate get prints all data.'),
+  found.isCut && notice('The data is truncated. Use quorate get to see all of it.'),
   found.stat.dataLength === 0 ? tag('p.empty', 'This znode has no data.') : tag('pre', found.data ?? found.dataBase64));
 
-const details = ({ stat, acl }) => card('Stat and access', null, tag('dl.details', Object.entries({
+const details = ({ stat, acl }) => card('Stat and ACL', null, tag('dl.details', Object.entries({
   'Created': `${dateOf(stat.created)}, zxid ${stat.czxid}`,
   'Modified': `${dateOf(stat.modified)}, zxid ${stat.mzxid}`,
   'Versions': `data ${stat.version}, children ${stat.childrenVersion}, ACL ${stat.aclVersion}`,

@@ -14,7 +14,7 @@ internal sealed class EnsembleStatus(QuorateResource ensemble) : IHealthCheck
         var ready = _ready;
         var all = ensemble.Members.Count;
         return Task.FromResult(new HealthCheckResult(
-            ready > all / 2 ? HealthStatus.Healthy : HealthStatus.Unhealthy, $"{ready} of {all} members serve clients."));
+            ready > all / 2 ? HealthStatus.Healthy : HealthStatus.Unhealthy, $"{ready} of {all} members are serving clients."));
     }
 
     /// <summary>Updates the ensemble after each change of a member, until the app host stops.</summary>

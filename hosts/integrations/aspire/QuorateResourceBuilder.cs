@@ -4,7 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Aspire.Hosting;
 
-/// <summary>The Quorate resources of an app host.</summary>
+/// <summary>Provides extension methods for adding Quorate resources to an app host.</summary>
 public static class QuorateResourceBuilder
 {
     internal const string HttpEndpoint = "http", ReadyPath = "/readyz", ConsoleText = "Console";
@@ -13,15 +13,17 @@ public static class QuorateResourceBuilder
     private const int MembersMax = 9;
 
     /// <summary>
-    /// Adds an ensemble whose members are processes on this machine. It is empty at each start of the app host. When you publish, nothing
-    /// is deployed: the connection string is the parameter <c>NAME-servers</c>.
+    /// Adds a cluster whose members run as local processes. The cluster is empty each time the app host starts. In publish mode, nothing is
+    /// deployed, and the connection string comes from the <c>NAME-servers</c> parameter.
     /// </summary>
-    /// <param name="builder">The app host.</param>
-    /// <param name="name">The name of the resource and of its connection string. The members are <c>NAME-1</c> and so on.</param>
+    /// <param name="builder">The app host builder.</param>
+    /// <param name="name">The name of the resource and its connection string. Members are named <c>NAME-1</c> and so on.</param>
     /// <param name="members">The number of members, 1 to 9.</param>
-    /// <param name="port">The client port of the first member; the others use the next ports. Null for free ports.</param>
-    /// <param name="command">The program <c>quorate</c>: a name on the PATH, or an absolute path.</param>
-    /// <exception cref="ArgumentOutOfRangeException">The number of members is not allowed.</exception>
+    /// <param name="port">
+    /// The first member's client port, or <see langword="null"/> to pick free ports. The other members use consecutive ports.
+    /// </param>
+    /// <param name="command">The <c>quorate</c> binary, as a name on the PATH or an absolute path.</param>
+    /// <exception cref="ArgumentOutOfRangeException">The number of members is out of range.</exception>
     public static IResourceBuilder<QuorateResource> AddQuorate(
         this IDistributedApplicationBuilder builder, [ResourceName] string name, int members = 3, int? port = null,
         string command = "quorate")

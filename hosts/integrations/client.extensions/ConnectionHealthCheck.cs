@@ -12,7 +12,7 @@ internal sealed class ConnectionHealthCheck(QuorateConnection connection) : IHea
         {
             { State: SessionState.Connected } client => HealthCheckResult.Healthy($"Session {client.Session} is connected."),
             { State: SessionState.Suspended } client => HealthCheckResult.Degraded(
-                $"The connection is lost. Session {client.Session} may still be alive; the client is reconnecting."),
+                $"The connection was lost. Session {client.Session} may still be alive; the client is reconnecting."),
             _ => new(context.Registration.FailureStatus,
                 $"There is no session. {connection.LastError?.Message ?? "The client is opening one."}", connection.LastError),
         });

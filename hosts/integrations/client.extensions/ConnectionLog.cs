@@ -51,16 +51,16 @@ internal static partial class ConnectionLog
     }
 
     [LoggerMessage(
-        1, LogLevel.Information, "Connected to Quorate. Session {Session} survives {Seconds:0.#} s without a connection.")]
+        1, LogLevel.Information, "Connected to Quorate. Session {Session} can survive {Seconds:0.#} s without a connection.")]
     private static partial void Connected(ILogger logger, SessionId session, double seconds);
 
-    [LoggerMessage(2, LogLevel.Warning, "The connection to Quorate is lost. Session {Session} may still be alive; reconnecting.")]
+    [LoggerMessage(2, LogLevel.Warning, "The connection to Quorate was lost. Session {Session} may still be alive; reconnecting.")]
     private static partial void Suspended(ILogger logger, SessionId session);
 
     [LoggerMessage(3, LogLevel.Warning, "Session {Session} has expired, and its ephemeral znodes are deleted. Opening a new session.")]
     private static partial void Expired(ILogger logger, SessionId session);
 
-    [LoggerMessage(4, LogLevel.Error, "The server rejected the credential of session {Session}. Check QuorateClient:Credential.")]
+    [LoggerMessage(4, LogLevel.Error, "The server rejected the credential for session {Session}. Check QuorateClient:Credential.")]
     private static partial void AuthFailed(ILogger logger, SessionId session);
 
     [LoggerMessage(5, LogLevel.Information, "Session {Session} is closed.")]
@@ -69,10 +69,10 @@ internal static partial class ConnectionLog
     [LoggerMessage(6, LogLevel.Warning, "Cannot open a session with Quorate; retrying. {Reason}")]
     private static partial void Failed(ILogger logger, string reason);
 
-    [LoggerMessage(7, LogLevel.Error, "A callback of the connection to Quorate threw an exception. The client continues.")]
+    [LoggerMessage(7, LogLevel.Error, "A Quorate connection callback threw an exception. The client keeps running.")]
     private static partial void Threw(ILogger logger, Exception problem);
 
-    [LoggerMessage(15, LogLevel.Warning, "Ignoring the instance {Path}. {Reason} Check its program and QuorateClient:ServicesLayout.")]
+    [LoggerMessage(15, LogLevel.Warning, "Ignoring the instance {Path}. {Reason} Check its application and QuorateClient:ServicesLayout.")]
     public static partial void EntryUnreadable(ILogger logger, string path, string reason);
 
     [LoggerMessage(8, LogLevel.Warning, "{Problem}")]

@@ -50,8 +50,8 @@ internal sealed class HealthProbe(HealthCheckService health, Func<HealthCheckReg
         catch (Exception problem) when (!cancellationToken.IsCancellationRequested)
         {
             return late.IsCancellationRequested
-                ? $"A health check did not answer within {Timeout.TotalSeconds} s."
-                : $"A health check cannot run: {problem.Message}";
+                ? $"A health check did not respond within {Timeout.TotalSeconds} s."
+                : $"A health check could not run: {problem.Message}";
         }
     }
 }

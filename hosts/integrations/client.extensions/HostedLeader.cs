@@ -33,7 +33,7 @@ internal sealed partial class HostedLeader(
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
         Task.FromResult(
             _running is { Resignation: { } reason }
-                ? HealthCheckResult.Unhealthy($"{service} has resigned from {election.Path}, and still runs. {reason.Message}", reason)
+                ? HealthCheckResult.Unhealthy($"{service} has resigned from {election.Path} but is still running. {reason.Message}", reason)
             : RecentFailure is { } last
                 ? new(last.Count < FailuresOfALoop ? HealthStatus.Degraded : StatusOfALoop,
                     $"{service} failed as the leader of {election.Path} ({last.Count} in a row): {last.Problem.Message}", last.Problem)
@@ -127,10 +127,10 @@ internal sealed partial class HostedLeader(
     private static string Describe(LeaseEndReason ending) => ending switch
     {
         LeaseEndReason.None or LeaseEndReason.Fenced => "no server confirmed the session in time",
-        LeaseEndReason.Released => "it released the leadership",
+        LeaseEndReason.Released => "it released leadership",
         LeaseEndReason.Deleted => "its znode was deleted",
         LeaseEndReason.SessionOver => "the session has ended",
-        _ => "a server refused a request",
+        _ => "a server rejected a request",
     };
 
     [LoggerMessage(41, LogLevel.Information, "{Service} is a candidate for {Path}.")]
@@ -139,21 +139,21 @@ internal sealed partial class HostedLeader(
     [LoggerMessage(42, LogLevel.Information, "{Service} leads {Path} with fencing token {FencingToken}.")]
     private partial void Leads(string service, string path, long fencingToken);
 
-    [LoggerMessage(43, LogLevel.Warning, "{Service} no longer leads {Path}: {Reason}. It is a candidate again.")]
+    [LoggerMessage(43, LogLevel.Warning, "{Service} no longer leads {Path}: {Reason}. Rejoining the election.")]
     private partial void Lost(string service, string path, string reason);
 
-    [LoggerMessage(44, LogLevel.Information, "{Service} gives up {Path}, because the application stops.")]
+    [LoggerMessage(44, LogLevel.Information, "{Service} is giving up {Path} because the application is stopping.")]
     private partial void Stops(string service, string path);
 
-    [LoggerMessage(45, LogLevel.Error, "{Service} failed and does not lead {Path}. It is a candidate again in {Seconds} s.")]
+    [LoggerMessage(45, LogLevel.Error, "{Service} failed and is not leading {Path}. Rejoining the election in {Seconds} s.")]
     private partial void Failed(string service, string path, double seconds, Exception problem);
 
     [LoggerMessage(46, LogLevel.Warning,
-        "{Service} still runs after the deadline of {Path}, and another instance may lead. The process was paused, or the service " +
-        "ignores its cancellation token. Pass the token to every call that waits.")]
+        "{Service} is still running past the deadline for {Path}, and another instance may be leader. The process was paused, or the " +
+        "service ignores its cancellation token. Pass the token to every call that waits.")]
     private partial void Overran(string service, string path);
 
     [LoggerMessage(47, LogLevel.Error,
-        "{Service} has resigned from {Path}, but ignores its cancellation token. It is no candidate until it ends. {Reason}")]
+        "{Service} has resigned from {Path} but is ignoring its cancellation token. It is not a candidate until it returns. {Reason}")]
     private partial void Hangs(string service, string path, string reason);
 }

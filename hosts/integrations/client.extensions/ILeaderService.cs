@@ -1,16 +1,16 @@
 namespace Quorate;
 
-/// <summary>Work that runs on one instance of an application at a time. Add it with <c>services.AddLeaderService</c>.</summary>
+/// <summary>Defines work that runs on one application instance at a time. Register it with <c>services.AddLeaderService</c>.</summary>
 public interface ILeaderService
 {
     /// <summary>
-    /// Does the work while this instance leads. If the method returns, the instance remains the leader. If it throws, the exception is
-    /// logged, and the next candidate leads. Call <see cref="Leadership.ResignAfter"/> before each step, so that work that hangs resigns.
+    /// Runs while this instance is the leader. If the method returns, the instance remains the leader. If it throws, the exception is
+    /// logged and the next candidate takes over. Call <see cref="Leadership.ResignAfter"/> before each step so that a hung leader resigns.
     /// </summary>
-    /// <param name="leadership">The lease. Send its fencing token with each change that a former leader must not make.</param>
+    /// <param name="leadership">The lease. Include its fencing token with every change that a stale leader must not make.</param>
     /// <param name="cancellationToken">
-    /// Cancelled a tenth of the session timeout before the deadline of the lease, when the lease ends early, when the leader resigns, and
-    /// when the host stops.
+    /// A token that is cancelled one tenth of the session timeout before the lease deadline, or when the lease ends early, the leader
+    /// resigns, or the host shuts down.
     /// </param>
     ValueTask LeadAsync(Leadership leadership, CancellationToken cancellationToken);
 }

@@ -2,17 +2,19 @@ using Quorate;
 
 namespace Microsoft.Extensions.Hosting;
 
-/// <summary>Adds connections to Quorate to an application, by the conventions of Aspire's client integrations.</summary>
+/// <summary>Provides extension methods for registering Quorate connections, following Aspire client integration conventions.</summary>
 public static class QuorateClientHosting
 {
     /// <summary>
-    /// Adds a <see cref="QuorateConnection"/> and a <see cref="ServiceRegistry"/>, with a health check, logs, traces and metrics. The
-    /// application does not start with invalid options. It does start if no server can be reached, and logs the failure.
+    /// Registers a <see cref="QuorateConnection"/> and a <see cref="ServiceRegistry"/>, along with a health check, logging, tracing and
+    /// metrics. Invalid options prevent the application from starting. If the servers are unreachable, the application still starts and
+    /// logs the failure.
     /// </summary>
-    /// <param name="builder">The application.</param>
-    /// <param name="connectionName">The name of the connection string in the section <c>ConnectionStrings</c>.</param>
+    /// <param name="builder">The application builder.</param>
+    /// <param name="connectionName">The name of the connection string in the <c>ConnectionStrings</c> section.</param>
     /// <param name="configure">
-    /// Changes the options after they were read from <c>QuorateClient</c>, <c>QuorateClient:NAME</c> and <c>ConnectionStrings:NAME</c>.
+    /// A delegate that customizes the options after they are read from <c>QuorateClient</c>, <c>QuorateClient:NAME</c> and
+    /// <c>ConnectionStrings:NAME</c>.
     /// </param>
     public static void AddQuorateClient(
         this IHostApplicationBuilder builder, string connectionName, Action<QuorateClientOptions>? configure = null)
@@ -22,7 +24,7 @@ public static class QuorateClientHosting
         new ConnectionRegistration(Key: null).AddTo(builder.Services, connectionName, configure);
     }
 
-    /// <summary>Adds the services of <see cref="AddQuorateClient"/> as keyed services, whose key is the name of the connection.</summary>
+    /// <summary>Registers the same services as <see cref="AddQuorateClient"/>, keyed by connection name.</summary>
     /// <inheritdoc cref="AddQuorateClient"/>
     public static void AddKeyedQuorateClient(
         this IHostApplicationBuilder builder, string connectionName, Action<QuorateClientOptions>? configure = null)

@@ -3,27 +3,27 @@ using System.Text;
 
 namespace Quorate;
 
-/// <summary>Options of an application's client, from the section <c>QuorateClient</c> of its configuration.</summary>
+/// <summary>Provides client options, bound from the <c>QuorateClient</c> configuration section.</summary>
 public sealed class QuorateClientOptions
 {
-    /// <summary>The name of the section.</summary>
+    /// <summary>The name of the configuration section.</summary>
     public const string Section = "QuorateClient";
 
     internal const string DefaultConnectionName = "quorate";
 
-    /// <summary>The servers and the chroot: <c>host:2181,host:2181/chroot</c>. Required.</summary>
+    /// <summary>Gets or sets the servers and the chroot: <c>host:2181,host:2181/chroot</c>. Required.</summary>
     public string ConnectionString { get; set; } = "";
 
-    /// <summary>The session timeout to request.</summary>
+    /// <summary>Gets or sets the session timeout to request.</summary>
     public TimeSpan SessionTimeout { get; set; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>How long each attempt to open a session may take.</summary>
+    /// <summary>Gets or sets the timeout for each attempt to open a session.</summary>
     public TimeSpan ConnectTimeout { get; set; } = TimeSpan.FromSeconds(30);
 
     /// <inheritdoc cref="ZooClientOptions.RequestTimeout"/>
     public TimeSpan RequestTimeout { get; set; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>Whether to create the chroot if it does not exist.</summary>
+    /// <summary>Gets or sets a value indicating whether to create the chroot if it does not exist.</summary>
     public bool CreateChroot { get; set; }
 
     /// <inheritdoc cref="ZooClientOptions.SessionFolder"/>
@@ -32,55 +32,79 @@ public sealed class QuorateClientOptions
     /// <inheritdoc cref="ZooClientOptions.LockDelay"/>
     public TimeSpan LockDelay { get; set; }
 
-    /// <summary>The znode below which services are registered.</summary>
+    /// <summary>Gets or sets the znode under which services are registered.</summary>
     public string ServicesRoot { get; set; } = ServiceRegistry.DefaultRoot;
 
-    /// <summary>The paths and data of the registered instances.</summary>
+    /// <summary>Gets or sets the path layout and data format of registered instances.</summary>
     public ServiceLayout ServicesLayout { get; set; }
 
     /// <summary>
-    /// The URI at which clients reach this application if it is registered as an instance of a service, such as
-    /// <c>http://10.0.0.7:8080</c>. If null, all ports of the web server are registered.
+    /// Gets or sets the URI to advertise when this application registers as a service instance, such as <c>http://10.0.0.7:8080</c>. If
+    /// <see langword="null"/>, all of the web server's ports are registered.
     /// </summary>
     public Uri? ServiceEndpoint { get; set; }
 
-    /// <summary>How long a registered application still answers calls after it has left the registry at a stop.</summary>
+    /// <summary>Gets or sets how long the application keeps serving calls after it deregisters during shutdown.</summary>
     public TimeSpan DrainTime { get; set; } = TimeSpan.FromSeconds(3);
 
-    /// <summary>The zone of this application. It is registered with it, and prefers the instances in it. Null for none.</summary>
+    /// <summary>
+    /// Gets or sets the application's zone, or <see langword="null"/> for none. The application registers in this zone and prefers to call
+    /// instances in it.
+    /// </summary>
     public string? Zone { get; set; }
 
-    /// <summary>Services to follow from the application's start. A name with a dot is looked up only if it is listed.</summary>
+    /// <summary>Gets the services to track from startup. A name that contains a dot is resolved only if it is listed here.</summary>
     public IList<string> Services { get; } = [];
 
-    /// <summary>A folder for the last known instances and settings, for a start during an outage. Null for none.</summary>
+    /// <summary>
+    /// Gets or sets the directory that caches the last known instances and settings for starting up during an outage, or
+    /// <see langword="null"/> for none.
+    /// </summary>
     public string? ServicesCacheDirectory { get; set; }
 
-    /// <summary>The age from which a list in <see cref="ServicesCacheDirectory"/> is ignored, and later deleted.</summary>
+    /// <summary>
+    /// Gets or sets the maximum age of a list in <see cref="ServicesCacheDirectory"/>. Older lists are ignored and eventually deleted.
+    /// </summary>
     public TimeSpan ServicesCacheMaxAge { get; set; } = TimeSpan.FromDays(1);
 
-    /// <summary>Whether to connect to suspects if TLS does not check the service's name. Another program may have their address.</summary>
+    /// <summary>
+    /// Gets or sets a value indicating whether to connect to suspects when TLS does not verify the service name. Another process may have
+    /// taken over a suspect's address.
+    /// </summary>
     public bool ConnectToSuspects { get; set; }
 
-    /// <summary>Whether the certificates of instances have their registered host or IP address, instead of the service's name.</summary>
+    /// <summary>
+    /// Gets or sets a value indicating whether instance certificates are issued for the registered host name or IP address rather than the
+    /// service name.
+    /// </summary>
     public bool CertificatesNameInstances { get; set; }
 
-    /// <summary>How often the health checks run on which a registration or a leader service depends.</summary>
+    /// <summary>Gets or sets how often to run the health checks that a registration or leader service depends on.</summary>
     public TimeSpan HealthCheckPeriod { get; set; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>An identity for every session, in the scheme digest: <c>user:password</c>. Null for none.</summary>
+    /// <summary>
+    /// Gets or sets the digest credential (<c>user:password</c>) to add to every session, or <see langword="null"/> for none.
+    /// </summary>
     public string? Credential { get; set; }
 
-    /// <summary>Whether to use TLS. The system must trust the servers' certificates.</summary>
+    /// <summary>Gets or sets a value indicating whether to use TLS. The system must trust the servers' certificates.</summary>
     public bool UseTls { get; set; }
 
-    /// <summary>Whether to leave the connection and its leader services out of the application's health checks.</summary>
+    /// <summary>
+    /// Gets or sets a value indicating whether to exclude the connection and its leader services from the application's health checks.
+    /// </summary>
     public bool DisableHealthChecks { get; set; }
 
-    /// <summary>Whether to leave the client's spans out of OpenTelemetry. All connections share them, so set it for all.</summary>
+    /// <summary>
+    /// Gets or sets a value indicating whether to exclude the client's spans from OpenTelemetry. Tracing is shared, so set this on every
+    /// connection.
+    /// </summary>
     public bool DisableTracing { get; set; }
 
-    /// <summary>Whether to leave the client's metrics out of OpenTelemetry. All connections share them, so set it for all.</summary>
+    /// <summary>
+    /// Gets or sets a value indicating whether to exclude the client's metrics from OpenTelemetry. Metrics are shared, so set this on every
+    /// connection.
+    /// </summary>
     public bool DisableMetrics { get; set; }
 
     /// <summary>The name under which the options were read.</summary>

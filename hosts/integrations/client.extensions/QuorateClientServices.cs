@@ -8,12 +8,12 @@ using Quorate;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Adds the client and its services to an application.</summary>
+/// <summary>Provides extension methods for registering the client and related services.</summary>
 public static class QuorateClientServices
 {
     /// <summary>
-    /// Adds the services of <see cref="QuorateClientHosting.AddQuorateClient"/> for the connection string <c>quorate</c>. Use it where you
-    /// have no <see cref="IHostApplicationBuilder"/>, as in a Startup class.
+    /// Registers the same services as <see cref="QuorateClientHosting.AddQuorateClient"/>, using the <c>quorate</c> connection string. Use
+    /// this method when no <see cref="IHostApplicationBuilder"/> is available, such as in a Startup class.
     /// </summary>
     public static IServiceCollection AddQuorateClient(this IServiceCollection services, Action<QuorateClientOptions>? configure = null)
     {
@@ -23,16 +23,19 @@ public static class QuorateClientServices
     }
 
     /// <summary>
-    /// Adds a background service that runs on one instance of the application at a time. The instance is a candidate until the host stops,
-    /// also after expired sessions and while no server can be reached.
+    /// Adds a background service that runs on one application instance at a time. The instance remains a candidate until the host shuts
+    /// down, even if its session expires or the servers are unreachable.
     /// </summary>
-    /// <typeparam name="TService">The service. Each leadership resolves it from a new scope.</typeparam>
-    /// <param name="services">The services of the application.</param>
-    /// <param name="path">The znode of the election, the same for all instances. If it is invalid, the application does not start.</param>
-    /// <param name="connectionKey">The key of a keyed connection; null for the default connection.</param>
-    /// <param name="options">The options of the election's queue.</param>
+    /// <typeparam name="TService">The service type. It is resolved from a new scope each time the instance becomes the leader.</typeparam>
+    /// <param name="services">The service collection.</param>
+    /// <param name="path">
+    /// The election path, which must be the same on all instances. An invalid path prevents the application from starting.
+    /// </param>
+    /// <param name="connectionKey">The service key of a keyed connection, or <see langword="null"/> for the default connection.</param>
+    /// <param name="options">The election queue options.</param>
     /// <param name="healthCheck">
-    /// The name of a health check of the application. While it is unhealthy, the instance does not lead, and a leader resigns.
+    /// The name of an application health check. While it reports unhealthy, the instance does not become the leader, and resigns if it
+    /// already is.
     /// </param>
     public static IServiceCollection AddLeaderService<
         [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TService>(
@@ -48,18 +51,20 @@ public static class QuorateClientServices
     }
 
     /// <summary>
-    /// Adds a job that runs on a schedule, on one instance of the application at a time. A run that is interrupted or fails is repeated,
-    /// and the latest missed run is made up. The first start runs nothing from the past. No run begins before the host has started.
+    /// Adds a job that runs on a schedule, on one application instance at a time. Interrupted or failed runs are retried, and the most
+    /// recent missed run is backfilled. Nothing is backfilled the first time the job starts. No run begins until the host has started.
     /// </summary>
-    /// <typeparam name="TJob">The job. Each attempt resolves it from a new scope.</typeparam>
-    /// <param name="services">The services of the application.</param>
-    /// <param name="path">The znode below which the job keeps its election and its record, the same for all instances.</param>
+    /// <typeparam name="TJob">The job type. It is resolved from a new scope for each attempt.</typeparam>
+    /// <param name="services">The service collection.</param>
+    /// <param name="path">The znode under which the job stores its election and run record. It must be the same on all instances.</param>
     /// <param name="schedule">
-    /// A cron expression such as <c>0 2 * * *</c>: minute, hour, day of the month, month and day of the week. Six fields begin with the
-    /// second. The time zone is UTC by default.
+    /// A cron expression such as <c>0 2 * * *</c>: minute, hour, day of month, month and day of week. In a six-field expression, the first
+    /// field is seconds. The default time zone is UTC.
     /// </param>
-    /// <param name="configure">Changes the options. It is called at once.</param>
-    /// <exception cref="ArgumentException">The path, the schedule or an option is invalid, or another job has the path.</exception>
+    /// <param name="configure">A delegate that configures the options. It is invoked immediately.</param>
+    /// <exception cref="ArgumentException">
+    /// The path, the schedule or an option is invalid, or another job already uses the path.
+    /// </exception>
     public static IServiceCollection AddScheduledJob<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TJob>(
         this IServiceCollection services, string path, string schedule, Action<ScheduledJobOptions>? configure = null)
         where TJob : class, IScheduledJob
@@ -71,7 +76,7 @@ public static class QuorateClientServices
         var job = new JobDefinition(typeof(TJob), path, schedule, options);
         var name = $"quorate_job:{options.ConnectionKey}{path}";
         if (services.Any(service => service.ServiceType == typeof(JobMonitor) && name.Equals(service.ServiceKey)))
-            throw new ArgumentException($"Another job has the path {path}. Give {job.Name} a path of its own.", nameof(path));
+            throw new ArgumentException($"Another job already uses the path {path}. Give {job.Name} its own path.", nameof(path));
 
         var registration = new ConnectionRegistration(options.ConnectionKey);
         services.TryAddScoped<TJob>();
@@ -85,17 +90,17 @@ public static class QuorateClientServices
     }
 
     /// <summary>
-    /// Registers the application as an instance of a service when its health checks first pass, and marks it as not ready while they fail.
-    /// At a stop it removes the instance, and keeps the web server open for <see cref="QuorateClientOptions.DrainTime"/>.
+    /// Registers the application as a service instance once its health checks pass, and marks it as not ready while they fail. On shutdown,
+    /// the instance is deregistered and the web server keeps running for <see cref="QuorateClientOptions.DrainTime"/>.
     /// </summary>
-    /// <param name="services">The services of the application, with <see cref="AddQuorateClient"/>.</param>
+    /// <param name="services">The service collection, which must also be configured with <see cref="AddQuorateClient"/>.</param>
     /// <param name="service">The name of the service.</param>
-    /// <param name="weight">Its share of the calls, relative to other instances: 1 to 65535.</param>
-    /// <param name="zone">Its zone; null for <see cref="QuorateClientOptions.Zone"/>.</param>
-    /// <param name="metadata">Further data for callers.</param>
+    /// <param name="weight">The load-balancing weight relative to other instances, from 1 to 65,535.</param>
+    /// <param name="zone">The instance's zone, or <see langword="null"/> to use <see cref="QuorateClientOptions.Zone"/>.</param>
+    /// <param name="metadata">Additional information for callers.</param>
     /// <remarks>
-    /// The endpoints are all ports of the web server, unless <see cref="QuorateClientOptions.ServiceEndpoint"/> is set. An application
-    /// without a port, as under <c>WebApplicationFactory</c>, is not registered.
+    /// All of the web server's ports are registered as endpoints unless <see cref="QuorateClientOptions.ServiceEndpoint"/> is set. An
+    /// application that does not listen on a port, such as one hosted by <c>WebApplicationFactory</c>, is not registered.
     /// </remarks>
     public static IServiceCollection AddQuorateServiceInstance(
         this IServiceCollection services, string service, int weight = 1, string? zone = null,
@@ -128,9 +133,9 @@ public static class QuorateClientServices
         });
     }
 
-    /// <summary>Registers an instance that you describe. Readiness and the stop are as with the name of a service.</summary>
-    /// <param name="services">The services of the application, with <see cref="AddQuorateClient"/>.</param>
-    /// <param name="instance">Returns the instance; called after the application has started, when its addresses are known.</param>
+    /// <summary>Registers a custom service instance. Readiness and shutdown work as in the overload that takes a service name.</summary>
+    /// <param name="services">The service collection, which must also be configured with <see cref="AddQuorateClient"/>.</param>
+    /// <param name="instance">A factory for the instance. It is invoked after startup, once the application's addresses are known.</param>
     public static IServiceCollection AddQuorateServiceInstance(
         this IServiceCollection services, Func<IServiceProvider, ServiceInstance> instance)
     {
@@ -140,8 +145,8 @@ public static class QuorateClientServices
     }
 
     /// <summary>
-    /// Adds the registry to Microsoft.Extensions.ServiceDiscovery, for all its clients. Use it if your application has set up service
-    /// discovery already, as Aspire's service defaults do, and for YARP.
+    /// Makes the registry available to all Microsoft.Extensions.ServiceDiscovery clients. Use this method with YARP, or if your application
+    /// already configures service discovery, as Aspire's service defaults do.
     /// </summary>
     public static IServiceCollection AddQuorateServiceEndpointProvider(this IServiceCollection services)
     {
@@ -161,12 +166,12 @@ public static class QuorateClientServices
     }
 
     /// <summary>
-    /// Lets an HttpClient or a gRPC client call registered services by name, as in <c>http://orderService</c>. Calls go to ready instances
-    /// that answer, also while no server of Quorate can be reached. A call that could not connect goes to another instance.
+    /// Enables an HttpClient or gRPC client to call registered services by name, as in <c>http://orderService</c>. Calls are routed to
+    /// ready, responsive instances, even while Quorate is unreachable. A call that fails to connect is retried on another instance.
     /// </summary>
     /// <remarks>
-    /// The client does not replace its connections every two minutes, because only they reach a suspect. If it also calls hosts whose
-    /// addresses change in DNS, call <c>SetHandlerLifetime</c> afterwards.
+    /// The client does not recycle its connections every two minutes, because suspects are reachable only over existing connections. If it
+    /// also calls hosts whose DNS records change, call <c>SetHandlerLifetime</c> after this method.
     /// </remarks>
     public static IHttpClientBuilder AddQuorateServiceDiscovery(this IHttpClientBuilder builder)
     {

@@ -15,15 +15,15 @@ internal sealed class QuorateClientValidation : IValidateOptions<QuorateClientOp
         if (options.DrainTime != TimeSpan.Zero)
             CheckSpan(nameof(options.DrainTime), options.DrainTime, "00:00:03", faults);
         if (options.ServicesCacheMaxAge <= TimeSpan.Zero)
-            faults.Add($"{Key(nameof(options.ServicesCacheMaxAge))} is {options.ServicesCacheMaxAge}: it must be more than zero.");
+            faults.Add($"{Key(nameof(options.ServicesCacheMaxAge))} is {options.ServicesCacheMaxAge}: it must be positive.");
         if (options.LockDelay < TimeSpan.Zero || options.LockDelay > TimeSpan.FromMinutes(1))
-            faults.Add($"{Key(nameof(options.LockDelay))} is {options.LockDelay}: it must be from zero to a minute, as in 00:00:01.");
+            faults.Add($"{Key(nameof(options.LockDelay))} is {options.LockDelay}: it must be between 0 and 1 minute, such as 00:00:01.");
         if (options.ServicesRoot is not ("/" or ['/', .., not '/']))
             faults.Add(
                 $"{Key(nameof(options.ServicesRoot))} is '{options.ServicesRoot}': " +
-                $"it must be the path of a znode, such as {ServiceRegistry.DefaultRoot}.");
+                $"it must be a znode path, such as {ServiceRegistry.DefaultRoot}.");
         if (options.Credential is { } credential && credential.IndexOf(':', StringComparison.Ordinal) < 1)
-            faults.Add($"{Key(nameof(options.Credential))} is not of the form user:password. (It is not shown here.)");
+            faults.Add($"{Key(nameof(options.Credential))} is not in the form user:password. (The value is not shown.)");
         var which = string.IsNullOrEmpty(name) ? "" : $"Connection '{name}': ";
         return faults.Count == 0 ? ValidateOptionsResult.Success : ValidateOptionsResult.Fail(faults.Select(fault => which + fault));
     }
@@ -32,7 +32,7 @@ internal sealed class QuorateClientValidation : IValidateOptions<QuorateClientOp
     {
         if (string.IsNullOrWhiteSpace(text))
         {
-            faults.Add($"{key} is not set: name the servers, as in host1:2181,host2:2181/production.");
+            faults.Add($"{key} is not set: list the servers, such as host1:2181,host2:2181/production.");
             return;
         }
         try
@@ -48,7 +48,7 @@ internal sealed class QuorateClientValidation : IValidateOptions<QuorateClientOp
     private static void CheckSpan(string name, TimeSpan span, string example, List<string> faults)
     {
         if (span <= TimeSpan.Zero || span > TimeSpan.FromDays(1))
-            faults.Add($"{Key(name)} is {span}: it must be more than zero and at most a day, as in {example}.");
+            faults.Add($"{Key(name)} is {span}: it must be positive and at most one day, such as {example}.");
     }
 
     private static string Key(string name) => $"{QuorateClientOptions.Section}:{name}";

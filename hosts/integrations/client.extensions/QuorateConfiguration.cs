@@ -2,26 +2,28 @@ using Quorate;
 
 namespace Microsoft.Extensions.Configuration;
 
-/// <summary>Adds znodes to an application's configuration.</summary>
+/// <summary>Provides extension methods for using znodes as a configuration source.</summary>
 public static class QuorateConfiguration
 {
     /// <summary>
-    /// Adds the znodes below <paramref name="path"/> to the configuration. The key is the path below it: <c>PATH/Orders/Limit</c> has the
-    /// key <c>Orders:Limit</c>. The values are read when the configuration is built, and updated after each change. With
-    /// <see cref="QuorateClientOptions.ServicesCacheDirectory"/>, an application that starts during an outage has the last known values.
+    /// Adds the znodes under <paramref name="path"/> as a configuration source. Relative paths become keys: <c>PATH/Orders/Limit</c> maps
+    /// to <c>Orders:Limit</c>. Values are loaded when the configuration is built and reloaded on every change. If
+    /// <see cref="QuorateClientOptions.ServicesCacheDirectory"/> is set, an application that starts during an outage uses the last known
+    /// values.
     /// </summary>
     /// <param name="builder">
-    /// The configuration. It must contain the servers (<c>ConnectionStrings:quorate</c>) unless <paramref name="configure"/> sets them.
+    /// The configuration builder. It must already specify the servers (<c>ConnectionStrings:quorate</c>) unless
+    /// <paramref name="configure"/> sets them.
     /// </param>
-    /// <param name="path">The znode below which the settings are.</param>
+    /// <param name="path">The znode under which the settings are stored.</param>
     /// <param name="optional">
-    /// Whether the application starts without these settings if no server replies within a second. They are added as a change once they are
+    /// Whether to start without these settings if no server responds within one second. The configuration is reloaded once they become
     /// available.
     /// </param>
-    /// <param name="configure">Changes the options from the section <c>QuorateClient</c>.</param>
-    /// <param name="transport">The transport; null for TCP.</param>
+    /// <param name="configure">A delegate that customizes the options read from the <c>QuorateClient</c> section.</param>
+    /// <param name="transport">The transport, or <see langword="null"/> for TCP.</param>
     /// <param name="connectionName">The name of the connection string.</param>
-    /// <exception cref="ArgumentException">An option is missing or invalid; the message says which.</exception>
+    /// <exception cref="ArgumentException">An option is missing or invalid.</exception>
     public static IConfigurationBuilder AddQuorate(
         this IConfigurationBuilder builder, string path, bool optional = false, Action<QuorateClientOptions>? configure = null,
         ClientTransport? transport = null, string connectionName = QuorateClientOptions.DefaultConnectionName)

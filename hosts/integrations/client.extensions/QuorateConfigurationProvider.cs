@@ -49,8 +49,8 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
             return;
         _disposing.Cancel();
         throw new InvalidOperationException(
-            $"The settings below {path} cannot be read from '{options.ConnectionString}': {problem.Message} " +
-            "Make the servers reachable, or add these settings as optional.", problem);
+            $"Cannot read the settings under {path} from '{options.ConnectionString}': {problem.Message} " +
+            "Check that the servers are reachable, or add these settings as optional.", problem);
     }
 
     public void Dispose() => _disposing.Cancel();
@@ -84,7 +84,7 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
             foreach (var (key, value) in saved)
                 Data[key] = Encoding.UTF8.GetString(value);
         }
-        Log.CacheMessage("No server has answered at the start. The saved values are used until one does.");
+        Log.CacheMessage("No server responded at startup. Using the saved values until one does.");
     }
 
     /// <summary>Waits for the first values, and returns why there are none; null if there are. Later values count as changes.</summary>
@@ -93,7 +93,7 @@ internal sealed class QuorateConfigurationProvider(string path, bool optional, Q
         try
         {
             if (!_first.Task.Wait(timeout))
-                Fail(new TimeoutException($"no answer within {timeout.TotalSeconds:0.#} s."));
+                Fail(new TimeoutException($"no response within {timeout.TotalSeconds:0.#} s."));
             _first.Task.Wait();   // completed already: throws its exception
             return null;
         }

@@ -24,7 +24,7 @@ internal sealed partial class SettingsLog(string path)
     }
 
     /// <summary>Logs an exception that a listener for configuration changes has thrown.</summary>
-    public void ListenerFailed(Exception problem) => Write(problem, Threw, "a listener for changes threw an exception");
+    public void ListenerFailed(Exception problem) => Write(problem, Threw, "a change listener threw an exception");
 
     /// <summary>Logs that the znodes cannot be followed.</summary>
     public void NotFollowed(Exception problem) => Write(problem, Lost, "cannot watch them for changes");
@@ -56,7 +56,7 @@ internal sealed partial class SettingsLog(string path)
             if (_logger is { } logger)
                 log(logger, path, problem);
             else
-                Trace.TraceError($"Settings below {path}: {what}: {problem}");
+                Trace.TraceError($"Settings under {path}: {what}: {problem}");
         }
         catch (Exception)
         {
@@ -65,13 +65,13 @@ internal sealed partial class SettingsLog(string path)
     }
 
     [LoggerMessage(21, LogLevel.Error,
-        "A listener for changes of the settings below {Path} threw an exception. The settings are current and still follow the znodes.")]
+        "A change listener for the settings under {Path} threw an exception. The settings are current and still track the znodes.")]
     private static partial void Threw(ILogger logger, string path, Exception problem);
 
     [LoggerMessage(22, LogLevel.Error,
-        "Cannot watch the settings below {Path} at present. Their last known values stay in use. Retrying.")]
+        "Cannot watch the settings under {Path}. Using their last known values and retrying.")]
     private static partial void Lost(ILogger logger, string path, Exception problem);
 
-    [LoggerMessage(23, LogLevel.Warning, "Settings below {Path}: {Message}")]
+    [LoggerMessage(23, LogLevel.Warning, "Settings under {Path}: {Message}")]
     private static partial void Cached(ILogger logger, string path, string message);
 }

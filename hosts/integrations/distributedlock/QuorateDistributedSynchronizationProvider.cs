@@ -2,10 +2,10 @@ using Medallion.Threading;
 
 namespace Quorate;
 
-/// <summary>The locks, reader-writer locks and semaphores of a connection, with the interfaces of the DistributedLock library.</summary>
-/// <remarks>Each handle is a <see cref="QuorateSynchronizationHandle"/>. Names are case-sensitive, and can be any text.</remarks>
-/// <param name="connection">The connection to use. It is not disposed with the provider.</param>
-/// <param name="root">The znode below which the locks are.</param>
+/// <summary>Exposes a connection's locks, reader-writer locks and semaphores through the DistributedLock library's interfaces.</summary>
+/// <remarks>Every handle is a <see cref="QuorateSynchronizationHandle"/>. Names are case-sensitive and can be any string.</remarks>
+/// <param name="connection">The connection to use. The provider does not dispose it.</param>
+/// <param name="root">The znode under which locks are stored.</param>
 public sealed class QuorateDistributedSynchronizationProvider(QuorateConnection connection, string root = "/distributed-lock")
     : IDistributedLockProvider, IDistributedReaderWriterLockProvider, IDistributedSemaphoreProvider
 {

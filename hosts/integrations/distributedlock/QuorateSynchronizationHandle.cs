@@ -2,21 +2,21 @@ using Medallion.Threading;
 
 namespace Quorate;
 
-/// <summary>A lock or permit that was acquired through a <see cref="QuorateDistributedSynchronizationProvider"/>.</summary>
+/// <summary>Represents a lock or permit that was acquired through a <see cref="QuorateDistributedSynchronizationProvider"/>.</summary>
 public sealed class QuorateSynchronizationHandle : IDistributedSynchronizationHandle
 {
     private volatile bool _isDisposed;
 
     internal QuorateSynchronizationHandle(LockLease lease) => Lease = lease;
 
-    /// <summary>The lease, with its fencing token.</summary>
+    /// <summary>Gets the underlying lease, which provides the fencing token.</summary>
     public LockLease Lease { get; }
 
     /// <summary>
-    /// A token that is cancelled when the lease ends without a release. Without a connection, that is at the deadline of the lease, before
-    /// the servers can grant the lock to another client.
+    /// Gets a token that is cancelled when the lease is lost rather than released. If the client is disconnected, this happens at the lease
+    /// deadline, before the servers can grant the lock to another client.
     /// </summary>
-    /// <exception cref="ObjectDisposedException">The handle is disposed.</exception>
+    /// <exception cref="ObjectDisposedException">The handle has been disposed.</exception>
     public CancellationToken HandleLostToken => _isDisposed ? throw new ObjectDisposedException(GetType().Name) : Lease.Handle.Lost;
 
     /// <inheritdoc cref="Lease.DisposeAsync"/>

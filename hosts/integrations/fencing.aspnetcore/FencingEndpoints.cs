@@ -4,15 +4,17 @@ using Quorate;
 
 namespace Microsoft.AspNetCore.Builder;
 
-/// <summary>The conventions for endpoints that refuse a stale leader.</summary>
+/// <summary>Provides endpoint conventions that reject requests from a stale leader.</summary>
 public static class FencingEndpoints
 {
     /// <summary>
-    /// Refuses requests whose fencing token is lower than the highest token of the resource, with the status 409. The requests of a
-    /// resource run one at a time, each in a <see cref="FencingScope"/> with its token.
+    /// Rejects a request with status 409 if its fencing token is lower than the highest seen for the resource. Requests for the same
+    /// resource run one at a time, each in a <see cref="FencingScope"/> that carries its token.
     /// </summary>
-    /// <param name="builder">An endpoint, a group of endpoints, or the controllers.</param>
-    /// <param name="resource">The name of what the lock protects, case-sensitive. All its tokens must come from the same lock.</param>
+    /// <param name="builder">The builder for an endpoint, a route group, or controllers.</param>
+    /// <param name="resource">
+    /// The case-sensitive name of the protected resource. All tokens for a resource must come from the same lock.
+    /// </param>
     public static TBuilder RequireFencingToken<TBuilder>(this TBuilder builder, string resource)
         where TBuilder : IEndpointConventionBuilder
     {
@@ -21,8 +23,10 @@ public static class FencingEndpoints
     }
 
     /// <inheritdoc cref="RequireFencingToken{TBuilder}(TBuilder, string)"/>
-    /// <param name="builder">An endpoint, a group of endpoints, or the controllers.</param>
-    /// <param name="resource">Returns the name of the resource of a request, or null if the request needs no token.</param>
+    /// <param name="builder">The builder for an endpoint, a route group, or controllers.</param>
+    /// <param name="resource">
+    /// A function that returns the resource name for a request, or <see langword="null"/> if the request does not require a token.
+    /// </param>
     public static TBuilder RequireFencingToken<TBuilder>(this TBuilder builder, Func<HttpContext, string?> resource)
         where TBuilder : IEndpointConventionBuilder
     {
@@ -46,7 +50,7 @@ public static class FencingEndpoints
 
     private static FencingMiddleware MiddlewareOf(HttpContext context) => context.RequestServices.GetService<FencingMiddleware>()
         ?? throw new InvalidOperationException(
-            $"Cannot check the fencing token for {context.Request.Path}: there is no database for tokens. Call services.AddFencing.");
+            $"Cannot check the fencing token for {context.Request.Path}: no token database is configured. Call services.AddFencing.");
 
     private sealed record FencedResource(Func<HttpContext, string?> NameOf);
 }

@@ -16,7 +16,7 @@ internal sealed partial class FencingMiddleware(ITokenStore store, ILogger<Fenci
             await Results.Problem(
                 statusCode: header.Count == 0 ? StatusCodes.Status428PreconditionRequired : StatusCodes.Status400BadRequest,
                 title: "Fencing token required",
-                detail: $"A request to '{resource}' needs the header {FencingHeaders.Token} with the token of your lock as decimal digits.")
+                detail: $"A request to '{resource}' requires the {FencingHeaders.Token} header with your lock's token as a decimal number.")
                 .ExecuteAsync(context);
             return;
         }
@@ -41,7 +41,7 @@ internal sealed partial class FencingMiddleware(ITokenStore store, ILogger<Fenci
             await Results.Problem(
                 statusCode: StatusCodes.Status503ServiceUnavailable,
                 title: "Fencing token not checked",
-                detail: $"Cannot check the fencing token for '{resource}'. The request was not carried out. Retry it.")
+                detail: $"Cannot check the fencing token for '{resource}'. The request was not executed. Retry it.")
                 .ExecuteAsync(context);
         }
 
@@ -69,9 +69,9 @@ internal sealed partial class FencingMiddleware(ITokenStore store, ILogger<Fenci
             .ExecuteAsync(context);
     }
 
-    [LoggerMessage(1, LogLevel.Warning, "Refused a request to {Resource}: its fencing token {Token} is lower than {HighestToken}.")]
+    [LoggerMessage(1, LogLevel.Warning, "Rejected a request to {Resource}: its fencing token {Token} is lower than {HighestToken}.")]
     private partial void LogRefused(string resource, long token, long highestToken);
 
-    [LoggerMessage(2, LogLevel.Error, "Cannot check the fencing token of a request to {Resource}. Check the database of AddFencing.")]
+    [LoggerMessage(2, LogLevel.Error, "Cannot check the fencing token of a request to {Resource}. Check the AddFencing database.")]
     private partial void LogUnchecked(Exception error, string resource);
 }

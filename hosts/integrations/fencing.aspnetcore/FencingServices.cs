@@ -3,15 +3,17 @@ using Quorate;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>The services of endpoints that require a fencing token.</summary>
+/// <summary>Provides extension methods for registering the services that fenced endpoints use.</summary>
 public static class FencingServices
 {
-    /// <summary>Adds what <c>RequireFencingToken</c> needs. The table of the tokens is created with the first request.</summary>
-    /// <param name="services">The services of the application.</param>
-    /// <param name="fence">The guard for the database that keeps the highest tokens. All instances of the application share it.</param>
+    /// <summary>Adds the services required by <c>RequireFencingToken</c>. The token table is created on the first request.</summary>
+    /// <param name="services">The service collection.</param>
+    /// <param name="fence">
+    /// The guard for the database that stores the highest tokens. All application instances share this database.
+    /// </param>
     /// <param name="createConnection">
-    /// Creates a closed connection, which is in use until the request ends. Use a connection pool or a SQLite file that your endpoints do
-    /// not use.
+    /// A factory that returns an unopened connection, which is held for the duration of the request. Use a connection pool or SQLite file
+    /// separate from the one your endpoints use.
     /// </param>
     public static IServiceCollection AddFencing(
         this IServiceCollection services, SqlFence fence, Func<IServiceProvider, DbConnection> createConnection)

@@ -4,14 +4,14 @@ using Microsoft.EntityFrameworkCore.Diagnostics;
 
 namespace Quorate;
 
-/// <summary>An interceptor that guards the commands of a context with the token of the current <see cref="FencingScope"/>.</summary>
+/// <summary>Guards a context's commands with the token from the current <see cref="FencingScope"/>.</summary>
 /// <remarks>
-/// A stale token fails with <see cref="StaleFencingTokenException"/>. A write without a scope or without a transaction fails with
-/// <see cref="InvalidOperationException"/>. <c>SaveChanges</c> begins its own transaction, and wraps errors in a
+/// A stale token causes a <see cref="StaleFencingTokenException"/>. Writing outside a scope or outside a transaction causes an
+/// <see cref="InvalidOperationException"/>. <c>SaveChanges</c> starts its own transaction and wraps errors in a
 /// <see cref="DbUpdateException"/>.
 /// </remarks>
 /// <param name="fence">The guard for the database.</param>
-/// <param name="resource">The name of what the lock protects.</param>
+/// <param name="resource">The name of the protected resource.</param>
 public sealed class FencingInterceptor(SqlFence fence, string resource) : IDbCommandInterceptor, ISaveChangesInterceptor
 {
     InterceptionResult<int> ISaveChangesInterceptor.SavingChanges(DbContextEventData eventData, InterceptionResult<int> result) =>
@@ -66,6 +66,6 @@ public sealed class FencingInterceptor(SqlFence fence, string resource) : IDbCom
         (_, null) => throw new InvalidOperationException(
             $"Cannot guard a write to '{resource}' without a transaction. Call Database.BeginTransaction first."),
         _ => FencingScope.Token ?? throw new InvalidOperationException(
-            $"Cannot write to '{resource}' without a fencing token. Call FencingScope.Begin with the token of your lock first."),
+            $"Cannot write to '{resource}' without a fencing token. Call FencingScope.Begin with your lock's token first."),
     };
 }

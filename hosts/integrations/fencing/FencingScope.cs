@@ -1,9 +1,9 @@
 namespace Quorate;
 
-/// <summary>The fencing token of the current asynchronous flow, for HTTP requests and for Entity Framework Core.</summary>
+/// <summary>Provides an ambient fencing token to HTTP requests and Entity Framework Core in the current asynchronous flow.</summary>
 /// <remarks>
-/// A task keeps the token of the scope in which it was started, also after the scope was disposed. So work that is left over from an
-/// earlier leadership never gets the token of a later leadership of the same process.
+/// A task keeps the token of the scope in which it started, even after that scope is disposed. Work left over from a previous leadership
+/// therefore never picks up a newer token when the same process is reelected.
 /// </remarks>
 public sealed class FencingScope : IDisposable
 {
@@ -14,7 +14,7 @@ public sealed class FencingScope : IDisposable
 
     private FencingScope(long token) => _token = token;
 
-    /// <summary>The token of the innermost scope; null outside of all scopes.</summary>
+    /// <summary>Gets the innermost scope's token, or <see langword="null"/> if there is no active scope.</summary>
     public static long? Token => Current.Value?._token;
 
     /// <summary>Begins a scope. Dispose it in the same method.</summary>
@@ -26,7 +26,7 @@ public sealed class FencingScope : IDisposable
         return Current.Value = new(token);
     }
 
-    /// <summary>Ends the scope, and restores the token of the outer scope.</summary>
+    /// <summary>Ends the scope and restores the enclosing scope's token.</summary>
     public void Dispose()
     {
         if (Current.Value == this)

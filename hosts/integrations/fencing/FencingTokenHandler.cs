@@ -3,10 +3,12 @@ using System.Net.Http.Headers;
 
 namespace Quorate;
 
-/// <summary>A handler for <see cref="HttpClient"/> that sends the token of the current <see cref="FencingScope"/>.</summary>
+/// <summary>
+/// Represents an <see cref="HttpClient"/> message handler that sends the token from the current <see cref="FencingScope"/>.
+/// </summary>
 /// <remarks>
-/// The token is the header <c>Fencing-Token</c>. A request that has this header keeps it, and a request outside of a scope gets none. If
-/// the receiver refuses the token, the call throws a <see cref="StaleFencingTokenException"/>. All other responses are returned.
+/// The token is sent in the <c>Fencing-Token</c> header. An existing header is left unchanged, and none is added outside a scope. If the
+/// receiver rejects the token, the call throws <see cref="StaleFencingTokenException"/>. All other responses are passed through.
 /// </remarks>
 public sealed class FencingTokenHandler : DelegatingHandler
 {

@@ -2,10 +2,13 @@ using System.Data.Common;
 
 namespace Quorate;
 
-/// <summary>A guard that lets a SQL transaction commit only if no transaction with a higher fencing token has committed.</summary>
+/// <summary>
+/// Represents a guard that lets a SQL transaction commit only if no transaction with a higher fencing token has committed.
+/// </summary>
 /// <remarks>
-/// The table <c>quorate_fences</c> has a row with the highest token of each resource. The guard writes that row, also if the token is the
-/// same. So the row is locked until the transaction ends, and a transaction whose snapshot lacks an earlier guarded transaction fails.
+/// The <c>quorate_fences</c> table stores the highest token for each resource. The guard writes the resource's row even if the token is
+/// unchanged. As a result, the row stays locked until the transaction completes, and a transaction fails if its snapshot does not include
+/// an earlier guarded transaction.
 /// </remarks>
 public sealed class SqlFence
 {
@@ -33,12 +36,12 @@ public sealed class SqlFence
         """);
 
     /// <summary>
-    /// The guard for PostgreSQL 9.6 or newer. The database ends a guarded transaction that is idle for 10 s, so that a paused leader does
-    /// not block its successor. <see cref="WithIdleTimeout"/> changes that time.
+    /// Gets the guard for PostgreSQL 9.6 or later. The database aborts a guarded transaction that is idle for 10 seconds, so that a paused
+    /// leader does not block its successor. Use <see cref="WithIdleTimeout"/> to change this timeout.
     /// </summary>
     public static SqlFence PostgreSql { get; } = new(idleMilliseconds: 10_000);
 
-    /// <summary>The guard for SQL Server 2012 or newer. Its syntax is tested, but it has not run on a SQL Server.</summary>
+    /// <summary>Gets the guard for SQL Server 2012 or later. Its syntax is tested, but it has not been run against SQL Server.</summary>
     // Error 2714: another session has just created the table. Without HOLDLOCK, two sessions can both decide to insert the row.
     public static SqlFence SqlServer { get; } = new(
         """
@@ -58,7 +61,7 @@ public sealed class SqlFence
         OUTPUT inserted.token;
         """);
 
-    /// <summary>The guard for SQLite 3.35 or newer.</summary>
+    /// <summary>Gets the guard for SQLite 3.35 or later.</summary>
     public static SqlFence Sqlite { get; } = new(
         "CREATE TABLE IF NOT EXISTS quorate_fences (resource TEXT NOT NULL PRIMARY KEY, token INTEGER NOT NULL);",
         """
@@ -67,25 +70,29 @@ public sealed class SqlFence
         RETURNING token;
         """);
 
-    /// <summary>The statement that creates the table if it does not exist, for a migration.</summary>
+    /// <summary>Gets the statement that creates the table if it does not exist, for use in migrations.</summary>
     public string CreateTableSql { get; }
 
-    /// <summary>The statement of the guard, with the parameters <c>@resource</c> and <c>@token</c>. It returns the highest token.</summary>
+    /// <summary>
+    /// Gets the guard statement, which takes the <c>@resource</c> and <c>@token</c> parameters and returns the highest token.
+    /// </summary>
     public string GuardSql { get; }
 
     /// <summary>
-    /// Returns a guard with another limit on the time between the statements of a guarded transaction. A shorter limit of the connection
-    /// stays. SQL Server and SQLite have no such limit, so their guards return themselves.
+    /// Returns a guard with a different idle timeout between statements in a guarded transaction. A shorter timeout set on the connection
+    /// still applies. SQL Server and SQLite have no such timeout, so their guards are returned unchanged.
     /// </summary>
-    /// <param name="timeout">From 1 ms to 24 days; <see cref="Timeout.InfiniteTimeSpan"/> leaves the connection's setting alone.</param>
+    /// <param name="timeout">
+    /// A timeout from 1 ms to 24 days, or <see cref="Timeout.InfiniteTimeSpan"/> to keep the connection's setting.
+    /// </param>
     public SqlFence WithIdleTimeout(TimeSpan timeout) => timeout.TotalMilliseconds is not (-1 or (>= 1 and <= int.MaxValue))
         ? throw new ArgumentOutOfRangeException(nameof(timeout), timeout, "Use 1 ms to 24 days, or Timeout.InfiniteTimeSpan.")
         : _isPostgreSql ? new(Math.Max(0, (int)timeout.TotalMilliseconds)) : this;
 
-    /// <summary>Creates the table if it does not exist. Several programs can call this at the same time.</summary>
-    /// <param name="connection">An open connection without a transaction.</param>
-    /// <param name="cancellationToken">Cancels the statement.</param>
-    /// <exception cref="DbException">The statement has failed.</exception>
+    /// <summary>Creates the table if it does not exist. Multiple processes can call this method concurrently.</summary>
+    /// <param name="connection">An open connection with no active transaction.</param>
+    /// <param name="cancellationToken">A token to cancel the statement.</param>
+    /// <exception cref="DbException">The statement failed.</exception>
     public async Task CreateTableAsync(DbConnection connection, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(connection);
@@ -106,15 +113,17 @@ public sealed class SqlFence
     }
 
     /// <summary>
-    /// Checks and records a token in a transaction. Call it before the transaction reads or writes. It waits for other guarded
-    /// transactions of the resource.
+    /// Checks and records a token in a transaction. Call this method before the transaction reads or writes anything. It waits for other
+    /// guarded transactions on the same resource.
     /// </summary>
-    /// <param name="transaction">Your transaction, at any isolation level.</param>
-    /// <param name="resource">The name of what the lock protects, case-sensitive. All its tokens must come from the same lock.</param>
+    /// <param name="transaction">The transaction to guard, at any isolation level.</param>
+    /// <param name="resource">
+    /// The case-sensitive name of the protected resource. All tokens for a resource must come from the same lock.
+    /// </param>
     /// <param name="token">The fencing token of the lock or leadership.</param>
     /// <exception cref="StaleFencingTokenException">The resource has seen a higher token. The transaction was rolled back.</exception>
-    /// <exception cref="DbException">The statement has failed. After a serialization failure, retry the whole transaction.</exception>
-    /// <exception cref="InvalidOperationException">The transaction has ended.</exception>
+    /// <exception cref="DbException">The statement failed. After a serialization failure, retry the entire transaction.</exception>
+    /// <exception cref="InvalidOperationException">The transaction has already completed.</exception>
     public void Guard(DbTransaction transaction, string resource, long token)
     {
         using var command = GuardCommand(transaction, resource, token);

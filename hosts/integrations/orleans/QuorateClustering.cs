@@ -6,19 +6,19 @@ using Quorate;
 
 namespace Orleans.Hosting;
 
-/// <summary>The clustering provider for silos and clients. It uses the <see cref="QuorateConnection"/> of the application.</summary>
+/// <summary>Provides clustering for Orleans silos and clients, using the application's <see cref="QuorateConnection"/>.</summary>
 public static class QuorateClustering
 {
     private const string DefaultRoot = "/orleans";
 
-    /// <summary>Keeps the membership table of the cluster in the znode <c>ROOT/CLUSTER-ID</c>.</summary>
-    /// <param name="builder">The silo or client.</param>
-    /// <param name="root">The znode below which the clusters are; the same for silos and clients.</param>
-    /// <param name="connectionKey">The key of a keyed connection; null for the default connection.</param>
+    /// <summary>Stores the Orleans membership table in the <c>ROOT/CLUSTER-ID</c> znode.</summary>
+    /// <param name="builder">The silo or client builder.</param>
+    /// <param name="root">The znode under which Orleans clusters are stored. Silos and clients must use the same value.</param>
+    /// <param name="connectionKey">The service key of a keyed connection, or <see langword="null"/> for the default connection.</param>
     public static ISiloBuilder UseQuorateClustering(this ISiloBuilder builder, string root = DefaultRoot, string? connectionKey = null) =>
         builder.ConfigureServices(services => services.AddSingleton<IMembershipTable>(provider => Table(provider, root, connectionKey)));
 
-    /// <summary>Finds the gateways of the cluster in its membership table.</summary>
+    /// <summary>Discovers gateways from the Orleans membership table.</summary>
     /// <inheritdoc cref="UseQuorateClustering(ISiloBuilder, string, string?)"/>
     public static IClientBuilder UseQuorateClustering(
         this IClientBuilder builder, string root = DefaultRoot, string? connectionKey = null) =>

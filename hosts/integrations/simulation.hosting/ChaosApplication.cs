@@ -1,6 +1,6 @@
 namespace Quorate.Simulation;
 
-/// <summary>An application on a simulated computer. What a test overrides here holds from the next start of the application.</summary>
+/// <summary>Represents an application on a simulated machine. Overrides take effect the next time the application starts.</summary>
 public sealed class ChaosApplication
 {
     private readonly List<Func<Exception, bool>> _expectations = [];
@@ -30,8 +30,8 @@ public sealed class ChaosApplication
     internal int FailedStarts { get; set; }
 
     /// <summary>
-    /// Overrides a setting with an environment variable that only this application sees. It takes precedence over <c>appsettings.json</c>,
-    /// and is there from the first line of <c>Main</c>.
+    /// Overrides a setting with an environment variable that is visible only to this application. It takes precedence over
+    /// <c>appsettings.json</c> and is set before <c>Main</c> starts.
     /// </summary>
     /// <param name="key">A key such as <c>Orders:Limit</c>, or a variable such as <c>DOTNET_ENVIRONMENT</c>.</param>
     /// <param name="value">The value.</param>
@@ -43,7 +43,7 @@ public sealed class ChaosApplication
         return this;
     }
 
-    /// <summary>Adds or replaces services, each time that the application builds its host, after its own registrations.</summary>
+    /// <summary>Adds or replaces services each time the application builds its host, after the application's own registrations.</summary>
     public ChaosApplication ConfigureServices(Action<IServiceCollection> configure)
     {
         ArgumentNullException.ThrowIfNull(configure);
@@ -51,9 +51,11 @@ public sealed class ChaosApplication
         return this;
     }
 
-    /// <summary>Gives the application a simulated database, as one of its connection strings.</summary>
+    /// <summary>Exposes a simulated database to the application through a connection string.</summary>
     /// <param name="database">The database.</param>
-    /// <param name="connectionName">The name that the application passes to <c>GetConnectionString</c>; by default the database's.</param>
+    /// <param name="connectionName">
+    /// The name that the application passes to <c>GetConnectionString</c>. The default is the database name.
+    /// </param>
     public ChaosApplication UseDatabase(ChaosSqlDatabase database, string? connectionName = null)
     {
         ArgumentNullException.ThrowIfNull(database);
@@ -61,11 +63,11 @@ public sealed class ChaosApplication
     }
 
     /// <summary>
-    /// Declares an exception as expected. It does not fail the test when the application logs it as an error, or leaves it in a task that
-    /// nobody awaits. That also holds for an exception that wraps it.
+    /// Marks an exception as expected, so that the test does not fail if the application logs it as an error or leaves it unobserved in a
+    /// task. This also applies to exceptions that wrap it.
     /// </summary>
     /// <typeparam name="TException">The type of the exception, or a base type.</typeparam>
-    /// <param name="when">Returns whether an exception of this type is expected. By default all are.</param>
+    /// <param name="when">A predicate that determines whether an exception of this type is expected. By default, all are.</param>
     public ChaosApplication ExpectException<TException>(Func<TException, bool>? when = null)
         where TException : Exception
     {
@@ -73,8 +75,8 @@ public sealed class ChaosApplication
         return this;
     }
 
-    /// <summary>Replaces the database of <c>AddFencing</c>. Each resource of <c>RequireFencingToken</c> becomes a key in it.</summary>
-    /// <param name="database">The database that all instances of the application share for their tokens.</param>
+    /// <summary>Replaces the database used by <c>AddFencing</c>. Each <c>RequireFencingToken</c> resource becomes a key in it.</summary>
+    /// <param name="database">The token database shared by all application instances.</param>
     public ChaosApplication UseFencingDatabase(ChaosDatabase database)
     {
         ArgumentNullException.ThrowIfNull(database);

@@ -3,29 +3,30 @@ using Microsoft.Extensions.Hosting;
 namespace Quorate.Simulation;
 
 /// <summary>
-/// The methods that run unchanged applications on simulated computers. The thread pool, timers, clocks, random numbers and HTTP connections
-/// of such an application are simulated. Static fields and files are not: all computers and all runs share them.
+/// Provides extension methods for running unmodified applications on simulated machines. The application's thread pool, timers, clocks,
+/// random numbers and HTTP connections are simulated. Static fields and files are not; they are shared across all machines and runs.
 /// </summary>
 public static class ChaosHosting
 {
     /// <summary>
-    /// Installs an application. Its <c>Main</c> runs when the computer starts, after each crash, and a second after it has returned or has
-    /// failed for a lost session, lease or connection to Quorate or a database. Other exceptions that end the process fail the run.
-    /// The connection string <c>quorate</c> leads to the ensemble, and other applications reach this one at <c>http://COMPUTER</c>.
+    /// Installs an application. Its <c>Main</c> runs when the machine starts and after each crash. It also restarts one second after
+    /// returning, or after failing because it lost a session, a lease, or a connection to Quorate or a database. Any other exception that
+    /// terminates the process fails the run. The <c>quorate</c> connection string points to the cluster, and other applications can reach
+    /// this one at <c>http://COMPUTER</c>.
     /// </summary>
-    /// <typeparam name="TProgram">Any type in the assembly of the application, usually <c>Program</c>.</typeparam>
-    /// <param name="computer">The computer. It runs nothing else.</param>
-    /// <param name="args">The arguments of <c>Main</c>.</param>
+    /// <typeparam name="TProgram">Any type in the application's assembly, usually <c>Program</c>.</typeparam>
+    /// <param name="computer">The machine, which must not run anything else.</param>
+    /// <param name="args">The arguments to pass to <c>Main</c>.</param>
     /// <returns>The application, whose settings and services the test can override.</returns>
     /// <exception cref="ArgumentException">The assembly has no entry point.</exception>
-    /// <exception cref="InvalidOperationException">The computer already runs something, or time has started in the world.</exception>
+    /// <exception cref="InvalidOperationException">The machine already runs a program, or the simulation has already started.</exception>
     /// <exception cref="PlatformNotSupportedException">This runtime or platform cannot be simulated.</exception>
     public static ChaosApplication RunApplication<TProgram>(this ChaosComputer computer, params string[] args)
     {
         ArgumentNullException.ThrowIfNull(args);
         var name = typeof(TProgram).Assembly.GetName().Name!;
         var main = typeof(TProgram).Assembly.EntryPoint
-            ?? throw new ArgumentException($"The assembly {name} has no Main. Name a type of your application, not {typeof(TProgram)}.");
+            ?? throw new ArgumentException($"The assembly {name} has no Main. Use a type from your application, not {typeof(TProgram)}.");
         var application = computer.RunApplication(RunMain);
         application.Assembly = typeof(TProgram).Assembly;
         return application
@@ -42,13 +43,13 @@ public static class ChaosHosting
     }
 
     /// <summary>
-    /// Installs a function as an application, such as one that builds a host or calls your services with an <see cref="HttpClient"/>. It
-    /// runs as a <c>Main</c> does, but after it has returned only a crash starts it again.
+    /// Installs a function as an application, for example to build a host or call your services with an <see cref="HttpClient"/>. It runs
+    /// like a <c>Main</c> method, except that once it returns, it restarts only after a crash.
     /// </summary>
-    /// <param name="computer">The computer. It runs nothing else.</param>
-    /// <param name="main">The function.</param>
+    /// <param name="computer">The machine, which must not run anything else.</param>
+    /// <param name="main">The function to run.</param>
     /// <returns>The application, whose settings and services the test can override.</returns>
-    /// <exception cref="InvalidOperationException">The computer already runs something, or time has started in the world.</exception>
+    /// <exception cref="InvalidOperationException">The machine already runs a program, or the simulation has already started.</exception>
     /// <exception cref="PlatformNotSupportedException">This runtime or platform cannot be simulated.</exception>
     public static ChaosApplication RunApplication(this ChaosComputer computer, Func<ChaosComputer, Task> main)
     {
@@ -61,9 +62,9 @@ public static class ChaosHosting
         return application;
     }
 
-    /// <summary>Returns the SQL database with this name, and adds an empty one if there is none.</summary>
+    /// <summary>Returns the SQL database with the specified name, creating an empty one if it does not exist.</summary>
     /// <param name="world">The world.</param>
-    /// <param name="name">The name of the database in stories, and by default of its connection string.</param>
+    /// <param name="name">The database name shown in failure reports, which is also the default connection string name.</param>
     /// <exception cref="PlatformNotSupportedException">This runtime or platform cannot be simulated.</exception>
     public static ChaosSqlDatabase SqlDatabase(this ChaosWorld world, string name)
     {

@@ -8,17 +8,23 @@ internal sealed class ChaosCommand
     public const string Name = "chaos";
 
     private const string Description = """
-        Tests a ZooKeeper program in any language under faults.
+        Injects faults to test a ZooKeeper program in any language.
 
-        It runs instances of the program against a server of its own, first without a fault, and then once for each fault: a lost reply,
-        a lost request, silence until the session has expired, an outage that the sessions survive, and kill -9 with a restart. It
-        reports an ephemeral or a watch that does not come back, an orphan that blocks a queue, and a queue that nobody enters any more.
-        With --acts it also reports two instances that act at once, and that nobody acts. A watch that is set only once gets a note.
+        Runs several instances of the program against a built-in server, first without faults and then once per fault: a lost
+        reply, a lost request, network silence until the session expires, an outage that sessions survive, and kill -9 followed
+        by a restart. Reports ephemerals and watches that are not restored, orphaned znodes that block a queue, and queues that
+        no instance joins anymore. With --acts, it also reports when two instances act at the same time or none acts. Watches
+        that are set only once are listed as notes.
 
-        The program finds its server in QUORATE_SERVER. On its command line, {server} stands for that address, {instance} for its
-        number, {dir} for an empty folder, and {port} for a free port. Several runs go on at a time. A program that exits is restarted.
+        The server address is passed in QUORATE_SERVER. In the program's arguments, {server} expands to that address, {instance}
+        to the instance number, {dir} to an empty directory, and {port} to a free port. Runs execute in parallel. An instance
+        that exits is restarted.
 
-        Exit codes: 0: nothing was found. 1: a finding. 2: the command line or the program is not fit for a test. 3: too disturbed to tell.
+        Exit codes:
+        0: no problems found.
+        1: problems found.
+        2: invalid arguments, or the program cannot be tested.
+        3: inconclusive, because too many runs were disturbed.
         """;
 
     private readonly Argument<string[]> _program = new(JobOptions.ProgramName)
@@ -28,29 +34,30 @@ internal sealed class ChaosCommand
     };
 
     private readonly Option<string?> _acts = ValueOption.Of<string?>(
-        "--acts", "REGEX", "Matches a line that only the leader or lock holder prints, about once a second or more often.");
+        "--acts", "REGEX", "Matches a line that only the leader or lock holder prints, at least about once a second.");
 
     private readonly Option<string?> _ready = ValueOption.Of<string?>(
-        "--ready", "REGEX", "Matches a line that each instance prints when it has started. Without it, a second of rest counts.");
+        "--ready", "REGEX", "Matches a line that each instance prints once it has started. Default: wait until it is idle for one second.");
 
-    private readonly Option<int> _instances = ValueOption.Of("--instances", "COUNT", "How many instances run together.", static () => 2);
+    private readonly Option<int> _instances = ValueOption.Of("--instances", "COUNT", "Number of instances per run.", static () => 2);
 
     private readonly Option<double> _timeout = ValueOption.Of(
-        "--session-timeout", "SECONDS", "The session timeout that the program gets, whatever it asks for.", static () => 3.0);
+        "--session-timeout", "SECONDS", "The session timeout granted to the program, regardless of what it requests.", static () => 3.0);
 
     private readonly Option<string?> _only = ValueOption.Of<string?>(
-        "--only", "PLAN", "Runs only this plan from a report, as in 'silence 1'.");
+        "--only", "PLAN", "Run only this plan from a report, such as 'silence 1'.");
 
     private readonly Option<string[]> _skip = ValueOption.Of<string[]>(
-        "--skip", "PLAN", "Leaves out this plan, as for a known bug in a library. Can be repeated.");
+        "--skip", "PLAN", "Skip this plan, for example because of a known library bug. Can be repeated.");
 
     private readonly Option<int> _jobs = ValueOption.Of(
-        "--jobs", "COUNT", "The most runs at a time. Use 1 if the runs would share a database.", static () => 10);
+        "--jobs", "COUNT", "Maximum number of parallel runs. Use 1 if runs would share a database.", static () => 10);
 
     private readonly Option<string?> _upstream = ValueOption.Of<string?>(
-        "--upstream", "HOST:PORT", "Uses this server, such as a real ZooKeeper. The command works in a new subtree, and removes it.");
+        "--upstream", "HOST:PORT",
+        "Test against this server, such as a real ZooKeeper. Uses a temporary subtree and removes it afterwards.");
 
-    private readonly Option<bool> _json = ValueOption.Flag("--json", "Prints the report as one JSON object.");
+    private readonly Option<bool> _json = ValueOption.Flag("--json", "Print the report as a single JSON object.");
 
     public static Command Command()
     {
@@ -82,14 +89,14 @@ internal sealed class ChaosCommand
         }
         catch (RegexParseException e)
         {
-            throw new StartRefusedException($"{option.Name} is no regular expression: {e.Message}", e);
+            throw new StartRefusedException($"{option.Name} is not a valid regular expression: {e.Message}", e);
         }
     }
 
     private async Task<int> Invoke(ParseResult parsed)
     {
         if (!OperatingSystem.IsLinux() || !ProcessTree.CanBeSeen)
-            throw new StartRefusedException($"{Name} needs Linux with its own /proc, to follow a program's processes. Use a container.");
+            throw new StartRefusedException($"{Name} requires Linux with its own /proc to track the program's processes. Use a container.");
         var options = OptionsOf(parsed);
         var upstream = UpstreamOf(parsed);
         using var interrupt = new InterruptSignal();
@@ -119,17 +126,18 @@ internal sealed class ChaosCommand
         var words = parsed.GetRequiredValue(_program);
         if (JobOptions.IsMixedWithOptions(words, parsed.Tokens))
             throw new StartRefusedException(
-                $"'{words[0]}' is no option of {Name}. Put its options before --, and the whole program after it.");
+                $"'{words[0]}' is not an option for {Name}. Put options before -- and the program and its arguments after it.");
         var instances = parsed.GetValue(_instances);
         if (instances is < 1 or > ChaosOptions.InstancesMax)
-            throw new StartRefusedException($"{_instances.Name} {instances} is not allowed: 1 to {ChaosOptions.InstancesMax}.");
+            throw new StartRefusedException($"{_instances.Name} {instances} is not allowed: expected 1 to {ChaosOptions.InstancesMax}.");
         var seconds = parsed.GetValue(_timeout);
         if (seconds is not (>= ChaosOptions.TimeoutSecondsMin and <= ChaosOptions.TimeoutSecondsMax))
             throw new StartRefusedException(
-                $"{_timeout.Name} {seconds} is not allowed: {ChaosOptions.TimeoutSecondsMin} to {ChaosOptions.TimeoutSecondsMax} seconds.");
+                $"{_timeout.Name} {seconds} is not allowed: "
+                + $"expected {ChaosOptions.TimeoutSecondsMin} to {ChaosOptions.TimeoutSecondsMax} seconds.");
         var jobs = parsed.GetValue(_jobs);
         if (jobs is < 1 or > ChaosOptions.JobsMax)
-            throw new StartRefusedException($"{_jobs.Name} {jobs} is not allowed: 1 to {ChaosOptions.JobsMax}.");
+            throw new StartRefusedException($"{_jobs.Name} {jobs} is not allowed: expected 1 to {ChaosOptions.JobsMax}.");
         var only = parsed.GetValue(_only) is { } text ? PlanOf(_only, text, instances) : null;
         var skipped = Array.ConvertAll(parsed.GetValue(_skip) ?? [], each => PlanOf(_skip, each, instances));
         return new(
@@ -140,9 +148,10 @@ internal sealed class ChaosCommand
     private Plan PlanOf(Option option, string text, int instances)
     {
         var plan = Plan.Parse(text) ?? throw new StartRefusedException(
-            $"{option.Name} '{text}' is no plan. Copy one from a report, such as 'silence 1' or 'lost-reply 2 at create /lock/*'.");
+            $"{option.Name} '{text}' is not a valid plan. "
+            + "Copy one from a report, such as 'silence 1' or 'lost-reply 2 at create /lock/*'.");
         if (plan.Instance > instances || plan.Stage >= instances)
-            throw new StartRefusedException($"{option.Name} '{text}' needs more instances. Raise {_instances.Name}.");
+            throw new StartRefusedException($"{option.Name} '{text}' needs more instances. Increase {_instances.Name}.");
         return plan;
     }
 
@@ -152,6 +161,6 @@ internal sealed class ChaosCommand
             return null;
         return Uri.TryCreate($"tcp://{text}", UriKind.Absolute, out var uri) && uri is { Port: > 0, PathAndQuery: "/", UserInfo: "" }
             ? new(uri.IdnHost, uri.Port)
-            : throw new StartRefusedException($"{_upstream.Name} {text} is not the address of one server, such as 127.0.0.1:2181.");
+            : throw new StartRefusedException($"{_upstream.Name} {text} is not a single server address, such as 127.0.0.1:2181.");
     }
 }

@@ -23,8 +23,9 @@ internal sealed class CleanScript(Run run, TimeSpan warmUp)
             return null;
         if (Log.Overlap is not null)
             throw new StartRefusedException(
-                "Two instances acted at once, even without a fault. Check that the program works only if it has got the lock, and that "
-                + $"--acts matches only a line that the holder prints while it holds.\n{ChaosReport.Format(Story.Tell(Log.Events))}");
+                "Two instances acted at the same time, even without a fault. Check that the program does its work only after acquiring the "
+                + "lock, and that --acts matches only lines printed while the lock is held.\n"
+                + ChaosReport.Format(Story.Tell(Log.Events)));
         return new(Log.Events, _stages);
     }
 
@@ -50,13 +51,13 @@ internal sealed class CleanScript(Run run, TimeSpan warmUp)
         {
             var what = instance.HasExited ? "exited before it connected" : $"did not connect within {Run.StartLimit.TotalSeconds} s";
             throw new StartRefusedException(
-                $"Instance {instance.Number} {what}. The program must stay in the foreground, and take its server from QUORATE_SERVER or "
-                + $"from {{server}} on its command line. {instance.Output}");
+                $"Instance {instance.Number} {what}. The program must stay in the foreground and read the server address from "
+                + $"QUORATE_SERVER or from {{server}} on its command line. {instance.Output}");
         }
         if (run.Options.Ready is not null && !await UntilUnlessFailed(() => instance.IsReady, Run.StartLimit))
             throw new StartRefusedException(
-                $"--ready matched no line of instance {instance.Number} within {Run.StartLimit.TotalSeconds} s. Name a line that each "
-                + $"instance prints, also one that waits for its turn. {instance.Output}");
+                $"--ready matched no output from instance {instance.Number} within {Run.StartLimit.TotalSeconds} s. "
+                + $"Choose a line that every instance prints, even while waiting its turn. {instance.Output}");
         await run.UntilQuiet();
     }
 
@@ -80,10 +81,10 @@ internal sealed class CleanScript(Run run, TimeSpan warmUp)
     {
         var limit = $"{ActsLimit.TotalSeconds} s";
         if (_stages.Count > 0)
-            return $"No instance took over within {limit} after instance {Log.Stopped.Single()} had been stopped, even without a fault.";
+            return $"No instance took over within {limit} after instance {Log.Stopped.Single()} was stopped, even without a fault.";
         return Log.Events.Any(static each => each is RunEvent.Acted)
-            ? $"--acts matched fewer than {CleanRun.ActsNeeded} lines in {limit}. Name a line that the holder prints again and again."
-            : $"--acts matched no line within {limit}. Check the pattern, and that the program flushes each line.";
+            ? $"--acts matched fewer than {CleanRun.ActsNeeded} lines in {limit}. Choose a line that the holder prints repeatedly."
+            : $"--acts matched no output within {limit}. Check the pattern, and make sure the program flushes each line.";
     }
 
     private async Task<bool> UntilUnlessFailed(Func<bool> condition, TimeSpan limit)
@@ -92,6 +93,6 @@ internal sealed class CleanScript(Run run, TimeSpan warmUp)
         if (Log.Failure is not { } exit)
             return holds;
         throw new StartRefusedException(
-            $"Instance {exit.Instance} exited with {exit.Code}, even without a fault. {run.Instances[exit.Instance - 1].Output}");
+            $"Instance {exit.Instance} exited with code {exit.Code}, even without a fault. {run.Instances[exit.Instance - 1].Output}");
     }
 }

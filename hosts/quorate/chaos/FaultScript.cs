@@ -238,7 +238,7 @@ internal sealed class FaultScript(Run run, Plan plan, Baseline baseline)
             recovery.Observe(sample, Log.LastAct(remaining));
         }
         if (recovery.Verdict is [var finding, ..] && !_hasFault)
-            Log.Disturb($"the program differed from its clean run before any fault ({finding.Detail.TrimEnd('.')})");
+            Log.Disturb($"the program deviated from its baseline run before any fault was injected ({finding.Detail.TrimEnd('.')})");
         _findings = recovery.Verdict;
         _waited = _findings.Count > 0 ? Log.Now - began : null;
         return _findings.Count == 0;

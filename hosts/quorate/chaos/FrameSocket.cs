@@ -54,7 +54,7 @@ internal sealed class FrameSocket : IDisposable
     {
         var length = BinaryPrimitives.ReadInt32BigEndian(prefix);
         if (length is < 2 * sizeof(int) or > FrameBytesMax)
-            throw new InvalidDataException("bytes that are not ZooKeeper's plain protocol, perhaps TLS");
+            throw new InvalidDataException("data that is not in the plaintext ZooKeeper protocol (possibly TLS)");
         var frame = new byte[length];
         await _stream.ReadExactlyAsync(frame, cancel);
         return frame;

@@ -59,8 +59,8 @@ internal sealed class Instance : IAsyncDisposable
 
     /// <summary>Its last lines, indented, for an error message.</summary>
     public string Output => LastLines.Count == 0
-        ? "It has printed nothing."
-        : $"Its last lines:{string.Concat(LastLines.Select(static line => $"\n  {line}"))}";
+        ? "It produced no output."
+        : $"Last output:{string.Concat(LastLines.Select(static line => $"\n  {line}"))}";
 
     public bool IsBusy() => _guard?.IsBusy() == true;
 

@@ -20,7 +20,7 @@ internal sealed partial class PseudoTerminal : IDisposable
     {
         _master = OpenOrThrow("/dev/ptmx\0"u8, NonBlocking);
         if (Unlock(_master) != 0 || NameOf(_master, _buffer, (nuint)_buffer.Length) != 0)
-            throw new IOException("A pseudo-terminal cannot be set up. Mount /dev/pts.");
+            throw new IOException("Cannot set up a pseudo-terminal. Mount /dev/pts.");
         Device = OpenOrThrow(_buffer, 0);
     }
 
@@ -53,7 +53,7 @@ internal sealed partial class PseudoTerminal : IDisposable
     private static SafeFileHandle OpenOrThrow(ReadOnlySpan<byte> path, int flags) =>
         Open(path, flags | ReadAndWrite | NotControlling | CloseOnExec) is >= 0 and var descriptor
             ? new(descriptor, ownsHandle: true)
-            : throw new IOException($"A pseudo-terminal cannot be opened: {Marshal.GetLastPInvokeErrorMessage()}. Check /dev/ptmx.");
+            : throw new IOException($"Cannot open a pseudo-terminal: {Marshal.GetLastPInvokeErrorMessage()}. Check /dev/ptmx.");
 
     private void EndLine(Action<string> take)
     {

@@ -65,7 +65,7 @@ internal sealed class Run(ChaosOptions options, Testbed testbed) : IRelayOwner
         catch (NoAuthException e)
         {
             throw new StartRefusedException(
-                $"The program's ACLs hide its ephemerals. Let it log in with digest, or allow reads. {e.Message}", e);
+                $"The program's ACLs hide its ephemerals. Use digest authentication, or allow reads. {e.Message}", e);
         }
         catch (ZooException e)
         {
@@ -78,7 +78,7 @@ internal sealed class Run(ChaosOptions options, Testbed testbed) : IRelayOwner
         }
         cancel.ThrowIfCancellationRequested();
         if (_unsupported is not null)
-            throw new StartRefusedException($"The program has sent {_unsupported}. quorate chaos cannot pass that on.");
+            throw new StartRefusedException($"The program sent {_unsupported}, which quorate chaos cannot forward.");
     }
 
     /// <summary>Waits for a condition, but no longer than a limit. Returns whether it holds.</summary>
@@ -162,9 +162,9 @@ internal sealed class Run(ChaosOptions options, Testbed testbed) : IRelayOwner
 
     void IRelayOwner.AskedFor(TimeSpan timeout) => AskedTimeout = timeout > AskedTimeout ? timeout : AskedTimeout;
 
-    void IRelayOwner.ServerTook(TimeSpan time) => CheckDelay(time, "the server answered");
+    void IRelayOwner.ServerTook(TimeSpan time) => CheckDelay(time, "the server responded");
 
-    void IRelayOwner.ServerHungUp() => Log.Disturb("the server refused a connection, perhaps because of its maxClientCnxns");
+    void IRelayOwner.ServerHungUp() => Log.Disturb("the server refused a connection, possibly because of its maxClientCnxns limit");
 
     void IRelayOwner.LoggedIn(byte[] credential) => _subtree.LogIn(credential);
 
@@ -214,7 +214,7 @@ internal sealed class Run(ChaosOptions options, Testbed testbed) : IRelayOwner
                 instance.Supervise();
             }
             if (Log.Connected.Count > 0)
-                CheckDelay(Log.Now - due, "a timer of the relay fired");
+                CheckDelay(Log.Now - due, "a relay timer fired");
         }
     }
 

@@ -30,7 +30,7 @@ internal sealed class Sweep(ChaosOptions options, Testbed testbed, ProgressLine 
         catch (Exception) when (cancel.IsCancellationRequested)
         {
             if (_baseline is null)
-                return ChaosReport.WithoutBaseline(TrialOutcome.Open, "No fault has been tried yet.", _runs);
+                return ChaosReport.WithoutBaseline(TrialOutcome.Open, "No faults have been injected yet.", _runs);
         }
         if (_baseline is null)
             return ChaosReport.WithoutBaseline(
@@ -41,7 +41,7 @@ internal sealed class Sweep(ChaosOptions options, Testbed testbed, ProgressLine 
 
     private async Task RunAll(CancellationToken cancel)
     {
-        progress.Show("Learning what is normal, without a fault");
+        progress.Show("Recording a baseline without faults");
         for (var left = CleanRuns; left > 0; left -= options.Jobs)
             await SideBySide(Math.Min(left, options.Jobs), AddCleanRun, cancel);
         if (_cleanRuns.Count < CleanRuns)
@@ -49,7 +49,8 @@ internal sealed class Sweep(ChaosOptions options, Testbed testbed, ProgressLine 
         var baseline = new Baseline(_cleanRuns);
         if (!baseline.HasSubject)
             throw new StartRefusedException(
-                "The program has created no ephemeral and kept no watch, so there is nothing to check. If it starts slowly, give --ready.");
+                "The program created no ephemerals and kept no watches, so there is nothing to check. "
+                + "If it is slow to start, use --ready.");
 
         _trials = PlansToRun(baseline).ConvertAll(plan => new Trial(plan, isExcluded: options.Skipped.Contains(plan)));
         if (_trials.TrueForAll(static trial => trial.Outcome == TrialOutcome.Skipped))
@@ -64,7 +65,8 @@ internal sealed class Sweep(ChaosOptions options, Testbed testbed, ProgressLine 
     {
         var afterRewrite = _trials.SelectMany(static trial => trial.Counted).SelectMany(static run => run.SpentWatches);
         return baseline.SpentWatches.Union(afterRewrite).Select(SpentWatches.NoteOn)
-            .Concat(options.Skipped.Except(baseline.Plans).Select(static plan => $"--skip '{plan}' matches no plan of this program."));
+            .Concat(options.Skipped.Except(baseline.Plans).Select(static plan =>
+                $"--skip '{plan}' does not match any plan for this program."));
     }
 
     /// <summary>Runs tasks side by side. The failure of one ends the others, and is thrown when all have cleaned up.</summary>
@@ -120,7 +122,7 @@ internal sealed class Sweep(ChaosOptions options, Testbed testbed, ProgressLine 
         var hasPlace = only.Request is null || _cleanRuns.Exists(run => run.Points().Any(each => only.IsAt(each.Point)));
         if (!hasPlace)
             throw new StartRefusedException(
-                $"The program has not sent the request of --only '{only}'. Choose one of its plans:\n  "
+                $"The program never sent the request in --only '{only}'. Choose one of these plans:\n  "
                 + string.Join("\n  ", baseline.Plans));
         return [only];
     }

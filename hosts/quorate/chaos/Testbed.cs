@@ -58,7 +58,8 @@ internal sealed class Testbed : IAsyncDisposable
             {
             }
         }
-        throw new StartRefusedException($"No port from {FirstPort} to {FirstPort + Ports - 1} is free. Stop some programs.");
+        throw new StartRefusedException(
+            $"No free port between {FirstPort} and {FirstPort + Ports - 1}. Stop some of the programs that use them.");
     }
 
     /// <summary>Creates a folder, and returns its full path.</summary>
@@ -110,7 +111,7 @@ internal sealed class Testbed : IAsyncDisposable
         }
         catch (ZooException e)
         {
-            await Console.Error.WriteLineAsync($"quorate: {_root} is left on the upstream server. Delete it there. {e.Message}");
+            await Console.Error.WriteLineAsync($"quorate: {_root} was left behind on the upstream server. Delete it manually. {e.Message}");
         }
     }
 

@@ -9,11 +9,12 @@ internal static class Acl
         var entries = new Argument<string[]>("ENTRIES")
         {
             Description =
-                "The new list: scheme:id:permissions, with the letters c (create children), d (delete them), r, w and a (set the ACL).",
+                "The new ACL entries, as scheme:id:permissions. "
+                + "Permissions: c (create children), d (delete children), r (read), w (write), a (set the ACL).",
             Arity = ArgumentArity.ZeroOrMore,
         };
         return DataCommand.Create(
-            "acl", "Shows who may do what with a znode, or replaces that list.", [path, entries],
+            "acl", "Shows or replaces a znode's access control list (ACL).", [path, entries],
             async (client, parsed, output, cancel) =>
             {
                 var name = parsed.GetValue(path)!;

@@ -34,5 +34,5 @@ internal static class AclText
     }
 
     private static StartRefusedException Malformed(string text) =>
-        new($"'{text}' is no ACL entry. Expected: scheme:id:permissions, for example world:anyone:r or digest:user:hash:cdrwa.");
+        new($"'{text}' is not a valid ACL entry. Expected: scheme:id:permissions, for example world:anyone:r or digest:user:hash:cdrwa.");
 }

@@ -7,14 +7,15 @@ internal static class Create
     {
         var path = new Argument<string>("PATH") { Description = "The znode. Its parent must exist, unless --parents is given." };
         var data = new DataInput();
-        var sequential = new Option<bool>("--sequential") { Description = "Add a number of ten digits to the name." };
-        var ephemeral = new Option<bool>("--ephemeral") { Description = "Delete the znode when this command ends: press Ctrl-C." };
-        var container = new Option<bool>("--container") { Description = "Delete the znode some time after its last child." };
-        var ttl = ValueOption.Of<TimeSpan?>("--ttl", "[D.]HH:MM:SS", "Delete the znode after this time without changes and children.");
-        var parents = new Option<bool>("--parents", "-p") { Description = "Create missing ancestors; an existing znode is no error." };
-        var acl = ValueOption.Of<string[]>("--acl", "SCHEME:ID:PERMISSIONS", "Who may do what, as in world:anyone:r.");
+        var sequential = new Option<bool>("--sequential") { Description = "Append a ten-digit sequence number to the name." };
+        var ephemeral = new Option<bool>("--ephemeral") { Description = "Delete the znode when this command exits (Ctrl-C)." };
+        var container = new Option<bool>("--container") { Description = "Delete the znode some time after its last child is deleted." };
+        var ttl = ValueOption.Of<TimeSpan?>("--ttl", "[D.]HH:MM:SS",
+            "Delete the znode once it has no children and has not changed for this long.");
+        var parents = new Option<bool>("--parents", "-p") { Description = "Create missing parents; no error if the znode exists." };
+        var acl = ValueOption.Of<string[]>("--acl", "SCHEME:ID:PERMISSIONS", "An ACL entry, such as world:anyone:r.");
         return DataCommand.Create(
-            "create", "Creates a znode, and prints its path.", [path, .. data.Symbols, sequential, ephemeral, container, ttl, parents, acl],
+            "create", "Creates a znode and prints its path.", [path, .. data.Symbols, sequential, ephemeral, container, ttl, parents, acl],
             async (client, parsed, output, cancel) =>
             {
                 var kind = KindOf(
@@ -66,7 +67,8 @@ internal static class Create
             (false, false, true, false) => ZnodeKind.Container,
             (false, false, false, true) => ZnodeKind.PersistentTtl,
             (true, false, false, true) => ZnodeKind.PersistentSequentialTtl,
-            _ => throw new StartRefusedException("--ephemeral, --container and --ttl exclude each other, and containers have no numbers."),
+            _ => throw new StartRefusedException(
+                "--ephemeral, --container and --ttl are mutually exclusive, and containers cannot be sequential."),
         };
 
     /// <summary>Keeps the session, and with it the znode, until the command is interrupted or another client deletes the znode.</summary>

@@ -16,7 +16,10 @@ internal static class DataCommand
     private const string ExitCodes = """
 
 
-        Exit code 0: done. 1: refused, and nothing was changed. 2: no server answered, or the command stopped halfway.
+        Exit codes:
+        0: success.
+        1: rejected; nothing was changed.
+        2: no server responded, or the command stopped partway.
         """;
 
     /// <summary>Creates a command.</summary>
@@ -52,7 +55,7 @@ internal static class DataCommand
             }
             catch (OperationCanceledException) when (interrupt.ExitCode is { } code)
             {
-                return output.Changes is null ? code : CommandLines.Fail($"The command was interrupted. It has {output.Changes}.", code);
+                return output.Changes is null ? code : CommandLines.Fail($"The command was interrupted after it {output.Changes}.", code);
             }
             catch (Exception e) when (e is ZooException or ArgumentException or StartRefusedException)
             {

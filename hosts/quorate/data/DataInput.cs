@@ -11,11 +11,11 @@ internal sealed class DataInput
 
     private readonly Argument<string?> _text = new("DATA")
     {
-        Description = "The data as text. Outside of the shell, - is the standard input.",
+        Description = "The data, as text. Outside the shell, - reads standard input.",
         Arity = ArgumentArity.ZeroOrOne,
     };
 
-    private readonly Option<string?> _file = new("--file") { Description = "A file with the data.", HelpName = "FILE" };
+    private readonly Option<string?> _file = new("--file") { Description = "Read the data from this file.", HelpName = "FILE" };
 
     /// <summary>The argument and the option.</summary>
     public Symbol[] Symbols => [_text, _file];
@@ -37,8 +37,8 @@ internal sealed class DataInput
         catch (ConnectionLossException)
         {
             throw new StartRefusedException(
-                $"Nothing was written to {path}: the server has closed the connection, as it does if a request is longer than its "
-                + $"jute.maxbuffer. The data have {data.Length} bytes. Shorten them, or raise jute.maxbuffer on all servers.");
+                $"Nothing was written to {path}: the server closed the connection, which happens when a request exceeds jute.maxbuffer. "
+                + $"The data is {data.Length} bytes long. Reduce its size, or raise jute.maxbuffer on all servers.");
         }
         catch (ZooException)
         {
@@ -52,7 +52,7 @@ internal sealed class DataInput
         var text = parsed.GetValue(_text);
         var file = parsed.GetValue(_file);
         if (text is not null && file is not null)
-            throw new StartRefusedException("DATA and --file exclude each other.");
+            throw new StartRefusedException("DATA and --file are mutually exclusive.");
         if (file is null && (text is not "-" || SessionOptions.Shared is not null))   // the input of a shell has its commands
             return text is null ? null : Encoding.UTF8.GetBytes(text);
         try
@@ -61,7 +61,7 @@ internal sealed class DataInput
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new StartRefusedException($"Cannot read {file ?? "the standard input"}: {e.Message}");
+            throw new StartRefusedException($"Cannot read {file ?? "standard input"}: {e.Message}");
         }
     }
 }

@@ -105,7 +105,7 @@ internal sealed class DataOutput(bool isJson) : IDisposable
     {
         Line($"created    {ReportRows.Time(stat.Ctime)}  zxid {stat.Czxid}");
         Line($"modified   {ReportRows.Time(stat.Mtime)}  zxid {stat.Mzxid}");
-        Line($"version    {stat.Version}  of the ACL {stat.Aversion}");
+        Line($"version    {stat.Version}  ACL version {stat.Aversion}");
         Line($"data       {stat.DataLength} bytes");
         Line($"children   {stat.NumChildren}  version {stat.Cversion}  zxid {stat.Pzxid}");
         if (stat.EphemeralOwner.Value != 0)

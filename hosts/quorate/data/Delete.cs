@@ -6,7 +6,7 @@ internal static class Delete
     public static Command Command()
     {
         var path = new Argument<string>("PATH") { Description = "The znode." };
-        var recursive = new Option<bool>("--recursive", "-r") { Description = "Delete everything below the znode as well." };
+        var recursive = new Option<bool>("--recursive", "-r") { Description = "Also delete all descendants." };
         var version = Set.Version();
         return DataCommand.Create(
             "delete", "Deletes a znode.", [path, recursive, version],

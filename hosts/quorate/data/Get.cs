@@ -6,9 +6,9 @@ internal static class Get
     public static Command Command()
     {
         var path = new Argument<string>("PATH") { Description = "The znode." };
-        var stat = new Option<bool>("--stat") { Description = "Print versions, times and sizes after the data." };
+        var stat = new Option<bool>("--stat") { Description = "Print versions, timestamps and sizes after the data." };
         return DataCommand.Create(
-            "get", "Prints the data of a znode, byte for byte. On a terminal, control characters are escaped.", [path, stat],
+            "get", "Prints a znode's data, byte for byte. On a terminal, control characters are escaped.", [path, stat],
             async (client, parsed, output, cancel) =>
             {
                 var znode = await client.GetDataAsync(parsed.GetValue(path)!, cancel);

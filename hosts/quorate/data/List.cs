@@ -8,8 +8,8 @@ internal static class List
     public static Command Command()
     {
         var path = new Argument<string>("PATH") { Description = "The znode.", DefaultValueFactory = static _ => "/" };
-        var tree = new Option<bool>("--tree", "-R") { Description = "List everything below the znode." };
-        var stat = new Option<bool>("--stat", "-l") { Description = "Show size, version, time and owner of each znode." };
+        var tree = new Option<bool>("--tree", "-R") { Description = "List all descendants." };
+        var stat = new Option<bool>("--stat", "-l") { Description = "Show each znode's size, version, modification time and owner." };
         return DataCommand.Create(
             "ls", "Lists the children of a znode, sorted by name.", [path, tree, stat],
             (client, parsed, output, cancel) =>

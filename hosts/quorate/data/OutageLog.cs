@@ -16,7 +16,7 @@ internal sealed class OutageLog
     /// <param name="now">The time on a monotonic clock.</param>
     public string? Connected(TimeSpan now)
     {
-        var line = _isLogged ? $"Connected again after {(now - _since!.Value).TotalSeconds:0} s." : null;
+        var line = _isLogged ? $"Reconnected after {(now - _since!.Value).TotalSeconds:0} s." : null;
         _since = null;
         _isLogged = _isErrorLogged = false;
         return line;

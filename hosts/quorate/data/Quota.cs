@@ -11,25 +11,26 @@ internal static class Quota
 
     private static readonly (string Key, string Name, string Description)[] Limits =
     [
-        ("count", "--count", "The number of znodes from which on the usage is too high. Nothing is refused."),
-        ("bytes", "--bytes", "The number of data bytes from which on the usage is too high. Nothing is refused."),
-        ("countHardLimit", "--hard-count", "The number of znodes beyond which creates are refused, if enforceQuota is set."),
-        ("byteHardLimit", "--hard-bytes", "The number of data bytes beyond which writes are refused, if enforceQuota is set."),
+        ("count", "--count", "Soft limit on the znode count. Requests are not rejected."),
+        ("bytes", "--bytes", "Soft limit on the data size, in bytes. Requests are not rejected."),
+        ("countHardLimit", "--hard-count", "Hard limit on the znode count. Creates that exceed it are rejected if enforceQuota is set."),
+        ("byteHardLimit", "--hard-bytes",
+            "Hard limit on the data size, in bytes. Writes that exceed it are rejected if enforceQuota is set."),
     ];
 
     public static Command Command()
     {
-        var path = new Argument<string>("PATH") { Description = "The top of the subtree." };
+        var path = new Argument<string>("PATH") { Description = "The root of the subtree." };
         var remove = new Option<bool>("--remove") { Description = "Remove the quota." };
         var options = Array.ConvertAll(
             Limits, static limit => new Option<long?>(limit.Name) { Description = limit.Description, HelpName = "N" });
         return DataCommand.Create(
-            "quota", "Shows, sets or removes the quota of a subtree.", [path, .. options, remove],
+            "quota", "Shows, sets or removes the quota on a subtree.", [path, .. options, remove],
             async (client, parsed, output, cancel) =>
             {
                 var folder = Folder + parsed.GetValue(path)!.TrimEnd('/');
                 if (folder.Length == Folder.Length)
-                    throw new StartRefusedException("The root can have no quota.");
+                    throw new StartRefusedException("The root znode cannot have a quota.");
                 if (parsed.GetValue(remove))
                 {
                     await client.Transaction().Delete(folder + StatsName).Delete(folder + LimitsName).CommitAsync(cancel);
@@ -40,7 +41,7 @@ internal static class Quota
                 if (wanted.Length > 0)
                 {
                     await SetLimits(client, parsed.GetValue(path)!, folder, wanted, cancel);
-                    output.Changes = $"set the quota of {parsed.GetValue(path)}";
+                    output.Changes = $"set the quota on {parsed.GetValue(path)}";
                 }
                 await Show(client, folder, output, cancel);
             });

@@ -13,32 +13,33 @@ internal sealed class SessionOptions
 
     private readonly Option<string> _server = new("--server", "-s")
     {
-        Description = $"The servers, as in host:port,host:port/chroot. Without it, {ServerVariable} counts.",
+        Description = $"The servers, as host:port,host:port/chroot. Environment variable: {ServerVariable}.",
         HelpName = "SERVERS",
         DefaultValueFactory =
             static _ => Environment.GetEnvironmentVariable(ServerVariable) is { Length: > 0 } servers ? servers : LocalServer,
     };
 
     private readonly Option<string?> _folder = ValueOption.Of<string?>("--dir", "PATH",
-        "The data folder or the zoo.cfg of a server on this machine. You are its super user then, without a password.");
+        "The data directory or zoo.cfg of a local server. Connects as the superuser, without a password.");
 
     private readonly Option<string[]> _identities = ValueOption.Of<string[]>("--auth", "SCHEME:CREDENTIAL",
-        $"An identity, as in digest:user:password. {IdentityVariable} can hold one, which other users cannot read.");
+        $"Credentials, such as digest:user:password. To hide them from other users, set {IdentityVariable} instead.");
 
-    private readonly Option<int> _wait = ValueOption.Wait("How long to wait for a server that answers.", WaitSeconds, least: 1);
+    private readonly Option<int> _wait = ValueOption.Wait("How long to wait for a server to respond.", WaitSeconds, least: 1);
 
     private readonly Option<bool> _tls = new("--tls")
     {
-        Description = "Connect with TLS, as the other TLS options imply. Without it, QUORATE_TLS=true counts.",
+        Description = "Connect with TLS. Implied by the other TLS options and by QUORATE_TLS=true.",
         DefaultValueFactory = static _ =>
             Environment.GetEnvironmentVariable("QUORATE_TLS")?.ToUpperInvariant() is not (null or "" or "FALSE" or "NO" or "OFF" or "0"),
     };
 
     private readonly Option<string?> _authority =
-        PemFile("--tls-ca", "QUORATE_TLS_CA", "The authorities to trust, in place of those of the system.");
+        PemFile("--tls-ca", "QUORATE_TLS_CA", "CA certificates to trust instead of the system trust store.");
 
-    private readonly Option<string?> _certificate = PemFile("--tls-cert", "QUORATE_TLS_CERT", "The certificate of this client.");
-    private readonly Option<string?> _key = PemFile("--tls-key", "QUORATE_TLS_KEY", "Its private key, if that is in another file.");
+    private readonly Option<string?> _certificate = PemFile("--tls-cert", "QUORATE_TLS_CERT", "The client certificate.");
+    private readonly Option<string?> _key = PemFile("--tls-key", "QUORATE_TLS_KEY",
+        "The client's private key, if it is in a separate file.");
 
     /// <summary>The session of quorate shell, in which its commands run; null outside of it.</summary>
     public static ZooClient? Shared { get; set; }
@@ -79,7 +80,7 @@ internal sealed class SessionOptions
         MaxReplyBytes = ReplyBytesMax,
         Tls = TlsOf(parsed),
         Transport = parsed.GetValue(_folder) is not { } place ? null
-            : parsed.GetResult(_server) is { Implicit: false } ? throw new ArgumentException("--server and --dir exclude each other.")
+            : parsed.GetResult(_server) is { Implicit: false } ? throw new ArgumentException("--server and --dir are mutually exclusive.")
             : RunningMember.TransportTo(MemberFolder.OfRunning(place)),
     };
 
@@ -115,19 +116,20 @@ internal sealed class SessionOptions
         parsed.GetValue(_identities) is { Length: > 0 } given ? given : IdentitiesOfVariable(),
         static identity => identity.Split(':', 2) is [{ Length: > 0 } scheme, var credential]
             ? (scheme, Encoding.UTF8.GetBytes(credential))
-            : throw new ArgumentException($"An identity (--auth, {IdentityVariable}) has no scheme. Expected: digest:user:password."));
+            : throw new ArgumentException(
+                $"The credentials in --auth or {IdentityVariable} have no scheme. Expected: digest:user:password."));
 
     private static string[] IdentitiesOfVariable()
     {
         if (Environment.GetEnvironmentVariable(IdentityVariable) is not { Length: > 0 } identity)
             return [];
         if (identity.Contains(InputText.Replacement, StringComparison.Ordinal))
-            throw new ArgumentException($"{IdentityVariable} is not UTF-8. Convert it, as with iconv.");
+            throw new ArgumentException($"{IdentityVariable} is not valid UTF-8. Convert it, for example with iconv.");
         return [identity];
     }
 
     private static Option<string?> PemFile(string name, string variable, string description) => ValueOption.Of<string?>(
-        name, "PEM_FILE", $"{description} Without it, {variable} counts.",
+        name, "PEM_FILE", $"{description} Environment variable: {variable}.",
         () => Environment.GetEnvironmentVariable(variable) is { Length: > 0 } file ? file : null);
 
     private PemTlsOptions? TlsOf(ParseResult parsed)
@@ -137,7 +139,7 @@ internal sealed class SessionOptions
         var key = parsed.GetValue(_key);
         Array.ForEach<string?>([authority, certificate, key], SafePaths.RefusePlanted);   // the environment can name them, too
         if (certificate is null && key is not null)
-            throw new ArgumentException($"The key '{key}' has no certificate. Name its file with --tls-cert.");
+            throw new ArgumentException($"The key '{key}' has no certificate. Specify one with --tls-cert.");
         var usesTls = (authority ?? certificate) is not null || parsed.GetValue(_tls);
         return usesTls ? new PemTlsOptions(authority, certificate, key, SafePaths.OpenRead) : null;
     }

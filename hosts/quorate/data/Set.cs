@@ -9,19 +9,19 @@ internal static class Set
         var data = new DataInput();
         var version = Version();
         return DataCommand.Create(
-            "set", "Replaces the data of a znode.", [path, .. data.Symbols, version],
+            "set", "Replaces a znode's data.", [path, .. data.Symbols, version],
             async (client, parsed, output, cancel) =>
             {
                 var name = parsed.GetValue(path)!;
                 var bytes = await data.ReadAsync(parsed, cancel)
-                    ?? throw new StartRefusedException("There are no data. Give DATA, --file FILE, or - for the standard input.");
+                    ?? throw new StartRefusedException("No data given. Specify DATA, --file FILE, or - for standard input.");
                 await DataInput.CheckLength(client, name, bytes, cancel);
                 var stat = await client.SetDataAsync(name, bytes, parsed.GetValue(version) ?? ZooClient.AnyVersion, cancel);
                 output.Changes = $"set the data of {name}";
-                output.Result($"{name} has version {stat.Version}.", name, stat);
+                output.Result($"{name} is now at version {stat.Version}.", name, stat);
             });
     }
 
     /// <summary>Creates the option for the version that a znode must have.</summary>
-    public static Option<int?> Version() => new("--version") { Description = "Refuse unless the znode has this version.", HelpName = "N" };
+    public static Option<int?> Version() => new("--version") { Description = "Fail unless the znode is at this version.", HelpName = "N" };
 }

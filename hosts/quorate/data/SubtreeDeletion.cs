@@ -22,7 +22,7 @@ internal sealed class SubtreeDeletion(ZooClient client, string root, int version
     public async Task<int> Run()
     {
         if (root.Trim('/').Length == 0)
-            throw new StartRefusedException("The root cannot be deleted. Name the znodes below it.");
+            throw new StartRefusedException("The root cannot be deleted. Specify its children instead.");
         for (var attempt = 1; ; attempt++)
             try
             {
@@ -148,7 +148,7 @@ internal sealed class SubtreeDeletion(ZooClient client, string root, int version
             transaction.Delete(path, VersionOf(path));
 
         var before = output.Changes;
-        output.Changes = $"deleted either {_deleted} or {_deleted + batch.Count} znodes of {root}";
+        output.Changes = $"deleted either {_deleted} or {_deleted + batch.Count} znodes in {root}";
         try
         {
             await transaction.CommitAsync(cancel);
@@ -159,7 +159,7 @@ internal sealed class SubtreeDeletion(ZooClient client, string root, int version
             throw;
         }
         _deleted += batch.Count;
-        output.Changes = $"deleted {ReportRows.Count(_deleted, "znode")} of {root}";
+        output.Changes = $"deleted {ReportRows.Count(_deleted, "znode")} in {root}";
     }
 
     private int VersionOf(string path) => path == root ? version : ZooClient.AnyVersion;

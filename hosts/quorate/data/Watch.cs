@@ -5,14 +5,14 @@ internal static class Watch
 {
     public static Command Command()
     {
-        var path = new Argument<string>("PATH") { Description = "The znode. It need not exist." };
-        var recursive = new Option<bool>("--recursive", "-r") { Description = "Watch everything below the znode as well." };
-        var data = new Option<bool>("--data") { Description = "Print the data of created and changed znodes as well." };
+        var path = new Argument<string>("PATH") { Description = "The znode. It does not have to exist." };
+        var recursive = new Option<bool>("--recursive", "-r") { Description = "Also watch all descendants." };
+        var data = new Option<bool>("--data") { Description = "Also print the data of created and changed znodes." };
         return DataCommand.Create(
             "watch", """
-            Prints changes of a znode and of its list of children. It runs until you press Ctrl-C.
+            Prints changes to a znode and its child list. Runs until you press Ctrl-C.
 
-            The data are read after the event. If a znode changes again in between, you see the newer data twice.
+            The data is read after the event arrives. If the znode changes again in between, you see the newer data twice.
             """, [path, recursive, data],
             async (client, parsed, output, cancel) =>
             {

@@ -8,22 +8,22 @@ internal sealed class DnsCommand
 {
     private const int Refused = 1;
 
-    private readonly Option<IPEndPoint> _listen = Address("--listen", "The address for DNS over UDP and TCP.");
-    private readonly Option<IPEndPoint> _http = Address("--http", "The address for Prometheus' http_sd, at the path /http_sd.");
+    private readonly Option<IPEndPoint> _listen = Address("--listen", "The DNS listen address (UDP and TCP).");
+    private readonly Option<IPEndPoint> _http = Address("--http", "The listen address for Prometheus service discovery (/http_sd).");
 
     private readonly Option<string[]> _leaders = ValueOption.Of<string[]>("--leader", "NAME=PATH",
-        "Answer NAME.leader.quorate with the leader of the election at PATH. Can be repeated.");
+        "Resolve NAME.leader.quorate to the leader of the election at PATH. Can be repeated.");
 
     private readonly Option<ServiceLayout> _layout = new("--layout") { Description = "How the instances are stored." };
 
     private readonly Option<string?> _root = ValueOption.Of<string?>("--root", "PATH",
-        $"The znode above the services. Without it: {ServiceRegistry.DefaultRoot}, or /dubbo for the layout Dubbo.");
+        $"The parent znode of all services. Default: {ServiceRegistry.DefaultRoot}, or /dubbo for the Dubbo layout.");
 
     private readonly Option<bool> _suspects = ValueOption.Flag("--keep-suspects",
-        "Keep answering with instances that have vanished together. Another program can have their address by then.");
+        "Keep returning instances that disappeared at the same time. Their addresses may since have been reused.");
 
     private readonly Option<string?> _cache = ValueOption.Of<string?>("--cache", "DIR",
-        "A folder for the last lists of instances, so that this command can start while no server answers.");
+        "A directory for caching instance lists, so that this command can start when no server is reachable.");
 
     private readonly Command _command;
     private readonly SessionOptions _session;
@@ -34,9 +34,9 @@ internal sealed class DnsCommand
         _command = new("dns", """
             Answers DNS queries for services and leaders. Runs until you press Ctrl-C.
 
-            SERVICE.service.quorate has the records A, AAAA and SRV of the instances. While no server answers, these are the last known
-            ones. NAME.leader.quorate is answered only after a majority of the servers has confirmed the leader. Names outside of
-            .quorate are refused. Every program that can reach the ports learns the addresses.
+            SERVICE.service.quorate resolves to A, AAAA and SRV records for the service's instances. If no server is reachable, the
+            last known records are returned. NAME.leader.quorate resolves only after a majority of the servers has confirmed the
+            leader. Queries outside .quorate are refused. Anyone who can reach the ports can look up the addresses.
             """) { _listen, _http, _leaders, _layout, _root, _suspects, _cache };
         _session = new(_command);
         _command.SetAction((parsed, _) => Run(parsed));
@@ -54,7 +54,7 @@ internal sealed class DnsCommand
             var text = result.Tokens[0].Value;
             if (IPEndPoint.TryParse(text, out var address) && text.EndsWith($":{address.Port}", StringComparison.Ordinal))
                 return address;
-            result.AddError($"{name} {text} is not an IP address with a port, such as 127.0.0.1:8600 or [::1]:8600.");
+            result.AddError($"{name} {text} is not an IP address and port, such as 127.0.0.1:8600 or [::1]:8600.");
             return null;
         },
     };
@@ -79,7 +79,7 @@ internal sealed class DnsCommand
                 new(address.Address.ToString(), address.Port, "http"), TimeSpan.FromMinutes(1), new(),
                 new PrometheusTargets(directory).Find, NullLogger.Instance);
             await (http?.Run() ?? Task.CompletedTask);
-            Console.WriteLine($"Answering DNS on {dns.Endpoint}{(http is null ? "" : $", and http://{http.Endpoint}/http_sd")}.");
+            Console.WriteLine($"Serving DNS on {dns.Endpoint}{(http is null ? "" : $", and http://{http.Endpoint}/http_sd")}.");
             await await Task.WhenAny(directory.Follow(interrupt.Token), dns.Serve(interrupt.Token));
             return 0;
         }
@@ -103,9 +103,9 @@ internal sealed class DnsCommand
         var elections = new Dictionary<string, LeaderElection>(StringComparer.OrdinalIgnoreCase);
         foreach (var leader in parsed.GetValue(_leaders) ?? [])
             if (leader.Split('=', 2) is not [var name, var path] || !DnsZone.IsName(name))
-                throw new ArgumentException($"--leader {leader} is not a DNS name with a path, such as billing=/billing/leader.");
+                throw new ArgumentException($"--leader {leader} is not a DNS name and a path, such as billing=/billing/leader.");
             else if (!elections.TryAdd(name, connection.Election(path)))
-                throw new ArgumentException($"--leader names {name} twice. Give each election a name of its own.");
+                throw new ArgumentException($"--leader specifies {name} twice. Give each election a unique name.");
         return elections;
     }
 }

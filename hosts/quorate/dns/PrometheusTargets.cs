@@ -12,7 +12,7 @@ internal sealed class PrometheusTargets(ServiceDirectory directory)
     public async Task<Page> Find(HttpRequest request)
     {
         if (request.Path != "/http_sd")
-            return Page.Text(StatusCodes.Status404NotFound, "There is no such page. The targets are at /http_sd?service=NAME.");
+            return Page.Text(StatusCodes.Status404NotFound, "Page not found. The targets are at /http_sd?service=NAME.");
         // Prometheus keeps its targets after an error, and would drop them after an incomplete list.
         if (directory.Services is not { } services)
             return Unknown("the services");
@@ -30,7 +30,8 @@ internal sealed class PrometheusTargets(ServiceDirectory directory)
     }
 
     private static Page Unknown(string what) => Page.Text(
-        StatusCodes.Status503ServiceUnavailable, $"No server has listed {what} yet. Check the options --server and --auth of quorate dns.");
+        StatusCodes.Status503ServiceUnavailable,
+        $"No server has returned {what} yet. Check the --server and --auth options of quorate dns.");
 
     private static JsonObject GroupOf(ServiceInstance instance)
     {

@@ -25,11 +25,11 @@ internal sealed class BackupFile : IDisk
         _replaces = replaces;
         DataFolder.RefuseAsOutput(_path);
         if (Directory.Exists(_path))
-            throw new StartRefusedException($"{_path} is a folder. Give the name of a file: --to FILE.");
+            throw new StartRefusedException($"{_path} is a directory. Specify a file name: --to FILE.");
         if (!Directory.Exists(Path.GetDirectoryName(_path)))
-            throw new StartRefusedException($"{_path} cannot be created: the folder {Path.GetDirectoryName(_path)} does not exist.");
+            throw new StartRefusedException($"{_path} cannot be created: the directory {Path.GetDirectoryName(_path)} does not exist.");
         if (!replaces && File.Exists(_path))
-            throw new StartRefusedException($"{_path} exists. Choose another name, or replace the file with --force.");
+            throw new StartRefusedException($"{_path} already exists. Choose another name, or use --force to overwrite it.");
         try
         {
             DeleteAbandonedParts();
@@ -99,14 +99,15 @@ internal sealed class BackupFile : IDisk
         _ = FileSync.TryForgetCached(_handle, out _);   // the flush has succeeded, so checking the cached copy is enough
         var reading = Read(PartPath);
         if (reading.Summary is not { } summary)
-            throw new StartRefusedException($"The new backup could not be restored, and is deleted: {reading.Refusal}");
+            throw new StartRefusedException($"The new backup was deleted because it could not be restored: {reading.Refusal}");
         try
         {
             FileSync.Rename(PartPath, _path, _replaces);
         }
         catch (IOException e) when (e.HResult == Busy)
         {
-            throw new StartRefusedException($"{_path} is a mount point, so it stays. Mount its folder, or use: --to - > FILE", e);
+            throw new StartRefusedException(
+                $"{_path} is a mount point and cannot be replaced. Mount its parent directory instead, or use: --to - > FILE", e);
         }
         _isFinished = true;
         return summary;

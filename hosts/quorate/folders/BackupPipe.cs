@@ -20,7 +20,8 @@ internal sealed partial class BackupPipe : IDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new StartRefusedException($"The draft cannot be created in {Path.GetTempPath()} (TMPDIR). Name a writable folder.", e);
+            throw new StartRefusedException(
+                $"Cannot create a temporary file in {Path.GetTempPath()} (TMPDIR). Specify a writable directory.", e);
         }
     }
 
@@ -41,10 +42,10 @@ internal sealed partial class BackupPipe : IDisposable
             if (OperatingSystem.IsWindows() || IsTerminal((int)target.SafeFileHandle.DangerousGetHandle()) == 0)
                 return new(target);
             target.Dispose();
-            throw new StartRefusedException($"{to} is a terminal. Send the backup to a program or a file: --to - | gzip > FILE");
+            throw new StartRefusedException($"{to} is a terminal. Pipe or redirect the backup: --to - | gzip > FILE");
         }
         if (!Console.IsOutputRedirected)
-            throw new StartRefusedException("Standard output is a terminal. Send the backup to a program or a file: --to - | gzip > FILE");
+            throw new StartRefusedException("Standard output is a terminal. Pipe or redirect the backup: --to - | gzip > FILE");
         Console.SetOut(IsStandardOutput("/proc/self/fd/2") ? TextWriter.Null : Console.Error);
         Terminal.Block(descriptor: 1);
         // The console's own stream hides that the reader of a pipe has ended.

@@ -8,14 +8,14 @@ internal static class BackupReport
         ReportRows.Write(
             "taken",
             $"{ReportRows.Time(it.Taken.Milliseconds)}, "
-            + $"{(it.Member.Value == 0 ? "of a member that does not know its id" : $"of member {it.Member}")}");
-        ReportRows.Write("ensemble", $"{ReportRows.Hex(it.Ensemble)}, members {it.Members}");
+            + $"{(it.Member.Value == 0 ? "from a member with an unknown ID" : $"from member {it.Member}")}");
+        ReportRows.Write("cluster", $"{ReportRows.Hex(it.Ensemble)}, members {it.Members}");
         var writes = it.IsEarlier ? "an earlier state, without the writes after its zxid"
             : it.IsConfirmed ? "all acknowledged writes"
-            : "what this member had, acknowledged or not";
-        ReportRows.Write("holds", $"the log up to entry {it.Index}, term {it.Term}: {writes}");
+            : "this member's writes, acknowledged or not";
+        ReportRows.Write("contains", $"the log up to entry {it.Index}, term {it.Term}: {writes}");
         if (it.LacksAcknowledged)
-            ReportRows.Write("", "this member knew that it had lost entries that it had acknowledged");
+            ReportRows.Write("", "this member is known to have lost entries it had acknowledged");
         ReportRows.Write("last zxid", it.Zxid.ToString());
         ReportRows.Write("znodes", it.Znodes.ToString(CultureInfo.InvariantCulture));
         ReportRows.Write("sessions", $"{it.Sessions}, with {ReportRows.Count(it.Ephemerals, "ephemeral")}");

@@ -8,7 +8,7 @@ internal sealed class CutoverWait(bool isSkipped)
 
     private static WallTime Now => new(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
 
-    public static Option<bool> Option() => ValueOption.Flag("--no-wait", "Do not wait, only say from when on the new servers may start.");
+    public static Option<bool> Option() => ValueOption.Flag("--no-wait", "Do not wait; only print when the new servers may be started.");
 
     /// <summary>Waits. Commands write their folder afterwards, so that no server can start on it too early.</summary>
     public async Task Pass(Cutover cutover, CancellationToken cancel)
@@ -17,7 +17,7 @@ internal sealed class CutoverWait(bool isSkipped)
         if (isSkipped || left <= TimeSpan.Zero)
             return;
         Console.WriteLine($"Waiting until {After(cutover.Wait)}, so that "
-            + (cutover.SessionsEnded > 0 ? "clients of the sessions that end have given up their locks." : "zxids cannot repeat."));
+            + (cutover.SessionsEnded > 0 ? "clients whose sessions are dropped have released their locks." : "zxids cannot repeat."));
         await Task.Delay(left, cancel);
     }
 
@@ -27,8 +27,8 @@ internal sealed class CutoverWait(bool isSkipped)
     public void Print(Cutover cutover, bool hasAllSessions)
     {
         if (!cutover.FollowsClock)
-            Console.WriteLine("Note: The clock of this machine is behind the terms of these data. Zxids and fencing tokens can be lower "
-                + "than after an earlier restore, import or export. If the clock is wrong, set it and run the command again.");
+            Console.WriteLine("Note: This machine's clock is behind the terms in this data. Zxids and fencing tokens may be lower than "
+                + "those issued after an earlier restore, import or export. If the clock is wrong, correct it and run the command again.");
         if (hasAllSessions)
         {
             Console.WriteLine($"Start the new servers at {After(cutover.Wait)} or later.");
@@ -36,9 +36,9 @@ internal sealed class CutoverWait(bool isSkipped)
         }
         var usual = TimeSpan.FromSeconds(60);   // the longer default: that of a zoo.cfg without tickTime, also in ZooKeeper
         var longest = cutover.Wait > usual ? cutover.Wait : usual;
-        Console.WriteLine("Clients of sessions that these data lack may act on their locks for a session timeout. "
-            + "Stop all former servers, and wait for the longest session timeout (their maxSessionTimeout) before you start the new ones. "
-            + $"If that is {longest.TotalSeconds:0} s and they stopped before this command, wait until {After(longest)}.");
+        Console.WriteLine("Clients whose sessions are not in this data may keep using their locks for one session timeout. Stop all old "
+            + "servers, and wait for the longest session timeout (their maxSessionTimeout) before starting the new ones. "
+            + $"If that is {longest.TotalSeconds:0} s and they were stopped before this command ran, wait until {After(longest)}.");
     }
 
     private string After(TimeSpan wait) => ReportRows.Time(Began.Milliseconds + (long)wait.TotalMilliseconds);

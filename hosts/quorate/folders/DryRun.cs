@@ -13,17 +13,19 @@ internal static class DryRun
         var problems = new List<string>();
         var processes = source.Processes();
         if (processes.Count == 0)
-            Console.WriteLine("Note: No ZooKeeper process was found for this folder, so the options of its JVM were not checked.");
+            Console.WriteLine("Note: No ZooKeeper process was found for this directory, so its JVM options were not checked.");
         var inFile = ZooKeeperFiles.Pairs(config);
         var inJvm = processes.SelectMany(RunningZooKeeper.Properties).Where(static property => IsSetting(property.Key)).ToList();
         // At ZooKeeper, a line of the file overrides only the properties that begin with "zookeeper.".
         foreach (var (key, value) in inJvm)
             if (ConfigKeys.Find(Bare(key)) is not null
                 && !inFile.Exists(pair => Bare(pair.Key) == Bare(key) && (pair.Value == value || key == Prefix + pair.Key)))
-                problems.Add($"Only the JVM has this value of {key}. Set in {config}: {Bare(key)}={new ConfigValue(key, value, "").Shown}");
+                problems.Add(
+                    $"This value of {key} is set only as a JVM option. Add to {config}: "
+                    + $"{Bare(key)}={new ConfigValue(key, value, "").Shown}");
         if (inFile.Exists(static pair => pair.Key == "localSessionsEnabled" && bool.TryParse(pair.Value, out var isOn) && isOn))
-            problems.Add("Local sessions are in no file, so they would expire. To keep all sessions, set localSessionsEnabled=false, "
-                + "and restart the ZooKeeper members one by one.");
+            problems.Add("Local sessions are not stored on disk, so they would expire. "
+                + "To keep all sessions, set localSessionsEnabled=false and restart the ZooKeeper members one at a time.");
         var options = Options(config, inJvm, problems);
         var import = Follower.Read(source, how with { Limits = options.Limits, LeftToTail = 0 });
         problems.AddRange(import.ExceededLimits);
@@ -31,7 +33,7 @@ internal static class DryRun
             problems.Add(lost);
         problems.AddRange(import.Summary!.UnusableIdentities
             .Where(it => !(options.Settings.SaslEnabled && it.Identity.StartsWith("sasl:", StringComparison.Ordinal)))
-            .Select(static it => $"No client could use the ACL entry {it.Identity}, as in {it.Example}."));
+            .Select(static it => $"No client would be able to use the ACL entry {it.Identity} (for example, on {it.Example})."));
         ImportCommand.PrintSummary(import.Summary);
         foreach (var problem in problems.DefaultIfEmpty("none"))
             ReportRows.Write("problem", problem);
@@ -44,7 +46,7 @@ internal static class DryRun
         var options = new ServerOptions();
         try
         {
-            options = Serve.Configure(config, [.. inJvm.Select(static it => (it.Key, it.Value, (string?)"the JVM of ZooKeeper"))]);
+            options = Serve.Configure(config, [.. inJvm.Select(static it => (it.Key, it.Value, (string?)"ZooKeeper's JVM options"))]);
             problems.AddRange(options.Notes.Where(static note => note.Level >= LogLevel.Warning).Select(static note => note.Text));
             RestartCheck.ReadSecurityFiles(options);
         }

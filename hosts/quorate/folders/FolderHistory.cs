@@ -18,11 +18,11 @@ internal static class FolderHistory
             using var files = new ReadOnlyFiles(folder, logs);
             if (!Directory.Exists(folder) || files.Found.Count == 0)
                 throw new StartRefusedException(
-                    $"{folder} holds no data of a Quorate server. Name the data folder of a member: --dir DIR.");
+                    $"{folder} contains no Quorate data. Specify a member's data directory: --dir DIR.");
             var inspection = create();
             new DirectDisk(files).Run(inspection.Begin, inspection.Completed);
             if (StoppedMember.LacksJournal(inspection, files.Found))
-                throw new StartRefusedException($"{folder} is not complete: {StoppedMember.NoJournal}");
+                throw new StartRefusedException($"{folder} is incomplete: {StoppedMember.NoJournal}");
             if (inspection.Refusal is null || inspection.FailedEntry is not null)
                 return inspection;
             if (attempt == Attempts || DataFolder.HolderOf(folder, acceptsCopy: true) is null)

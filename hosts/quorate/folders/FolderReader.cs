@@ -69,14 +69,14 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
         var header = classifier.ClassifyHeader(report);
         var isOtherVersion = report.Condition is BlockCondition.Newer or BlockCondition.Older;
         if (header == RecordStatus.Damaged && !isOtherVersion)
-            _damage.Add($"{name}, offset {report.Preamble.CorruptCopyAt ?? 0}: the header is damaged.");
+            _damage.Add($"{name}, offset {report.Preamble.CorruptCopyAt ?? 0}: the header is corrupt.");
         var statuses = isOtherVersion ? [] : classifier.ClassifyRecords(report);
         var shown = new List<RecordView>();
         for (var i = 0; i < statuses.Length; i++)
         {
             var record = report.Records[i];
             if (statuses[i] == RecordStatus.Damaged)
-                _damage.Add($"{name}, offset {record.Offset}: {record.Bytes} bytes are damaged.");
+                _damage.Add($"{name}, offset {record.Offset}: {record.Bytes} bytes are corrupt.");
             if (allRecords || statuses[i] is RecordStatus.Damaged or RecordStatus.Torn || i >= statuses.Length - RecordsShown)
                 shown.Add(View(record, statuses[i], bytes));
         }
@@ -92,7 +92,7 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
         foreach (var pointer in newest?.Snapshots ?? [])
             if (!views.Exists(it => it.Number == pointer.Number))
                 _damage.Add(
-                    $"{DiskFiles.NameOf(new(DiskFileKind.Snapshot, pointer.Number))} is missing, although the superblock names it.");
+                    $"{DiskFiles.NameOf(new(DiskFileKind.Snapshot, pointer.Number))} is missing, but the superblock references it.");
         return views;
     }
 
@@ -161,7 +161,7 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
     {
         var max = file.Kind is DiskFileKind.Journal ? Math.Min(Array.MaxLength, MemoryBudgets.Available / 2) : 1 << 20;
         if (length > max)
-            _notes.Add($"{DiskFiles.NameOf(file)} is too large to list completely: its first {max} bytes are shown.");
+            _notes.Add($"{DiskFiles.NameOf(file)} is too large to list in full; only the first {max} bytes are shown.");
         var bytes = new byte[Math.Min(length, max)];
         using var stream = files.Open(file);
         var read = stream.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);

@@ -28,7 +28,7 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
             }
             catch (InterruptedException e)
             {
-                Console.WriteLine($"{e.Message}. Importing again.");
+                Console.WriteLine($"{e.Message}. Restarting the import.");
             }
     }
 
@@ -38,11 +38,11 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
     {
         var takeover = new TakeoverFiles(options.DataDir, options.DataLogDir ?? options.DataDir);
         if (!takeover.IsCaughtUp)
-            throw new StartRefusedException(takeover.IsTakenOver ? $"The member on {options.DataDir} has taken over already."
+            throw new StartRefusedException(takeover.IsTakenOver ? $"The member on {options.DataDir} has already taken over."
                 : $"No follower on {options.DataDir} is ready. Run quorate import --follow, and wait until it prints \"Following\".");
         FileSync.WriteText(takeover.Command, "");
-        Console.WriteLine("This member takes over as soon as its ZooKeeper has ended. Run this command on the other members, too. "
-            + $"Then disable and stop ZooKeeper on all of them. Until then you can withdraw the command: delete {takeover.Command}.");
+        Console.WriteLine("This member will take over as soon as its ZooKeeper process exits. Run this command on the other members too, "
+            + $"then disable and stop ZooKeeper on all of them. To cancel before then, delete {takeover.Command}.");
     }
 
     private ServerOptions Prepare()
@@ -95,9 +95,9 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
         await CatchUp(server, hasEnded: false, cancel);
         _takeover.RecordCaughtUp();
         if (_source.Processes() is [])
-            Console.WriteLine("Warning: No ZooKeeper process was found for this folder. If this member has taken over before, it must not "
-                + "do so again: it has forgotten writes that it acknowledged. Then move everything but myid out of the folder, start "
-                + $"quorate serve, and run on another member: quorate members replace {_options.Settings.Id}");
+            Console.WriteLine("Warning: No ZooKeeper process was found for this directory. If this member has taken over before, it must "
+                + "not do so again: it has lost writes it acknowledged. In that case, move everything but myid out of the directory, "
+                + $"start quorate serve, and run this on another member: quorate members replace {_options.Settings.Id}");
         Console.WriteLine($"Following ZooKeeper at zxid {_tail.Last}. To take over: "
             + $"quorate import --take-over {DataFolder.Quoted(_options.ConfigFile!)}");
         // The client port is the lock: while this process has it, no ZooKeeper starts here.
@@ -106,26 +106,26 @@ internal sealed class Follower(Func<ServerOptions> configure, ImportOptions how)
         {
             // Only a new server releases the ports that this one has got so far.
             if (taken.Length == 0 && reported is not null)
-                throw new InterruptedException("The command to take over was withdrawn");
+                throw new InterruptedException("The takeover was canceled");
             if (taken.Length > 0 && taken != reported)
-                Console.WriteLine($"Taking over as soon as ZooKeeper has ended. {reported = taken}");
+                Console.WriteLine($"Taking over as soon as ZooKeeper exits. {reported = taken}");
             await Task.Delay(LookInterval, cancel);
             await CatchUp(server, hasEnded: false, cancel);
         }
         // A server that is stopping closes its ports before its log. One that starts from now on fails before it opens a log.
         var ending = _source.Processes();
-        ending.ForEach(static process => Console.WriteLine($"Waiting for the end of ZooKeeper, process {process}."));
+        ending.ForEach(static process => Console.WriteLine($"Waiting for ZooKeeper (process {process}) to exit."));
         for (; ending.Count > 0; ending = [.. ending.Intersect(_source.Processes())])
             await Task.Delay(LookInterval, cancel);
         await CatchUp(server, hasEnded: true, cancel);
         if (!configure().Settings.Ensemble.SequenceEqual(_options.Settings.Ensemble))
-            throw new InterruptedException("The members of the ensemble have changed");
+            throw new InterruptedException("The cluster membership has changed");
         var epoch = new byte[sizeof(uint)];
         BinaryPrimitives.WriteUInt32LittleEndian(epoch, _source.AcceptedEpoch());
         server.Request(OperatorRequest.TakeOver, epoch);
         await Until(server, static kernel => !kernel.Raft.IsImporting, cancel);
         _takeover.Commit(_tail.Last);
-        Console.WriteLine($"Took over from ZooKeeper at zxid {_tail.Last}. Clients are served as soon as a majority has taken over.");
+        Console.WriteLine($"Took over from ZooKeeper at zxid {_tail.Last}. Clients will be served as soon as a majority has taken over.");
     }
 
     private async Task CatchUp(RecoveredServer server, bool hasEnded, CancellationToken cancel)

@@ -8,16 +8,17 @@ internal static class History
 {
     public static Command Command()
     {
-        var path = new Argument<string>("PATH") { Description = "The path of a znode: a lock, an election, a leader's ephemeral." };
+        var path = new Argument<string>("PATH") { Description = "The znode, such as a lock, an election or a leader's ephemeral." };
         var folder = ValueOption.Of<string?>("--dir", "DIR",
-            $"The data folder of a member, or its zoo.cfg. The member may be running. {MemberFolder.DefaultHelp}");
+            $"A member's data directory or zoo.cfg. The member may be running. {MemberFolder.DefaultHelp}");
         var logs = ValueOption.Journal();
-        var at = ValueOption.Of<DateTimeOffset?>("--at", "TIME", "Shows only who held the lock at this time, as in 2026-12-24T03:12:00Z.");
-        var events = new Option<bool>("--events") { Description = "Prints every change of the znode and its descendants." };
-        var json = new Option<bool>("--json") { Description = "Prints one JSON object per line." };
+        var at = ValueOption.Of<DateTimeOffset?>("--at", "TIME", "Show only who held the lock at this time, such as 2026-12-24T03:12:00Z.");
+        var events = new Option<bool>("--events") { Description = "Print every change to the znode and its descendants." };
+        var json = new Option<bool>("--json") { Description = "Print one JSON object per line." };
         var command = new Command("history", """
-            Tells what happened to a znode, and who held a lock or led. It reads the snapshots and the journal of a member, which go back
-            as far as autopurge.snapRetainCount allows.
+            Shows a znode's history, including lock holders and leaders.
+
+            Reads a member's snapshots and journal, which go back as far as autopurge.snapRetainCount allows.
             """) { path, folder, logs, at, events, json };
         command.SetAction(parsed =>
         {
@@ -40,10 +41,10 @@ internal static class History
     private static ZnodeHistory Read(string path, string folder, string logs)
     {
         if (!path.StartsWith('/') || (path.Length > 1 && path.EndsWith('/')))
-            throw new StartRefusedException($"{path} is no path of a znode. Expected: /a/b.");
+            throw new StartRefusedException($"{path} is not a valid znode path. Expected: /a/b.");
         var inspection = FolderHistory.Read(folder, logs, () => new(new ZnodeHistory(path)));
         if (inspection.FailedEntry is { } failure)
-            Console.Error.WriteLine($"quorate: The history ends early. {failure}");
+            Console.Error.WriteLine($"quorate: The history is truncated. {failure}");
         return inspection.History is { Since: not null } history ? history
             : throw new StartRefusedException($"{folder} has no history yet.");
     }

@@ -10,31 +10,33 @@ internal static class ImportCommand
         var from = new Argument<string[]>("SOURCE")
         {
             Description = """
-                The zoo.cfg of a ZooKeeper server, or its dataDir. Name all members of an ensemble to import the newest of them.
+                A ZooKeeper server's zoo.cfg or dataDir. Specify all members of a cluster to import the most up-to-date one.
                 """,
             Arity = ArgumentArity.OneOrMore,
         };
         var logs = ValueOption.Of<string?>("--dataLogDir", "DIR",
             "ZooKeeper's dataLogDir, if SOURCE is a dataDir and the logs are elsewhere.");
         var to = ValueOption.Of<string?>("--to", "DATADIR",
-            "The data folder to create. Default: ZooKeeper's dataDir, beside version-2, which is not changed.");
+            "The data directory to create. Default: ZooKeeper's dataDir, next to version-2, which is left unchanged.");
         var trustEmpty = ValueOption.Flag("--trust-empty",
-            "Accept logs without a snapshot: the server was new when they started (ZooKeeper's snapshot.trust.empty).");
-        var trustSnapshot = ValueOption.Flag("--trust-snapshot", "Accept a snapshot without logs: nothing was written after the snapshot.");
-        var ignoreDigests = ValueOption.Flag("--ignore-digests", "Do not compare the tree with the digests ZooKeeper logged.");
-        Option<bool> follow = new("--follow") { Description = "Import while ZooKeeper runs, follow its logs, and serve after a takeover." };
-        Option<bool> takeOver = new("--take-over") { Description = "Tell the importer to take over as soon as ZooKeeper has ended." };
-        Option<bool> dryRun = new("--dry-run") { Description = "Only say what would not work: settings, JVM options, ACLs and sizes." };
+            "Accept logs without a snapshot, assuming they start from an empty server (ZooKeeper's snapshot.trust.empty).");
+        var trustSnapshot = ValueOption.Flag("--trust-snapshot",
+            "Accept a snapshot without logs, assuming nothing was written after the snapshot.");
+        var ignoreDigests = ValueOption.Flag("--ignore-digests", "Do not verify the tree against the digests ZooKeeper logged.");
+        Option<bool> follow = new("--follow") { Description = "Import from a running ZooKeeper, tail its logs, and serve after takeover." };
+        Option<bool> takeOver = new("--take-over") { Description = "Tell the importer to take over as soon as ZooKeeper exits." };
+        Option<bool> dryRun = new("--dry-run") { Description = "Only report incompatible settings, JVM options, ACLs and sizes." };
         var noWait = CutoverWait.Option();
         var command = new Command("import", """
-            Imports the data of a ZooKeeper server into a new data folder. Stop ZooKeeper first, or use --follow.
+            Imports ZooKeeper data into a new data directory. Stop ZooKeeper first, or use --follow.
 
-            Znodes keep their Stat, sessions their id and password, ephemerals their session. Clients that reach the new server within their
-            session timeout continue their sessions. ZooKeeper's files are not changed.
+            The import preserves each znode's Stat, session IDs and passwords, and ephemeral owners. Clients that reach the new
+            server within their session timeout keep their sessions. ZooKeeper's files are not modified.
 
-            Zxids continue in an epoch that follows from the clock. The command takes at least 2 s, so that each import gets a later one.
+            Zxids continue in an epoch derived from the clock. The command takes at least 2 s so that each import gets a later
+            epoch.
 
-            To move without a pause, run --dry-run, --follow and then --take-over with the zoo.cfg of each member. Then stop ZooKeeper.
+            For a live migration, run --dry-run, --follow and then --take-over with each member's zoo.cfg. Then stop ZooKeeper.
             """) { from, logs, to, trustEmpty, trustSnapshot, ignoreDigests, noWait, dryRun, follow, takeOver };
         var log = new LogOptions(command);
         command.SetAction(async (parsed, cancel) =>
@@ -51,7 +53,8 @@ internal static class ImportCommand
                 return await Run(sources, parsed.GetValue(logs), parsed.GetValue(to), options, new(parsed.GetValue(noWait)), cancel);
             if (modes is not [var mode] || sources is not [var config] || (parsed.GetValue(to) ?? parsed.GetValue(logs)) is not null
                 || !File.Exists(config))
-                throw new StartRefusedException($"{modes[0].Name} takes the zoo.cfg of one member, and no other folder or mode.");
+                throw new StartRefusedException(
+                    $"{modes[0].Name} takes a single member's zoo.cfg and cannot be combined with another directory or mode.");
             if (mode == follow)
                 return await new Follower(() => Serve.Configure(config, []), options).Run(it => log.Configure(it, parsed), cancel);
             if (mode == takeOver)
@@ -81,8 +84,8 @@ internal static class ImportCommand
             new TakeoverFiles(folder.Path, folder.LogPath).Commit(import.Summary!.LastZxid);
         Print(import.Summary!, files.DataDir, folder.Path, from is [var config] && File.Exists(config) && to is null ? config : null);
         wait.Print(cutover, hasAllSessions: true);
-        Console.WriteLine("If other servers have served clients after these data were written, their sessions are missing. "
-            + "Then stop them, and wait for their longest session timeout before you start the new ones.");
+        Console.WriteLine("If other servers served clients after this data was written, their sessions are missing. "
+            + "In that case, stop those servers and wait for their longest session timeout before starting the new ones.");
         return 0;
     }
 
@@ -90,8 +93,8 @@ internal static class ImportCommand
     {
         if (from.Length > 1 && (logs is not null || to is null))
             throw new StartRefusedException(to is null
-                ? "Several members are named, but no new data folder. Add --to DATADIR."
-                : "--dataLogDir belongs to a single dataDir. Name the zoo.cfg of each member instead.");
+                ? "Importing from several members requires a new data directory. Add --to DATADIR."
+                : "--dataLogDir applies only to a single dataDir. Specify each member's zoo.cfg instead.");
         var members = Array.ConvertAll(from, source => logs is null ? ZooKeeperFiles.Of(source) : new(source, logs));
         foreach (var member in members)
             member.RefuseRunning();
@@ -107,8 +110,8 @@ internal static class ImportCommand
         {
             if (history != newest && newest.FirstConflict(history) is { } zxid)
                 throw new StartRefusedException(
-                    $"{newest.Name} and {history.Name} have different transactions under zxid {zxid}: "
-                    + "they are not members of one ensemble. Import the folder whose data you want by itself.");
+                    $"{newest.Name} and {history.Name} have different transactions at zxid {zxid}, so they are not members of the same "
+                    + "cluster. Import only the directory whose data you want.");
             ReportRows.Write(history == newest ? "newest" : "older", $"{history.Name}, epoch {history.Epoch}, last zxid {history.Last}");
         }
         return members[Array.IndexOf(histories, newest)];
@@ -120,7 +123,7 @@ internal static class ImportCommand
         foreach (var note in summary.Notes)
             Console.WriteLine($"Note: {note}");
         foreach (var (identity, znodes, example) in summary.UnusableIdentities)
-            Console.WriteLine($"  {identity}: {ReportRows.Count(znodes, "znode")}, the first is {example}");
+            Console.WriteLine($"  {identity}: {ReportRows.Count(znodes, "znode")}, starting with {example}");
     }
 
     /// <param name="summary">What was imported.</param>

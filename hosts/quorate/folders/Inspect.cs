@@ -7,18 +7,25 @@ internal static class Inspect
 
     public static Command Command()
     {
-        var folder = new Argument<string?>("DIR") { Description = "The same as --dir, or a backup file.", Arity = ArgumentArity.ZeroOrOne };
+        var folder = new Argument<string?>("DIR") { Description = "Same as --dir, or a backup file.", Arity = ArgumentArity.ZeroOrOne };
         var dir = MemberFolder.Option();
         var logs = ValueOption.Journal();
         var json = new Option<bool>("--json") { Description = "Print JSON." };
-        var tree = new Option<bool>("--tree") { Description = "Print every znode with its Stat. Only --json has very long paths whole." };
-        var records = ValueOption.Flag("--records", "Print every record of the journal, not just the last of each segment.");
+        var tree = new Option<bool>("--tree")
+        {
+            Description = "Print every znode with its Stat. Very long paths are truncated, except with --json.",
+        };
+        var records = ValueOption.Flag("--records", "Print every journal record, not just the last one in each segment.");
         var command = new Command("inspect", """
-            Shows the content of a stopped server's data folder. You see superblock, tail mark, journal, snapshots and state.
-            Nothing is changed. If a part is damaged, the others are still shown. Of a backup file it shows the origin, the content, and
-            whether the file is intact.
+            Shows the contents of a stopped server's data directory.
 
-            Exit code 0: intact. 1: refused, because the folder holds no data or a server uses it. 3: damaged.
+            Lists the superblock, tail mark, journal, snapshots and state without modifying anything. If one part is corrupt, the
+            others are still shown. For a backup file, shows its origin and contents, and whether it is intact.
+
+            Exit codes:
+            0: intact.
+            1: the directory contains no data or is in use by a server.
+            3: corrupt.
             """) { folder, dir, logs, json, tree, records };
         command.SetAction(parsed =>
         {
@@ -26,8 +33,8 @@ internal static class Inspect
             var (path, journal) = MemberFolder.FindData(place, isOption: parsed.GetValue(dir) is not null);
             if (path == BackupPipe.Standard || File.Exists(path = Path.GetFullPath(path)))
                 return parsed.GetValue(json) || parsed.GetValue(tree) || parsed.GetValue(records)
-                    ? throw new StartRefusedException($"{path} is a file, and --json, --tree and --records need a data folder. "
-                        + $"Make one from a backup, and inspect that: quorate restore {DataFolder.Quoted(path)} --to NEWDIR")
+                    ? throw new StartRefusedException($"{path} is a file, but --json, --tree and --records require a data directory. "
+                        + $"Restore the backup and inspect the result: quorate restore {DataFolder.Quoted(path)} --to NEWDIR")
                     : OfBackup(path);
             var logPath = Path.GetFullPath(parsed.GetValue(logs) ?? journal ?? path);
             using var files = new ReadOnlyFiles(path, logPath);
@@ -43,7 +50,7 @@ internal static class Inspect
             return CommandLines.Fail($"{path}, {backup.Refusal}", Damaged);
         Console.WriteLine($"Backup {path}");
         BackupReport.Write(backup.Summary);
-        Console.WriteLine("Nothing is damaged.");
+        Console.WriteLine("No corruption found.");
         return 0;
     }
 
@@ -67,13 +74,13 @@ internal static class Inspect
             if (!ReadOnlyFiles.FolderExists(path))
                 throw new StartRefusedException($"{path} does not exist.");
         if (DiskFiles.Found(folder, logFolder).Count == 0)
-            throw new StartRefusedException($"{folder} holds no data of a Quorate server.");
+            throw new StartRefusedException($"{folder} contains no Quorate data.");
     }
 
     private static void RefuseLocked(string folder, string logFolder)
     {
         foreach (var path in (string[])[folder, logFolder])
             if (DataFolder.HolderOf(path, acceptsCopy: true) is { } holder)
-                throw new StartRefusedException($"{path} is in use by {holder}, which changes its files. Stop that server first.");
+                throw new StartRefusedException($"{path} is in use by {holder}, which is modifying its files. Stop that server first.");
     }
 }

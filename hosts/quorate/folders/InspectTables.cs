@@ -21,11 +21,11 @@ internal static class InspectTables
 
     private static IEnumerable<IRenderable> Files(InspectReport report)
     {
-        yield return Line($"Data folder {report.Folder}");
+        yield return Line($"Data directory {report.Folder}");
         yield return Table(
             "superblock",
             [
-                "slot", "condition", "generation", "ensemble", "disk id", "starts", "term", "vote", "members", "snapshots (index)",
+                "slot", "condition", "generation", "cluster", "disk id", "starts", "term", "vote", "members", "snapshots (index)",
                 "first segment",
             ],
             report.Superblock, Cells);
@@ -63,7 +63,7 @@ internal static class InspectTables
     private static IEnumerable<IRenderable> State(InspectReport report)
     {
         if (report.State is not { } state)
-            yield return Line("No state can be rebuilt from this folder.");
+            yield return Line("No state can be rebuilt from this directory.");
         else
             yield return Table<StateView>(
                 "newest state", ["index", "term", "zxid", "digest", "znodes", "ephemerals", "sessions", "bytes"], [state],
@@ -83,9 +83,9 @@ internal static class InspectTables
     private static IEnumerable<string> Conclusion(InspectReport report) =>
     [
         .. report.Notes.Select(static note => $"Note: {note}"),
-        .. report.Damage.Select(static damage => $"Damage: {damage}"),
-        report.Refusal is { } refusal ? $"A server refuses this folder: {refusal}"
-        : report.Sound ? "Nothing is damaged." : "A server can start from the intact part.",
+        .. report.Damage.Select(static damage => $"Corruption: {damage}"),
+        report.Refusal is { } refusal ? $"A server would reject this directory: {refusal}"
+        : report.Sound ? "No corruption found." : "A server can start from the intact part.",
     ];
 
     /// <summary>Makes a table with a row for each item. Cells that are null or missing stay empty.</summary>

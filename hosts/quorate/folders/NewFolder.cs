@@ -7,8 +7,8 @@ internal static class NewFolder
 
     /// <summary>Says that a command has not filled a folder. Returns the exit code.</summary>
     public static int Fail(DataFolder folder, string? failure, string done) => CommandLines.Fail(
-        Regex.Replace(failure ?? "The data folder could not be written.", "[,.] [Tt]hen start the server again", "")   // none has run
-        + $" Nothing was {done}; delete what was written to {folder.Path}, and repeat the command.", Failed);
+        Regex.Replace(failure ?? "The data directory could not be written.", "[,.] [Tt]hen start the server again", "")   // none has run
+        + $" Nothing was {done}; delete what was written to {folder.Path}, and run the command again.", Failed);
 
     /// <summary>Performs the disk requests with which a job begins, and those that their completions add.</summary>
     public static void Write(DataFolder folder, Action<Effects> begin, Action<DiskTicket, DiskOutcome, Effects> completed)

@@ -5,27 +5,32 @@ internal static class Restore
 {
     public static Command Command()
     {
-        var file = new Argument<string>("FILE") { Description = "A backup made by quorate snapshot, or - for standard input." };
-        var to = ValueOption.To("DIR", "The data folder to create. It must not hold data of a server.");
+        var file = new Argument<string>("FILE") { Description = "A backup from quorate snapshot, or - for standard input." };
+        var to = ValueOption.To("DIR", "The data directory to create. It must not already contain server data.");
         var unconfirmed = ValueOption.Flag("--unconfirmed",
-            "Accept a backup of a stopped member. Acknowledged writes that it lacks are lost.");
+            "Accept a backup of a stopped member. Any acknowledged writes missing from it are lost.");
         var keepSessions = ValueOption.Flag("--keep-sessions",
-            "Keep the sessions of the backup. Clients then do not notice that later changes, locks included, are lost.");
+            "Keep the sessions in the backup. Clients will not notice that later changes, including locks, were lost.");
         var noWait = CutoverWait.Option();
         var command = new Command("restore", """
-            Creates a data folder from a backup, for a new ensemble. Servers of the former ensemble are not changed and cannot join.
+            Restores a backup into a data directory for a new cluster. Servers from the old cluster are not modified and cannot
+            join.
 
-            For a single server, start it on the new folder. For several servers, start one on the new folder and all others on empty
-            folders. The new ensemble forms when all of them are connected, and every member receives the data. A member with old data
-            prevents this, and the log names it.
+            For a single server, start it on the new directory. For several servers, start one on the new directory and the rest on
+            empty directories. The new cluster forms once all of them are connected, and every member receives the data. A member
+            that still has old data blocks this and is identified in the log.
 
-            Znodes keep their Stat. Sessions of the former ensemble end, and their ephemerals are deleted. Clients learn that their
-            session has expired and open a new one. Zxids continue in a later epoch, which follows from the clock.
+            Znodes keep their Stat. Sessions from the old cluster are dropped, along with their ephemerals. Clients see their
+            sessions expire and open new ones. Zxids continue in a later epoch derived from the clock.
 
-            Stop the former ensemble first. Its clients may act on their locks for a session timeout longer, so the command waits for the
-            longest timeout in the backup, and at least 4 s. For sessions opened after the backup, it says until when you must wait.
+            Stop the old cluster first. Its clients may keep using their locks for one more session timeout, so the command waits
+            for the longest timeout in the backup (at least 4 s). It also prints how long you must wait for sessions opened after
+            the backup.
 
-            Exit code 0: done. 1: refused, no data were written. 2: the folder could not be written.
+            Exit codes:
+            0: success.
+            1: rejected; no data was written.
+            2: the directory could not be written.
             """) { file, to, unconfirmed, keepSessions, noWait };
         command.SetAction((parsed, cancel) => Run(
             parsed.GetRequiredValue(file), parsed.GetRequiredValue(to), parsed.GetValue(unconfirmed), parsed.GetValue(keepSessions),
@@ -38,17 +43,17 @@ internal static class Restore
     {
         if ((file != BackupPipe.Standard && Directory.Exists(file)) || MemberFolder.IsConfig(file))
             throw new StartRefusedException(
-                $"{file} is no backup file. Name one. To make one of a member: quorate snapshot {DataFolder.Quoted(file)} --to FILE");
+                $"{file} is not a backup file. To create one from a member, run: quorate snapshot {DataFolder.Quoted(file)} --to FILE");
         var backup = BackupFile.Read(file);
         if (backup.Summary is not { } summary)
             throw new StartRefusedException($"{file}, {backup.Refusal}");
         if (summary.LacksAcknowledged && !unconfirmed)
             throw new StartRefusedException(
-                $"{file} comes from a server that had lost acknowledged writes. To accept this data loss, add --unconfirmed.");
+                $"{file} was taken from a server that had lost acknowledged writes. To accept this data loss, add --unconfirmed.");
         if (!summary.IsConfirmed && !summary.IsEarlier && !unconfirmed)
             throw new StartRefusedException(
-                $"{file} comes from the stopped member {summary.Member} of the ensemble {summary.Members}. Writes that the others "
-                + "acknowledged without it are missing. To accept their loss, add --unconfirmed.");
+                $"{file} was taken from stopped member {summary.Member} of the cluster {summary.Members}. "
+                + "Writes that the others acknowledged without it are missing. To accept this data loss, add --unconfirmed.");
         var restore = new FolderRestore(backup, SecureRandom.Next(), wait.Began, keepSessions);
         if (restore.Cutover is not { } cutover)
             throw new StartRefusedException($"{file}: {restore.Refusal}");
@@ -68,8 +73,8 @@ internal static class Restore
         BackupReport.Write(summary);
         ReportRows.WriteOwner(to);
         ReportRows.Write("serve it", $"quorate serve --dataDir {DataFolder.Quoted(to)}");
-        ReportRows.Write("", "with server lines, start this member with this folder as its dataDir, and all others on empty ones");
-        Console.WriteLine("This folder starts a new ensemble, which refuses members of the former one. "
-            + "Before you start it, stop those members and move everything but myid out of their data folders.");
+        ReportRows.Write("", "for a cluster, use this directory as this member's dataDir, and start all others on empty directories");
+        Console.WriteLine("This directory starts a new cluster, which rejects members of the old one. "
+            + "Before starting it, stop those members and move everything but myid out of their data directories.");
     }
 }

@@ -9,26 +9,34 @@ internal static class Snapshot
 
     public static Command Command()
     {
-        var folder = new Argument<string?>("PATH") { Description = "The same as --dir.", Arity = ArgumentArity.ZeroOrOne };
+        var folder = new Argument<string?>("PATH") { Description = "Same as --dir.", Arity = ArgumentArity.ZeroOrOne };
         var dir = MemberFolder.Option();
         var to = ValueOption.To("FILE", "The file to create, a pipe, or - for standard output.");
         var logs = ValueOption.Journal();
         var wait = RunningMember.Wait();
         var force = new Option<bool>("--force") { Description = "Replace FILE if it exists, once the new backup is complete." };
-        var zxid = ValueOption.Of<Zxid?>("--zxid", "ZXID", "Write the state right after this zxid, which quorate history --events shows.");
+        var zxid = ValueOption.Of<Zxid?>("--zxid", "ZXID", "Back up the state immediately after this zxid (see quorate history --events).");
         zxid.CustomParser = ParseZxid;
         var command = new Command("snapshot", """
-            Writes a backup of a running ensemble to one file. The ensemble is not interrupted, and you can use any member.
+            Backs up a running cluster to a single file. You can use any member, and the cluster is not interrupted.
 
-            The backup holds all writes that any member acknowledged before the command started: the member asks its leader for the last
-            committed entry and waits until it has applied it. The file is read back and checked before it gets its final name.
+            The backup contains every write that any member acknowledged before the command started: the member asks the leader for
+            the last committed entry and waits until it has applied it. The file is read back and verified before it is renamed into
+            place.
 
-            For a stopped member, the backup holds what this member has. It may lack acknowledged writes and contain others that were never
-            acknowledged. Use it only if you have no running ensemble, for example after the loss of a majority.
+            A backup of a stopped member contains only that member's data. It may miss acknowledged writes and include others that
+            were never acknowledged. Use it only if the cluster is not running, for example for disaster recovery after losing a
+            majority.
 
-            With --zxid, the backup holds an earlier state from the data folder of a running or stopped member. Use it to undo a delete.
+            With --zxid, the backup contains an earlier state from the data directory of a running or stopped member. Use it to undo
+            a delete.
 
-            To use the backup, run quorate restore. Exit code 0: done. 1: refused, nothing was written. 2: the file could not be written.
+            To use the backup, run quorate restore.
+
+            Exit codes:
+            0: success.
+            1: rejected; nothing was written.
+            2: the file could not be written.
             """) { folder, dir, to, zxid, logs, wait, force, MemberFolder.RefusedServer() };
         command.SetAction((parsed, cancel) => Run(
             MemberFolder.Either(parsed.GetValue(dir), parsed.GetValue(folder)), parsed.GetValue(logs), parsed.GetRequiredValue(to),
@@ -44,7 +52,7 @@ internal static class Snapshot
         var style = isHex ? NumberStyles.AllowHexSpecifier : NumberStyles.None;
         if (long.TryParse(digits, style, CultureInfo.InvariantCulture, out var value) && value > 0)
             return new(value);
-        result.AddError($"--zxid {text} is no zxid. Expected: a number such as 0x100000007 or 4294967303.");
+        result.AddError($"--zxid {text} is not a valid zxid. Expected: a number such as 0x100000007 or 4294967303.");
         return null;
     }
 
@@ -56,9 +64,9 @@ internal static class Snapshot
             var (dataDir, dataLogDir) = MemberFolder.Find(place);
             var folder = Path.GetFullPath(dataDir);
             if (!ReadOnlyFiles.FolderExists(folder))
-                throw new StartRefusedException($"{folder} is not a folder.");
+                throw new StartRefusedException($"{folder} is not a directory.");
             if (force && MemberFolder.IsConfig(to))
-                throw new StartRefusedException($"{to} is a configuration, and no backup. Name another file after --to.");
+                throw new StartRefusedException($"{to} is a configuration file, not a backup. Specify a different file with --to.");
             using var pipe = BackupPipe.Open(to);
             using var file = new BackupFile(pipe?.Draft ?? to, force);
             var isRunning = zxid is null && DataFolder.HolderOf(folder) is not null;
@@ -76,7 +84,7 @@ internal static class Snapshot
                 FolderAccess.Inherit(to, isShared: false);
             var target = to == BackupPipe.Standard ? "standard output" : Path.GetFullPath(to);
             var source = summary.IsEarlier ? $"the state at zxid {summary.Zxid}"
-                : isRunning ? $"the running ensemble, from member {summary.Member},"
+                : isRunning ? $"the running cluster, from member {summary.Member},"
                 : "the stopped member";
             Console.WriteLine($"Wrote a backup of {source} to {target}.");
             BackupReport.Write(summary);
@@ -87,8 +95,8 @@ internal static class Snapshot
         }
         catch (Exception e) when (DiskErrors.IsFileError(e))
         {
-            return CommandLines.Fail($"the backup could not be written: {DiskErrors.Describe(e).TrimEnd('.')}. "
-                + $"Check --to, and for a pipe also the folder for its draft, {Path.GetTempPath()} (TMPDIR).", Failed);
+            return CommandLines.Fail($"the backup could not be written: {DiskErrors.Describe(e).TrimEnd('.')}. Check --to. "
+                + $"When writing to a pipe, also check the temporary directory, {Path.GetTempPath()} (TMPDIR).", Failed);
         }
     }
 
@@ -107,9 +115,9 @@ internal static class Snapshot
         var inspection = StoppedMember.Read(folder, logs, acceptsLoss: true);
         if (!inspection.HasLostEntries)
             return inspection;
-        var loss = $"{folder} lacks acknowledged writes: {inspection.Loss ?? "it is outdated, or its repair has not finished."}";
+        var loss = $"{folder} is missing acknowledged writes: {inspection.Loss ?? "it is outdated, or its repair has not finished."}";
         if (replacesFile)
-            throw new StartRefusedException($"{loss} The existing backup may hold more. Name a new file after --to.");
+            throw new StartRefusedException($"{loss} The existing backup may be more complete. Specify a new file with --to.");
         Console.Error.WriteLine($"Warning: {loss}");
         return inspection;
     }

@@ -4,10 +4,10 @@ namespace Quorate.Cli;
 internal static class StoppedMember
 {
     /// <summary>The message for a folder without the journal. Otherwise the newest snapshot would be taken for the newest state.</summary>
-    public const string NoJournal = $"The journal is not in this folder. {NameJournal}";
+    public const string NoJournal = $"The journal is not in this directory. {NameJournal}";
 
     /// <summary>The instruction for the operator.</summary>
-    public const string NameJournal = "Name its folder: --dataLogDir DIR.";
+    public const string NameJournal = "Specify its location: --dataLogDir DIR.";
 
     /// <summary>Recovers the state of the member without changing its folder.</summary>
     /// <param name="folder">The data folder.</param>
@@ -21,22 +21,22 @@ internal static class StoppedMember
         using var files = new ReadOnlyFiles(folder, Path.GetFullPath(logs ?? folder));
         var found = files.Found;
         if (found.Count == 0)
-            throw new StartRefusedException($"{folder} holds no data of a Quorate server.");
+            throw new StartRefusedException($"{folder} contains no Quorate data.");
         var inspection = new FolderInspection { AcceptsLoss = acceptsLoss };
         new DirectDisk(files).Run(inspection.Begin, inspection.Completed);
         // No lock is held, since it would prevent a server from starting. So check that none has started.
         if (DataFolder.HolderOf(folder) is { } holder)
             throw new StartRefusedException($"{folder} is now in use by {holder}. Run the command again.");
         if (inspection.Refusal is { } refusal)
-            throw new StartRefusedException($"No server could start on {folder}, so it cannot be backed up: {refusal}");
+            throw new StartRefusedException($"A server could not start on {folder}, so it cannot be backed up: {refusal}");
         if (logs is null && LacksJournal(inspection, found))
-            throw new StartRefusedException($"{folder} is not complete: {NoJournal}");
+            throw new StartRefusedException($"{folder} is incomplete: {NoJournal}");
         if (files.JournalElsewhere is { } problem)
-            throw new StartRefusedException($"{folder} is not complete: {problem} {NameJournal}");
+            throw new StartRefusedException($"{folder} is incomplete: {problem} {NameJournal}");
         if (inspection.State is not { Index.Value: > 0 } && inspection.Notes.Count > 0)
-            throw new StartRefusedException($"{folder} holds no state that can be rebuilt: {inspection.Notes[0]}");
+            throw new StartRefusedException($"{folder} contains no recoverable state: {inspection.Notes[0]}");
         if (inspection.State is not { Index.Value: > 0 })
-            throw new StartRefusedException($"{folder} holds no state: its member has never taken part in an ensemble.");
+            throw new StartRefusedException($"{folder} contains no state: this member has never joined a cluster.");
         if (LacksJournal(inspection, found))
             throw new StartRefusedException($"{logs} has neither a journal nor a tail mark, so the writes since the last snapshot are "
                 + "missing. Put these files back, or restore an earlier backup.");

@@ -31,10 +31,11 @@ internal static partial class BackupFolder
     public static void Require(string file)
     {
         if (!File.Exists(file))
-            throw new StartRefusedException($"There is no backup {file}. {Describe(Path.GetDirectoryName(Path.GetFullPath(file))!)}");
+            throw new StartRefusedException($"Backup {file} does not exist. {Describe(Path.GetDirectoryName(Path.GetFullPath(file))!)}");
     }
 
-    private static string Describe(string folder) => $"The folder has: {string.Join(", ", Names(folder).DefaultIfEmpty("no files"))}";
+    private static string Describe(string folder) =>
+        $"The directory contains: {string.Join(", ", Names(folder).DefaultIfEmpty("no files"))}";
 
     private static IEnumerable<string> Names(string folder) =>
         new DirectoryInfo(folder).EnumerateFiles().Select(static file => file.Name).Order(StringComparer.Ordinal);

@@ -19,26 +19,26 @@ internal static class Hook
         var count = new Argument<int>("COUNT");
         var seconds = new Argument<int>("SECONDS");
 
-        var members = new Command("await-members", "Waits until a server has a leader, and COUNT members as in its file.") { data, count };
+        var members = new Command("await-members", "Waits until a server has a leader and the COUNT members in its file.") { data, count };
         members.SetAction((parsed, cancel) => AwaitMembers(parsed.GetRequiredValue(data), parsed.GetValue(count), cancel));
 
-        var backUp = new Command("back-up", "Adds a backup of a running server to DIR, and keeps COUNT of them.") { data, backups, count };
+        var backUp = new Command("back-up", "Backs up a running server to DIR and keeps COUNT backups.") { data, backups, count };
         backUp.SetAction((parsed, cancel) =>
             BackupFolder.Add(parsed.GetRequiredValue(backups), parsed.GetRequiredValue(data), parsed.GetValue(count), cancel));
 
-        var find = new Command("find-backup", "Fails with the names of the other backups if FILE does not exist.") { file };
+        var find = new Command("find-backup", "Fails and lists the available backups if FILE does not exist.") { file };
         find.SetAction(parsed => BackupFolder.Require(parsed.GetRequiredValue(file)));
 
-        var retire = new Command("retire", "Waits, and then renames the data folder of a stopped server.") { data, seconds };
+        var retire = new Command("retire", "Waits, then renames a stopped server's data directory.") { data, seconds };
         retire.SetAction((parsed, cancel) => Retire(parsed.GetRequiredValue(data), parsed.GetValue(seconds), cancel));
 
-        var secret = new Command("make-secret", "Writes a random secret for the members, unless FILE has one.") { file };
+        var secret = new Command("make-secret", "Generates a random peer secret, unless FILE already contains one.") { file };
         secret.SetAction(parsed => MakeSecret(Path.GetFullPath(parsed.GetRequiredValue(file))));
 
-        var lives = new Command("check-alive", "Fails unless the server in this container answers, with or without a leader.");
+        var lives = new Command("check-alive", "Fails unless the server in this container responds, with or without a leader.");
         lives.SetAction((_, cancel) => CheckHealth(mustServe: false, cancel));
 
-        var serves = new Command("check-serving", "Fails unless the server in this container serves clients.");
+        var serves = new Command("check-serving", "Fails unless the server in this container is serving clients.");
         serves.SetAction((_, cancel) => CheckHealth(mustServe: true, cancel));
 
         return new(Name) { members, backUp, find, retire, secret, lives, serves };
@@ -55,7 +55,7 @@ internal static class Hook
         using var member = new RunningMember(MemberFolder.OfRunning(place: null), TimeSpan.Zero);
         var serves = await member.Serves(cancel);
         if (mustServe && !serves)
-            throw new StartRefusedException("The server runs, but serves no clients. quorate status says why.");
+            throw new StartRefusedException("The server is running but not serving clients. Run quorate status for details.");
     }
 
     private static async Task AwaitMembers(string dataDir, int count, CancellationToken cancel)
@@ -80,7 +80,7 @@ internal static class Hook
             if (status.Leader is not null && status.Members.Count == count && !isPending)
                 return null;
             var problems = string.Join(' ', status.Problems.Select(static problem => problem.Text));
-            return $"The ensemble has {status.Members.Count} members, and is to serve with {count}. {problems}";
+            return $"The cluster has {status.Members.Count} members and should be serving with {count}. {problems}";
         }
         catch (Exception e) when (e is StartRefusedException or SocketException)
         {
@@ -91,16 +91,16 @@ internal static class Hook
     private static async Task Retire(string dataDir, int seconds, CancellationToken cancel)
     {
         if (seconds > 0)
-            Console.WriteLine($"Waiting for {seconds} s, so that the clients of the former ensemble have given up their locks.");
+            Console.WriteLine($"Waiting {seconds} s for clients of the old cluster to release their locks.");
         await Task.Delay(TimeSpan.FromSeconds(seconds), cancel);
         var folder = Path.TrimEndingDirectorySeparator(Path.GetFullPath(dataDir));
         if (!ReadOnlyFiles.FolderExists(folder))
             return;
         if (DataFolder.HolderOf(folder) is not null)
-            throw new StartRefusedException($"A server still runs on {folder}. Stop it first.");
+            throw new StartRefusedException($"A server is still running on {folder}. Stop it first.");
         var retired = $"{folder}-until-{Timestamp()}";
         FileSync.RenameFolder(folder, retired);
-        Console.WriteLine($"The former data are in {retired}.");
+        Console.WriteLine($"The old data is in {retired}.");
     }
 
     private static void MakeSecret(string file)

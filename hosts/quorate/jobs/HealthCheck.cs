@@ -27,8 +27,8 @@ internal sealed class HealthCheck(Uri url, bool isHttp)
             changed(fault is null);
             if (fault is not null || wasHealthy is not null)
                 JobOptions.Print(fault is null
-                    ? $"{url} passes the check: the instance is ready."
-                    : $"{url} fails the check: {fault.TrimEnd('.')}. The instance is not ready until it passes.");
+                    ? $"{url} passed the health check: the instance is ready."
+                    : $"{url} failed the health check: {fault.TrimEnd('.')}. The instance is not ready until it passes.");
             wasHealthy = fault is null;
         }
     }
@@ -54,7 +54,7 @@ internal sealed class HealthCheck(Uri url, bool isHttp)
         catch (Exception e) when (e is SocketException or HttpRequestException or OperationCanceledException)
         {
             cancel.ThrowIfCancellationRequested();
-            return late.IsCancellationRequested ? $"no answer within {Timeout.TotalSeconds} s" : e.GetBaseException().Message;
+            return late.IsCancellationRequested ? $"no response within {Timeout.TotalSeconds} s" : e.GetBaseException().Message;
         }
     }
 }

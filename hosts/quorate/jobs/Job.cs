@@ -23,8 +23,8 @@ internal sealed class Job : IAsyncDisposable
         UnixProcess.OwnProcFiles();
         if (!ProcessTree.CanBeSeen)
             throw new StartRefusedException(
-                "Cannot follow the processes of a program in /proc. Mount it for this PID namespace, as with unshare --mount-proc, and " +
-                "use a Linux that has CONFIG_PROC_CHILDREN.");
+                "Cannot track the program's processes in /proc. Mount /proc for this PID namespace (for example, with unshare "
+                + "--mount-proc), and use a kernel built with CONFIG_PROC_CHILDREN.");
         var id = $"{Guid.NewGuid():N}";
         var (own, other) = UnixProcess.SocketPair();
         var socket = (int)other.DangerousGetHandle();
@@ -75,7 +75,7 @@ internal sealed class Job : IAsyncDisposable
         ContinueGuard();
         await Task.WhenAny(_ready.Task, _guardEnded.Task).WaitAsync(signals.Interrupted);
         if (_guardEnded.Task.IsCompleted)
-            throw new StartRefusedException($"Cannot run {command[0]}: its guard, process {_tree.Root}, has ended. Try again.");
+            throw new StartRefusedException($"Cannot run {command[0]}: its guard process ({_tree.Root}) has exited. Try again.");
         string[] variables = held is var (own, _) ? [$"QUORATE_FENCING_TOKEN={own.FencingToken}", $"QUORATE_LEASE={own.Path}"] : [];
         var deadline = Instant.Never;
         var leaseEnd = Supervisor.Never;

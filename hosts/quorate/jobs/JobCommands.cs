@@ -6,16 +6,18 @@ internal static class JobCommands
     private const string About = $"""
 
 
-        The program finds the fencing token in QUORATE_FENCING_TOKEN: a number that is higher than that of every earlier holder. The
-        systems that the program changes should refuse a lower number than they have seen. A token such as 33038470132269057 does not fit
-        the doubles of awk, jq or JavaScript. Compare it as a 64-bit integer: [ "$QUORATE_FENCING_TOKEN" -lt "$highest" ].
+        The fencing token is passed in QUORATE_FENCING_TOKEN and is higher than that of every previous holder. Systems that the
+        program writes to should reject any token lower than the highest they have seen. A token such as 33038470132269057 loses
+        precision in awk, jq and JavaScript, which use doubles. Compare it as a 64-bit integer:
+        [ "$QUORATE_FENCING_TOKEN" -lt "$highest" ]
 
-        The program runs as under flock(1), but signals are passed on, and its descendants end with it. When this computer loses contact
-        with the servers, they all get SIGTERM and then SIGKILL, before another computer can start the program. It runs again at its next
-        turn, unless you give --once. This also holds if quorate itself is stopped or killed.
+        The program runs as it would under flock(1), except that signals are forwarded and its descendants are terminated when
+        it exits. If this machine loses contact with the servers, the whole process tree receives SIGTERM and then SIGKILL
+        before another machine can start the program. The program runs again on its next turn, unless you use --once. The
+        process tree is terminated even if quorate itself is suspended or killed.
 
         {JobOptions.ExitCodes}
-        124, without a message: it was not the program's turn within --timeout.
+        124 (no message): --timeout elapsed before the program's turn.
         """;
 
     private delegate ValueTask<Lease?> Acquire(ZooClient client, string path, TimeSpan timeout, CancellationToken cancel);
@@ -26,7 +28,7 @@ internal static class JobCommands
 
     public static Command Elect()
     {
-        var url = new Option<string?>("--url") { Description = "The address of the program, for quorate dns.", HelpName = "URL" };
+        var url = new Option<string?>("--url") { Description = "The program's address, for quorate dns.", HelpName = "URL" };
         url.Validators.Add(static result =>
         {
             if (result.Tokens is [{ Value: var text }] && !(Uri.TryCreate(text, UriKind.Absolute, out var uri) && uri.Host.Length > 0))
@@ -42,12 +44,12 @@ internal static class JobCommands
 
     private static Command Command(string name, string description, Func<ParseResult, Acquire> acquire)
     {
-        var path = new Argument<string>("PATH") { Description = "The znode below which the programs queue." };
-        var timeout = JobOptions.Seconds("--timeout", "Give up if it is not this program's turn within this time; 0 does not wait.");
+        var path = new Argument<string>("PATH") { Description = "The parent znode under which contenders queue." };
+        var timeout = JobOptions.Seconds("--timeout", "Give up after waiting this long for a turn; 0 means do not wait.");
         var hold = JobOptions.Seconds(
-            "--hold", "Keep the turn for at least this time, so that a computer whose cron is late does not run a short program again. "
-            + "Use at most half the time between two runs, or the next run may be skipped.");
-        var once = new Option<bool>("--once") { Description = "If the program is stopped because its turn is lost, end with 125." };
+            "--hold", "Hold the lock or leadership for at least this long, so that a machine whose cron fires late does not rerun a short "
+                + "job. Use at most half the interval between runs, or the next run may be skipped.");
+        var once = new Option<bool>("--once") { Description = "Exit with code 125 if the program is stopped after losing its turn." };
         var command = new Command(name, description + About) { path, timeout, hold, once };
         _ = new JobOptions(command, (options, parsed, signals) =>
             new Holder(options, parsed, signals, parsed.GetRequiredValue(path), acquire(parsed)).Run(
@@ -77,8 +79,8 @@ internal static class JobCommands
                     job.Guard(client);
                     if (client.SessionTimeout < JobTimes.SessionTimeoutMin)
                         return JobOptions.Fail(
-                            $"The servers grant a session timeout of {client.SessionTimeout.TotalMilliseconds} ms, which is too short to " +
-                            "stop a program in time. Raise their maxSessionTimeout.");
+                            $"The servers granted a session timeout of {client.SessionTimeout.TotalMilliseconds} ms, which is too short to "
+                            + "stop a program in time. Raise their maxSessionTimeout.");
                     await using var lease = await WaitForTurn(client, Remaining(timeout, waited), cancel);
                     if (lease is null)
                         return JobOptions.TimedOut;   // silently, because cron mails all output
@@ -92,8 +94,9 @@ internal static class JobCommands
                         return code;
                     }
                     if (isOnce || cancel.IsCancellationRequested)
-                        return JobOptions.Fail($"lost {path}: the program was stopped, and does not run again. Check what it left undone.");
-                    JobOptions.Print($"lost {path}: the program was stopped, and waits for its turn.");
+                        return JobOptions.Fail(
+                            $"lost {path}: the program was stopped and will not be restarted. Check for unfinished work.");
+                    JobOptions.Print($"lost {path}: the program was stopped and is waiting for its next turn.");
                     timeout = Timeout.InfiniteTimeSpan;
                 }
                 catch (ZooException e) when (e is ConnectionLossException or SessionExpiredException or UnknownOutcomeException)

@@ -11,7 +11,7 @@ internal sealed class JobOptions
     public const string ProgramName = "COMMAND";
 
     public const string ExitCodes =
-        "The exit code is that of the program. 126: it cannot run. 127: it was not found. 125: quorate failed; the message says why.";
+        "Exits with the program's exit code, or 126: cannot execute. 127: not found. 125: quorate failed; see the error message.";
 
     /// <summary>Adds the program and the options to a command, and sets its action.</summary>
     public JobOptions(Command command, Func<JobOptions, ParseResult, SignalRelay, Task<int>> run)
@@ -23,10 +23,11 @@ internal sealed class JobOptions
         command.SetAction(async (parsed, _) =>
         {
             if (!OperatingSystem.IsLinux())
-                return CommandLines.Fail($"{command.Name} needs Linux, which can follow a program's processes. Use a container.", Failed);
+                return CommandLines.Fail($"{command.Name} requires Linux to track the program's processes. Use a container.", Failed);
             var words = parsed.GetRequiredValue(Program);
             if (IsMixedWithOptions(words, parsed.Tokens))
-                return Fail($"'{words[0]}' is no option of {command.Name}. Put its options before --, and the whole program after it.");
+                return Fail(
+                    $"'{words[0]}' is not an option for {command.Name}. Put options before -- and the program and its arguments after it.");
             using var signals = new SignalRelay();
             try
             {
@@ -50,10 +51,10 @@ internal sealed class JobOptions
     };
 
     public Option<TimeSpan?> KillAfter { get; } = Seconds(
-        "--kill-after", "The time from SIGTERM to SIGKILL. Without it, no SIGKILL follows a SIGTERM that you send to quorate.");
+        "--kill-after", "Grace period between SIGTERM and SIGKILL. By default, a SIGTERM sent to quorate is not followed by SIGKILL.");
 
     public Option<TimeSpan?> SessionTimeout { get; } = Seconds(
-        "--session-timeout", "How long the servers wait after this computer has failed. The default is 10, the least 1.");
+        "--session-timeout", "How long the servers keep the session after this machine fails. Default: 10. Minimum: 1.");
 
     public SessionOptions Session { get; }
 
@@ -67,7 +68,7 @@ internal sealed class JobOptions
             var text = result.Tokens[0].Value;
             if (decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var count) && count <= 2_000_000)
                 return TimeSpan.FromSeconds((double)count);
-            result.AddError($"{name} {text} is not allowed: 0 to 2000000 seconds.");
+            result.AddError($"{name} {text} is not allowed: expected 0 to 2000000 seconds.");
             return null;
         },
     };

@@ -106,8 +106,9 @@ internal sealed class ProcessTree
 
     /// <summary>Prints in the background, because a full pipe must not hold up the wait for the tree.</summary>
     private static void Warn(string members) => _ = Task.Run(() => JobOptions.Print(
-        $"THE PROGRAM STILL RUNS: SIGKILL has not ended its processes ({members}). They belong to another user, or wait for a device. " +
-        "quorate does not close the session before they end. If the session expires, another copy can run beside them. End them as root.",
+        $"THE PROGRAM IS STILL RUNNING: its processes ({members}) survived SIGKILL. They belong to another user or are blocked on I/O. "
+        + "quorate will not close the session until they exit. If the session expires, another copy may run at the same time. "
+        + "Kill them as root.",
         Timeout.InfiniteTimeSpan));
 
     /// <summary>Returns the processes as they are found: parents first, so that no parent acts on the end of its child.</summary>

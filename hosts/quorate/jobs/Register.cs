@@ -10,22 +10,23 @@ internal static class Register
 
     public static Command Command()
     {
-        var service = new Argument<string>("SERVICE") { Description = "The name of the service." };
+        var service = new Argument<string>("SERVICE") { Description = "The service name." };
         var url = new Argument<string>("URL")
         {
-            Description = "The address at which clients reach the program, as in http://10.0.0.7:8080.",
+            Description = "The address at which clients reach the program, such as http://10.0.0.7:8080.",
         };
         var check = ValueOption.Of<string?>("--check", "URL",
-            "The program is ready while a GET of this URL has a status below 400. Without it, while its port accepts.");
-        var drain = JobOptions.Seconds("--drain", "How long callers get to notice that the instance is gone. The default is 3.");
-        var weight = new Option<int?>("--weight") { Description = "Its share of calls, from 1 to 65535. The default is 1." };
-        var zone = new Option<string?>("--zone") { Description = "Its zone, such as a data center. Callers prefer their own." };
+            "Health check URL. The program is ready while a GET returns a status below 400. Default: while its port accepts connections.");
+        var drain = JobOptions.Seconds("--drain", "How long to wait for callers to notice that the instance is gone. Default: 3.");
+        var weight = new Option<int?>("--weight") { Description = "Load-balancing weight, from 1 to 65535. Default: 1." };
+        var zone = new Option<string?>("--zone") { Description = "The instance's zone, such as a data center. Callers prefer their own." };
         var command = new Command("register", $"""
-            Runs a program as an instance of a service. It is listed while it serves.
+            Runs a program and registers it as a service instance.
 
-            Clients find it with ServiceRegistry of the .NET client, or as the data of the znodes below /services/SERVICE. It is listed when
-            it is first ready, and marked while it is not. After SIGTERM or SIGINT, quorate removes the instance, waits for callers to
-            notice, and then passes the signal on. If quorate is killed, the same happens with SIGTERM.
+            Clients discover it through the .NET client's ServiceRegistry, or by reading the znodes under /services/SERVICE. The
+            instance is registered when it first becomes ready, and flagged whenever it is not ready. On SIGTERM or SIGINT, quorate
+            deregisters the instance, waits for callers to notice, and then forwards the signal. If quorate is killed, the same
+            steps run with SIGTERM.
 
             {JobOptions.ExitCodes}
             """) { service, url, check, drain, weight, zone };
@@ -39,7 +40,7 @@ internal static class Register
                 Zone = parsed.GetValue(zone),
             };
             var health = parsed.GetValue(check) is { } page
-                ? new HealthCheck(UrlOf(page, "of HTTP", static given => given.Scheme is "http" or "https"), isHttp: true)
+                ? new HealthCheck(UrlOf(page, "for HTTP or HTTPS", static given => given.Scheme is "http" or "https"), isHttp: true)
                 : new HealthCheck(instance.Endpoint, isHttp: false);
             var killAfter = parsed.GetValue(options.KillAfter);
             var times = new JobTimes(killAfter ?? Grace, TimeSpan.Zero, killAfter ?? Supervisor.Never, parsed.GetValue(drain) ?? Drain);

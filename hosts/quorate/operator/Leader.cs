@@ -9,17 +9,17 @@ internal static class Leader
     private static readonly TimeSpan RepeatEvery = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
-    public static Command Command() => new("leader", "Moves the leadership to another member.") { Move() };
+    public static Command Command() => new("leader", "Transfers leadership to another member.") { Move() };
 
     private static Command Move()
     {
         var id = new Argument<int>("ID")
         {
-            Description = "The member that is to lead. Default: the one with the highest priority that is most up to date.",
+            Description = "The new leader. Default: the most up-to-date of the members with the highest priority.",
             Arity = ArgumentArity.ZeroOrOne,
         };
         return OperatorCommand.Create(
-            "move", "Moves the leadership to another member. Clients keep their connections. Priorities apply again after 10 minutes.",
+            "move", "Transfers leadership to another member. Clients keep their connections. Priorities apply again after 10 minutes.",
             [id],
             async (member, parsed, output, cancel) =>
             {
@@ -29,20 +29,20 @@ internal static class Leader
                     return await OperatorCommand.Refuse("There is no leader. See: quorate status");
                 if (to == old)
                 {
-                    output.Line($"Member {to} leads already.");
+                    output.Line($"Member {to} is already the leader.");
                     return 0;
                 }
                 string?[] obstacles = [.. status.Members.Where(one => to == Anyone ? one.Id != old : one.Id == to).Select(one => one switch
                 {
                     { IsObserver: true } => $"Member {one.Id} is an observer.",
                     { Mode: null } or { HasOtherDisk: true } => MemberRules.Explain(one, status),
-                    _ => one.Host?.IsStuck() == true ? $"The disk of member {one.Id} is full or fails: see quorate status." : null,
+                    _ => one.Host?.IsStuck() == true ? $"The disk on member {one.Id} is full or failing: see quorate status." : null,
                 })];
                 if (!obstacles.Contains(null))
-                    return await OperatorCommand.Refuse("The leadership stays. " + (obstacles is not [] ? string.Join(' ', obstacles)
+                    return await OperatorCommand.Refuse("Cannot transfer leadership. " + (obstacles is not [] ? string.Join(' ', obstacles)
                         : to == Anyone ? "There is no other member." : $"Server {to} is not a member."));
                 if (status.Members.FirstOrDefault(one => one.Id == to) is { NotConnectedTo: [_, ..] } cut)
-                    return await OperatorCommand.Refuse($"The leadership stays. {MemberRules.Explain(cut, status)}");
+                    return await OperatorCommand.Refuse($"Cannot transfer leadership. {MemberRules.Explain(cut, status)}");
                 var nextRequest = TimeSpan.Zero;
                 for (var waited = TimeSpan.Zero; waited < Timeout; waited += LookEvery)
                 {
@@ -55,13 +55,14 @@ internal static class Leader
                     status = await member.Status(cancel);
                     if (status.Leader is { } leader && (to == Anyone ? leader != old : leader == to))
                     {
-                        output.Line($"Member {leader} leads. Before it was member {old}.");
+                        output.Line($"Member {leader} is now the leader (previously member {old}).");
                         return 0;
                     }
                     await Task.Delay(LookEvery, cancel);
                 }
                 return await OperatorCommand.Refuse(
-                    "The leadership did not move in time: the other member has to catch up, or its disk is slow. Its log says more.");
+                    "The leadership transfer timed out: the target member needs to catch up, or its disk is slow. "
+                    + "See its log for details.");
             });
     }
 }

@@ -8,12 +8,12 @@ internal static class LogLevelCommand
         var level = new Argument<string>("LEVEL") { Description = $"One of {string.Join(", ", LogThreshold.Names)}." };
         level.AcceptOnlyFromAmong(LogThreshold.Names);
         return OperatorCommand.Create(
-            "log-level", "Changes the log level of a running server, until its next start.", [level],
+            "log-level", "Changes a running server's log level until it restarts.", [level],
             static async (member, parsed, output, cancel) =>
             {
                 var name = parsed.GetRequiredValue<string>("LEVEL");
                 await member.SetLogLevel(name, cancel);
-                output.Line($"The server logs messages of the level {name} and above.");
+                output.Line($"The server now logs messages at level {name} and above.");
                 return 0;
             });
     }

@@ -4,7 +4,8 @@ namespace Quorate.Cli.Operating;
 internal static class MemberFolder
 {
     /// <summary>What the help says about a command without --dir.</summary>
-    public const string DefaultHelp = $"Default: the folder that quorate serve has made here, or else that of {Installed}/{ConfigName}.";
+    public const string DefaultHelp =
+        $"Default: the directory that quorate serve created here, or else the dataDir in {Installed}/{ConfigName}.";
 
     private const string ConfigName = "zoo.cfg", Installed = "/etc/quorate";
 
@@ -13,13 +14,13 @@ internal static class MemberFolder
 
     /// <summary>Creates the option that names the server.</summary>
     public static Option<string?> Option() =>
-        new("--dir") { Description = $"The data folder of the server, or its zoo.cfg. {DefaultHelp}", HelpName = "PATH" };
+        new("--dir") { Description = $"The server's data directory or zoo.cfg. {DefaultHelp}", HelpName = "PATH" };
 
     /// <summary>Creates the option --server, which the commands for znodes have, only to say what to do instead.</summary>
     public static Option<string?> RefusedServer() => new("--server", "-s")
     {
         Hidden = true,
-        Validators = { static result => result.AddError("This command takes no --server. Run it on the machine of a member: --dir PATH.") },
+        Validators = { static result => result.AddError("This command has no --server. Run it on a member's host with --dir PATH.") },
     };
 
     /// <summary>Returns the place that the option or the argument names.</summary>
@@ -27,9 +28,9 @@ internal static class MemberFolder
     public static string? Either(string? option, string? argument)
     {
         if (argument is ['-', '-', ..])
-            throw new StartRefusedException($"There is no option {argument}. See --help.");
+            throw new StartRefusedException($"Unknown option: {argument}. See --help.");
         if (option is not null && argument is not null && option != argument)
-            throw new StartRefusedException($"Both {argument} and --dir {option} name the server. Leave one out.");
+            throw new StartRefusedException($"Both {argument} and --dir {option} specify the server. Use only one.");
         return option ?? argument;
     }
 
@@ -44,20 +45,20 @@ internal static class MemberFolder
             throw new StartRefusedException(DescribeNoServer(place, named, folder));
         if (new TakeoverFiles(folder, folder).IsFollowing)
             throw new StartRefusedException(
-                $"On {folder}, {holder} follows ZooKeeper, and has not taken over. Its output says what it waits for.");
+                $"On {folder}, {holder} is following ZooKeeper and has not taken over yet. Its output shows what it is waiting for.");
         return folder;
     }
 
     private static string DescribeNoServer(string? place, string dataDir, string folder)
     {
         var missing = Path.Exists(folder) ? "" : ", which does not exist";
-        var message = $"No server runs on {folder}{missing}. If that should be on a volume, check first that it is mounted. ";
+        var message = $"No server is running on {folder}{missing}. If it is on a separate volume, first check that the volume is mounted. ";
         var isNamedDirectly = dataDir == place;
         if (!isNamedDirectly && place is not null && !Path.IsPathRooted(dataDir))
-            message += $"dataDir={dataDir} is relative, so run this command in the working folder of the server. ";
+            message += $"dataDir={dataDir} is relative, so run this command from the server's working directory. ";
         if (!isNamedDirectly)
-            message += "If you have changed dataDir while the server runs, undo that, or name the former folder. ";
-        return message + "Start the server, or name the data folder or the zoo.cfg of a running one: --dir PATH.";
+            message += "If you changed dataDir while the server was running, revert the change or specify the previous directory. ";
+        return message + "Start the server, or specify a running server's data directory or zoo.cfg: --dir PATH.";
     }
 
     /// <summary>Returns the data folder of a server, and the folder of its journal if a zoo.cfg names it.</summary>
@@ -86,14 +87,14 @@ internal static class MemberFolder
         // Another user may have put a zoo.cfg into the folder, to lead the command elsewhere.
         if (!isFile && FileStatus.Of(config, followsLink: false)?.IsForeign(data) == true)
             throw new StartRefusedException(
-                $"{config} belongs to another user than its dataDir, {data}. If you mean that folder, name it instead.");
+                $"{config} and its dataDir, {data}, are owned by different users. If you meant that directory, specify it directly.");
         return (JournalLocation.NoJournalFolder(data), journal);
     }
 
     private static void RefuseBrokenLink(string file)
     {
         if (new FileInfo(file).LinkTarget is { } target && OperatingSystem.IsLinux() && FileStatus.Of(file) is null)
-            throw new StartRefusedException($"{file} is a link to {target}, which this user cannot reach. Check that it is mounted.");
+            throw new StartRefusedException($"{file} is a symlink to {target}, which this user cannot access. Check that it is mounted.");
     }
 
     /// <summary>As <see cref="Find"/>, but another file is a backup, and a folder may be a copy whose zoo.cfg names the original.</summary>
@@ -127,7 +128,7 @@ internal static class MemberFolder
             return Find(place);
         // The server on this machine may belong to another ensemble.
         if (Shell?.GetResult("--server") is System.CommandLine.Parsing.OptionResult { Implicit: false })
-            throw new StartRefusedException("This command does not use the --server of the shell. Name a local server: --dir PATH.");
+            throw new StartRefusedException("This command does not use the shell's --server. Specify a local server: --dir PATH.");
         if (ContainerFolders.FindOnly() is { } running)
             return (running, null);
         var here = Serve.DataDir();
@@ -140,7 +141,7 @@ internal static class MemberFolder
     {
         var (data, journal) = ZooKeeperFiles.Folders(config);
         if (data is null)
-            throw new StartRefusedException($"{config} does not set dataDir. Name the data folder instead.");
+            throw new StartRefusedException($"{config} does not set dataDir. Specify the data directory instead.");
         return (data, journal);
     }
 }

@@ -11,7 +11,7 @@ internal static class MembersCommand
     private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(200), QuietFor = TimeSpan.FromSeconds(2);
 
     public static Command Command() => new(
-        "members", "Lists or changes the members of an ensemble. Run it on the machine of any member; reconfigEnabled need not be set.")
+        "members", "Lists or changes cluster members. Run it on any member's host; reconfigEnabled is not required.")
     {
         List(), Add(), Remove(), Replace(),
     };
@@ -40,23 +40,24 @@ internal static class MembersCommand
     {
         var lines = new Argument<string[]>("LINE")
         {
-            Description = "The server line of the new member, in quotes, as in \"server.4=host4:2888:3888;2181\"",
+            Description = "The new member's server line, in quotes, such as \"server.4=host4:2888:3888;2181\"",
             Arity = ArgumentArity.OneOrMore,
         };
-        var wait = RunningMember.Wait("How long to wait until the new server answers and has the data.", ChangeSeconds);
+        var wait = RunningMember.Wait("How long to wait for the new server to respond and catch up.", ChangeSeconds);
         return OperatorCommand.Create(
             "add", """
-            Adds members, or changes the address or the role of a member.
+            Adds members, or changes a member's address or role.
 
-            First start the new server, with an empty data folder, its myid, and the server lines of all members and its own. It copies the
-            data, and serves clients when it has been added. A server that cannot be reached is not added.
+            First start the new server with an empty data directory, its myid, and the server lines of all members, including its
+            own. It copies the data and starts serving clients once it has been added. An unreachable server is not added.
             """, [lines, wait],
             (member, parsed, output, cancel) =>
             {
                 ServerSpec[] joining = [.. parsed.GetValue(lines)!.Select(Parse)];
                 foreach (var (id, count) in joining.CountBy(static server => server.Member.Id.Value))
                     if (count > 1)
-                        throw new ArgumentException($"Several lines are for server {id}. Give each server one line, with its id.");
+                        throw new ArgumentException(
+                            $"Server {id} appears in more than one line. Specify one line per server, each with its own ID.");
                 return Add(member, joining, parsed.GetValue(wait), output, cancel);
             });
     }
@@ -94,13 +95,13 @@ internal static class MembersCommand
             restored.Clear();
 
         var sentences = restored.ConvertAll(static server =>
-            $"The member list has {LineOf(server)} again. To move that member to another machine, first stop it, and "
-            + "start it there with its data folder and its new line.");
+            $"The member list was reverted to {LineOf(server)}. To move that member to another machine, stop it first, then start it there "
+            + "with its data directory and its new server line.");
         foreach (var server in joining.ExceptBy(restored.Select(static it => it.Member.Id), static it => it.Member.Id))
         {
-            sentences.Add($"The member list has {LineOf(server)} now. Check that line before you restart a member.");
+            sentences.Add($"The member list now contains {LineOf(server)}. Check that line before restarting any member.");
             if (ChangeRules.Find(before, server.Member) is null)
-                sentences.Add($"The command quorate members remove {server.Member.Id} undoes that.");
+                sentences.Add($"Run quorate members remove {server.Member.Id} to undo this.");
         }
         return string.Join(' ', sentences);
     }
@@ -136,8 +137,8 @@ internal static class MembersCommand
     {
         var server = line.Member;
         if (ChangeRules.IsUselessToOthers(status, server.PeerAddress))
-            throw new ArgumentException($"Members on other machines cannot use {server.PeerAddress}. Name the host at which they "
-                + $"reach the server: {Wording.CommandToAdd(server.Id.Value, line.IsObserver)}");
+            throw new ArgumentException($"Members on other machines cannot use {server.PeerAddress}. Specify a host they can reach: "
+                + $"{Wording.CommandToAdd(server.Id.Value, line.IsObserver)}");
 
         var listed = ChangeRules.Find(status, server);
         var failure = await member.Probe(server.Id.Value, server.PeerAddress, cancel);
@@ -176,9 +177,9 @@ internal static class MembersCommand
         var all = new ChangeObstacle(reasons[0].Detail, $"{reasons[0].NextStep} {string.Join(' ', reasons.Skip(1))}");
         if (!await TryUndo(member, new() { Leaving = [.. unfit] }, cancel))
             return all;
-        var others = unfit.Count < added.Length ? " The other lines stay." : "";
-        throw new ArgumentException($"{all} That showed only after the change, so server {string.Join(", ", unfit)} was "
-            + $"removed again.{others} Repeat the command after the correction.");
+        var others = unfit.Count < added.Length ? " The other lines remain in effect." : "";
+        throw new ArgumentException($"{all} This was detected only after the change, so server {string.Join(", ", unfit)} was removed "
+            + $"again.{others} Fix the problem and run the command again.");
     }
 
     private static async Task<bool> TryUndo(RunningMember member, EnsembleChange change, CancellationToken cancel)
@@ -228,21 +229,21 @@ internal static class MembersCommand
             line = line.Split(';')[0];
 
         var clients = server.Member.ClientAddress;
-        var text = $"Server {server.Member.Id} is a member. Put {line} into the configuration of all members.";
+        var text = $"Server {server.Member.Id} is a member. Add {line} to every member's configuration.";
         if (!isOnlySecure && hasPortKeys)
             text += $" That server needs clientPort={ChangeRules.PortOf(clients)}.";
         if (!isOnlySecure && !hasPortKeys)
             text += " If that server sets clientPort or clientPortAddress, make them match the line. "
                 + "Run quorate status there before you restart it.";
         if (ChangeRules.IsLoopback(clients) && !ChangeRules.IsLoopback(server.Member.PeerAddress))
-            text += $" Clients on other machines cannot use {clients}: for them, add it again with only the port.";
+            text += $" Clients on other machines cannot use {clients}. To serve them, add the server again with only the port.";
         return text;
     }
 
     private static Command Remove()
     {
-        var ids = new Argument<int[]>("ID") { Description = "The ids of the members.", Arity = ArgumentArity.OneOrMore };
-        var wait = RunningMember.Wait("How long to wait until enough of the remaining voters work.", ChangeSeconds);
+        var ids = new Argument<int[]>("ID") { Description = "The member IDs.", Arity = ArgumentArity.OneOrMore };
+        var wait = RunningMember.Wait("How long to wait for enough of the remaining voters to be healthy.", ChangeSeconds);
         return OperatorCommand.Create(
             "remove", "Removes members. Stop their servers afterwards.", [ids, wait],
             (member, parsed, output, cancel) =>
@@ -261,7 +262,7 @@ internal static class MembersCommand
         if (!await TryChange(member, new() { Leaving = leaving }, VotersBut(status, leaving), cancel))
             return Attempt.Blocked(ChangeRules.TooFewVoters);
         return Attempt.Done(leaving.Select(static id =>
-            $"Server {id} is no longer a member. Stop it, and remove its line from the configuration of all members."));
+            $"Server {id} is no longer a member. Stop it, and remove its line from every member's configuration."));
     }
 
     private static int VotersBut(ServerStatus status, IEnumerable<int> ids) =>
@@ -269,14 +270,14 @@ internal static class MembersCommand
 
     private static Command Replace()
     {
-        var id = new Argument<int>("ID") { Description = "The id of the member." };
-        var wait = RunningMember.Wait("How long to wait for the new server, and until it has the data.", ReplaceSeconds);
+        var id = new Argument<int>("ID") { Description = "The member ID." };
+        var wait = RunningMember.Wait("How long to wait for the new server to connect and catch up.", ReplaceSeconds);
         return OperatorCommand.Create(
             "replace", """
-            Accepts a new server for a member whose disk is lost. Clients can write all the time.
+            Replaces a member that lost its disk. Clients can keep writing throughout.
 
-            Start the new server with the configuration and the myid of the member, and an empty data folder. Then run this command on the
-            machine of another member.
+            Start the new server with the member's configuration and myid, and an empty data directory. Then run this command on
+            another member's host.
             """, [id, wait],
             (member, parsed, output, cancel) =>
                 Repeat(Replacement(member, parsed.GetValue(id), cancel), parsed.GetValue(wait), output, cancel));
@@ -293,12 +294,12 @@ internal static class MembersCommand
                 return Attempt.Blocked(ChangeObstacle.Of(obstacle));
             if (!isAccepted && replaced is { IsConnected: true, HasOtherDisk: false })
                 return Attempt.Waiting(
-                    $"Waiting, because no server with a new disk has connected. {MemberRules.Explain(replaced, status)}");
+                    $"Waiting for a server with a new disk to connect. {MemberRules.Explain(replaced, status)}");
             if (replaced.HasOtherDisk)
             {
                 // A line without addresses accepts the server that runs with this id.
                 if (!await TryChange(member, new() { Joining = [new(id, "")] }, VotersBut(status, []), cancel))
-                    return Attempt.Blocked(new("Too few of the other voters work.", "See: quorate status"));
+                    return Attempt.Blocked(new("Too few of the other voters are healthy.", "See: quorate status"));
                 isAccepted = true;
             }
             return ProgressOf(replaced, status, isAccepted);
@@ -308,14 +309,15 @@ internal static class MembersCommand
     /// <summary>Returns a member whose disk may be replaced.</summary>
     private static MemberStatus Replaceable(ServerStatus status, int id, bool isAccepted)
     {
-        const string Remedy = "To replace its disk, stop it, and start it with an empty data folder and the server lines of all members.";
+        const string Remedy =
+            "To replace its disk, stop it, then start it with an empty data directory and the server lines of all members.";
         if (status.Members.FirstOrDefault(listed => listed.Id == id) is not { } replaced)
             throw new ArgumentException(
                 $"Server {id} is not a member. To add it as a voter: {Wording.CommandToAdd(id, isObserver: false)}");
         if (replaced.HasOtherEnsemble)
-            throw new ArgumentException($"Member {id} runs with the data of another ensemble. {Remedy}");
+            throw new ArgumentException($"Member {id} is running with data from another cluster. {Remedy}");
         if (!isAccepted && replaced is { Mode: not null, HasOtherDisk: false })
-            throw new ArgumentException($"Member {id} runs with its own, accepted data. {Remedy}");
+            throw new ArgumentException($"Member {id} is running with its own data, which the cluster accepts. {Remedy}");
         return replaced;
     }
 
@@ -323,14 +325,14 @@ internal static class MembersCommand
     {
         var id = replaced.Id;
         if (!isAccepted || !replaced.IsConnected)
-            return Attempt.Waiting($"Waiting for the new server {id}. If the disk of the member is lost, start it with an empty data "
-                + $"folder, and with the server lines of all members. If it runs, check that its myid is {id}, and read its log.");
+            return Attempt.Waiting($"Waiting for the new server {id}. If the member's disk is lost, start it with an empty data directory "
+                + $"and the server lines of all members. If it is already running, check that its myid is {id}, and see its log.");
         if (replaced is not { Mode.Length: > 0, HasOtherDisk: false, IsBehind: false })
-            return Attempt.Waiting($"Waiting for server {id} to copy the data. It must have begun with an empty data folder, "
-                + "not a restored one. If that lasts, run quorate status on its machine.");
+            return Attempt.Waiting($"Waiting for server {id} to copy the data. It must have started with an empty data directory, not a "
+                + "restored one. If this persists, run quorate status on its host.");
         if (MemberRules.Explain(replaced, status) is { } problem)
-            return Attempt.Blocked(new("The new server is accepted.", problem));
-        return Attempt.Done([$"Member {id} takes part again."]);
+            return Attempt.Blocked(new("The new server was accepted.", problem));
+        return Attempt.Done([$"Member {id} has rejoined the cluster."]);
     }
 
     /// <summary>Makes attempts until one is done or the time is over, and prints each new result. Returns the exit code.</summary>
@@ -348,7 +350,7 @@ internal static class MembersCommand
             }
             if (waited.Elapsed.TotalSeconds >= seconds)
                 return await OperatorCommand.Refuse(
-                    $"Not done after {seconds} s (--wait). You can repeat or correct the command. {result.Text}");
+                    $"Timed out after {seconds} s (--wait). You can retry or correct the command. {result.Text}");
 
             var progress = DescribeProgress(result, waited.Elapsed);
             if (progress != printed && waited.Elapsed >= QuietFor)
@@ -379,7 +381,7 @@ internal static class MembersCommand
     private static void RefuseIfFileDecides(ServerStatus status)
     {
         if (status.MembersFile is { } file)
-            throw new ArgumentException($"The autopilot takes the members from {file}. Change that file on all members.");
+            throw new ArgumentException($"Autopilot reads the member list from {file}. Edit that file on all members.");
     }
 
     /// <summary>Changes the members. Returns false if too few voters of the new ensemble work, or another change is under way.</summary>
@@ -397,26 +399,27 @@ internal static class MembersCommand
         }
         catch (ZooException e) when (e.Code == ErrorCode.BadArguments)
         {
-            throw new ArgumentException($"The members were not changed, because {ExplainBadChange(change, voters)}", e);
+            throw new ArgumentException($"The membership was not changed because {ExplainBadChange(change, voters)}", e);
         }
         catch (ConnectionLossException)
         {
-            throw new StartRefusedException("The ensemble answers no writes, so its members cannot be changed. See: quorate status");
+            throw new StartRefusedException(
+                "The cluster is not responding to writes, so its membership cannot be changed. See: quorate status");
         }
     }
 
     /// <summary>Says why the leader may have found a change invalid, which would leave a number of voters.</summary>
     private static string ExplainBadChange(EnsembleChange change, int voters)
     {
-        const string Ports = "a port of a host can have only one use: see quorate members list. If a member has a wrong line there, "
-            + "first add it again with the right one. The leader's log may say more.";
-        const string OneVoter = "the ensemble would have one voter. Add another voter first, or set standaloneEnabled=false on all "
+        const string Ports = "each port on a host can be used only once: see quorate members list. "
+            + "If a member's line there is wrong, first add that member again with the correct line. The leader's log may have details.";
+        const string OneVoter = "the cluster would have only one voter. Add another voter first, or set standaloneEnabled=false on all "
             + "members and restart them one at a time.";
         return voters switch
         {
             0 => "no voter would remain. Add one first.",
             > 1 => Ports,
-            _ when change.Joining is { Count: > 0 } => $"{OneVoter} If they have that setting, {Ports}",
+            _ when change.Joining is { Count: > 0 } => $"{OneVoter} If that is already set, {Ports}",
             _ => OneVoter,
         };
     }
@@ -426,7 +429,7 @@ internal static class MembersCommand
         if (ServerSpec.Parse(line, out var server) != ErrorCode.Ok)
             throw new ArgumentException(ExplainBadLine(line));
         if (HostName.IsUnspecified(HostName.Of(server.Member.PeerAddress)))
-            throw new ArgumentException($"{line} has an address for listening. Name the host at which the others reach the server: "
+            throw new ArgumentException($"{line} uses a wildcard address. Specify a host that the other members can reach: "
                 + Wording.CommandToAdd(IdOf(server), server.IsObserver));
         return server;
     }
@@ -435,8 +438,8 @@ internal static class MembersCommand
     {
         var lacksOnlyClientPort = ServerSpec.Parse($"{line};1", out _) == ErrorCode.Ok;
         if (lacksOnlyClientPort)
-            return $"{line} has no client port. If the server has only a secureClientPort, name that. "
-                + $"Add it, in quotes because of the semicolon: quorate members add \"{line};CLIENTPORT\"";
+            return $"{line} has no client port. If the server has only a secureClientPort, use that. "
+                + $"Add the port, and quote the line because of the semicolon: quorate members add \"{line};CLIENTPORT\"";
         return $"{line} is not a server line. Expected: quorate members add \"server.ID=HOST:PEERPORT:ELECTIONPORT;CLIENTPORT\"";
     }
 

@@ -22,7 +22,7 @@ internal static class OperatorCommand
     {
         var command = new Command(name, description) { MemberFolder.RefusedServer() };
         var folder = MemberFolder.Option();
-        var config = new Argument<string?>("PATH") { Description = "The same as --dir.", Arity = ArgumentArity.ZeroOrOne };
+        var config = new Argument<string?>("PATH") { Description = "Same as --dir.", Arity = ArgumentArity.ZeroOrOne };
         var json = new Option<bool>("--json") { Description = "Print JSON." };
         symbols.OfType<Argument>().ToList().ForEach(command.Add);
         symbols.OfType<Option>().ToList().ForEach(command.Add);

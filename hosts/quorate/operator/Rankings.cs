@@ -9,12 +9,13 @@ internal static class Rankings
     {
         var by = By<SessionOrder>();
         var limit = Limit();
-        var find = ValueOption.Of<string?>("--find", "TEXT", "Shows only sessions whose id or address contains this text.");
+        var find = ValueOption.Of<string?>("--find", "TEXT", "Show only sessions whose ID or address contains this text.");
         return OperatorCommand.Create(
             "sessions", """
-            Ranks sessions by watches, ephemerals or requests. Run it on the machine of a member.
+            Ranks sessions by watches, ephemerals or requests. Run it on a member's host.
 
-            A member knows the address, the watches and the requests only of its own clients. Requests count since the client connected.
+            A member reports addresses, watches and requests only for its own clients. Requests are counted from when the client
+            connected.
             """, [by, find, limit],
             async (member, parsed, output, cancel) =>
             {
@@ -32,12 +33,12 @@ internal static class Rankings
     {
         var by = By<SubtreeOrder>();
         var limit = Limit();
-        var path = new Argument<string>("PATH") { Description = "The znode at which to begin.", DefaultValueFactory = static _ => "/" };
+        var path = new Argument<string>("PATH") { Description = "The znode to start from.", DefaultValueFactory = static _ => "/" };
         return OperatorCommand.Create(
             "du", """
-            Ranks subtrees by znodes or bytes. Run it on the machine of a member.
+            Ranks subtrees by znode count or size. Run it on a member's host.
 
-            It compares the subtrees at all depths. Their bytes are those of paths and data.
+            Subtrees at all depths are compared. Sizes include both paths and data.
             """, [path, by, limit],
             async (member, parsed, output, cancel) =>
             {
@@ -45,7 +46,7 @@ internal static class Rankings
                 var top = parsed.GetValue(path)!.TrimEnd('/');
                 var ranking = await member.RankSubtrees(order, Checked(parsed.GetValue(limit)), top, cancel);
                 if (ranking.Total == 0)
-                    return await OperatorCommand.Refuse($"There is no znode {top}.");
+                    return await OperatorCommand.Refuse($"Znode {top} does not exist.");
                 if (output.IsJson)
                     output.Line(JsonSerializer.Serialize(ranking, ControlJson.Default.SubtreeRanking));
                 else
@@ -57,14 +58,14 @@ internal static class Rankings
     private static Option<string> By<TOrder>() where TOrder : struct, Enum
     {
         var names = Array.ConvertAll(Enum.GetNames<TOrder>(), static name => name.ToLowerInvariant());
-        return ValueOption.Of("--by", "COLUMN", $"What to rank by: {string.Join(", ", names)}.", () => names[0]).AcceptOnlyFromAmong(names);
+        return ValueOption.Of("--by", "COLUMN", $"Sort column: {string.Join(", ", names)}.", () => names[0]).AcceptOnlyFromAmong(names);
     }
 
-    private static Option<int> Limit() => ValueOption.Of("--limit", "ROWS", "How many rows to show.", static () => 20);
+    private static Option<int> Limit() => ValueOption.Of("--limit", "ROWS", "Number of rows to show.", static () => 20);
 
     private static int Checked(int limit) => limit is >= 1 and <= OperatorQueries.RankedMax
         ? limit
-        : throw new ArgumentException($"--limit {limit} is not allowed: 1 to {OperatorQueries.RankedMax}.");
+        : throw new ArgumentException($"--limit {limit} is not allowed: expected 1 to {OperatorQueries.RankedMax}.");
 
     private static void Print(DataOutput output, SessionRanking ranking)
     {
@@ -73,7 +74,7 @@ internal static class Rankings
                 ["SESSION", "CLIENT", "WATCHES", "EPHEMERALS", "REQUESTS", "TIMEOUT"],
                 .. ranking.Sessions.Select(static session => new[]
                 {
-                    session.Id, session.Client ?? "not at this member", Status.Text(session.Watches), Status.Text(session.Ephemerals),
+                    session.Id, session.Client ?? "not on this member", Status.Text(session.Watches), Status.Text(session.Ephemerals),
                     Status.Text(session.Requests), $"{session.Timeout} ms",
                 }),
             ]);

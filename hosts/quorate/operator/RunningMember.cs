@@ -24,7 +24,7 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
 
     /// <summary>Creates the option for the timeout of a running member.</summary>
     public static Option<int> Wait(
-        string description = "How long to wait until a running member has caught up and made the backup.", int byDefault = WaitSeconds) =>
+        string description = "How long to wait for a running member to catch up and create the backup.", int byDefault = WaitSeconds) =>
         ValueOption.Wait(description, byDefault, least: 0);
 
     /// <summary>Returns the state of the server.</summary>
@@ -97,8 +97,8 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
             if (await OnlyReply(reader, ReplyTimeout, cancel) == Ready)
                 return;
             if (_waited.Elapsed > waitMax)
-                throw new StartRefusedException($"The ensemble has not stopped writes within {waitMax.TotalSeconds:0} s, but still may. "
-                    + "It needs a leader, and an upgrade must be committed. See quorate status, and run the command again.");
+                throw new StartRefusedException($"The cluster did not stop writes within {waitMax.TotalSeconds:0} s, but may still do so. "
+                    + "It needs a leader, and any pending upgrade must be committed. Check quorate status, then run the command again.");
             await Task.Delay(RetryEvery / 10, cancel);
         }
     }
@@ -145,7 +145,7 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
             }
             catch (StartRefusedException e)
             {
-                throw new StartRefusedException($"The server has not made the backup: {e.Message}", e);
+                throw new StartRefusedException($"The server did not create the backup: {e.Message}", e);
             }
             if (_lastStatus.Split(' ', 3) is [Ready, var snapshot, var header])
                 return new(ulong.Parse(snapshot, CultureInfo.InvariantCulture), Convert.FromBase64String(header));
@@ -189,8 +189,8 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
         catch (TimeoutException e)
         {
             throw new StartRefusedException(
-                $"The server on {folder} has not answered for {timeout.TotalSeconds:0} s: its process stands still, or is overloaded. "
-                + "Run quorate status on the machine of another member. If that lasts, restart this one.", e);
+                $"The server on {folder} has not responded for {timeout.TotalSeconds:0} s: the process is hung or overloaded. "
+                + "Run quorate status on another member's host. If this persists, restart this server.", e);
         }
     }
 
@@ -236,13 +236,13 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
                 socket.Dispose();
                 if (e.SocketErrorCode == SocketError.AccessDenied)
                     throw new StartRefusedException(
-                        $"This user may not use {_path.Path}. Run the command as the user of the server: sudo -u USER quorate ...", e);
+                        $"Permission denied for {_path.Path}. Run the command as the server's user: sudo -u USER quorate ...", e);
                 if (_waited.Elapsed > waitMax)
                     throw new StartRefusedException(
-                        $"No server answers at {_path.Path}: {(File.Exists(_path.Path) ? e.Message : "the socket does not exist")}. If the "
-                        + "server is still starting, read its log: with a wrong myid, or a name that leads elsewhere, it does not go on. "
-                        + "A server creates a deleted socket again, unless it stands still or has lost its folder. In an ensemble, run "
-                        + "quorate status on another member.", e);
+                        $"No server is responding at {_path.Path}: {(File.Exists(_path.Path) ? e.Message : "the socket does not exist")}. "
+                        + "If the server is still starting, check its log: startup stalls if myid is wrong or its hostname resolves to "
+                        + "another machine. A server recreates a deleted socket unless it is hung or has lost its data directory. "
+                        + "In a cluster, run quorate status on another member.", e);
             }
             await Task.Delay(RetryEvery, cancel);
         }
@@ -251,10 +251,10 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
     private string TimeoutText() => _lastStatus switch
     {
         "no leader" =>
-            $"This member has had no leader for {waitMax.TotalSeconds:0} s, so it cannot know what it lacks. Nothing was written. "
-            + "Bring a majority back, or run quorate snapshot on a member that has a leader. If the majority is lost for good, "
-            + "stop this member and repeat the command: it saves what this member has (hosts/docs/operating/recovery.md, Lost majority).",
-        "lag 0" or "" => $"The backup was not complete after {waitMax.TotalSeconds:0} s. If quorate status finds no problem with this "
+            $"This member has had no leader for {waitMax.TotalSeconds:0} s, so it cannot tell which writes it is missing. Nothing was "
+            + "written. Bring a majority back, or run quorate snapshot on a member that has a leader. If the majority is permanently lost, "
+            + "stop this member and rerun the command to back up its local data (hosts/docs/operating/recovery.md, Lost majority).",
+        "lag 0" or "" => $"The backup did not complete within {waitMax.TotalSeconds:0} s. If quorate status reports no problem with this "
             + "server, allow more time: --wait SECONDS.",
         _ => $"This member is {_lastStatus["lag ".Length..]} entries behind and did not catch up within {waitMax.TotalSeconds:0} s. Use "
             + "another member, or allow more time: --wait SECONDS.",

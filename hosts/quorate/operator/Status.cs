@@ -7,12 +7,15 @@ internal static class Status
 
     public static Command Command() => OperatorCommand.Create(
         "status", """
-        Shows the members of an ensemble, and what is wrong. Run it on the machine of any member.
+        Shows the cluster's members and any problems. Run it on any member's host.
 
-        Exit code 0: every member has answered, and is well. 1: something is wrong; the output says what to do. 2: no server answered.
+        Exit codes:
+        0: all members responded and are healthy.
+        1: there is a problem; the output explains what to do.
+        2: no server responded.
         """,
         [ValueOption.Of<string[]>("--changing", "KEY",
-            "A key that you change in a rolling restart, or zoo.cfg, or certificates. Its problems do not count. Repeat it for more.")],
+            "Ignore the problems expected during a rolling change of this key, of zoo.cfg, or of certificates. Can be repeated.")],
         static async (member, parsed, output, cancel) =>
         {
             var keys = Array.ConvertAll(parsed.GetValue<string[]>("--changing") ?? [], ChangingKey);
@@ -21,7 +24,7 @@ internal static class Status
             var exempt = status.Problems.Where(problem => !RestartRules.ForbidsRestart(problem, keys)).ToList();
             status = status with { Problems = [.. status.Problems.Except(exempt)] };
             if (idle.Count > 0 && status.Problems.Any(static problem => problem.ExpectedWhileChanging.Count > 0))
-                await Console.Error.WriteLineAsync($"Note: --changing exempts nothing for: {string.Join(", ", idle)}.");
+                await Console.Error.WriteLineAsync($"Note: --changing matched no problems for: {string.Join(", ", idle)}.");
             if (output.IsJson)
                 output.Line(JsonSerializer.Serialize(status, ControlJson.Default.ServerStatus));
             else
@@ -31,7 +34,7 @@ internal static class Status
 
     public static void PrintMembers(DataOutput output, ServerStatus status) => output.Table(
         [
-            ["MEMBER", "ROLE", "ADDRESS", "CLIENTS AT", "CONNECTIONS", "LAG", "DISK", "FREE", "CERTIFICATE UNTIL"],
+            ["MEMBER", "ROLE", "ADDRESS", "CLIENT ADDRESS", "CONNECTIONS", "LAG", "DISK", "FREE", "CERT EXPIRES"],
             .. status.Members.Select(member => new[]
             {
                 Text(member.Id), Role(member) + (member is { IsObserver: true, Mode: not "observer" } ? " (observer)" : ""),
@@ -49,7 +52,7 @@ internal static class Status
         var key = ZooConfig.KeyOf(word);
         var isKnown = ConfigKeys.Find(key) is not null || ZooConfig.KeyLike(key) == key || IgnoredKeys.Reason(key) is not null;
         if (!isKnown)
-            throw new ArgumentException($"--changing {word}: that is no key. Name a key of the configuration, zoo.cfg or certificates.");
+            throw new ArgumentException($"--changing {word}: unknown key. Specify a configuration key, zoo.cfg or certificates.");
         return key;
     }
 
@@ -57,17 +60,17 @@ internal static class Status
 
     private static void Print(DataOutput output, ServerStatus status, List<Problem> exempt)
     {
-        output.Line(status.Members.Count == 0 ? $"Server {status.Id}, without an ensemble."
-            : status.Self?.Mode == "standalone" ? "A single server."
+        output.Line(status.Members.Count == 0 ? $"Server {status.Id} has not joined a cluster."
+            : status.Self?.Mode == "standalone" ? "Standalone server."
             : $"{ReportRows.Count(status.Members.Count, "member")}. "
-                + (status.Leader is { } leader ? $"Member {leader} leads, in term {status.Term}." : "No leader is known."));
+                + (status.Leader is { } leader ? $"Member {leader} is the leader in term {status.Term}." : "No leader is known."));
         if (status.Members.Count > 0)
             PrintMembers(output, status);
         output.Line("");
         output.Line("survives  " + status.FailuresSurvived switch
         {
-            null when status.Problems.Count == 0 => "unknown: the server runs an older release",
-            null => "nothing: no leader with a majority has answered",
+            null when status.Problems.Count == 0 => "unknown: the server is running an older release",
+            null => "nothing: no leader with a majority responded",
             0 => "0 more failures: do not stop a voter",
             var count => ReportRows.Count(count.Value, "more failure"),
         });
@@ -75,10 +78,12 @@ internal static class Status
             output.Line($"priority  {string.Join(", ", status.Members.Select(static it => $"member {it.Id}: {Text(it.Host?.Priority)}"))}");
         output.Line($"data      {ReportRows.Count(status.Znodes, "znode")}, {ReportRows.Count(status.Sessions, "session")}");
         if (status.RollbackWindowEnd is { } end)
-            output.Line($"rollback window until {ReportRows.Time(end.ToUnixTimeMilliseconds())}: new sessions get ZooKeeper's passwords");
+            output.Line(
+                $"rollback window until {ReportRows.Time(end.ToUnixTimeMilliseconds())}: new sessions get ZooKeeper-style passwords");
         if (status.GuessableSessions > 0)
-            output.Line($"passwords {ReportRows.Count(status.GuessableSessions, "session")} with ZooKeeper's, which clients can compute");
-        output.Line($"folder    {status.DataDir}, {Size(status.UsedBytes)} used, {Size(status.FreeBytes)} free");
+            output.Line(
+                $"passwords {ReportRows.Count(status.GuessableSessions, "session")} with a guessable ZooKeeper-style password");
+        output.Line($"directory {status.DataDir}, {Size(status.UsedBytes)} used, {Size(status.FreeBytes)} free");
         if (status.DataLogDir is { } journal)
             output.Line($"journal   {journal}");
         if (status.Upgrade is { IsCommitted: false } upgrade)
@@ -90,7 +95,7 @@ internal static class Status
         if (status.Problems.Count == 0)
             output.Line("problems  none");
         else
-            output.Line($"guide     {Wording.Guide} has the causes and the steps for each code");
+            output.Line($"guide     {Wording.Guide} lists causes and fixes for each code");
         foreach (var problem in status.Problems)
             output.Line($"problem   {problem.Code}: {problem.Text}");
     }
@@ -102,11 +107,11 @@ internal static class Status
 
     private static string Role(MemberStatus member) =>
         !member.IsConnected ? "not connected"
-        : member.HasOtherEnsemble ? "other ensemble"
+        : member.HasOtherEnsemble ? "other cluster"
         : member.HasOtherDisk ? "not accepted"
         : member.Mode switch
         {
-            null => "no answer",
+            null => "no response",
             "" => "not serving",
             var mode => mode,
         };

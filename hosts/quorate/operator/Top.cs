@@ -5,9 +5,9 @@ internal static class Top
 {
     public static Command Command() => OperatorCommand.Create(
         "top", """
-        Shows the requests to a server, by client and by znode. It runs until you press Ctrl-C.
+        Shows a server's live requests by client and by znode. Runs until you press Ctrl-C.
 
-        If the output is not a terminal, or with --json, it prints one sample of a second.
+        With --json, or if the output is not a terminal, prints a single one-second sample.
         """, [],
         static async (member, _, output, cancel) =>
         {
@@ -30,7 +30,7 @@ internal static class Top
         if (isLive)
             output.Clear();
         output.Line($"Member {status.Id}: {ReportRows.Count(sample.Connections, "client")} connected, "
-            + $"{ReportRows.Count(sample.Sessions, "session")} in the ensemble");
+            + $"{ReportRows.Count(sample.Sessions, "session")} in the cluster");
         output.Line("");
         output.Table(
             [

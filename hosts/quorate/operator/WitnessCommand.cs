@@ -12,15 +12,15 @@ internal static class WitnessCommand
 
     public static Command Command()
     {
-        var folder = new Argument<string>("DIR") { Description = "The folder into which clients write their session files." };
+        var folder = new Argument<string>("DIR") { Description = "The directory where clients write their session files." };
         var command = new Command("witness", """
-            Releases the locks of a process as soon as it has ended. It closes the sessions of processes on this machine.
+            Releases a local process's locks as soon as it exits. It does so by closing the process's sessions.
 
-            A client opts in with a session file in DIR: in .NET, set SessionFolder. A process that is paused or cut off keeps its session
-            for the whole timeout, and so do the processes of another PID namespace and of a machine that is dead.
+            A client opts in by writing a session file to DIR; in .NET, set SessionFolder. A process that is paused or partitioned
+            keeps its session for the full timeout, as do processes in another PID namespace or on a failed machine.
 
-            A file names its servers. Those of other users may name only servers of --server. --wait says how long the witness tries to
-            close a session.
+            Each session file lists its servers. Files owned by other users may list only servers given in --server. --wait sets how
+            long the witness keeps trying to close a session.
             """) { folder };
         var session = new SessionOptions(command);
         command.SetAction(parsed =>
@@ -29,7 +29,7 @@ internal static class WitnessCommand
             try
             {
                 if (!OperatingSystem.IsLinux())
-                    throw new IOException("It needs Linux. Elsewhere, sessions end by their timeout.");
+                    throw new IOException("It requires Linux. On other systems, sessions expire after their timeout.");
                 var lines = Channel.CreateBounded<string>(WaitingLinesMax);
                 var witness = new SessionWitness(
                     parsed.GetValue(folder)!, session.OptionsOf(parsed), session.IdentitiesOf(parsed), line => lines.Writer.TryWrite(line));
@@ -42,7 +42,7 @@ internal static class WitnessCommand
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or StartRefusedException)
             {
-                return CommandLines.Fail($"The witness of {parsed.GetValue(folder)} cannot start. {e.Reason()}", 1);
+                return CommandLines.Fail($"Cannot start the witness for {parsed.GetValue(folder)}. {e.Reason()}", 1);
             }
         });
         return command;

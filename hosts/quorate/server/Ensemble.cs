@@ -22,14 +22,14 @@ internal static class Ensemble
     {
         var members = ValueOption.Of<int?>("--members", "N", $"Number of members, 1 to {MembersMax}. Default: 3.");
         var folder = ValueOption.Of<string>("--dir", "DIR",
-            "Folder for the data of all members. If it already holds an ensemble, that ensemble is started again.",
+            "Directory for all members' data. If it already contains a cluster, that cluster is restarted.",
             static () => "ensemble");
         var port = ValueOption.Of<int?>("--port", "PORT",
             $"Client port of the first member; the others use the next ports. Default: {FirstPort} or the next free one.");
         var verbose = ValueOption.Flag("--verbose",
-            "Print the logs of the members. Without it, they are only in the file log in the folder of each.");
+            "Print the members' logs. By default, they go only to the file named log in each member's directory.");
         var command = new Command(
-            "ensemble", "Runs several servers on this machine, for experiments. Stop them with Ctrl-C or SIGTERM.")
+            "ensemble", "Runs a local cluster for experiments. Stop it with Ctrl-C or SIGTERM.")
         {
             members, folder, port, verbose,
         };
@@ -66,14 +66,14 @@ internal static class Ensemble
         var found = LocalMember.Found(folder);
         if (found.Count > 0)
             return (count ?? found.Count) == found.Count && port is null ? found : throw new StartRefusedException(
-                $"{folder} holds an ensemble of {found.Count} members with their own ports. Omit --members and --port to start it, or "
-                + "choose another --dir.");
+                $"{folder} already contains a cluster of {found.Count} members with their own ports. "
+                + "Omit --members and --port to start it, or choose another --dir.");
         var wanted = count ?? 3;
         if (wanted is < 1 or > MembersMax)
-            throw new StartRefusedException($"--members {wanted} is not allowed: 1 to {MembersMax}.");
+            throw new StartRefusedException($"--members {wanted} is not allowed: expected 1 to {MembersMax}.");
         var first = port ?? FreePorts(wanted);
         if (first is < 1 or > 65_535 - ElectionPorts - MembersMax)
-            throw new StartRefusedException($"--port {first} is not allowed: 1 to {65_535 - ElectionPorts - MembersMax}.");
+            throw new StartRefusedException($"--port {first} is not allowed: expected 1 to {65_535 - ElectionPorts - MembersMax}.");
         var servers = string.Concat(Enumerable.Range(0, wanted).Select(i =>
             $"server.{i + 1}=127.0.0.1:{first + PeerPorts + i}:{first + ElectionPorts + i};127.0.0.1:{first + i}\n"));
         var secretFile = Path.Combine(Path.GetFullPath(folder), SecretName);
@@ -93,7 +93,7 @@ internal static class Ensemble
         for (var first = FirstPort; first < FirstPort + PeerPorts; first += PortStep)
             if (Enumerable.Range(first, count).Concat(Enumerable.Range(first + PeerPorts, count)).All(IsFree))
                 return first;
-        throw new StartRefusedException($"The ports from {FirstPort} on are in use. Choose others: --port PORT.");
+        throw new StartRefusedException($"The ports starting at {FirstPort} are in use. Choose another range: --port PORT.");
     }
 
     private static bool IsFree(int port)
@@ -112,18 +112,18 @@ internal static class Ensemble
 
     private static void Print(string folder, List<LocalMember> members)
     {
-        Console.WriteLine($"An ensemble of {members.Count} in {Path.GetFullPath(folder)}.");
+        Console.WriteLine($"Running a {members.Count}-member cluster in {Path.GetFullPath(folder)}.");
         foreach (var member in members)
             Console.WriteLine(
                 $"  member {member.Id}  clients 127.0.0.1:{member.ClientPort()}  process {member.ProcessId}  {member.Folder}");
         foreach (var member in members.Where(static member => member.ConsoleUrl is not null))
-            Console.WriteLine($"  console   {member.ConsoleUrl}  of member {member.Id}");
+            Console.WriteLine($"  console   {member.ConsoleUrl}  (member {member.Id})");
         var servers = string.Join(',', members.Select(static member => $"127.0.0.1:{member.ClientPort()}"));
         Console.WriteLine($"  connect   quorate shell --server {servers}");
         if (members.Find(static member => member.LacksControlSocket) is { } unreachable)
             Console.WriteLine($"  note      quorate status needs a control socket, which could not be created. See {unreachable.Log}");
         else
-            Console.WriteLine($"  look      quorate status {DataFolder.Quoted(members[0].Folder)}");
+            Console.WriteLine($"  status    quorate status {DataFolder.Quoted(members[0].Folder)}");
         if (StartupMessage.PathAdvice is { } advice)
             Console.WriteLine($"  note      {advice}");
         Console.WriteLine("  stop      Ctrl-C");
@@ -160,6 +160,6 @@ internal static class Ensemble
             return;
         Console.WriteLine($"Member {member.Id} {member.ExitText}. Its log, {member.Log}, ends with: {last}");
         if (!stop.IsCancellationRequested)
-            Console.WriteLine($"  start it again: quorate serve {DataFolder.Quoted(member.Config)}");
+            Console.WriteLine($"  to restart it: quorate serve {DataFolder.Quoted(member.Config)}");
     }
 }

@@ -38,7 +38,7 @@ internal sealed class LocalMember(byte id, string folder)
     /// <summary>A description of how the process ended.</summary>
     public string ExitText => ExitCode > InterruptSignal.Signalled
         ? $"was killed by signal {ExitCode - InterruptSignal.Signalled}"
-        : $"ended with {ExitCode}";
+        : $"exited with code {ExitCode}";
 
     private string DataDir => field ??= ZooKeeperFiles.Folders(Config).DataDir!;
 
@@ -51,7 +51,7 @@ internal sealed class LocalMember(byte id, string folder)
         found.ForEach(static member => PrivateFiles.RefuseLink(member.Config));
         return found.Find(static member => FileStatus.Of(member.Config)?.IsForeign() == true) is not { } foreign ? found
             : throw new StartRefusedException(
-                $"{foreign.Config} belongs to another user, who could change every setting. Run this as that user, or change --dir.");
+                $"{foreign.Config} is owned by another user, who could change any setting. Run this as that user, or change --dir.");
     }
 
     /// <summary>Returns the member with an id, whether its folder exists or not.</summary>
@@ -67,9 +67,9 @@ internal sealed class LocalMember(byte id, string folder)
         PrivateFiles.RefuseLink(data);
         FileSync.CreateFolder(data);
         FileSync.WriteText(Path.Combine(data, "myid"), $"{id}\n");
-        FileSync.WriteText(Config, $"# Member {id} of an experimental ensemble, created by quorate ensemble.\n"
-            + $"tickTime=2000\ndataDir={PropertiesFile.Quote(data)}\n4lw.commands.whitelist=*\n"
-            + $"quorate.peerSecretFile={PropertiesFile.Quote(secretFile)}\n{servers}");
+        FileSync.WriteText(Config, $"# Member {id} of an experimental cluster, created by quorate ensemble.\ntickTime=2000\n"
+            + $"dataDir={PropertiesFile.Quote(data)}\n4lw.commands.whitelist=*\nquorate.peerSecretFile={PropertiesFile.Quote(secretFile)}\n"
+            + $"{servers}");
     }
 
     public string ClientPort()

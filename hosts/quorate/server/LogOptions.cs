@@ -8,11 +8,11 @@ internal sealed class LogOptions
     private static readonly string[] Formats = ["text", "json", "journald"];
 
     private readonly Option<string?> _format = ValueOption.Of<string?>("--log-format", "FORMAT",
-        "The format of the log: text, json or journald. Without it, QUORATE_LOG_FORMAT counts, then the kind of the output.",
+        "Log format: text, json or journald. Default: QUORATE_LOG_FORMAT, or detected from the output.",
         static () => Environment.GetEnvironmentVariable("QUORATE_LOG_FORMAT"));
 
     private readonly Option<string?> _level = ValueOption.Of<string?>("--log-level", "LEVEL",
-        "The lowest level that is logged: debug, info, warning or error. Without it, QUORATE_LOG_LEVEL counts, then info.",
+        "Minimum log level: debug, info, warning or error. Default: QUORATE_LOG_LEVEL, or info.",
         static () => Environment.GetEnvironmentVariable("QUORATE_LOG_LEVEL"));
 
     public LogOptions(Command command)
@@ -38,6 +38,6 @@ internal sealed class LogOptions
     private static void Accept(Option<string?> option, string[] allowed) => option.Validators.Add(result =>
     {
         if (result.GetValueOrDefault<string?>() is { Length: > 0 } value && !allowed.Contains(value))
-            result.AddError($"{option.Name} {value} is not allowed: {string.Join(", ", allowed[..^1])} or {allowed[^1]}.");
+            result.AddError($"{option.Name} {value} is not allowed: expected {string.Join(", ", allowed[..^1])} or {allowed[^1]}.");
     });
 }

@@ -33,9 +33,9 @@ internal static class Serve
         var file = new Argument<string?>("CONFIG")
         {
             Description = """
-                A zoo.cfg. Without a file, the server uses 127.0.0.1:2181 and ./data, and opens the web console on loopback.
-                The section Quorate of ./appsettings.json overrides the file, the environment (QUORATE_clientPort=2181)
-                overrides both, and options override all of them.
+                A zoo.cfg file. Without one, the server uses 127.0.0.1:2181 and ./data, and opens the web console on loopback.
+                The Quorate section of ./appsettings.json overrides the file, the environment (QUORATE_clientPort=2181)
+                overrides both, and command-line options override all of them.
                 """,
             Arity = ArgumentArity.ZeroOrOne,
         };
@@ -43,10 +43,10 @@ internal static class Serve
         {
             // A misspelled option must not be taken for the name of a file.
             if (result.Tokens is [{ Value: ['-', ..] option }])
-                result.AddError($"There is no option {option}. See: quorate serve --help");
+                result.AddError($"Unknown option: {option}. See: quorate serve --help");
         });
         var sets = ValueOption.Of<string[]>("--set", "KEY=VALUE",
-            "sets any key of a zoo.cfg, as in --set snapCount=50000; hosts/docs/operating/configuration.md lists the keys");
+            "sets any zoo.cfg key, such as --set snapCount=50000; see hosts/docs/operating/configuration.md for all keys");
         var console = new Option<bool>(ConsoleOption) { Hidden = true };
         var command = new Command("serve", "Runs a server until you stop it (Ctrl-C, SIGTERM).") { file, sets, console };
         var log = new LogOptions(command);
@@ -62,7 +62,7 @@ internal static class Serve
                     given.Add((key.Name[2..], value, null));
             foreach (var set in parsed.GetValue(sets) ?? [])
                 given.Add(set.Split('=', 2) is [var key, var value] ? (key, value, sets.Name)
-                    : throw new StartRefusedException($"A {sets.Name} has no equals sign. Write: {sets.Name} KEY=VALUE"));
+                    : throw new StartRefusedException($"A {sets.Name} value has no equals sign. Expected: {sets.Name} KEY=VALUE"));
             return Run(
                 () => AddConsole(Configure(parsed.GetValue(file), given), evenWithFile: parsed.GetValue(console)),
                 logging => log.Configure(logging, parsed), cancellation);
@@ -156,14 +156,16 @@ internal static class Serve
     private static IConfigurationSection ReadSettings(string path)
     {
         if (FileStatus.Of(path, followsLink: false) is { } file && file.IsForeign(file.IsRegular ? "." : null))
-            throw new StartRefusedException($"{path} belongs to another user, who could change every setting. Work in another folder.");
+            throw new StartRefusedException(
+                $"{path} is owned by another user, who could change any setting. Run from a different directory.");
         if (FileStatus.Of(path) is { IsStream: true } or { Length: > 64 << 20 })
             throw new StartRefusedException($"{path} is a pipe or a device, or is larger than 64 MiB. Remove it.");
         try
         {
             var root = new ConfigurationBuilder().AddJsonFile(path, optional: true).Build();
             return root.GetChildren().FirstOrDefault(static it => it.Key.ToUpperInvariant().Split('.') is ["QUORATE", _, ..]) is { } key
-                ? throw new StartRefusedException($"{path} has {key.Key} outside of the section {ZooConfig.Section}. Move it there.")
+                ? throw new StartRefusedException(
+                    $"{path} sets {key.Key} outside the {ZooConfig.Section} section. Move it into that section.")
                 : root.GetSection(ZooConfig.Section);
         }
         catch (InvalidDataException e)

@@ -14,7 +14,7 @@ internal static class StartupMessage
 
     public static void WriteWithoutPort()
     {
-        Console.WriteLine("Quorate has started, but a port for clients is not open yet. The log says why.");
+        Console.WriteLine("Quorate has started, but a client port is not open yet. See the log for details.");
         Console.WriteLine();
     }
 
@@ -24,7 +24,7 @@ internal static class StartupMessage
         var plain = options.Clients is null ? null : endpoints[0];
         Console.WriteLine(
             $"Quorate {version?.Split('+')[0]} is "
-            + $"{(peers is null ? "serving" : "started; it serves clients as soon as a majority of the members runs")}.");
+            + $"{(peers is null ? "serving" : "running and will serve clients once a majority of the members is up")}.");
         if (plain is not null)
             Row("clients", Text(plain));
         if (options.SecureClients is not null)
@@ -33,9 +33,9 @@ internal static class StartupMessage
         if (options.DataLogDir is not null)
             Row("journal", Path.GetFullPath(options.DataLogDir));
         if (peers is null)
-            Row("members", $"1, this one (id {options.Settings.Id})");
+            Row("members", $"1 (this server, ID {options.Settings.Id})");
         else
-            Row("members", $"{options.Settings.Ensemble.Count}, this one is {options.Settings.Id}; the others connect to "
+            Row("members", $"{options.Settings.Ensemble.Count} (this is member {options.Settings.Id}); peers connect to "
                 + (IsAny(peers.Address) && options.Peers?.Listen.Host is { } late ? $"{late}, port {peers.Port}" : Text(peers)));
         if (console is not null)
             Console.WriteLine($"{ConsoleRow}http://{Reachable(console)}/");
@@ -56,7 +56,7 @@ internal static class StartupMessage
     private static void Row(string name, string value) => Console.WriteLine($"  {name,-9}{value}");
 
     private static string Text(IPEndPoint endpoint) =>
-        IsAny(endpoint.Address) ? $"every address, port {endpoint.Port}" : endpoint.ToString();
+        IsAny(endpoint.Address) ? $"all addresses, port {endpoint.Port}" : endpoint.ToString();
 
     private static string Reachable(IPEndPoint endpoint) =>
         (IsAny(endpoint.Address) ? new IPEndPoint(IPAddress.Loopback, endpoint.Port) : endpoint).ToString();

@@ -43,9 +43,9 @@ internal static class Completion
         var shell = new Argument<string>("SHELL") { Description = "bash, zsh or fish." };
         shell.AcceptOnlyFromAmong([.. Scripts.Keys]);
         var command = new Command("completion", """
-            Prints a script for tab completion in your shell. It completes commands, options and paths of znodes.
+            Prints a tab completion script for your shell. It completes commands, options and znode paths.
 
-            For bash, put this into ~/.bashrc: source <(quorate completion bash)
+            For bash, add this to ~/.bashrc: source <(quorate completion bash)
             """) { shell };
         // The scripts have the line ends of this file, and a shell does not accept CRLF.
         command.SetAction(parsed => Console.Out.WriteLines(Scripts[parsed.GetRequiredValue(shell)].ReplaceLineEndings("\n")));

@@ -16,10 +16,10 @@ internal static partial class ShellCommand
     public static Command Command(RootCommand root)
     {
         var command = new Command("shell", """
-            Runs commands in one session, until you type quit.
+            Opens an interactive shell with a single session. Type quit to exit.
 
-            All commands of quorate work, and the common ones of zkCli.sh, such as: create -e /a data. Ephemeral znodes live as long as the
-            shell. Tab completes commands and paths, and the arrow keys bring back earlier lines.
+            Supports all quorate commands and the common zkCli.sh commands, such as: create -e /a data. Ephemeral znodes live as
+            long as the shell. Tab completes commands and paths, and the arrow keys recall earlier lines.
             """);
         var session = new SessionOptions(command);
         command.SetAction(async (parsed, _) =>
@@ -55,7 +55,7 @@ internal static partial class ShellCommand
             if (SessionOptions.Shared is not { Ended.IsCompleted: false })
             {
                 if (SessionOptions.Shared is not null)
-                    await Console.Error.WriteLineAsync("The session has ended, and its ephemeral znodes with it. This is a new one.");
+                    await Console.Error.WriteLineAsync("The session and its ephemeral znodes were lost. Opened a new session.");
                 SessionOptions.Shared = await session.ConnectAsync(parsed, CancellationToken.None);
             }
             if ((prompt is null ? Console.ReadLine()?.TrimStart(ByteOrderMark) : await prompt.Read()) is not { } line)
@@ -65,12 +65,13 @@ internal static partial class ShellCommand
             if (words is [Quit or "exit"])
                 return 0;
             if (matches.Any(static it => it.Groups["open"].Success))
-                await Console.Error.WriteLineAsync("quorate: a quote is not closed, so the line did not run. Keep a command on one line.");
+                await Console.Error.WriteLineAsync(
+                    "quorate: the line has an unclosed quote, so it did not run. Keep each command on one line.");
             else if (words.Any(InputText.IsDamaged))
-                await Console.Error.WriteLineAsync($"quorate: the line is not UTF-8, so it did not run. {InputText.Advice}");
+                await Console.Error.WriteLineAsync($"quorate: the line is not valid UTF-8, so it did not run. {InputText.Advice}");
             else if (!Console.IsInputRedirected && Encoding.UTF8.GetByteCount(line) == CutLineBytes)
-                await Console.Error.WriteLineAsync("quorate: the terminal may have cut the line, so it did not run. Paste it again with "
-                    + "a space at its end.");
+                await Console.Error.WriteLineAsync(
+                    "quorate: the terminal may have truncated the line, so it did not run. Paste it again with a trailing space.");
             else if (words is ["addauth", var scheme, var credential])
                 await AddAuth(SessionOptions.Shared, scheme, credential);
             else if (words is [Help.Name, "addauth" or Quit or "exit"])
@@ -88,7 +89,8 @@ internal static partial class ShellCommand
     {
         var line = root.Parse(words, CommandLines.Literal);
         if (SessionOptions.FindGiven(line) is { } name)
-            return Task.FromResult(CommandLines.Fail($"a line cannot have {name}, so it did not run. Start another shell with that.", 2));
+            return Task.FromResult(CommandLines.Fail(
+                $"{name} cannot be used inside the shell, so the line did not run. Start another shell with that option.", 2));
         return CommandLines.Run(words is ["lock" or "elect" or "register" or "witness" or "dns", .. var rest]
             ? root.Parse([words[0], .. ofShell, .. rest], CommandLines.Literal) : line);
     }

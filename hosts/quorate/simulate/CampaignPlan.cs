@@ -31,7 +31,7 @@ internal sealed record CampaignPlan(
     /// <summary>Returns a description of the plan for the log.</summary>
     public override string ToString()
     {
-        var range = Minutes is null ? $"Seeds {First} to {First + (Count - 1)}" : $"Seeds from {First} on, for {Minutes:0.##} minutes";
+        var range = Minutes is null ? $"Seeds {First} to {First + (Count - 1)}" : $"Seeds starting at {First}, for {Minutes:0.##} minutes";
         var shard = Shard.Of == 1 ? "" : $", shard {Shard.Index + 1}/{Shard.Of}";
         var world = World is null ? "" : $", world {World}";
         return $"{range}{world}{shard}, {Jobs} in parallel";
@@ -56,13 +56,13 @@ internal sealed record CampaignPlan(
 
     private string? FindProblem() => this switch
     {
-        { Members: < 1 or > Scenario.MembersMax } => $"--members {Members} is not allowed: 1 to {Scenario.MembersMax}.",
+        { Members: < 1 or > Scenario.MembersMax } => $"--members {Members} is not allowed: expected 1 to {Scenario.MembersMax}.",
         { World: { } world } when Members < world.MembersMin => $"--world {world} needs --members {world.MembersMin} or more.",
         { World: { } world } when Members > world.MembersMax => $"--world {world} allows at most --members {world.MembersMax}.",
-        { Jobs: < 1 } => $"--jobs {Jobs} is not allowed: 1 or more are needed.",
+        { Jobs: < 1 } => $"--jobs {Jobs} is not allowed: expected 1 or more.",
         { Minutes: not null and not (> 0 and <= MinutesMax) } =>
             $"--minutes {Minutes} is not allowed. Use more than 0 and at most {MinutesMax} (a year), or --seeds N.",
-        { Minutes: null, Count: 0 } => "--seeds 0 is not allowed: 1 or more are needed.",
+        { Minutes: null, Count: 0 } => "--seeds 0 is not allowed: expected 1 or more.",
         { Minutes: null } when First > ulong.MaxValue - (Count - 1) =>
             $"--seed {First} --seeds {Count} goes beyond the last seed, {ulong.MaxValue}. Start at a smaller seed, or run fewer.",
         { SeedCount: 0 } =>

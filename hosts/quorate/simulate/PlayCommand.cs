@@ -21,8 +21,8 @@ internal static class PlayCommand
         var port = ValueOption.Of<ushort>("--port", "PORT", "Port on 127.0.0.1; 0 chooses a free one.", static () => DefaultPort);
         var noBrowser = new Option<bool>("--no-browser") { Description = "Only print the address." };
         var export = ValueOption.Of<string?>("--export", "DIR",
-            "Write the files of the page into a folder for any static web host, and serve nothing.");
-        var command = new Command("play", "Opens a simulated ensemble in your browser, for you to break. Runs until you press Ctrl-C.")
+            "Write the page's files to a directory for static hosting instead of serving them.");
+        var command = new Command("play", "Opens a simulated cluster in your browser for you to break. Runs until you press Ctrl-C.")
         {
             port, noBrowser, export,
         };
@@ -44,7 +44,7 @@ internal static class PlayCommand
                     for (var name = entry.FullName.TrimEnd('/'); name.Length > 0; name = Path.GetDirectoryName(name)!)
                         PrivateFiles.RefuseLink(Path.Combine(folder, name));
                 await archive.ExtractToDirectoryAsync(folder, overwriteFiles: true, interrupt.Token);
-                Console.WriteLine($"The page is in {Path.GetFullPath(folder)}.");
+                Console.WriteLine($"Exported the page to {Path.GetFullPath(folder)}.");
             }
             return 0;
         }
@@ -56,7 +56,7 @@ internal static class PlayCommand
         {
             await Console.Error.WriteLineAsync(e is StartRefusedException && folder is null
                 ? $"Cannot listen on 127.0.0.1:{port}: {e.InnerException?.Message}. Choose another port with --port."
-                : $"Cannot provide the page. {e.Message}");
+                : $"The page is not available. {e.Message}");
             return Refused;
         }
     }
@@ -65,7 +65,7 @@ internal static class PlayCommand
     {
         var files = archive.Entries.ToDictionary(static entry => "/" + entry.FullName, Read);
         files["/"] = files["/index.html"];
-        var missing = Page.Text(StatusCodes.Status404NotFound, "There is no such file. The page is at /.");
+        var missing = Page.Text(StatusCodes.Status404NotFound, "File not found. The page is at /.");
         using var http = new HttpPort(
             new(IPAddress.Loopback.ToString(), port, "port"), TimeSpan.FromMinutes(1), new(),
             request => Task.FromResult(files.GetValueOrDefault(request.Path.Value ?? "", missing)), NullLogger.Instance);
@@ -87,7 +87,7 @@ internal static class PlayCommand
         }
         catch (Win32Exception)
         {
-            Console.Error.WriteLine($"Cannot start a browser. Open {address} yourself.");
+            Console.Error.WriteLine($"Cannot launch a browser. Open {address} manually.");
         }
     }
 }

@@ -32,7 +32,7 @@ internal static class PlayPage
             : null;
         return hosts is not null && File.Exists(Path.Combine(hosts, "play", "Quorate.Play.csproj"))
             ? Path.Combine(hosts, "play")
-            : throw new IOException($"The program in {AppContext.BaseDirectory} was built without the page. Build it with "
+            : throw new IOException($"The binary in {AppContext.BaseDirectory} was built without the page. Build it with "
                 + "hosts/deploy/build, or run this in the repository: dotnet run --project hosts/quorate -c Release -- play");
     }
 
@@ -44,7 +44,7 @@ internal static class PlayPage
 
     private static async Task Publish(string project, CancellationToken cancel)
     {
-        await Console.Error.WriteLineAsync("Building the page. This takes about a minute, and is repeated only after a change.");
+        await Console.Error.WriteLineAsync("Building the page. This takes about a minute and happens again only if the sources change.");
         // A release build of this program has already built the assemblies of the page.
         var isRelease = typeof(PlayPage).Assembly.GetCustomAttribute<AssemblyConfigurationAttribute>()?.Configuration == "Release";
         var start = new ProcessStartInfo(

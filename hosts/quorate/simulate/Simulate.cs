@@ -25,37 +25,41 @@ internal static class Simulate
         var seed = ValueOption.Of<ulong>("--seed", "S", "The first seed.", static () => 1);
         var seeds = ValueOption.Of<ulong>("--seeds", "N", "Number of seeds to run.", static () => 1);
         var minutes = ValueOption.Of<double?>("--minutes", "M",
-            "Runs seeds for this many minutes, instead of --seeds. With --replay, the processor time that a run may take (0.5).");
+            "Run seeds for this many minutes instead of using --seeds. With --replay, the CPU time limit per run (default: 0.5).");
         var jobs = ValueOption.Of<int>("--jobs", "N", "Number of seeds to run in parallel.", static () => Environment.ProcessorCount);
-        var shard = ValueOption.Of<string?>("--shard", "I/N", "Runs only every N-th seed, starting with the I-th. I is 1 to N.");
+        var shard = ValueOption.Of<string?>("--shard", "I/N", "Run only every N-th seed, starting with the I-th. I is 1 to N.");
         var members = ValueOption.Of<int?>("--members", "N", "Number of voting members, unless the world sets its own.");
-        var world = ValueOption.Of<string?>("--world", "NAME", "Runs all seeds in one kind of world. An unknown name lists them all.");
+        var world = ValueOption.Of<string?>("--world", "NAME",
+            "Run all seeds in one kind of world. Pass an unknown name to list them all.");
         var replay = new Option<string[]>("--replay")
         {
-            Description = "Runs scenarios from files instead of seeds.",
+            Description = "Run scenarios from files instead of seeds.",
             AllowMultipleArgumentsPerToken = true,
             HelpName = "FILE",
         };
         var save = ValueOption.Of<string?>("--save", "FILE",
-            "Writes the scenario to a file for --replay. With several seeds, the scenario of the seed that failed.");
+            "Save the scenario to a file for --replay. With several seeds, saves the one that failed.");
         var shrink = new Option<int?>("--shrink")
         {
             Description =
-                $"Reduces the scenario of a failed seed to the smallest that fails in the same way. Default: at most {ShrinkingRuns} runs.",
+                $"Shrink a failing scenario to the smallest one that fails the same way. Default: at most {ShrinkingRuns} runs.",
             Arity = ArgumentArity.ZeroOrOne,
             HelpName = "RUNS",
         };
         var draw = ValueOption.Of<string?>("--draw", "FILE",
-            "Draws the run as an HTML page. With several seeds, the run of the seed that failed.");
+            "Render the run as an HTML page. With several seeds, render the one that failed.");
         var drawFrom = ValueOption.Of<string?>("--draw-from", "TIME",
-            "The time from which messages are drawn, as in 12.5s. Default: around the violation or the first fault.");
-        var log = new Option<bool>("--log") { Description = "Prints the log of all members and the injected faults, for a single run." };
+            "Show messages starting at this time, such as 12.5s. Default: around the violation or the first fault.");
+        var log = new Option<bool>("--log") { Description = "Print all members' logs and the injected faults (single run only)." };
         var command = new Command(Name, """
-            Searches for bugs in simulated servers. They meet drifting clocks, partitions, pauses, crashes and bad disks.
-            Each seed stands for a scenario that always runs the same way.
+            Searches for bugs in simulated servers. Injects clock drift, partitions, pauses, crashes and disk faults. Each seed
+            defines a deterministic scenario.
 
-            Exit code 0: all checks passed. 1: a check failed; the last line is the command that repeats the run. 2: an argument is not
-            valid. 130 (128 plus the number of the signal): interrupted; the last line is the command that runs the remaining seeds.
+            Exit codes:
+            0: all checks passed.
+            1: a check failed; the last line is the command that reproduces it.
+            2: invalid argument.
+            130: interrupted (128 plus the signal number); the last line is the command that runs the remaining seeds.
             """) { seed, seeds, minutes, jobs, shard, members, world, replay, save, shrink, draw, drawFrom, log };
         command.SetAction((parsed, _) => Task.FromResult(Guarded(() =>
         {
@@ -161,8 +165,8 @@ internal static class Simulate
         var run = Task.Run(() => Outcome.Of(read()));
         while (Task.WaitAny([run], millisecondsTimeout: 100) < 0)
             if (Environment.CpuUsage.TotalTime.TotalMinutes > minutesMax)
-                throw new StartRefusedException($"The scenario has not ended after {minutesMax * 60:0.#} s of processor time. "
-                    + $"If you trust the file, allow more: {repeating} --minutes {Math.Ceiling(minutesMax.Value * 20)}");
+                throw new StartRefusedException($"The scenario did not finish within {minutesMax * 60:0.#} s of CPU time. "
+                    + $"If you trust the file, raise the limit: {repeating} --minutes {Math.Ceiling(minutesMax.Value * 20)}");
         var outcome = run.GetAwaiter().GetResult();
         var scenario = outcome.Scenario;
         var took = clock.Elapsed;
@@ -216,7 +220,7 @@ internal static class Simulate
         {
             // A scenario that is shrunk and saved may have another seed.
             var seed = found.Outcome.Scenario.Seed;
-            Console.WriteLine($"Seed {seed} has failed in the world {plan.WorldOf(seed)}.");
+            Console.WriteLine($"Seed {seed} failed in world {plan.WorldOf(seed)}.");
             return Conclude(found.Outcome, found.Repeats, plan.RepeatCommand(seed), plan, options);
         }
         if (excused.Find(runs => runs.Key.IsTooFrequent((ulong)runs.Count(), campaign.Done)) is { } frequent)
@@ -228,7 +232,7 @@ internal static class Simulate
         if (!campaign.IsComplete && interruption.ExitCode is { } code)
         {
             Console.Out.WriteLines($"""
-                Interrupted. No check failed so far. To run the remaining seeds:
+                Interrupted. No check has failed so far. To run the remaining seeds:
                 {campaign.ContinueCommand()}
                 """);
             return code;
@@ -245,7 +249,7 @@ internal static class Simulate
         if (missed.Count > excluded.Count)
             Console.WriteLine($"worlds that never ran: {string.Join(", ", missed.Except(excluded))}");
         if (excluded.Count > 0)
-            Console.WriteLine($"worlds that --members {members} excludes: {string.Join(", ", excluded)}");
+            Console.WriteLine($"worlds excluded by --members {members}: {string.Join(", ", excluded)}");
     }
 
     /// <summary>Prints a label and a text, whose further lines are aligned with the first.</summary>
@@ -260,7 +264,7 @@ internal static class Simulate
         else if (repeats)
             Console.WriteLine("All checks passed.");
         if (!repeats)
-            Console.WriteLine("Determinism: a second run of the same seed had another digest.");
+            Console.WriteLine("Determinism: a second run of the same seed produced a different digest.");
         var scenario = outcome.Scenario;
         var verdict = outcome.Violation;
         var drawn = repeating;
@@ -283,7 +287,7 @@ internal static class Simulate
             if (options.Draw is { } page)
             {
                 PrivateFiles.WriteText(page, SpaceTimeDiagram.Draw(scenario, verdict, drawn, options.DrawFrom).Page);
-                Console.WriteLine($"Drawn in {page}");
+                Console.WriteLine($"Drawing saved to {page}");
             }
         }
         catch (Exception e) when (isBroken && (e is IOException or UnauthorizedAccessException))
@@ -327,7 +331,7 @@ internal sealed record SimulateOptions(string? Save, int? Shrink, string? Draw, 
     public SimulateOptions Validated()
     {
         if (Shrink < 1)
-            throw new StartRefusedException($"--shrink {Shrink} is not allowed. Use 1 or more, or no number.");
+            throw new StartRefusedException($"--shrink {Shrink} is not allowed. Use 1 or more, or omit the number.");
         foreach (var (option, file) in ((string, string?)[])[("--save", Save), ("--draw", Draw)])
         {
             if (file is null)
@@ -335,7 +339,7 @@ internal sealed record SimulateOptions(string? Save, int? Shrink, string? Draw, 
             var folder = Path.GetDirectoryName(Path.GetFullPath(file));
             if (!Directory.Exists(folder))
                 throw new StartRefusedException(
-                    $"{option} {file} cannot be written: the folder {folder} does not exist. Create it, or choose another.");
+                    $"{option} {file} cannot be written: the directory {folder} does not exist. Create it, or choose another.");
             DataFolder.RefuseAsOutput(file);
         }
         return this;

@@ -162,7 +162,7 @@ internal sealed class ControlSocket : IDisposable
                     await ((Task)reply).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                     // The caller takes a connection that ends without a reply for the end of the server.
                     await Send(stream, reply.Exception?.InnerException is { } failure and not ServerEndedException
-                        ? $"failed The server runs, but could not answer: {failure.Message}" : await reply, over);
+                        ? $"failed The server is running but could not respond: {failure.Message}" : await reply, over);
                     break;
             }
         }
@@ -191,7 +191,7 @@ internal sealed class ControlSocket : IDisposable
         ["stop-writes"] => await _queries.StopWrites() ? "ready" : "pending",
         ["commit-upgrade"] => Request(OperatorRequest.CommitUpgrade),
         ["log-level", var name] when LogThreshold.TrySet(name) => "ready",
-        _ => "failed The server does not know this request. Use the quorate command of the same version.",
+        _ => "failed The server does not recognize this request. Use a quorate binary of the same version.",
     };
 
     private string Request(OperatorRequest request, params ReadOnlySpan<byte> bytes)

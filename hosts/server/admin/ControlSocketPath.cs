@@ -32,8 +32,8 @@ internal sealed record ControlSocketPath(string Path, UnixDomainSocketEndPoint E
 
     /// <summary>Returns the message for a path that is too long.</summary>
     public static string TooLong(string folder) =>
-        $"The path {folder} is too long for a socket ({PathBytesMax} bytes with the name of the socket), so the commands of "
-        + "operators cannot reach the server. Use a shorter path.";
+        $"The path {folder} is too long for a socket (at most {PathBytesMax} bytes, including the socket name), "
+        + "so admin commands cannot reach the server. Use a shorter path.";
 
     public void Dispose() => Folder?.Dispose();
 }

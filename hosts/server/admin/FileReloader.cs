@@ -6,9 +6,10 @@ namespace Quorate.Hosts.Embedded;
 /// </summary>
 internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log, Predicate<Reloadable>? isSuperseded = null) : IDisposable
 {
-    private const string Superseded = "The configuration has changed for these files, and only a restart applies that. Restart such "
-        + "members one at a time, each when this reports no problem on its machine: quorate status --changing zoo.cfg";
-    private const string Expiring = " To check all else until then: quorate status --changing certificates";
+    private const string Superseded = "The configuration for these files has changed, which requires a restart. Restart the affected "
+        + "members one at a time. Before each restart, check that this reports no problems on that member: "
+        + "quorate status --changing zoo.cfg";
+    private const string Expiring = " To check everything else in the meantime: quorate status --changing certificates";
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5), WarningInterval = TimeSpan.FromDays(1);
 
@@ -81,7 +82,7 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
         foreach (var (value, read) in reads.Where(static it => !it.Value.IsCompleted))
         {
             _late[value] = read;
-            HostLog.FileWarning(log, WarningOf(value)?.ToString() ?? $"{value.Source}: a read of the files was slow.");
+            HostLog.FileWarning(log, WarningOf(value)?.ToString() ?? $"{value.Source}: reading the files was slow.");
         }
     }
 
@@ -115,7 +116,7 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
     {
         if (value.Refusal is not { } refusal)
             return null;
-        var what = $"{value.Changed}: the files have changed, and the server still uses their former content.";
+        var what = $"{value.Changed}: the files have changed, but the server is still using their previous contents.";
         if (value.IsSuperseded)
             return new(FileFault.Superseded, what, Superseded);
         return new(refusal.MayBePlanned ? FileFault.AwaitsRestart : FileFault.NotInUse, what, $"{value.Reminder} {refusal.Why}".Trim());
@@ -138,7 +139,8 @@ internal sealed class FileReloader(IReadOnlyList<Reloadable> values, ILogger log
         if (!Hangs(value))
             return CertificateWarning(value);
         return new(
-            FileFault.ReadHangs, $"{value.Source}: a read of the files hangs or is slow, and changes count only when it ends.",
-            "If that lasts, check their file system before a restart. A key store with many iterations is slow, too.");
+            FileFault.ReadHangs,
+            $"{value.Source}: reading the files is slow or has hung. Changes take effect only when the read completes.",
+            "If this persists, check their file system before restarting. A key store with a high iteration count is also slow to read.");
     }
 }

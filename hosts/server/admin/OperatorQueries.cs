@@ -81,7 +81,7 @@ internal sealed class OperatorQueries(KernelQueries queries, Mailbox<QueuedInput
     private async Task Run(IScan scan)
     {
         if (!await queries.TryScan(scan, afterPortion: null, CancellationToken.None))
-            throw new InvalidOperationException("It serves no clients at present. quorate status says why.");
+            throw new InvalidOperationException("It is not currently serving clients. Run quorate status to see why.");
     }
 
     private static (Totals Now, TrafficSample Sample) Sample(Server server, Totals last, RequestCounts counts)

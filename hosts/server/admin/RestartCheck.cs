@@ -83,8 +83,8 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
 
         // The same change on all members is no way out: they may refuse each other for the same reason.
         if (FindRefusedCredential(links, before, after, others) is { } fault)
-            throw new StartRefusedException($"With the changed configuration, the other members would refuse it: {fault}. "
-                + "Undo the change, or remove that cause. hosts/docs/operating/security.md has the steps for a change of all members.");
+            throw new StartRefusedException($"With the new configuration, the other members would reject this server: {fault}. "
+                + "Undo the change, or fix the cause. To roll out a change to all members, see hosts/docs/operating/security.md.");
         VerifyOwnHost(after);
         VerifyTlsWithMembers(links, before, after);
         return FindMovedPeerPort(links, changed);
@@ -140,8 +140,9 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
         if (named == used)
             return;
         if (FileStatus.Of(named) is not { } folder || folder.Identity != FileStatus.Of(used)?.Identity)
-            throw new StartRefusedException($"It writes to {used}, and would look for those files in {named}. A copy there would "
-                + "lack the last writes. Undo the change. To move files, stop the server before you copy them and change the key.");
+            throw new StartRefusedException($"The server writes to {used}, but would look for those files in {named}. A copy there would "
+                + "be missing the latest writes. Undo the change. To move the files, stop the server first, "
+                + "then copy them and change the key.");
     }
 
     private static bool Accepts(PeerSecrets one, PeerSecrets other) => one.Accepted.Any(secret => secret.AsSpan().SequenceEqual(other.Own));
@@ -157,8 +158,8 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
         if (!mayDiffer)
             return;
         if (links.ProbeAllWith(new(after.Tls, after.VerifyHostNames)).GetAwaiter().GetResult() is [var failure, ..])
-            throw new StartRefusedException($"With the changed configuration, it would not connect to the member at {failure.Address}: "
-                + $"{failure.Why}. Undo the change. If the fault is with that member, correct it first.");
+            throw new StartRefusedException("With the new configuration, this server could not connect to the member at "
+                + $"{failure.Address}: {failure.Why}. Undo the change. If that member is at fault, fix it first.");
 
         static (object?, bool, bool) Demands(PeerOptions peers) => (SourceOf(peers.Tls), peers.VerifyHostNames, peers.DialsPlain);
     }
@@ -172,8 +173,8 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
 
         var isMember = list?.Members.Any(member => member.Id == id) == true;
         if (isMember && next.Settings.Id != id)
-            throw new StartRefusedException($"Its data are those of member {id}, and it would have the id {next.Settings.Id}. "
-                + "Keep the id in its server line and its myid; ids may have gaps. Without a server line, the id is 1.");
+            throw new StartRefusedException($"The data belongs to member {id}, but this server would have id {next.Settings.Id}. "
+                + "Keep the same id in its server line and myid; ids need not be consecutive. Without a server line, the id is 1.");
     }
 
     private void VerifyFolders()
@@ -184,8 +185,8 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
 
         var segment = next.Settings.SegmentBytes;
         if (segment > now.Settings.SegmentBytes && FolderAccess.FreeBytes(journal) is { } free && free < 2 * segment)
-            throw new StartRefusedException($"The journal needs room for two segments of {Wording.Bytes(segment)}, and "
-                + $"{Wording.Bytes(free)} are free. Lower preAllocSize, which is in kilobytes.");
+            throw new StartRefusedException($"The journal needs space for two segments of {Wording.Bytes(segment)}, "
+                + $"but only {Wording.Bytes(free)} is free. Lower preAllocSize (in kilobytes).");
     }
 
     /// <summary>Returns the addresses that would change, with what their hosts lead to.</summary>
@@ -205,8 +206,8 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
         foreach (var address in changed)
         {
             if (hasRemoteMembers && NameLeadsToLoopback(address))
-                throw new StartRefusedException($"Other machines could not connect to {address}, because that name leads to a loopback "
-                    + "address on this one. Undo the change, or correct /etc/hosts.");
+                throw new StartRefusedException($"Other machines could not connect to {address}, "
+                    + "because that name resolves to a loopback address on this host. Undo the change, or correct /etc/hosts.");
             address.TryInPlaceOf(Array.FindAll(bound, open => open.Port == address.Port));
         }
         return changed;
@@ -226,9 +227,9 @@ internal sealed class RestartCheck(ServerOptions now, ServerOptions next, Member
         var present = links.Files.OfType<Reloadable<PeerSecrets>>().FirstOrDefault()?.Current ?? new(before.Secret);
         var coming = after.SecretFile is null ? new PeerSecrets(after.Secret) : PeerSecrets.Read(after.SecretFile).Current;
         if (!Accepts(present, coming) || !Accepts(coming, present))
-            return present.HasSecret == coming.HasSecret ? "it has another secret" : "only one side has a secret";
+            return present.HasSecret == coming.HasSecret ? "it has a different secret" : "only one side has a secret";
         if (others.Any(WouldLoseLink))
-            return "only one side uses TLS, because a step with portUnification is skipped";
+            return "only one side uses TLS, because a portUnification step was skipped";
         if (after.Tls is not null && links.Tls?.FaultOf(after.Tls) is { } fault)
             return $"the certificate in {after.Tls.KeyStore} {fault}";
         return null;

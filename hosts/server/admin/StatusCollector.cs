@@ -29,10 +29,10 @@ internal sealed class StatusCollector(
         if (links is null)
             return new(Wording.RunsAlone) { RunsAlone = true };
         if (!PeerAddress.TryParse(address, out var parsed))
-            return new("that is no peer address");
+            return new("that is not a valid peer address");
         var probe = links.Probe(id, parsed);
         if (!await EndsIn(LookupTimeout, probe))
-            return new("it or its name server is silent");
+            return new("it or its name server is not responding");
         return await probe is { } failure ? new(failure.Why, failure.Remedy, failure.Fault) : null;
     }
 

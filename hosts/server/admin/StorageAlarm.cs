@@ -17,7 +17,7 @@ internal sealed class StorageAlarm(ServerId id, ILogger log)
         foreach (var begun in threats.Where(threat => !former.Contains(threat.Code)))
             Log(LogLevel.Warning, $"{begun.Detail} {begun.Advice}");
         foreach (var ended in former.Except(_codes))
-            Log(LogLevel.Information, $"The problem {ended} is over.");
+            Log(LogLevel.Information, $"The problem {ended} is resolved.");
     }
 
     private void Log(LogLevel level, string text) => HostLog.Message(log, level, text);

@@ -25,11 +25,11 @@ internal sealed record WrongId(string Text, bool MayPass)
             return null;
 
         var isName = !IPAddress.IsValid(own);
-        var wait = isName ? "If DNS is not up to date, wait or correct it: the server tries again. " : "";
+        var wait = isName ? "If DNS is out of date, wait or correct it: the server keeps retrying. " : "";
         return new(
-            $"This server has the id {id}, but this machine is {other.Host} of server.{other.Id}, and not {own} of server.{id}. "
-            + $"{wait}{PeerFaults.SwappedIds} If it is to be member {other.Id}, write {other.Id} into the file myid in {options.DataDir}, "
-            + "and restart it. Otherwise correct those lines.",
+            $"This server has id {id}, but this machine is {other.Host} (server.{other.Id}), not {own} (server.{id}). "
+            + $"{wait}{PeerFaults.SwappedIds} If it should be member {other.Id}, "
+            + $"write {other.Id} to the myid file in {options.DataDir} and restart it. Otherwise correct those lines.",
             MayPass: isName);
     }
 }

@@ -15,7 +15,9 @@ internal sealed partial record ConfigValue(string Key, string Value, string Orig
     /// <summary>Reads a date, with or without a time. Without an offset it is in UTC.</summary>
     public WallTime Time() => DateTimeOffset.TryParseExact(
         Value, ["yyyy-MM-dd", "yyyy-MM-ddTHH:mmK", "yyyy-MM-ddTHH:mm:ssK"], CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal,
-        out var time) && time.Year >= 1970 ? new(time.ToUnixTimeMilliseconds()) : throw Refused("a time such as 2027-01-31T18:00Z");
+        out var time) && time.Year >= 1970
+        ? new(time.ToUnixTimeMilliseconds())
+        : throw Refused("expected a time such as 2027-01-31T18:00Z");
 
     /// <summary>Reads an integer within a range; <paramref name="what"/> describes it in the error message.</summary>
     public int Number(int min, int max, string what) => (int)Number((long)min, max, what);
@@ -24,7 +26,7 @@ internal sealed partial record ConfigValue(string Key, string Value, string Orig
     public long Number(long min, long max, string what) =>
         long.TryParse(Value, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) && number >= min && number <= max
             ? number
-            : throw Refused(string.Create(CultureInfo.InvariantCulture, $"a whole number from {min} to {max}, {what}"));
+            : throw Refused(string.Create(CultureInfo.InvariantCulture, $"expected a whole number from {min} to {max} ({what})"));
 
     /// <summary>Reads a number of bytes, decimal or hexadecimal with 0x, as Java reads system properties.</summary>
     public int Bytes(int min, int max)
@@ -33,7 +35,7 @@ internal sealed partial record ConfigValue(string Key, string Value, string Orig
         return int.TryParse(digits, style, CultureInfo.InvariantCulture, out var number) && number >= min && number <= max
             ? number
             : throw Refused(string.Create(
-                CultureInfo.InvariantCulture, $"a number of bytes from {min} to {max}, also hexadecimal as 0x…"));
+                CultureInfo.InvariantCulture, $"expected a number of bytes from {min} to {max}, in decimal or hexadecimal (0x…)"));
     }
 
     public bool Boolean() => OneOf("true", "false") == 0;
@@ -46,16 +48,17 @@ internal sealed partial record ConfigValue(string Key, string Value, string Orig
         for (var i = 0; i < words.Length; i++)
             if (Value.Equals(words[i], StringComparison.OrdinalIgnoreCase))
                 return i;
-        throw Refused(string.Join(" or ", words.ToArray()));
+        throw Refused("expected " + string.Join(" or ", words.ToArray()));
     }
 
     /// <summary>Reads a text that is not empty.</summary>
-    public string Text(string what) => Value.Length > 0 && !Value.Contains('\0', StringComparison.Ordinal) ? Value : throw Refused(what);
+    public string Text(string what) =>
+        Value.Length > 0 && !Value.Contains('\0', StringComparison.Ordinal) ? Value : throw Refused($"expected {what}");
 
     /// <summary>Reads the path of a folder.</summary>
     public string Folder() => Value.Length <= ConfigFiles.FolderLengthMax
-        ? Text("the path of a folder")
-        : throw Refused($"a path of at most {ConfigFiles.FolderLengthMax} characters");
+        ? Text("a directory path")
+        : throw Refused($"expected a path of at most {ConfigFiles.FolderLengthMax} characters");
 
     /// <summary>The path that the value names; empty if no file can have it.</summary>
     public string FilePath => JavaPath.Contains('\0', StringComparison.Ordinal) ? "" : JavaPath;

@@ -66,7 +66,7 @@ internal sealed class EnsembleOptionsBuilder
             return false;
         if (Founders is not { } founders)
             return MembersFile is null;
-        var ids = founders.List().Select(id => (byte)(founders with { Value = id }).Number(1, byte.MaxValue, "ids of server lines"));
+        var ids = founders.List().Select(id => (byte)(founders with { Value = id }).Number(1, byte.MaxValue, "ids from the server lines"));
         return ids.ToHashSet().SetEquals(_lines.Keys);
     }
 
@@ -77,10 +77,10 @@ internal sealed class EnsembleOptionsBuilder
         CheckLines();
         if (_lines.Values.FirstOrDefault(static line => line.IsUnspecified) is { } unspecified)
             throw unspecified.Source.Refused(
-                "the autopilot needs the same lines on all members. Name the host of this member, and set quorumListenOnAllIPs=true");
+                "autopilot needs identical lines on all members. Specify this member's host, and set quorumListenOnAllIPs=true");
         var servers = _lines.Values.Select(static it => new ServerSpec(new(it.Id, it.PeerAddress, it.ClientAddress), it.IsObserver));
         return Reconfiguration.Apply(Membership.Empty, [.. servers], leaving: [])
-            ?? throw _lines.Values.Last().Source.Refused("the server lines use a port of a host twice, or are too long together");
+            ?? throw _lines.Values.Last().Source.Refused("the server lines use the same host and port twice, or are too long in total");
     }
 
     /// <summary>Determines which member this server is, and checks the server lines.</summary>
@@ -93,10 +93,10 @@ internal sealed class EnsembleOptionsBuilder
         if (_lines.Count == 0)
         {
             if ((Autopilot ?? Founders) is { } key)
-                throw key.Refused("it needs server lines, also for a single member. Add them, or remove the key");
+                throw key.Refused("it needs server lines, even for a single member. Add them, or remove the key");
             if (IsObserver == true)
                 throw new StartRefusedException(
-                    "peerType=observer, but there are no server lines: an ensemble of one member has no observers.");
+                    "peerType=observer, but there are no server lines: a single-member cluster cannot have observers.");
             return;
         }
         CheckLines();
@@ -115,17 +115,18 @@ internal sealed class EnsembleOptionsBuilder
         {
             addNote(
                 LogLevel.Information,
-                $"{Own.Source.Origin}: there is only {Own.Source.Key}. The ensemble has one member, which does not listen for others.");
+                $"{Own.Source.Origin}: {Own.Source.Key} is the only server line. The cluster has one member, "
+                + "which does not listen for others.");
             return;
         }
         CheckHosts(addNote);
         CheckAuthentication(addNote);
         addNote(LogLevel.Information,
-            "Members elect their leader over the peer port; the election ports of the server lines are not used.");
+            "Members elect their leader over the peer port; the election ports in the server lines are not used.");
         if (_lines.Values.Count(static line => !line.IsObserver) == 2)
             addNote(
                 LogLevel.Warning,
-                "An ensemble of two participants needs both: if either is down, nothing is served. Three survive the loss of one.");
+                "A cluster of two participants is unavailable if either one is down. Three participants tolerate the loss of one.");
     }
 
     /// <summary>Builds the options of the links with the other members.</summary>
@@ -170,11 +171,12 @@ internal sealed class EnsembleOptionsBuilder
         if (voters == 0)
             throw last.Source.Refused("all server lines are observers, but at least one participant is needed");
         if (voters > VotersMax)
-            throw last.Source.Refused($"there are {voters} participants, and {VotersMax} are allowed. Further members can be observers");
+            throw last.Source.Refused(
+                $"there are {voters} participants, but at most {VotersMax} are allowed. Additional members can be observers");
         if (_lines.Values.Sum(static line => AddressBytesEach + Encoding.UTF8.GetByteCount(line.PeerAddress + line.ClientAddress))
             > AddressBytesMax)
             throw last.Source.Refused(
-                $"the addresses of all members together exceed {AddressBytesMax} bytes. Use shorter names, or fewer members");
+                $"the combined length of all member addresses exceeds {AddressBytesMax} bytes. Use shorter names or fewer members");
         var places = new Dictionary<string, ServerLine>(StringComparer.OrdinalIgnoreCase);
         foreach (var line in _lines.Values)
         {
@@ -197,19 +199,18 @@ internal sealed class EnsembleOptionsBuilder
         foreach (var line in _lines.Values)
             if (line != Own && line.IsUnspecified)
                 throw line.Source.Refused(
-                    $"only a server itself can use {line.Host}, and this server is {Own!.Source.Key} (by its myid). "
-                    + $"If this server is member {line.Id}, write {line.Id} into its myid. "
-                    + $"Otherwise use the address or name at which this server reaches member {line.Id}, "
-                    + $"as in {line.Source.Key}=host{line.Id}:{line.PeerPort}:{line.ElectionPort}");
+                    $"{line.Host} is valid only in a server's own line, and this server is {Own!.Source.Key} (according to its myid). "
+                    + $"If this server is member {line.Id}, write {line.Id} to its myid. Otherwise use the address or name at which this "
+                    + $"server reaches member {line.Id}, as in {line.Source.Key}=host{line.Id}:{line.PeerPort}:{line.ElectionPort}");
         if (!IsReachable(Own!))
             addNote(LogLevel.Information,
-                $"{Own!.Source.Origin}: {Own.Source.Key}={Own.Source.Value}: this server listens for members on every address; "
+                $"{Own!.Source.Origin}: {Own.Source.Key}={Own.Source.Value}: this server listens for members on all addresses; "
                 + "the others tell it which address they use.");
         if (_lines.Values.FirstOrDefault(line => line != Own && line.IsLoopback) is { } near
             && _lines.Values.FirstOrDefault(IsRemote) is { } far)
             addNote(LogLevel.Warning,
                 $"{near.Source.Origin}: {near.Source.Key}={near.Source.Value}: only members on the same machine can reach {near.Host}, "
-                + $"but {far.Source.Key} is at {far.Host}. If that is another machine, use the member's address in the network.");
+                + $"but {far.Source.Key} is at {far.Host}. If that is another machine, use the member's network address.");
     }
 
     private EnsembleMember[] ConfiguredLines => [.. _lines.Values.Select(static line => new EnsembleMember(line.Id, line.PeerAddress))];
@@ -222,13 +223,13 @@ internal sealed class EnsembleOptionsBuilder
         if (!_lines.TryGetValue(own.Id.Value, out var line))
         {
             line = ServerLine.Of(own, origin: dataDir);
-            addNote(LogLevel.Warning, $"The configuration has no line {line.Source.Key}, but the data folder names this server as that "
-                + $"member. The server uses its line from there: {line.Source.Value}");
+            addNote(LogLevel.Warning, $"The configuration has no {line.Source.Key} line, "
+                + $"but the data directory identifies this server as that member. Using the line stored there: {line.Source.Value}");
         }
         else if (id is null)
         {
             addNote(LogLevel.Information,
-                $"{Path.Combine(dataDir, MyId)} is missing. This server is {line.Source.Key}, because that line has its host name.");
+                $"{Path.Combine(dataDir, MyId)} is missing. This server is {line.Source.Key}, because that line matches its hostname.");
         }
         return line;
     }
@@ -252,25 +253,24 @@ internal sealed class EnsembleOptionsBuilder
             return new($"{path} contains {id}, but there is no line server.{id}, only "
                 + $"{string.Join(", ", _lines.Keys.Select(static id => ServerLine.Prefix + id))}. "
                 + $"Add that line to the configuration of every member, or correct {path}.");
-        var create = Directory.Exists(dataDir) ? "" : "create the folder for the user of the server, and ";
-        return new($"{path} is missing. It tells the server which server line is its own, as QUORATE_MY_ID does. "
-            + "The host name of this machine selects none. If the folder is on a volume that is not mounted, mount that. "
-            + $"Otherwise {create}write {DescribeId(path)}.");
+        var create = Directory.Exists(dataDir) ? "" : "create the directory, owned by the server's user, and ";
+        return new($"{path} is missing. Like QUORATE_MY_ID, it identifies the server's own server line, which could not be determined from "
+            + $"the hostname. If the directory is on an unmounted volume, mount it. Otherwise {create}write {DescribeId(path)}.");
     }
 
     private static string DescribeId(string path) =>
-        $"the id of this server, the N of its own server.N line, as in: echo N > {DataFolder.Quoted(path)}";
+        $"this server's id, the N in its own server.N line, as in: echo N > {DataFolder.Quoted(path)}";
 
     /// <summary>Returns the id that the key or the file myid gives this server; null if there is neither.</summary>
     private ServerId? ReadId(string dataDir)
     {
         if (OwnId is not { } key)
             return ReadMyId(dataDir);
-        var id = new ServerId((byte)key.Number(1, byte.MaxValue, "the N of this server's own server.N line"));
+        var id = new ServerId((byte)key.Number(1, byte.MaxValue, "the N in this server's own server.N line"));
         var path = Path.Combine(dataDir, MyId);
         if (File.Exists(path) && ReadMyId(dataDir) is { } ofFile && ofFile != id)
-            throw key.Refused($"{path} contains {ofFile}. If that is the folder of member {ofFile}, give this server its own folder. "
-                + "Otherwise correct the id or the file");
+            throw key.Refused($"{path} contains {ofFile}. If that directory belongs to member {ofFile}, "
+                + "give this server its own directory. Otherwise correct the id or the file");
         return id;
     }
 
@@ -297,7 +297,7 @@ internal sealed class EnsembleOptionsBuilder
             throw new StartRefusedException($"{e.Message} Run as root: chown {FolderAccess.UserName} {file} && chmod u+r {file}", e);
         }
         if (!byte.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var id) || id == 0)
-            throw new StartRefusedException($"{path}: \"{Shown(text)}\" is not allowed: {DescribeId(path)}.");
+            throw new StartRefusedException($"{path}: \"{Shown(text)}\" is not allowed: expected {DescribeId(path)}.");
         return new(id);
     }
 
@@ -306,17 +306,16 @@ internal sealed class EnsembleOptionsBuilder
         if (Secret is not null || SecretFile is not null || (IsEncrypted && !Tls.UnifiesPort))
             return;
         if (Autopilot is not null)
-            throw Autopilot.Refused("any program that reaches a peer port could become a member. "
-                + "Set quorate.peerSecretFile=FILE, or sslQuorum=true with its keys and without portUnification, on all members");
+            throw Autopilot.Refused("any process that can reach a peer port could become a member. On all members, "
+                + "set quorate.peerSecretFile=FILE, or sslQuorum=true with its related keys and without portUnification");
         if (Insecure)
             addNote(LogLevel.Warning,
-                "quorate.peerInsecure=true: any program that reaches a peer port can act as a member. Allow only members on that "
-                + "network.");
+                "quorate.peerInsecure=true: any process that can reach a peer port can act as a member. Restrict that network to members.");
         else if (_lines.Values.FirstOrDefault(IsRemote) is { } far)
             throw new StartRefusedException(
-                $"{far.Source.Origin}: {far.Source.Key}={far.Source.Value}: members on several machines must authenticate to "
-                + "each other. Set quorate.peerSecretFile=FILE, or sslQuorum=true with its keys and without portUnification, on all of "
-                + "them. On a network that only members can reach, you can set quorate.peerInsecure=true instead.");
+                $"{far.Source.Origin}: {far.Source.Key}={far.Source.Value}: members on different machines must authenticate to each other. "
+                + "On all members, set quorate.peerSecretFile=FILE, or sslQuorum=true with its related keys and without portUnification. "
+                + "On a network that only members can reach, you can set quorate.peerInsecure=true instead.");
     }
 
     private string? SecretText()

@@ -25,7 +25,7 @@ internal sealed class HttpOptionsBuilder
     public HttpOptions? Build(Action<LogLevel, string> addNote)
     {
         if (IsAdminWanted && ForceHttps is { } https)
-            addNote(LogLevel.Warning, $"{https.Origin}: {https.Key}=true: the port admin.serverPort stays closed, because it has no TLS.");
+            addNote(LogLevel.Warning, $"{https.Origin}: {https.Key}=true: admin.serverPort stays closed, because it does not support TLS.");
         var admin = IsAdminWanted && ForceHttps is null
             ? Address(ServerPort ?? AdminPortDefault, ServerAddress, "admin.serverPort", "admin.serverAddress", addNote)
             : null;
@@ -43,8 +43,8 @@ internal sealed class HttpOptionsBuilder
             return null;
         if (host is null)
             addNote(LogLevel.Information,
-                $"{key}={port} without an address: only this machine can connect. ZooKeeper would listen on every address; "
-                + $"for that, set {hostKey}=0.0.0.0. The port has neither TLS nor authentication.");
+                $"{key}={port} without an address: only this machine can connect. ZooKeeper would listen on all addresses; to do the same, "
+                + $"set {hostKey}=0.0.0.0. The port has neither TLS nor authentication.");
         return new(host ?? Loopback, port, key) { HostKey = hostKey };
     }
 
@@ -53,8 +53,8 @@ internal sealed class HttpOptionsBuilder
         if (Provider is null && (MetricsPort ?? 0) != 0)
             addNote(
                 LogLevel.Information,
-                "metricsProvider.httpPort has no effect without metricsProvider.className, as in ZooKeeper. The port admin.serverPort has "
-                + "the metrics too.");
+                "metricsProvider.httpPort has no effect without metricsProvider.className, as in ZooKeeper. "
+                + "Metrics are also available on admin.serverPort.");
         if (Provider is null || Provider.Value.EndsWith(".PrometheusMetricsProvider", StringComparison.Ordinal))
             return Provider is not null;
         // The default of ZooKeeper, for mntr alone, and the one that switches it off.

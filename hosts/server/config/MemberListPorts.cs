@@ -75,22 +75,22 @@ internal static class MemberListPorts
         if (differences.Count == 0)
             return DescribeOtherClientPort(options, list, file);
 
-        var fact = $"The server lines differ from the ensemble's member list: {string.Join("; ", differences)}.";
+        var fact = $"The server lines differ from the cluster's member list: {string.Join("; ", differences)}.";
         if (list is { IsReconfigured: true, IsRelocated: true })
-            return $"{fact} The lines are used, because this server may be a copy. If they are right, change the list: "
-                + "quorate members add. Otherwise correct them, and restart the server.";
+            return $"{fact} The server lines take precedence, because this server may be a copy. If they are correct, "
+                + "update the list with quorate members add. Otherwise correct them and restart the server.";
         if (list.IsReconfigured)
-            return $"{fact} The list is used, because a reconfig has changed it. Correct the server lines. "
-                + "If they are right, change the list: quorate members add.";
+            return $"{fact} The list takes precedence, because a reconfig has changed it. Correct the server lines or, if they are right, "
+                + "update the list with quorate members add.";
         return $"{fact} Until a reconfig changes the list, the server lines set the addresses. Use the same server lines on all members. "
-            + "They change neither members nor roles: do that with quorate members add and quorate members remove.";
+            + "They do not change membership or roles; for that, use quorate members add and quorate members remove.";
     }
 
     private static string? DescribeOtherClientPort(ServerOptions options, MemberList list, string file)
     {
         if (Clients(options, list) is not { } used || used.Port == options.Clients!.Port)
             return null;
-        return $"The member list has the client port {used.Port} for this server, which is used. Set clientPort={used.Port} in {file}.";
+        return $"This server is using client port {used.Port} from the member list. Set clientPort={used.Port} in {file}.";
     }
 
     private static List<string> FindDifferences(ServerOptions options, MemberList list, string file)
@@ -98,12 +98,12 @@ internal static class MemberListPorts
         var differences = new List<string>();
         foreach (var member in list.Members)
             if (LineOf(options, member.Id) is not { } line)
-                differences.Add($"server.{member.Id} is missing in {file}");
+                differences.Add($"server.{member.Id} is missing from {file}");
             else if (member.PeerAddress.Length > 0 && FindDifference(options, line, member) is { } difference)
                 differences.Add($"server.{member.Id} is {difference.Listed} in the list and {difference.Configured} in {file}");
         foreach (var line in options.Settings.Ensemble)
             if (!list.Members.Any(member => member.Id == line.Id))
-                differences.Add($"server.{line.Id} is in {file}, but is no member");
+                differences.Add($"server.{line.Id} is in {file}, but is not a member");
         return differences;
     }
 

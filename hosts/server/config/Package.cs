@@ -57,8 +57,8 @@ internal sealed record Package(string? ImageDataDir, string[] TemporaryFolders)
     {
         var volume = mount is { IsInMemory: false, Point: not "/" } ? mount.Point : null;
         var remedy = IsImage
-            ? $"Mount a volume at that folder, or set {key}={ImageDataDir}."
-            : $"Choose a folder that lasts, as in {key}=/var/lib/quorate.";
+            ? $"Mount a volume at that directory, or set {key}={ImageDataDir}."
+            : $"Use a persistent directory, such as {key}=/var/lib/quorate.";
         foreach (var temporary in TemporaryFolders.Where(it => Mount.IsWithin(folder, it)))
         {
             var hasOwnVolume = volume?.Length > temporary.Length;
@@ -67,10 +67,10 @@ internal sealed record Package(string? ImageDataDir, string[] TemporaryFolders)
                     + $"{(IsImage ? "the container is replaced" : "the service stops")}, so all data would be lost. {remedy}");
         }
         if (!IsImage && mount is { IsInMemory: true })
-            return $"{key}={folder} is kept in memory, so all data are lost when the machine restarts. {remedy}";
+            return $"{key}={folder} is kept in memory, so all data will be lost when the machine restarts. {remedy}";
         if (!IsImage || volume is not null)
             return null;
-        return $"{key}={folder} lies outside of a volume, so all data are lost when the container is replaced. "
-            + "Mount a volume at that folder.";
+        return $"{key}={folder} is not on a volume, so all data will be lost when the container is replaced. "
+            + "Mount a volume at that directory.";
     }
 }

@@ -3,8 +3,8 @@ namespace Quorate.Hosts.Embedded;
 /// <summary>Refuses keys without effect if a server would be less protected than they ask for, or would count another quorum.</summary>
 internal static class ProtectiveKeys
 {
-    private const string OneVote = "every participant has one vote here, so the quorum would change. Remove all group and weight "
-        + "lines. Make members that must not vote observers, as in server.4=host:2888:3888:observer";
+    private const string OneVote = "every participant has one vote in Quorate, so the quorum would change. "
+        + "Remove all group and weight lines. Configure non-voting members as observers, as in server.4=host:2888:3888:observer";
 
     /// <summary>Returns what to do if the value of a key cannot be ignored, and otherwise null.</summary>
     private delegate string? Rule(ConfigValue value, ServerOptionsBuilder draft, ServerOptions options);
@@ -15,15 +15,17 @@ internal static class ProtectiveKeys
         ["quorum.auth.serverRequireSasl"] = MemberSasl,
         ["quorum.auth.learnerRequireSasl"] = MemberSasl,
         ["oraclePath"] = static (_, _, options) =>
-            When(options.Peers is not null, "only a majority decides here. Remove the key, and add a third participant"),
+            When(options.Peers is not null, "Quorate supports only majority quorums. Remove the key, and add a third participant"),
         ["db.autocreate"] = static (value, _, _) => When(Is(value, "false"),
-            "members that are all empty begin a new ensemble here. Remove the key; datadir.autocreate=false requires the folders"),
+            "Quorate bootstraps a new cluster if all members are empty. Remove the key; "
+            + "set datadir.autocreate=false to require existing directories"),
         ["ssl.context.supplier.class"] = static (_, _, options) => When(options.Tls is not null, Supplier("ssl")),
         ["ssl.quorum.context.supplier.class"] = static (_, _, options) => When(options.Peers?.Tls is not null, Supplier("ssl.quorum")),
         ["ssl.authProvider"] = static (value, _, options) =>
-            When(options.Tls is not null && value.Value != "x509", "x509. Java classes cannot check certificates here"),
-        ["serverCnxnFactory"] = static (value, _, _) => OwnClass(value, "may refuse clients that Quorate would serve"),
-        ["audit.impl.class"] = static (value, _, options) => options.AuditsRequests ? OwnClass(value, "would get no audit events") : null,
+            When(options.Tls is not null && value.Value != "x509", "expected x509. Quorate cannot run Java classes to verify certificates"),
+        ["serverCnxnFactory"] = static (value, _, _) => OwnClass(value, "may reject clients that Quorate would serve"),
+        ["audit.impl.class"] = static (value, _, options) => options.AuditsRequests ? OwnClass(value,
+            "would receive no audit events") : null,
         ["ssl.quorum.enabled"] = static (value, _, options) =>
             When(Is(value, "true") && options.Peers is { Tls: null } or { DialsPlain: true }, "set sslQuorum=true instead"),
         ["ssl.revocationEnabled"] = static (value, _, options) =>
@@ -49,9 +51,9 @@ internal static class ProtectiveKeys
         ["java.security.properties"] = SecurityProperties,
         ["fips-mode"] = FipsMode,
         ["java.security.manager"] = static (value, _, _) => When(value.Value is not ("allow" or "disallow"),
-            "Java's policy would not apply. Set its limits in a firewall and by file permissions, and remove the key"),
+            "the Java security policy would not apply. Enforce it with a firewall and file permissions, and remove the key"),
         ["java.security.krb5.realm"] = static (_, _, options) => When(options.Sasl is not null,
-            "the users of another realm could get short names. Set it as default_realm in krb5.conf, and remove the key"),
+            "users from another realm could be mapped to short names. Set it as default_realm in krb5.conf, and remove the key"),
         ["ssl.allowReverseDnsLookup"] = ReverseLookup,
         ["SASLAuthenticationProvider.superPassword"] = static (_, _, options) =>
             When(options.Sasl is not null, "set the password as user_super in the JAAS file, and remove the key"),
@@ -145,7 +147,7 @@ internal static class ProtectiveKeys
             return null;
         var authenticates = peers.Secret is not null || peers is { Tls.UnifiesPort: false, VerifyHostNames: true };
         return When(!authenticates,
-            "members do not use SASL here. Let them authenticate with quorate.peerSecretFile=FILE, the same on all of them");
+            "Quorate members do not use SASL. Set quorate.peerSecretFile=FILE, with the same secret on all members");
     }
 
     private static string? Revocation(ConfigValue value, ServerOptionsBuilder draft, ServerOptions options)
@@ -186,12 +188,12 @@ internal static class ProtectiveKeys
     private static string? SecurityProperties(ConfigValue value, ServerOptionsBuilder draft, ServerOptions options)
     {
         if (UsesTls(options) && Sets(value, @"jdk\.\S*disabledAlgorithms|ocsp\.(enable\W+true|responderURL)"))
-            return "the limits of this file would not apply. Set ssl.protocol, ssl.ciphersuites and ssl.ocsp, the same with ssl.quorum, "
-                + "and other limits in OpenSSL's openssl.cnf. Then remove the key";
+            return "the restrictions in this file would not apply. Set ssl.protocol, ssl.ciphersuites, "
+                + "ssl.ocsp and their ssl.quorum equivalents, and put any other restrictions in openssl.cnf. Then remove the key";
         if (options.Sasl is not null && Sets(value, @"jdk\.sasl\.disabledMechanisms.*(DIGEST-MD5|GSSAPI)"))
             return "its disabledMechanisms would be allowed. Remove their login modules from the JAAS file. Then remove the key";
         if (options.Sasl is null && Sets(value, @"login\.config\.url"))
-            return "set its JAAS file as java.security.auth.login.config";
+            return "set java.security.auth.login.config to its JAAS file";
         return null;
     }
 
@@ -210,20 +212,20 @@ internal static class ProtectiveKeys
         if (!Is(value, "true") || options.Sasl is not { } sasl)
             return null;
         return When(SaslAccounts.Check(sasl).Passwords.Count > 0,
-            "clients could log in with DIGEST-MD5. Remove the options user_NAME from the JAAS file, or remove the key");
+            "clients could log in with DIGEST-MD5. Remove the user_NAME options from the JAAS file, or remove the key");
     }
 
     private static string? ReverseLookup(ConfigValue value, ServerOptionsBuilder draft, ServerOptions options) =>
         When(Is(value, "false") && options.Tls is { VerifiesClientHosts: true },
-            "ssl.clientHostnameVerification also accepts the DNS name of an address. Remove the key if that is safe");
+            "ssl.clientHostnameVerification also accepts reverse DNS names. Remove the key if that is safe");
 
     private static string? KerberosConfig(ConfigValue value, ServerOptionsBuilder draft, ServerOptions options)
     {
         var fileInUse = Environment.GetEnvironmentVariable("KRB5_CONFIG") ?? "/etc/krb5.conf";
         if (options.Sasl is null || value.Value == fileInUse)
             return null;
-        return "Kerberos would follow another file, with other ciphers and another realm. Name this one in the environment variable "
-            + "KRB5_CONFIG. Without Kerberos, remove the key";
+        return "Kerberos would read a different file, with different ciphers and a different realm. "
+            + "Point the KRB5_CONFIG environment variable at this file. If you do not use Kerberos, remove the key";
     }
 
     private static string? OnlyIPv4(ConfigValue value, ServerOptionsBuilder draft, ServerOptions options)
@@ -240,29 +242,29 @@ internal static class ProtectiveKeys
 
     private static string? AdminTls(ConfigValue value, ServerOptionsBuilder draft, ServerOptions options) =>
         When(Is(value, "true") && options.Http?.Admin is not null,
-            "the HTTP port has no TLS. Set admin.enableServer=false, or put a proxy before it and remove the key");
+            "the HTTP port does not support TLS. Set admin.enableServer=false, or put a proxy in front of it and remove the key");
 
     private static string? MetricsTls(ConfigValue value, ServerOptionsBuilder draft, ServerOptions options)
     {
         var opensPortByDefault = options.Http?.Metrics is not null && draft.Http.MetricsPort is null;
         return When(!Is(value, "false") && opensPortByDefault,
-            "the HTTP ports have no TLS. Set metricsProvider.httpPort: to 0, or to a port for metrics without TLS");
+            "the HTTP ports do not support TLS. Set metricsProvider.httpPort to 0, or to a port for unencrypted metrics");
     }
 
     private static string? OfOpenSsl(string command, ServerOptions options) => When(UsesTls(options),
-        $"OpenSSL decides that here. Set {command} in the section system_default of its openssl.cnf, and remove the key");
+        $"Quorate leaves this to OpenSSL. Set {command} in the system_default section of openssl.cnf, and remove the key");
 
     private static string? OfJava(ServerOptions options) =>
-        When(UsesTls(options), "this limit of Java's TLS would not apply. Remove the key if that is safe");
+        When(UsesTls(options), "this Java TLS restriction would not apply. Remove the key if that is safe");
 
     private static string? OwnClass(ConfigValue value, string risk)
     {
         var isOfZooKeeper = value.Value.Split('.') is [""] or ["org", "apache", "zookeeper", ..];
-        return When(!isOfZooKeeper, $"Java classes cannot run here, and this one {risk}. Remove the key if that is safe");
+        return When(!isOfZooKeeper, $"Quorate cannot run Java classes, and this one {risk}. Remove the key if that is safe");
     }
 
     private static string Supplier(string prefix) =>
-        $"Java classes cannot supply keys here. Remove the key, and set {prefix}.keyStore.location and {prefix}.trustStore.location";
+        $"Quorate cannot load keys from Java classes. Remove the key, and set {prefix}.keyStore.location and {prefix}.trustStore.location";
 
     private static string? When(bool isRefused, string advice) => isRefused ? advice : null;
 

@@ -8,17 +8,17 @@ internal static class SecretExposure
     {
         if (value.IsSecret && value.IsOnCommandLine)
             return new(LogLevel.Warning,
-                $"{value.Origin}: {value.Key} is on the command line, which every user of this machine can read. Put it in a "
-                + $"file{Instead(value.Key)}.");
+                $"{value.Origin}: {value.Key} is on the command line, which every user on this machine can read. "
+                + $"Put it in a file{Instead(value.Key)}.");
         if (value.IsSecret && value.SourceFile is { } config && PrivateFiles.IsPublic(config))
             return new(LogLevel.Warning,
-                $"{value.Origin}: {value.Key} is a secret, and every user of this machine can read the file. {Remedy(config, dataDir)}");
+                $"{value.Origin}: {value.Key} is a secret, but every user on this machine can read the file. {Remedy(config, dataDir)}");
         if ((value.NamesSecretFile || value.Key.EndsWith("trustStore.location", StringComparison.Ordinal)) && value.FilePath.Length > 0
             && PrivateFiles.IsPublic(value.FilePath, UnixFileMode.OtherWrite))
-            return new(LogLevel.Warning, $"{value.Origin}: {value.Key}={value.Value}: every user of this machine can change this file, and "
-                + $"so decide who is admitted. Check its content. {Remedy(value.FilePath, dataDir)}");
+            return new(LogLevel.Warning, $"{value.Origin}: {value.Key}={value.Value}: every user on this machine can modify this file, "
+                + $"and so control who has access. Check its contents. {Remedy(value.FilePath, dataDir)}");
         if (value.NamesSecretFile && value.FilePath.Length > 0 && PrivateFiles.IsPublic(value.FilePath))
-            return new(LogLevel.Warning, $"{value.Origin}: {value.Key}={value.Value}: every user of this machine can read this file. "
+            return new(LogLevel.Warning, $"{value.Origin}: {value.Key}={value.Value}: every user on this machine can read this file. "
                 + Remedy(value.FilePath, dataDir));
         return null;
     }
@@ -26,7 +26,7 @@ internal static class SecretExposure
     // A server that does not own the file may be reading it as one of the others. The next one may share only the group of a volume.
     private static string Remedy(string path, string dataDir)
     {
-        const string AsRoot = "On a read-only volume of a pod, set defaultMode: 0440 and an fsGroup. Elsewhere, as root, run:";
+        const string AsRoot = "On a read-only pod volume, set defaultMode: 0440 and an fsGroup. Elsewhere, as root, run:";
         var name = DataFolder.Quoted(path);
         if (FolderAccess.OwnersAfterRoot(Path.GetFullPath(dataDir)) is { Length: > 0 } owners)
             return $"{AsRoot} chown {owners} {name} && chmod {(owners.Contains(':', StringComparison.Ordinal) ? "ug" : "u")}+r,o= {name}";

@@ -37,19 +37,20 @@ internal sealed record ServerLine(
     public static ServerLine Parse(ConfigValue line)
     {
         if (!byte.TryParse(line.Key.AsSpan(Prefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var id) || id == 0)
-            throw line.Refused("N in server.N must be a number from 1 to 255, the myid of that member. To migrate a ZooKeeper cluster "
-                + "with another id, renumber that member in all server lines and in its myid: see hosts/docs/operating/migration.md");
+            throw line.Refused("N in server.N must be a number from 1 to 255, the myid of that member. To migrate a ZooKeeper cluster with "
+                + "an id outside that range, renumber that member in all server lines and in its myid: "
+                + "see hosts/docs/operating/migration.md");
         if (line.Value.Contains('|', StringComparison.Ordinal))
-            throw line.Refused("use one address for each member; several addresses joined by | are not supported");
+            throw line.Refused("use one address per member; multiple addresses separated by | are not supported");
         var parts = line.Value.Split(';', StringSplitOptions.TrimEntries);
         var fields = Fields(parts[0]);
         if (parts.Length > 2 || fields.Count is < 3 or > 4 || fields[0].Length == 0)
-            throw line.Refused(Form);
+            throw line.Refused($"expected {Form}");
         var isObserver = fields.Count == 4 && (fields[3].ToUpperInvariant() switch
         {
             "OBSERVER" => true,
             "PARTICIPANT" => false,
-            _ => throw line.Refused("participant or observer as the role, and " + Form),
+            _ => throw line.Refused("expected participant or observer as the role in " + Form),
         });
         var (clientHost, clientPort) = parts.Length == 2 ? Client(line, parts[1]) : (null, null);
         return new(new(id), fields[0], Port(line, fields[1]), Port(line, fields[2]), isObserver, clientHost, clientPort, line);
@@ -80,7 +81,7 @@ internal sealed record ServerLine(
         [var port] => (null, Port(line, port)),
         [var host, var port] when ListenAddress.IsAny(host) => (null, Port(line, port)),
         [{ Length: > 0 } host, var port] => (host, Port(line, port)),
-        _ => throw line.Refused(Form),
+        _ => throw line.Refused($"expected {Form}"),
     };
 
     private static int Port(ConfigValue line, string text) =>

@@ -1,21 +1,23 @@
 namespace Quorate.Hosts.Embedded;
 
-/// <summary>Options of a server over TCP. Set them directly, or read them with <see cref="ZooConfig"/>.</summary>
+/// <summary>Provides options for a TCP server. Set them directly or load them with <see cref="ZooConfig"/>.</summary>
 public sealed record ServerOptions
 {
-    /// <summary>The settings of the kernel.</summary>
+    /// <summary>Gets or initializes the kernel settings.</summary>
     public Settings Settings { get; init; } = new();
 
     /// <summary>
-    /// The limits of the server. By default they depend on the memory that this process may use. To change one of them, copy the default
-    /// values: <c>options with { Limits = options.Limits with { Znodes = 1000 } }</c>.
+    /// Gets or initializes the server limits. The defaults depend on the memory available to this process. To change one limit, copy the
+    /// defaults: <c>options with { Limits = options.Limits with { Znodes = 1000 } }</c>.
     /// </summary>
     public Limits Limits { get; init; } = MemoryBudgets.Apply(new(), MemoryBudgets.Available);
 
-    /// <summary>The folder of the data.</summary>
+    /// <summary>Gets or initializes the data directory.</summary>
     public string DataDir { get; init; } = "data";
 
-    /// <summary>The folder of the journal; null for <see cref="DataDir"/>.</summary>
+    /// <summary>
+    /// Gets or initializes the journal (write-ahead log) directory, or <see langword="null"/> to use <see cref="DataDir"/>.
+    /// </summary>
     public string? DataLogDir { get; init; }
 
     /// <summary>The zoo.cfg from which the options were read, for error messages; null if there was none.</summary>
@@ -27,42 +29,49 @@ public sealed record ServerOptions
     /// <summary>Reads the configuration as a restart would; null if that is impossible. It may block, and throw as a start does.</summary>
     internal Func<ServerOptions>? ReadAgain { get; init; }
 
-    /// <summary>The address for clients without encryption; null for none.</summary>
+    /// <summary>Gets or initializes the listen address for plaintext clients, or <see langword="null"/> for none.</summary>
     public ListenAddress? Clients { get; init; } = new("127.0.0.1", 2181, "clientPort");
 
-    /// <summary>The address for clients with TLS; null for none.</summary>
+    /// <summary>Gets or initializes the listen address for TLS clients, or <see langword="null"/> for none.</summary>
     public ListenAddress? SecureClients { get; init; }
 
-    /// <summary>The TLS options of <see cref="SecureClients"/>.</summary>
+    /// <summary>Gets or initializes the TLS options for <see cref="SecureClients"/>.</summary>
     public TlsOptions? Tls { get; init; }
 
-    /// <summary>Whether a TLS handshake ends early unless the signatures of the trust store lead to the other side.</summary>
+    /// <summary>
+    /// Gets or initializes a value indicating whether to abort a TLS handshake early if the remote certificate's signatures do not chain to
+    /// the trust store.
+    /// </summary>
     /// <remarks>
-    /// Without it, a made-up certificate can cost seconds. It needs Linux with OpenSSL 3, and adds a callback to every TLS context that
-    /// the process creates from then on, also to those of the application. The command <c>quorate serve</c> sets it. .NET keeps
-    /// a context for each certificate, so the application must not serve TLS with the same certificate before the server starts.
+    /// Without this check, a forged certificate can take seconds to process. The check requires Linux with OpenSSL 3, and adds a callback
+    /// to every TLS context that the process subsequently creates, including the application's own. <c>quorate serve</c> enables it.
+    /// Because .NET caches one context per certificate, the application must not serve TLS with the same certificate before the server
+    /// starts.
     /// </remarks>
     public bool ScreensCertificates { get; init; }
 
     /// <summary>The options for the authentication of clients with SASL; null if it is not configured.</summary>
     internal SaslOptions? Sasl { get; init; }
 
-    /// <summary>The file with the digest identities that count as verified, a line USER:HASH for each; null for none.</summary>
+    /// <summary>
+    /// Gets or initializes the file that lists the digest identities to treat as verified, one USER:HASH per line, or
+    /// <see langword="null"/> for none.
+    /// </summary>
     public string? DigestFile { get; init; }
 
-    /// <summary>The options of the links with other members; null in an ensemble of one.</summary>
+    /// <summary>Gets or initializes the peer connection options, or <see langword="null"/> in a single-member cluster.</summary>
     public PeerOptions? Peers { get; init; }
 
-    /// <summary>The largest number of connections that wait to be accepted; -1 for the limit of the system.</summary>
+    /// <summary>Gets or initializes the maximum number of connections waiting to be accepted, or -1 for the system limit.</summary>
     public int ListenBacklog { get; init; } = -1;
 
-    /// <summary>Whether the log says what each client has changed or tried to change, and what it was not permitted to read.</summary>
+    /// <summary>Gets or initializes a value indicating whether to log each client's changes, attempted changes and denied reads.</summary>
     public bool AuditsRequests { get; init; }
 
-    /// <summary>A flush that takes longer is logged.</summary>
+    /// <summary>Gets or initializes the threshold above which a flush is logged as slow.</summary>
     public TimeSpan SlowFlush { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long the server may take to finish outstanding work when it is stopped.</summary>
+    /// <summary>Gets or initializes how long the server may take to finish outstanding work during shutdown.</summary>
     public TimeSpan StopTimeout { get; init; } = TimeSpan.FromSeconds(15);
 
     /// <summary>What runs after recovery, while another program still has the ports; null for nothing. It binds them at its end.</summary>
@@ -77,7 +86,7 @@ public sealed record ServerOptions
     /// <summary>Notes about the configuration, for the log.</summary>
     internal IReadOnlyList<ConfigNote> Notes { get; init; } = [];
 
-    /// <summary>Returns the folder and the addresses, and no secret.</summary>
+    /// <summary>Returns the data directory and addresses, omitting secrets.</summary>
     public override string ToString() =>
         $"ServerOptions {{ DataDir = {DataDir}, Clients = {Clients}, SecureClients = {SecureClients}, Peers = {Peers} }}";
 }

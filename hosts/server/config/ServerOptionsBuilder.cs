@@ -69,12 +69,12 @@ internal sealed class ServerOptionsBuilder
         var clients = ClientAddress();
         var secure = Address(SecureClientPort ?? 0, SecureClientPortAddress, "secureClientPort");
         if (clients is null && secure is null)
-            throw Refused("neither clientPort nor secureClientPort is set. Set the port for clients, as in clientPort=2181");
+            throw Refused("neither clientPort nor secureClientPort is set. Set a client port, as in clientPort=2181");
         if (DataDir is null && File is not null && !Package.IsImage)
-            throw Refused("dataDir is not set. Set the folder for the data, as in dataDir=/var/lib/quorate");
+            throw Refused("dataDir is not set. Set the data directory, as in dataDir=/var/lib/quorate");
         if (!CreatesFolders && new[] { dataDir, DataLogDir ?? dataDir }.FirstOrDefault(static it => !Directory.Exists(it)) is { } missing)
-            throw Refused($"{missing} does not exist, and datadir.autocreate is false. Mount its device, or create the folder. "
-                + "If it is there, let this user enter the folders above it");
+            throw Refused($"{missing} does not exist, and datadir.autocreate is false. Mount its device, or create the directory. "
+                + "If it does exist, give this user execute permission on its parent directories");
 
         // ZooKeeper enables the scheme x509 if there is a secure port, or if it is configured.
         var hasTls = secure is not null || Tls.UnifiesPort;
@@ -102,7 +102,7 @@ internal sealed class ServerOptionsBuilder
         };
         if (IsClosed && options.Peers is { Secret: null, Insecure: false, Tls: null or { UnifiesPort: true } })
             throw Refused(
-                "quorate.closed is true, but every program on this machine could act as a member. Set quorate.peerSecretFile=FILE");
+                "quorate.closed is true, but any process on this machine could act as a member. Set quorate.peerSecretFile=FILE");
         return options with
         {
             Settings = settings with
@@ -134,8 +134,8 @@ internal sealed class ServerOptionsBuilder
         if (RequireSasl)
             (EnforceAuth, Schemes) = (true, ["sasl"]);   // as in ZooKeeper, it replaces enforce.auth
         if (EnforceAuth && Schemes.Length == 0)
-            throw Refused("enforce.auth.enabled is true, but enforce.auth.schemes is empty. Name schemes, such as sasl or x509. "
-                + "The scheme digest accepts any password, unless you set quorate.closed=true");
+            throw Refused("enforce.auth.enabled is true, but enforce.auth.schemes is empty. Specify schemes such as sasl or x509. "
+                + "The digest scheme accepts any password unless you set quorate.closed=true");
         if (!EnforceAuth && !IsClosed && Schemes.Length > 0)
             AddNote(LogLevel.Warning,
                 "enforce.auth.schemes has no effect, so clients need not authenticate. Set enforce.auth.enabled=true.");
@@ -150,9 +150,9 @@ internal sealed class ServerOptionsBuilder
         if (leaderless < 2 * election)
             throw Refused(string.Create(CultureInfo.InvariantCulture,
                 $"quorate.leaderlessTimeout ({leaderless.TotalMilliseconds} ms) is shorter than two election timeouts "
-                + $"(quorate.electionTimeout, {election.TotalMilliseconds} ms): make it longer, or every election disconnects clients"));
+                + $"(quorate.electionTimeout, {election.TotalMilliseconds} ms): increase it, or every election will disconnect clients"));
         if (Settings.SkipAcl)
-            AddNote(LogLevel.Warning, "skipACL=yes: access control lists are ignored. Every admitted client may read and change all data.");
+            AddNote(LogLevel.Warning, "skipACL=yes: access control lists are ignored. Any connected client can read and change all data.");
         if (Settings.SuperDigest is { } identity && Tcp.DigestFile.FaultOf(identity, Settings.DigestAlgorithm) is { } fault)
             AddNote(LogLevel.Warning, $"No password matches DigestAuthenticationProvider.superDigest: {fault}");
 
@@ -193,8 +193,8 @@ internal sealed class ServerOptionsBuilder
         CheckHoldsFrame(limits.RequestBytesPerConnection, "quorate.maxRequestBytesPerConnection", "request", frame);
         CheckHoldsFrame(limits.ClientBytes, "quorate.maxClientBytes", "request", frame);
         if (limits.ReservedDescriptors > FileDescriptors.Max - FileDescriptors.ReserveMin)   // the open files of the server need those
-            throw Refused($"quorate.reservedDescriptors ({limits.ReservedDescriptors}) leaves no descriptors for clients: the process may "
-                + $"open {FileDescriptors.Max} files and connections (ulimit -n, LimitNOFILE)");
+            throw Refused($"quorate.reservedDescriptors ({limits.ReservedDescriptors}) leaves no descriptors for clients: "
+                + $"the process is limited to {FileDescriptors.Max} files and connections (ulimit -n, LimitNOFILE)");
         return (limits with
         {
             PeerFrameBytes = Math.Max(limits.PeerFrameBytes, frame + limits.IdentityBytes + PeerFrameRoom),
@@ -206,7 +206,7 @@ internal sealed class ServerOptionsBuilder
     {
         if (limit < frame)
             throw Refused(string.Create(CultureInfo.InvariantCulture,
-                $"{key} ({limit}) is smaller than jute.maxbuffer ({frame}): it must hold the longest {what} that a client can send"));
+                $"{key} ({limit}) is smaller than jute.maxbuffer ({frame}): it must be large enough for any {what} a client can send"));
     }
 
     private TimeSpan BuildHeartbeat(TimeSpan shortestSession)
@@ -235,7 +235,7 @@ internal sealed class ServerOptionsBuilder
             return Address(ClientPort ?? port, ClientPort == 0 ? null : ClientPortAddress ?? own.ClientHost, "clientPort");
         if (differsFromKeys)
             throw own.Source.Refused(
-                "its client address differs from clientPort and clientPortAddress. Give those and the line the same host and port");
+                "its client address differs from clientPort and clientPortAddress. Use the same host and port in both places");
         if (own.ClientHost is null)
             ReportEveryAddress("client port", port);
         return new(own.ClientHost, port, "client port") { Line = own.Source.Key };
@@ -266,23 +266,25 @@ internal sealed class ServerOptionsBuilder
     }
 
     private void ReportEveryAddress(string key, int port) => AddNote(LogLevel.Information, string.Create(CultureInfo.InvariantCulture,
-        $"{key}={port} without an address: clients can connect through every address of this machine."));
+        $"{key}={port} without an address: listening for clients on all addresses."));
 
     private TlsOptions BuildTls()
     {
         var tls = Tls.Build(SecureClientPort > 0 ? "secureClientPort is set" : "client.portUnification=true");
         if (tls.Clients is ClientCertificates.None && (tls.CheckRevocation || tls.VerifiesClientHosts))
-            AddNote(LogLevel.Warning, "With ssl.clientAuth=none, clients show no certificates, so none is checked for revocation or host.");
+            AddNote(LogLevel.Warning,
+                "With ssl.clientAuth=none, clients do not present certificates, so revocation and hostname checks have no effect.");
         return tls is not { TrustStore: null, Clients: not ClientCertificates.None } ? tls : throw Refused(
-            "ssl.trustStore.location is not set, so a client with a certificate of any public authority would be admitted. "
-            + "Name the file with your own authority. If clients have no certificates, set ssl.clientAuth=none");
+            "ssl.trustStore.location is not set, so a client certificate from any public CA would be accepted. "
+            + "Set it to a file containing your own CA. If clients have no certificates, set ssl.clientAuth=none");
     }
 
     private SaslOptions? BuildSasl()
     {
         if (JaasFile is not null)
             return Sasl with { JaasFile = JaasFile };
-        const string Missing = "java.security.auth.login.config is not set: name the JAAS file with the users or the Kerberos key";
+        const string Missing =
+            "java.security.auth.login.config is not set: specify the JAAS file that defines the users or the Kerberos keytab";
         if ((EnforceAuth || IsClosed) && Schemes is ["sasl"])
             throw Refused("clients must authenticate with SASL, but " + Missing);
         if (SaslScheme || Array.IndexOf(Schemes, "sasl") >= 0 || SuperSasl.Count > 0)
@@ -294,7 +296,7 @@ internal sealed class ServerOptionsBuilder
     {
         if (value >= least || value is null)
             return value;
-        AddNote(LogLevel.Information, string.Create(CultureInfo.InvariantCulture, $"{key}={value} is too small: {least} {unit} are used."));
+        AddNote(LogLevel.Information, string.Create(CultureInfo.InvariantCulture, $"{key}={value} is too small; using {least} {unit}."));
         return least;
     }
 

@@ -20,7 +20,8 @@ internal sealed class TlsOptionsBuilder(string prefix)
     public TlsOptions Build(string because) => WithCipherSuites(Options with
     {
         KeyStore = Options.KeyStore is not "" ? Options.KeyStore : throw new StartRefusedException(
-            $"{because}, but {prefix}keyStore.location is not set: name a PEM, PKCS#12 or JKS file with the server's certificate and key."),
+            $"{because}, but {prefix}keyStore.location is not set: specify a PEM, "
+            + "PKCS#12 or JKS file with the server's certificate and key."),
         Clients = ClientCertificates,
         Protocols = EnabledProtocols ?? Options.Protocols,
         VerifiesClientHosts = VerifiesHosts && VerifiesClientHosts,
@@ -33,7 +34,7 @@ internal sealed class TlsOptionsBuilder(string prefix)
         if (CipherSuites is not { } listed)
             return options;
         if (OperatingSystem.IsWindows())
-            throw listed.Refused("on Windows, the policy of the system chooses the cipher suites. Set them there, and remove this key");
+            throw listed.Refused("on Windows, system policy determines the cipher suites. Set them there, and remove this key");
         var policy = new CipherSuitesPolicy(
             from name in listed.List()
             let suite = Enum.TryParse<TlsCipherSuite>(name.Replace("SSL_", "TLS_", StringComparison.Ordinal), out var known) ? known : 0
@@ -42,7 +43,8 @@ internal sealed class TlsOptionsBuilder(string prefix)
         var protocols = options.Protocols & policy.AllowedCipherSuites.Select(IsOfTls13)
             .Aggregate(SslProtocols.None, static (all, isNew) => all | (isNew ? SslProtocols.Tls13 : SslProtocols.Tls12));
         return protocols != SslProtocols.None ? options with { CipherSuites = policy, Protocols = protocols } : throw listed.Refused(
-            "at least one suite that this system has for the enabled versions of TLS, as in TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384");
+            "expected at least one suite that this system supports for the enabled TLS versions, "
+            + "such as TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384");
 
         static bool IsOfTls13(TlsCipherSuite suite) => (int)suite >> 8 == 0x13;
 

@@ -6,20 +6,20 @@ using Quorate.Kernel.Consensus;
 namespace Quorate.Hosts.Embedded;
 
 /// <summary>
-/// Reads the configuration of a server. The keys are those of ZooKeeper. The sources are a zoo.cfg, the section Quorate of an
-/// appsettings.json, environment variables with the prefix QUORATE_, and the command line. Later sources override earlier ones.
+/// Reads server configuration using ZooKeeper's keys. The sources are zoo.cfg, the Quorate section of appsettings.json, environment
+/// variables prefixed with QUORATE_, and the command line. Later sources override earlier ones.
 /// </summary>
 /// <remarks>
-/// Keys that ZooKeeper reads as system properties can have the prefix zookeeper. ZooKeeper ignores such a line in a zoo.cfg, so it is
-/// refused there if it lifts a protection. Names of environment variables cannot contain dots, so case and punctuation are ignored there:
-/// QUORATE_CLIENT_PORT is clientPort, and QUORATE_SERVER_1 is server.1. The first word of Quorate's own keys can be omitted:
-/// QUORATE_PEER_SECRET is quorate.peerSecret.
+/// Keys that ZooKeeper reads as system properties accept the <c>zookeeper.</c> prefix. ZooKeeper ignores such lines in zoo.cfg, so they are
+/// rejected there if they would disable a safeguard. Environment variable names cannot contain dots, so they are matched ignoring case and
+/// punctuation: QUORATE_CLIENT_PORT maps to clientPort, and QUORATE_SERVER_1 to server.1. The prefix of Quorate-specific keys can be
+/// omitted: QUORATE_PEER_SECRET maps to quorate.peerSecret.
 /// </remarks>
 public sealed class ZooConfig
 {
     internal const string EnvironmentPrefix = "QUORATE_";
 
-    /// <summary>The section of appsettings.json.</summary>
+    /// <summary>The section name in appsettings.json.</summary>
     public const string Section = "Quorate";
 
     /// <summary>The key in that section that names a zoo.cfg. That file is read first.</summary>
@@ -44,14 +44,14 @@ public sealed class ZooConfig
     /// <summary>The variable with which programs are usually told where to send their metrics.</summary>
     private const string OtlpVariable = "OTEL_EXPORTER_OTLP_ENDPOINT";
 
-    private const string ImagesUnread = "Quorate takes no settings from the variables of ZooKeeper's images and scripts";
+    private const string ImagesUnread = "Quorate does not take settings from ZooKeeper's image and script variables";
 
     private readonly ServerOptionsBuilder _builder = new();
     private readonly List<ConfigValue> _values = [], _ignored = [];
     private IDictionary? _variables;
     private bool _hasUnreadAdminKey;   // in a source that only ZooKeeper reads
 
-    /// <summary>Adds a zoo.cfg.</summary>
+    /// <summary>Adds a zoo.cfg file.</summary>
     /// <exception cref="StartRefusedException">The file cannot be read.</exception>
     public ZooConfig AddFile(string path)
     {
@@ -65,15 +65,15 @@ public sealed class ZooConfig
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            var advice = DiskErrors.IsWrongPlace(e) ? "" : " Name a file this user may read.";
-            throw new StartRefusedException($"The configuration {path} cannot be read: {e.Message}{advice}", e);
+            var advice = DiskErrors.IsWrongPlace(e) ? "" : " Specify a file that this user can read.";
+            throw new StartRefusedException($"The configuration file {path} cannot be read: {e.Message}{advice}", e);
         }
         _builder.File = path;
         return this;
     }
 
-    /// <summary>Adds a section of an application's configuration. Nested names are joined with dots.</summary>
-    /// <exception cref="StartRefusedException">A key has an array as its value, or the zoo.cfg that it names cannot be read.</exception>
+    /// <summary>Adds an application configuration section. Nested names are joined with dots.</summary>
+    /// <exception cref="StartRefusedException">A value is an array, or the referenced zoo.cfg cannot be read.</exception>
     public ZooConfig AddSection(IConfigurationSection section)
     {
         if (section[FileKey] is { Length: > 0 } file)
@@ -84,7 +84,7 @@ public sealed class ZooConfig
             if (value is not null && !name.Equals(FileKey, StringComparison.OrdinalIgnoreCase))
                 AddLoosely(name.Replace(':', '.'), value, $"{section.Path}:{name}");
             else if (isArray && KeyLike(name) is not (null or SuperUserKey))
-                throw new StartRefusedException($"{section.Path}:{name} is an array. Write one string, with commas between its values.");
+                throw new StartRefusedException($"{section.Path}:{name} is an array. Use a single comma-separated string.");
         }
         return this;
     }
@@ -117,7 +117,7 @@ public sealed class ZooConfig
     }
 
     /// <summary>Builds the options from all sources.</summary>
-    /// <exception cref="StartRefusedException">A value is not allowed, or values contradict each other. The message says which.</exception>
+    /// <exception cref="StartRefusedException">A value is invalid or conflicts with another value.</exception>
     public ServerOptions Build()
     {
         if (_values.FindLast(static value => value.Key == DynamicFileKey) is { } dynamic)
@@ -139,7 +139,8 @@ public sealed class ZooConfig
         if (_variables is not null)
             CheckUnreadVariables(_variables);
         if (!_values.Exists(IsServerLine) && last.Values.FirstOrDefault(NeedsEnsemble) is { } ofEnsemble)
-            throw ofEnsemble.Refused("without server lines this server would serve alone. Add the lines of all members, or remove the key");
+            throw ofEnsemble.Refused(
+                "without server lines this server would run standalone. Add a line for each member, or remove the key");
 
         var options = _builder.Build();
         ProtectiveKeys.Check(_ignored, _builder, options);
@@ -165,7 +166,7 @@ public sealed class ZooConfig
         foreach (var variable in variables)
             if (variables.Find(it => it.Key == variable.Key && it.Value != variable.Value) is { } other)
                 throw new StartRefusedException(   // without the values, because they can be secret
-                    $"{variable.Origin} and {other.Origin} give {variable.Key} different values. Remove one of them.");
+                    $"{variable.Origin} and {other.Origin} set {variable.Key} to different values. Remove one of them.");
     }
 
     /// <summary>Warns of lines that a later one of the same source overrides, because an operator may rely on them.</summary>
@@ -175,7 +176,7 @@ public sealed class ZooConfig
         {
             var later = last[line.Key];
             if (line.Value != later.Value && Source(line) == Source(later))   // the warning omits the values, because they can be secret
-                _builder.AddNote(LogLevel.Warning, $"{line.Origin}: {line.Key} has no effect, because {later.Origin} sets it again.");
+                _builder.AddNote(LogLevel.Warning, $"{line.Origin}: {line.Key} has no effect, because {later.Origin} overrides it.");
         }
     }
 
@@ -187,7 +188,7 @@ public sealed class ZooConfig
             var liftsProtection = JvmOptions.Lifts().IsMatch($"{line.Key}={line.Value}");
             var contradicts = _values.Concat(ofJvm).Any(other => other.Key == line.Key && other.Flaw is null && other.Value != line.Value);
             if (liftsProtection || contradicts)
-                throw line.Refused($"ZooKeeper does not apply a line with {line.Flaw} in it. Remove the line, or write it without that");
+                throw line.Refused($"ZooKeeper does not apply a line that contains {line.Flaw}. Correct or remove the line");
         }
     }
 
@@ -209,7 +210,7 @@ public sealed class ZooConfig
     private void AddDynamicFile(ConfigValue named)
     {
         if (_values.Find(IsServerLine) is { } line)
-            throw named.Refused($"{line.Key} is set outside of that file ({line.Origin}). Keep all server lines in one place");
+            throw named.Refused($"{line.Key} is set outside that file ({line.Origin}). Keep all server lines in one place");
         var before = _values.Count;
         try
         {
@@ -217,17 +218,17 @@ public sealed class ZooConfig
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
         {
-            throw named.Refused($"a file with server lines that this user can read ({e.Message.TrimEnd('.')})");
+            throw named.Refused($"expected a file of server lines that this user can read ({e.Message.TrimEnd('.')})");
         }
         const string AllowedKeys = @"^(server\.|group|weight|version$|quorate\.founders$)";
         if (_values[before..].Find(static it => !Regex.IsMatch(it.Key, AllowedKeys)) is { } other)
         {
             // It may be a file of passwords.
             var shown = ConfigKeys.Find(other.Key) is null ? other with { Key = "…", Value = "…" } : other;
-            throw shown.Refused($"a {DynamicFileKey} has only server lines. Correct the line, or move it into the zoo.cfg");
+            throw shown.Refused($"a {DynamicFileKey} may contain only server lines. Correct the line, or move it into the zoo.cfg");
         }
         if (!_values.Exists(IsServerLine))
-            throw named.Refused("the file has no server line, so this server would serve alone. Write the lines of all members into it");
+            throw named.Refused("the file has no server lines, so this server would run standalone. Add a line for each member");
     }
 
     private void AddPairs(string path)
@@ -268,9 +269,9 @@ public sealed class ZooConfig
 
         var line = new ConfigValue(JvmOptions.Bare(key), value.Trim(), origin);
         if (line.Key != key)
-            return line with { Flaw = "the prefix zookeeper." };
+            return line with { Flaw = "the zookeeper. prefix" };
         if (hasOddSeparator)
-            return line with { Flaw = "a separator that is not ASCII" };
+            return line with { Flaw = "a non-ASCII separator" };
         if (line.Value != value)
             return line with { Flaw = "an invisible space" };
         return line;
@@ -306,7 +307,7 @@ public sealed class ZooConfig
         foreach (var name in (string[])["QUORATE_CONFIG", "QUORATE_CONFIG_FILE"])
             if (_builder.File is null && variables[name] is string { Length: > 0 } file)
                 throw new StartRefusedException($"{name} has no effect, so the server would run without {file}. "
-                    + "Name the file as an argument, as in: quorate serve zoo.cfg");
+                    + "Pass the file as an argument, as in: quorate serve zoo.cfg");
     }
 
     private void CheckImageVariable(string name, string text)
@@ -330,8 +331,8 @@ public sealed class ZooConfig
         var configured = Math.Max(1, _values.Count(IsServerLine));
         if (listed <= configured)
             return;
-        var how = configured == 1 ? "alone" : "in another";
-        throw new StartRefusedException($"{name} names an ensemble, but this server would serve {how}: the variable has no effect. "
+        var how = configured == 1 ? "standalone" : "in a different cluster";
+        throw new StartRefusedException($"{name} defines a cluster, but the variable has no effect, so this server would run {how}. "
             + "Set a line for each member, as in QUORATE_SERVER_1=host1:2888:3888;2181. "
             + "If the variable is not meant for this server, remove it.");
     }
@@ -382,7 +383,7 @@ public sealed class ZooConfig
 
     private void CheckJvmOption(JvmOption option)
     {
-        const string Why = "Quorate takes no settings from options for a JVM";
+        const string Why = "Quorate does not take settings from JVM options";
         var setting = option.Setting;
         if (option.MayBeOfOtherProgram)
             _builder.AddNote(LogLevel.Warning,
@@ -480,7 +481,8 @@ public sealed class ZooConfig
             var isJvmOption = before.Contains("-D", StringComparison.Ordinal);
             var hidden = line with { Value = after.TrimStart('=', ':', ' ', '\t') };
             if (!isJvmOption && ProtectiveKeys.MustNotBeLost(key, hidden))
-                throw line.Refused($"{key} is in its value, where it protects nothing. Put each key at the beginning of its own line");
+                throw line.Refused(
+                    $"{key} is part of the value, where it provides no protection. Put each key at the start of its own line");
         }
     }
 
@@ -518,7 +520,7 @@ public sealed class ZooConfig
             throw value.Refused($"the key is spelled {meant}. Correct it, or the server would run without this protection");
         var definesMembers = meant == DynamicFileKey || meant.StartsWith(ServerLine.Prefix, StringComparison.Ordinal);
         if (definesMembers && meant != value.Key)
-            throw value.Refused($"the key is spelled {meant}. Correct it, or the server would count another quorum");
+            throw value.Refused($"the key is spelled {meant}. Correct it, or the server would use a different quorum");
     }
 
     private void ReportIgnored(ConfigValue value, string? meant)
@@ -529,11 +531,11 @@ public sealed class ZooConfig
             _builder.AddNote(LogLevel.Information, $"{value.Origin}: {value.Key} is ignored: Quorate has no such setting.");
         else if (value.Key == "requireClientAuthScheme")   // many guides name it
             _builder.AddNote(LogLevel.Warning, $"{value.Origin}: {value.Key} has no effect, as in ZooKeeper. "
-                + "To refuse clients without SASL, set sessionRequireClientSASLAuth=true.");
+                + "To reject clients without SASL, set sessionRequireClientSASLAuth=true.");
         else if (meant is null)
             _builder.AddNote(LogLevel.Warning, $"{value.Origin}: unknown key {Nameless(value).Key}; it has no effect.");
         else
-            _builder.AddNote(LogLevel.Warning, $"{value.Origin}: unknown key {value.Key}; it has no effect (is {meant} meant?).");
+            _builder.AddNote(LogLevel.Warning, $"{value.Origin}: unknown key {value.Key}; it has no effect (did you mean {meant}?).");
     }
 
     /// <summary>Hides a word without a value. It may be a password that has slipped onto a line of its own.</summary>
@@ -548,8 +550,8 @@ public sealed class ZooConfig
         else if (Is("X509") || Is("Digest") || Is("IP"))
             _builder.AddNote(LogLevel.Information, $"{value.Origin}: {value.Key} is ignored: world, ip, digest and x509 are built in.");
         else if (!Is("SASL"))
-            throw value.Refused("Java classes cannot run here, and this one may replace a built-in scheme by a stricter one. Remove the "
-                + "line if digest, x509, ip and sasl are enough");
+            throw value.Refused("Quorate cannot run Java classes, and this one may replace a built-in scheme with a stricter one. "
+                + "Remove the line if digest, x509, ip and sasl are enough");
 
         bool Is(string scheme) => value.Value == $"{OwnProviders}{scheme}AuthenticationProvider";
     }

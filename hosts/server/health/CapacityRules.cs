@@ -15,8 +15,8 @@ internal static class CapacityRules
         from use in used.Against(limits).Except(used.Reached(limits))
         where IsNear(use.Used, use.Limit)
         select ProblemKinds.StateNearLimit.With(
-            $"{use.Key} is {use.Limit}, and {100 * use.Used / use.Limit} % are in use.",
-            "Look for a leak, or give all members more room.");
+            $"{use.Key} is {use.Limit}, and {100 * use.Used / use.Limit}% is in use.",
+            "Look for a leak, or increase capacity on all members.");
 
     /// <summary>Finds the members whose memory for clients is nearly full.</summary>
     public static IEnumerable<Problem> CheckClients(IEnumerable<MemberStatus> members)
@@ -25,7 +25,7 @@ internal static class CapacityRules
             if (member.Host?.ClientLoad is { } load && IsNear(load.Bytes, load.LimitBytes))
                 yield return ProblemKinds.ClientsNearLimit.At(
                     member.Id,
-                    $"Connections and watches take {100 * load.Bytes / load.LimitBytes} % of their memory at member {member.Id}.",
+                    $"Connections and watches use {100 * load.Bytes / load.LimitBytes}% of their memory budget on member {member.Id}.",
                     "Look for a client that leaks them, or give the member more memory.");
     }
 
@@ -41,7 +41,7 @@ internal static class CapacityRules
         if (needed <= room)
             return null;
         return ProblemKinds.ClientsNeedAllMembers.With(
-            $"Connections and watches take {needed} bytes, and with one member less there is room for {room}.",
+            $"Connections and watches use {needed} bytes, but losing one member would leave capacity for only {room}.",
             "Add an observer, or give the members more memory.");
     }
 

@@ -14,25 +14,26 @@ internal sealed record ChangeObstacle(string Detail, string NextStep = "")
 /// <summary>The rules for adding, removing and replacing members.</summary>
 internal static class ChangeRules
 {
-    private const string IfAlone = "If that shows a single server whose data are not needed, start it with an empty data folder and the "
-        + "server lines of all members.";
+    private const string IfAlone = "If that shows a standalone server whose data you do not need, "
+        + "start it with an empty data directory and server lines for all members.";
 
     public static readonly ChangeObstacle TooFewVoters =
-        new("Nothing was changed: too few of the remaining voters work.", "First correct what quorate status reports.");
+        new("Nothing was changed: too few of the remaining voters are healthy.", "Fix the problems that quorate status reports first.");
 
     /// <summary>Says why the members cannot be changed through a server; null if they can.</summary>
     public static string? FindRefusal(ServerStatus status, int? replaced) => status switch
     {
         { Self.PeerAddress: "" } => Wording.RunsAlone,
-        _ when status.Id == replaced => $"This is server {replaced} itself. Run the command on the machine of a member that has the data.",
+        _ when status.Id == replaced => $"This is server {replaced} itself. Run the command on a member that has the data.",
         { Members: [] } =>
-            "This server belongs to no ensemble yet. If another server has data, use its machine, and run quorate status there. "
-            + $"{Wording.HowToBegin} If no server has data, you can begin without one: delete its line on all others, and restart them.",
+            "This server has not joined a cluster yet. If another server has data, run quorate status there and work from that machine. "
+            + $"{Wording.HowToBegin} If no server has data, you can start without one of them: delete its line on all the others, "
+            + "and restart them.",
         { Self: null or { HasOtherDisk: true } } =>
-            "This server is not a member of an ensemble. Run the command on the machine of another member.",
+            "This server is not a member of a cluster. Run the command on another member.",
         { Missing: { } missing } =>
-            $"{missing} Only a majority can change the members. Bring enough members back with their data folders. "
-            + $"If these are lost for good: {Wording.LostMajority}.",
+            $"{missing} Membership changes require a majority. Bring enough members back with their data directories. "
+            + $"If those are permanently lost, see {Wording.LostMajority}.",
         _ => null,
     };
 
@@ -72,18 +73,18 @@ internal static class ChangeRules
     /// <summary>Describes a server that is no member yet, and cannot be reached.</summary>
     public static ChangeObstacle NewServerUnreached(Member server, ProbeFailure failure) => new(
         $"Server {server.Id} cannot be reached at {server.PeerAddress}: {failure.Why}.",
-        failure.Remedy ?? "Check its line, and start it first. It needs the server lines of all members from its first start on. "
-            + $"If it runs, run quorate status on its machine. {IfAlone}");
+        failure.Remedy ?? "Check its server line, and start it first. It needs server lines for all members from its very first start. "
+            + $"If it is already running, run quorate status on its machine. {IfAlone}");
 
     /// <summary>Says why a server must not become a member or a voter; null if it has reported no reason.</summary>
     public static ChangeObstacle? CheckNewcomer(ServerSpec server, NewcomerStatus newcomer, bool isMember)
     {
         var id = server.Member.Id;
         if (newcomer.IsStuck && !server.IsObserver)
-            return new($"Server {id} cannot become a voter: its disk is full or fails.", "Run quorate status on its machine.");
+            return new($"Server {id} cannot become a voter: its disk is full or failing.", "Run quorate status on its machine.");
         if (newcomer.OtherAccess is { } setting && !isMember)
             return new(
-                $"Server {id} differs from this member in {setting}, so it would admit other clients.",
+                $"Server {id} and this member disagree on {setting}, so they would accept different clients.",
                 "Give it the same setting, and restart it.");
         return null;
     }
@@ -93,16 +94,16 @@ internal static class ChangeRules
     {
         if (fault is PeerFault.WrongMember && status.Members.All(member => member.PeerAddress != server.PeerAddress))
             return new(
-                $"Server {server.Id} is a member, and a server with another id answers at {server.PeerAddress}.",
-                "To add that one, use the id in its myid. To move the member there, stop that one first.");
+                $"Server {server.Id} is already a member, but a server with a different id responds at {server.PeerAddress}.",
+                "To add that server, use the id in its myid. To move the member there, stop that server first.");
 
         // The links prefer the process at the address of a member, so that server would lock the working member out.
         var takesPart = Find(status, server) is { IsConnected: true, HasOtherDisk: false, HasOtherEnsemble: false };
         if (fault is PeerFault.DuplicateId && takesPart)
             return new(
-                $"Member {server.Id} runs, and another server with its id answers at {server.PeerAddress}.",
-                "For a new member, write an unused id into its myid and its server line, and restart it. "
-                + "To replace the member, stop that first.");
+                $"Member {server.Id} is running, but another server with the same id responds at {server.PeerAddress}.",
+                "To add a new member, put an unused id in its myid and server line, and restart it. To replace the existing member, "
+                + "stop that member first.");
         return null;
     }
 
@@ -112,14 +113,14 @@ internal static class ChangeRules
         var voters = joining.Where(static server => !server.IsObserver).Select(static server => (int)server.Member.Id.Value).ToList();
         var absent = status.Members.FirstOrDefault(member => member is { IsObserver: true, Mode: null } && voters.Contains(member.Id));
         if (absent is not null)
-            return new("Only an observer that runs can become a voter.", MemberRules.Explain(absent, status) ?? "");
+            return new("An observer must be running to become a voter.", MemberRules.Explain(absent, status) ?? "");
 
         var hasNewVoter = voters.Exists(id => !status.Members.Any(member => member.Id == id && !member.IsObserver));
         if (!hasNewVoter)
             return TooFewVoters;
         return new(
-            "A new voter is not connected or still copies the data, or too few voters work.",
-            "It may have another secret, data of its own, or a firewall between it and the leader. "
+            "A new voter is not connected or is still catching up, or too few voters are healthy.",
+            "It may have a different secret, data of its own, or a firewall between it and the leader. "
             + $"Run quorate status on its machine. {IfAlone}");
     }
 
@@ -140,9 +141,9 @@ internal static class ChangeRules
         if (hasOtherData || lacksLinks)
             return MemberRules.Check(member, status) is { } problem
                 ? ChangeObstacle.Of(problem)
-                : new($"Member {member.Id} is not connected to all others.");
+                : new($"Member {member.Id} is not connected to all other members.");
         if (member.Host?.IsStuck() == true)
-            return new($"Server {member.Id} is a member now, but its disk is full or fails.", "See: quorate status");
+            return new($"Server {member.Id} is now a member, but its disk is full or failing.", "See: quorate status");
         return null;
     }
 
@@ -152,11 +153,11 @@ internal static class ChangeRules
     {
         var host = Find(status, server)?.Host;
         if (host is null && status.Upgrade is { IsMixed: false })
-            return new($"Member {server.Id} has not reported on its disks and ports.", "Run quorate status on its machine.");
+            return new($"Member {server.Id} has not reported its disk and port status.", "Run quorate status on its machine.");
         if (host?.ListensAt(server.ClientAddress) == false)
-            return new($"Member {server.Id} does not listen for clients at {server.ClientAddress}.", ReportOf(host));
+            return new($"Member {server.Id} is not listening for clients at {server.ClientAddress}.", ReportOf(host));
         if (host is { Clients: null, SecureClients: { } secure } && PortOf(secure) != PortOf(server.ClientAddress))
-            return new($"Member {server.Id} listens for clients only at {secure}, with TLS.", $"Name that port. {ReportOf(host)}");
+            return new($"Member {server.Id} listens for clients only at {secure}, with TLS.", $"Specify that port. {ReportOf(host)}");
         return null;
     }
 

@@ -19,7 +19,7 @@ internal static class DiskRules
         [
             .. own.Problems?.Where(static problem => Array.Exists(Threats, problem.Is)) ?? [],
             own.CannotWrite ? CannotWrite(member, "This server") : null,
-            CheckSpace(member, own.FreeBytes, used: null, "the data of this server"),
+            CheckSpace(member, own.FreeBytes, used: null, "this server's data"),
         ];
         return [.. problems.OfType<Problem>()];
     }
@@ -30,7 +30,7 @@ internal static class DiskRules
         if (free is not { } bytes || bytes >= Math.Max(FreeBytesMin, used ?? 0))
             return null;
         return ProblemKinds.DiskSpaceLow.At(
-            member, $"Only {Wording.Bytes(bytes)} are free for {place}. A server that cannot write stops.", "Make room.");
+            member, $"Only {Wording.Bytes(bytes)} is free for {place}. A server exits when it cannot write.", "Free up disk space.");
     }
 
     /// <summary>Checks whether the next segment of the journal fits. <see cref="CheckSpace"/> reports less than the minimum.</summary>
@@ -39,9 +39,9 @@ internal static class DiskRules
         if (free is not { } bytes || bytes < FreeBytesMin || bytes >= segmentBytes)
             return null;
         return ProblemKinds.DiskSpaceLow.With(
-            $"The next segment of the journal needs {Wording.Bytes(segmentBytes)}, and {Wording.Bytes(bytes)} are free. "
-            + "The server stops at it.",
-            "Make room, or lower preAllocSize, which is in kilobytes, and restart the server.");
+            $"The next journal segment needs {Wording.Bytes(segmentBytes)}, but only {Wording.Bytes(bytes)} is free. "
+            + "The server will exit when it needs that segment.",
+            "Free up disk space, or lower preAllocSize (in kilobytes) and restart the server.");
     }
 
     /// <summary>Checks the limit of a process on the size of files, which is null if there is none.</summary>
@@ -50,7 +50,7 @@ internal static class DiskRules
         if (limit is not { } bytes || bytes >= largestFile)
             return null;
         return ProblemKinds.FileSizeLimit.With(
-            $"This process may write files of at most {Wording.Bytes(bytes)}, and stops at a larger segment or snapshot.",
+            $"This process has a file size limit of {Wording.Bytes(bytes)}, and will exit if a segment or snapshot exceeds it.",
             "Remove that limit where the server is started (ulimit -f, LimitFSIZE), and run: "
             + $"prlimit --pid {processId} --fsize=unlimited");
     }
@@ -61,47 +61,50 @@ internal static class DiskRules
         if (folders.Count == 0)
             return null;
         return ProblemKinds.FilesSetAside.With(
-            $"A repair has set damaged files aside in {string.Join(" and ", folders)}. They prevent the next repair.",
-            "Delete them only when the ensemble serves your data.");
+            $"A repair set aside corrupt files in {string.Join(" and ", folders)}. They block the next repair.",
+            "Delete them only once the cluster is serving your data.");
     }
 
     public static Problem CannotWrite(int member, string subject) => ProblemKinds.DiskFails.At(
-        member, $"{subject} cannot write to its disk: a test write has failed, or hangs.", "Check the device and the system log.");
+        member, $"{subject} cannot write to its disk: a test write failed or is hanging.", "Check the device and the system log.");
 
     public static Problem FolderHangs() =>
-        ProblemKinds.FolderHangs.With("The file system of dataDir or dataLogDir does not answer.", "Repair it before a restart.");
+        ProblemKinds.FolderHangs.With(
+            "The file system that holds dataDir or dataLogDir is not responding.", "Repair it before restarting.");
 
     public static Problem FolderUnusable(string refusal) => ProblemKinds.FolderUnusable.With(refusal);
 
     public static Problem JournalMismatch(string mismatch) => ProblemKinds.JournalMismatch.With(mismatch);
 
     public static Problem NotExamined(string error) =>
-        ProblemKinds.FolderUnusable.With($"The data folder cannot be examined: {error}", "Check its device and permissions.");
+        ProblemKinds.FolderUnusable.With($"The data directory cannot be inspected: {error}", "Check its device and permissions.");
 
     public static Problem FolderLost(string loss) => ProblemKinds.FolderLost.With(
-        $"{loss} Until then the server stops when it needs a new file.",
-        "Do not use a copy of the folder: it lacks the newer writes.");
+        $"{loss} Otherwise the server will exit when it needs a new file.",
+        "Do not use a copy of the directory: it would be missing recent writes.");
 
     public static Problem WriteFailed(string failure) => ProblemKinds.WriteFailed.With(
-        $"A write has failed ({failure}), so the server stops at its next one.", "Remove the cause. Restart it before any other.");
+        $"A write failed ({failure}), so the server will exit on its next write.",
+        "Fix the cause. Restart this server before any other member.");
 
-    public static Problem FileReplaced(string path) => FileDamaged($"{path} was replaced by a copy, which gets no writes");
+    public static Problem FileReplaced(string path) => FileDamaged($"{path} was replaced by a copy, which receives no writes");
 
     public static Problem FileTruncated(string path) => FileDamaged($"{path} was truncated by another program");
 
     public static Problem FileMissing(string path) => ProblemKinds.FileMissing.With(
-        $"{path} was deleted or moved while the server uses it.",
-        "Move it back, or make a backup (quorate snapshot) before any restart.");
+        $"{path} was deleted or moved while the server was using it.",
+        "Move it back, or take a backup (quorate snapshot) before any restart.");
 
     public static Problem SocketMissing(string path) => ProblemKinds.FileMissing.With(
-        $"{path} was deleted, so status, members and snapshot cannot reach this server.", "Restart it before any other.");
+        $"{path} was deleted, so quorate status, members and snapshot cannot reach this server.",
+        "Restart this server before any other member.");
 
     /// <remarks>The command removes the file first, because it may belong to root.</remarks>
     public static Problem MyidChanged(ServerId id, string quotedPath) => ProblemKinds.MyidChanged.With(
-        $"{quotedPath} is missing, unreadable or changed, so a restart would fail. Without that file, the host name must stay the same.",
-        "If this server takes no part, and you have corrected a wrong id, restart it. "
-        + $"Otherwise run as the user of the server: rm -df {quotedPath} && echo {id} > {quotedPath}");
+        $"{quotedPath} is missing, unreadable or changed, so a restart would fail. Without that file, the hostname must stay the same.",
+        "If this server is not participating and you have corrected a wrong id, restart it. Otherwise run as the server's user: "
+        + $"rm -df {quotedPath} && echo {id} > {quotedPath}");
 
     private static Problem FileDamaged(string damage) => ProblemKinds.FileDamaged.With(
-        $"{damage}, so a restart can lose acknowledged writes.", "Make a backup (quorate snapshot) before any restart.");
+        $"{damage}, so a restart can lose acknowledged writes.", "Take a backup (quorate snapshot) before any restart.");
 }

@@ -26,7 +26,7 @@ internal static class EnsembleRules
         {
             if (member.Id == status.Id || member.Host is not { } host)
                 continue;
-            var place = $"the data or the journal of member {member.Id}";
+            var place = $"the data or journal on member {member.Id}";
             problems.Add(DiskRules.CheckSpace(member.Id, host.FreeBytes, member.DiskBytes, place));
             problems.AddRange(MemberRules.ReportedBy(member.Id, host));
         }
@@ -63,7 +63,7 @@ internal static class EnsembleRules
             from call in calls
             where list.Members.All(member => member.Id != call.Id)
             select ProblemKinds.StrangerCalls.With(
-                $"Server {call.Id} calls from {call.From} with a trusted certificate, but is not in the member list here.",
+                $"Server {call.Id} is connecting from {call.From} with a trusted certificate, but is not in this server's member list.",
                 "Run quorate status on its machine.");
     }
 
@@ -79,8 +79,9 @@ internal static class EnsembleRules
             foreach (var caller in callers.Where(id => !expected.Contains(id)))
                 yield return ProblemKinds.StrangerCalls.At(
                     member.Id,
-                    $"Member {member.Id} is called by server {caller}, which is no member, and may have the data of another ensemble.",
-                    $"Run quorate status on the machine of member {member.Id}.");
+                    $"Member {member.Id} received a connection from server {caller}, "
+                    + "which is not a member and may hold another cluster's data.",
+                    $"Run quorate status on member {member.Id}.");
         }
     }
 
@@ -96,9 +97,9 @@ internal static class EnsembleRules
             yield return LimitReached(limit, whose: "", when: "");
         foreach (var voter in members.Where(static member => !member.IsObserver))
             foreach (var limit in used.Reached(voter.Host?.Limits ?? default).Except(reached))
-                yield return LimitReached(limit, $" at member {voter.Id}", " when it leads") with { Member = voter.Id };
+                yield return LimitReached(limit, $" on member {voter.Id}", " when it is the leader") with { Member = voter.Id };
         foreach (var limit in used.Reached(next).Except(reached))
-            yield return LimitReached(limit, " in the changed configuration", " after a restart");
+            yield return LimitReached(limit, " in the new configuration", " after a restart");
     }
 
     /// <summary>Compares the members with those that this server wants; null if they agree, or if it has no usable file.</summary>
@@ -112,14 +113,14 @@ internal static class EnsembleRules
         var difference = new MembershipDifference(present, inFile);
         if (difference.Moved is [var moved, ..])
             return ProblemKinds.MembersPending.With(
-                $"{status.MembersFile} is not followed: it has {AddressesOf(inFile.Find(moved.Id)!)} for member {moved.Id}, "
-                + $"but the member list has {AddressesOf(moved)}, and the autopilot changes no addresses.",
-                "Take the change back, or move the member and give its new line to: quorate members add");
+                $"{status.MembersFile} is not being applied: it has {AddressesOf(inFile.Find(moved.Id)!)} for member {moved.Id}, "
+                + $"but the member list has {AddressesOf(moved)}, and autopilot does not change addresses.",
+                "Undo the change, or move the member and pass its new line to: quorate members add");
         if (difference.Count == 0)
             return null;
         return ProblemKinds.MembersPending.With(
-            $"The members are {RolesOf(present)}, but {status.MembersFile} has {RolesOf(inFile)}.",
-            "If that lasts, give all servers the same file, and start those that it names.");
+            $"The members are {RolesOf(present)}, but {status.MembersFile} lists {RolesOf(inFile)}.",
+            "If this persists, give all servers the same file, and start the servers it lists.");
 
         static string AddressesOf(Member member) => $"{member.PeerAddress};{member.ClientAddress}".TrimEnd(';');
 
@@ -128,17 +129,17 @@ internal static class EnsembleRules
     }
 
     public static Problem MembersFileUnusable(string reason) => ProblemKinds.MembersFileUnusable.With(
-        $"The file of wanted members cannot be used, and changes nothing. {reason}", "Correct it before this server restarts.");
+        $"The desired membership file is unusable and is being ignored. {reason}", "Correct it before this server restarts.");
 
     public static Problem WritesStopped() => ProblemKinds.WritesStopped.With(
-        "The ensemble serves no clients, because quorate export --stop-writes has stopped it.",
+        "The cluster is not serving clients, because it was stopped by quorate export --stop-writes.",
         "Stop all members, and start ZooKeeper on the export.");
 
     private static Problem LimitReached(LimitUse reached, string whose, string when) =>
         ProblemKinds.LimitReached.With(
-            $"{reached.Key} is {reached.Limit}{whose}, and {reached.Used} are in use. Requests that need more fail{when}.",
-            "Remove what is not needed, or raise the limit, whose default grows with the memory. "
-            + $"Between the restarts for that: quorate status --changing {reached.Key}").WhileChanging(reached.Key);
+            $"{reached.Key} is {reached.Limit}{whose}, and {reached.Used} are in use. Requests that need more will fail{when}.",
+            "Remove what you do not need, or raise the limit (its default scales with memory). Between restarts, run: "
+            + $"quorate status --changing {reached.Key}").WhileChanging(reached.Key);
 
     private static Problem? TwoEnsembles(ServerStatus status, IReadOnlyList<ServerId> foreign)
     {
@@ -146,8 +147,8 @@ internal static class EnsembleRules
             return null;
         var members = string.Join(", ", status.Members.Select(static member => member.Id));
         return ProblemKinds.EnsemblesMixed.With(
-            $"The server lines mix two ensembles: this one of {members}, and another with server {string.Join(", ", foreign)}.",
-            "Look at the data of both before you change a folder: quorate ls / --dir PATH");
+            $"The server lines mix two clusters: this one with members {members}, and another with server {string.Join(", ", foreign)}.",
+            "Inspect the data in both before you change any directory: quorate ls / --dir PATH");
     }
 
     private static Problem? ServesAlone(ServerStatus status, ServerOptions options, MemberList? list)
@@ -157,8 +158,8 @@ internal static class EnsembleRules
             return null;
         return ProblemKinds.ServesAlone.At(
             status.Id,
-            "This server serves alone in spite of its server lines, because it has the data of a single server.",
-            "To grow an ensemble from its data, start the others as new servers, and add them: quorate members add");
+            "This server is running standalone despite its server lines, because its data comes from a standalone server.",
+            "To grow a cluster from its data, start the others as new servers, and add them: quorate members add");
     }
 
     private static Problem? ListensOnLoopback(ServerStatus status, ServerOptions options, MemberList? list, IPEndPoint? listening)
@@ -171,14 +172,14 @@ internal static class EnsembleRules
             return null;
         return ProblemKinds.LoopbackName.At(
             status.Id,
-            $"If members run on other machines, they cannot connect, because {host} is {listening.Address} on this one.",
-            "Then correct /etc/hosts or set quorumListenOnAllIPs=true, and restart the server.");
+            $"Members on other machines cannot connect, because {host} resolves to {listening.Address} on this host.",
+            "If there are any, correct /etc/hosts or set quorumListenOnAllIPs=true, and restart the server.");
     }
 
     private static Problem? OwnProblem(ServerStatus status)
     {
         if (status.Members.Count == 0)
-            return ProblemKinds.NoEnsemble.At(status.Id, "This server belongs to no ensemble yet.", Wording.HowToBegin);
+            return ProblemKinds.NoEnsemble.At(status.Id, "This server has not joined a cluster yet.", Wording.HowToBegin);
         if (status.Self is not { } self)
             return NotAMember(status);
         if (status.Leader is null && status.Members.Any(static member => member is { HasOtherEnsemble: true, Obstacle: null }))
@@ -187,33 +188,34 @@ internal static class EnsembleRules
             return NoMajority(status);
         if (status.Leader is null && status.Members.FirstOrDefault(static member => member.Mode is "leader") is { } leader)
             return ProblemKinds.NotServing.At(
-                status.Id, "This member does not follow the leader.", $"Run quorate status on the machine of member {leader.Id}.");
+                status.Id, "This member is not following the leader.", $"Run quorate status on member {leader.Id}.");
         if (self is { Mode: "", HasOtherDisk: false })
             return ProblemKinds.NotServing.At(
                 status.Id,
-                "This member serves no clients: it has no leader, or has to catch up.",
-                "If that lasts, check its log and network.");
+                "This member is not serving clients: it has no leader, or needs to catch up.",
+                "If this persists, check its log and network.");
         if (self.Mode is "read-only")
-            return ProblemKinds.NotServing.At(status.Id, "This member has no leader, and serves only reads.");
+            return ProblemKinds.NotServing.At(status.Id, "This member has no leader and is serving only reads.");
         return status.FailuresSurvived is null && !self.HasOtherDisk ? NoLeader() : null;
     }
 
     private static Problem NotAMember(ServerStatus status)
     {
         var nextStep = status.MembersFile is { } file
-            ? $"Stop it, or put its line into {file} on all members."
-            : $"Stop it, or add it on the machine of a member: {Wording.CommandToAdd(status.Id, status.IsConfiguredAsObserver)}";
-        return ProblemKinds.NotAMember.At(status.Id, "This server is not a member of the ensemble, and serves no clients.", nextStep);
+            ? $"Stop it, or add its line to {file} on all members."
+            : $"Stop it, or add it by running this on a member: {Wording.CommandToAdd(status.Id, status.IsConfiguredAsObserver)}";
+        return ProblemKinds.NotAMember.At(status.Id, "This server is not a member of the cluster and is not serving clients.", nextStep);
     }
 
     private static Problem AmongOtherEnsemble(ServerStatus status) => ProblemKinds.EnsemblesMixed.At(
         status.Id,
-        "This server has no leader, and other members have the data of another ensemble.",
-        "Keep this folder, and run quorate status on their machines.");
+        "This server has no leader, and other members hold another cluster's data.",
+        "Keep this data directory, and run quorate status on their machines.");
 
     private static Problem NoMajority(ServerStatus status) => ProblemKinds.NoMajority.With(
-        $"{status.Missing} It takes no writes until it reaches enough of them.", "Bring enough members back with their data folders.");
+        $"{status.Missing} It cannot accept writes until it reaches enough of them.",
+        "Bring enough members back with their data directories.");
 
     private static Problem NoLeader() => ProblemKinds.NoLeader.With(
-        "No leader with a majority has answered.", "An election may be under way: run quorate status again.");
+        "No leader with a majority has responded.", "An election may be in progress: run quorate status again.");
 }

@@ -11,37 +11,38 @@ internal static class HostRules
         var (kind, port, address) = fault;
         if (kind is PortFaultKind.AddressLost)
             return ProblemKinds.AddressLost.With(
-                $"No connection reaches {port}: this machine no longer has the address {address}.",
-                "Restore it. If the host is a name, let it lead to a present address. "
-                + "Otherwise configure another host, and restart the server.");
+                $"{port} is unreachable: this machine no longer has the address {address}.",
+                "Restore the address. If the host is a name, point it at a current address. "
+                + "Otherwise configure another host and restart the server.");
         if (kind is PortFaultKind.NameMoved)
             return ProblemKinds.AddressLost.With(
-                $"The name in {port} no longer leads to {address}, or leads to loopback first. "
-                + "A restart with that name would lose the port.",
-                "Correct DNS or /etc/hosts. Or configure another host for the port, and restart the server: "
-                + "this problem stays until then.");
+                $"The name in {port} no longer resolves to {address}, or resolves to loopback first. After a restart with that name, "
+                + "the port would be unreachable.",
+                "Correct DNS or /etc/hosts. Alternatively, configure another host for the port and restart the server; "
+                + "this problem is reported until you do.");
 
-        var listenOnAll = port?.Key is ListenAddress.PeerKey ? "set quorumListenOnAllIPs=true" : "make 0.0.0.0 its host";
+        var listenOnAll = port?.Key is ListenAddress.PeerKey ? "set quorumListenOnAllIPs=true" : "set its host to 0.0.0.0";
         return ProblemKinds.LoopbackName.With(
-            $"Other machines cannot connect to {port}, because that name was {address} on this one at the last lookup.",
-            $"If that lasts, correct /etc/hosts, or {listenOnAll} in the configuration of this server and restart it.");
+            $"Other machines cannot connect to {port}, because that name last resolved to {address} on this host.",
+            $"If this persists, correct /etc/hosts, or {listenOnAll} in this server's configuration and restart it.");
     }
 
     public static Problem? CheckShortage(ConnectionShortage shortage)
     {
         if (shortage is ConnectionShortage.None)
             return null;
-        var limit = shortage is ConnectionShortage.Descriptors ? "its limit of open files (ulimit -n, LimitNOFILE)" : "maxCnxns";
+        var limit = shortage is ConnectionShortage.Descriptors ? "its open file limit (ulimit -n, LimitNOFILE)" : "maxCnxns";
         return ProblemKinds.ClientsRefused.With(
-            $"The server refuses new clients: {limit} is reached.",
-            "Raise that limit, or move clients to other members. Between the restarts for that: quorate status --changing maxCnxns")
+            $"The server is rejecting new clients: it has reached {limit}.",
+            "Raise that limit, or move clients to other members. Between restarts, run: quorate status --changing maxCnxns")
             .WhileChanging("maxCnxns");
     }
 
     /// <summary>Checks the longest wait at the admission gate. The text has no numbers, so that the report seldom changes.</summary>
     public static Problem? CheckQueueDelay(TimeSpan delay) => delay <= TimeSpan.FromSeconds(1) ? null : ProblemKinds.ClientsWait.With(
-        "New connections wait for more than a second until the server admits them.",
-        "Restart nothing while it catches up. If that lasts, give the members more CPU, or find the clients that keep connecting.");
+        "New connections are waiting more than a second to be admitted.",
+        "Do not restart anything while the server catches up. If this persists, give the members more CPU, "
+        + "or find the clients that keep connecting.");
 
     public static Problem Describe(FileWarning warning)
     {
@@ -61,12 +62,12 @@ internal static class HostRules
     public static Problem PortUnavailable(string refusal) => ProblemKinds.PortUnavailable.With(refusal);
 
     public static Problem AuditStalled() => ProblemKinds.AuditLogStalled.With(
-        "The audit log cannot be written, so lines wait or are dropped.",
-        "Check the device or the program that gets the standard error of the server. A restart before that loses the lines that wait.");
+        "The audit log cannot be written, so lines are being queued or dropped.",
+        "Check the device or process that receives the server's standard error. Restarting before you fix it loses the queued lines.");
 
     public static Problem AuditDropped(long lines) => ProblemKinds.AuditLinesDropped.With(
-        $"The log has dropped {lines} lines since the start of this server, so the audit log may have gaps.", "Search it for: Dropped");
+        $"The log has dropped {lines} lines since this server started, so the audit log may have gaps.", "Search it for: Dropped");
 
     public static Problem ReportTooLong() =>
-        ProblemKinds.ReportMissing.With("Its report is too long to be sent.", "Run quorate status on its machine.");
+        ProblemKinds.ReportMissing.With("Its status report is too large to send.", "Run quorate status on its machine.");
 }

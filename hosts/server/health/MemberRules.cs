@@ -41,47 +41,48 @@ internal static class MemberRules
     /// <summary>Describes a server that runs at the address of a member, and with which the handshake fails.</summary>
     public static Problem HandshakeFailed(MemberStatus member, LinkFailure failure)
     {
-        var state = member.IsConnected ? "could not be connected again" : "is not connected";
+        var state = member.IsConnected ? "could not be reconnected" : "is not connected";
         return ProblemKinds.HandshakeFailed.At(
-            member.Id, $"Member {member.Id} {state}, although a server runs at {failure.Address}: {failure.Why}.", failure.Remedy ?? "");
+            member.Id,
+            $"Member {member.Id} {state}, although a server is running at {failure.Address}: {failure.Why}.", failure.Remedy ?? "");
     }
 
     /// <summary>Describes a member for which no attempt to connect has failed yet.</summary>
     public static Problem Connecting(MemberStatus member, bool runs)
     {
         if (runs)
-            return Describe(ProblemKinds.MemberConnecting, member, "runs, but has not connected yet.", Wording.AskItsMachine);
+            return Describe(ProblemKinds.MemberConnecting, member, "is running but has not connected yet.", Wording.AskItsMachine);
         return Describe(
             ProblemKinds.MemberConnecting, member,
-            $"is not connected yet: the lookup of {member.PeerAddress} or the attempt to connect has not ended.",
+            $"is not connected yet: the lookup of {member.PeerAddress} or the connection attempt is still in progress.",
             "Run quorate status again.");
     }
 
     /// <summary>Describes a server that has connected under the id of a member, with another data folder and from elsewhere.</summary>
     public static Problem Misplaced(MemberStatus member, string from) => ProblemKinds.MemberMisplaced.At(
         member.Id,
-        $"The server that has connected from {from} claims to be member {member.Id}, but has another data folder. It does not answer at "
-        + $"{member.PeerAddress}, or that name leads to a second server with this id.",
-        "Check the myid and the server lines of that server.");
+        $"The server that connected from {from} claims to be member {member.Id}, but has a different data directory. "
+        + $"Either it is not responding at {member.PeerAddress}, or that name resolves to a second server with this id.",
+        "Check that server's myid and server lines.");
 
     /// <summary>Says why a member does not take part at all.</summary>
     private static Problem? FindAbsence(MemberStatus member, ServerStatus status) => member switch
     {
         { HasOtherEnsemble: true } => Describe(
-            ProblemKinds.OtherEnsemble, member, "belongs to another ensemble, and counts for nothing.",
+            ProblemKinds.OtherEnsemble, member, "belongs to another cluster and does not count toward the quorum.",
             "Check its address, and run quorate status on its machine."),
         { HasOtherDisk: true } => Describe(
-            ProblemKinds.OtherDisk, member, "runs with another data folder than before, and counts for nothing.",
+            ProblemKinds.OtherDisk, member, "is running with a different data directory than before and does not count toward the quorum.",
             AdviceForOtherDisk(member, status)),
         { IsConnected: false } => NotConnected(member, status),
         { SendsOlderFormat: true } => Describe(
-            ProblemKinds.OlderRelease, member, "has not followed the committed upgrade, or has not joined, and cannot take part.",
+            ProblemKinds.OlderRelease, member, "cannot participate: it has not applied the committed upgrade, or has not joined.",
             "Check its release, and run quorate status on its machine."),
         { Mode: null } => Describe(
             ProblemKinds.MemberSilent, member,
-            "is connected, but does not answer: it stands still or is overloaded, or the network loses packets.", Wording.AskItsMachine),
+            "is connected but not responding: it is stalled or overloaded, or the network is dropping packets.", Wording.AskItsMachine),
         { Host: null } when status.Upgrade is { IsMixed: false } =>
-            Describe(ProblemKinds.ReportMissing, member, "has not reported on its disks and certificates.", Wording.AskItsMachine),
+            Describe(ProblemKinds.ReportMissing, member, "has not reported its disk and certificate status.", Wording.AskItsMachine),
         _ => null,
     };
 
@@ -91,14 +92,14 @@ internal static class MemberRules
         if (member.DialError is DialError.NoNameServer)
             return Describe(
                 ProblemKinds.NameServerSilent, member, $"is not connected{why}.",
-                "Check the name servers of this machine, or put the name into /etc/hosts.");
+                "Check this machine's name servers, or add the name to /etc/hosts.");
 
         var anotherLeads = status.Leader != status.Id
             && status.Members.Any(other => other.Id == status.Leader && other is { IsConnected: true, Mode: "leader" });
         if (anotherLeads && !member.IsBehind)
             return Describe(
-                ProblemKinds.LinkMissing, member, $"follows the leader, but is not connected to this member{why}.",
-                "If that lasts, check its address and the firewall.");
+                ProblemKinds.LinkMissing, member, $"is following the leader, but is not connected to this member{why}.",
+                "If this persists, check its address and the firewall.");
 
         if (member.DialError is DialError.UnknownName)
             return Describe(ProblemKinds.NameUnknown, member, $"is not connected{why}.", "Correct DNS or /etc/hosts on this machine.");
@@ -109,13 +110,13 @@ internal static class MemberRules
     /// <summary>Names the command that accepts another data folder only if a leader could accept one.</summary>
     private static string AdviceForOtherDisk(MemberStatus member, ServerStatus status)
     {
-        const string Mount = "If the former one is not mounted, mount it and restart the member.";
+        const string Mount = "If the previous directory is not mounted, mount it and restart the member.";
 
         // A leader steps down only a moment after it has lost its majority.
         var lacksLeader = status is { Leader: null } or { Missing: not null } or { FailuresSurvived: null, Self.HasOtherDisk: false };
         if (lacksLeader)
             return Mount;
-        var place = member.Id == status.Id ? " on the machine of another member" : "";
+        var place = member.Id == status.Id ? " from another member" : "";
         return $"{Mount} If it is lost, accept the new one{place}: quorate members replace {member.Id}";
     }
 
@@ -125,18 +126,19 @@ internal static class MemberRules
         { Host.CannotWrite: true } => DiskRules.CannotWrite(member.Id, $"Member {member.Id}"),
         { Mode: "" or "read-only" } when member.Id == self => null,   // EnsembleRules reports this problem
         { Mode: "" or "read-only" } =>
-            Describe(ProblemKinds.NotServing, member, "has no leader, or has to catch up.", Wording.AskItsMachine),
+            Describe(ProblemKinds.NotServing, member, "has no leader, or needs to catch up.", Wording.AskItsMachine),
         { NotConnectedTo: [_, ..] others } =>
             Describe(ProblemKinds.LinkMissing, member, $"is not connected to member {string.Join(", ", others)}.", Wording.AskItsMachine),
         { Lag: > LagMax } =>
-            Describe(ProblemKinds.MemberBehind, member, $"lacks {member.Lag} entries. It catches up, or its disk or network is too slow."),
+            Describe(ProblemKinds.MemberBehind, member,
+                $"is {member.Lag} entries behind. It is catching up, or its disk or network is too slow."),
         { IsBehind: true } => Describe(
-            ProblemKinds.MemberBehind, member, "does not keep up with the leader: it catches up or is being repaired, or its disk hangs.",
-            "If that lasts, read its log, and run quorate status on the machine of the leader."),
+            ProblemKinds.MemberBehind, member, "is lagging behind the leader: it is catching up or being repaired, or its disk is hanging.",
+            "If this persists, check its log, and run quorate status on the leader."),
         { SharesDiskIdWith: { } other } => Describe(
             ProblemKinds.CopiedFolder, member,
-            $"began on a copy of the same data folder as member {other}, so a mix-up of their disks would go unnoticed.",
-            "Correct all other problems first, and then follow the guide."),
+            $"was started from a copy of the same data directory as member {other}, so a mix-up of their disks would go unnoticed.",
+            "Fix all other problems first, then follow the guide."),
         // Last, because --changing can exempt it: after a move, the others try the former address until their restart.
         { NotReachedBy: [_, ..] others } => NotReached(member, others).WhileChanging($"server.{member.Id}"),
         _ => null,
@@ -145,24 +147,23 @@ internal static class MemberRules
     private static Problem NotReached(MemberStatus member, IReadOnlyList<int> others)
     {
         var kind = ProblemKinds.AddressUnreached;
-        var fact = $"has not been reached at its address {member.PeerAddress} by member {string.Join(", ", others)}, "
-            + "so a restart may cut it off.";
+        var fact = $"has not been reached at {member.PeerAddress} by member {string.Join(", ", others)}, so a restart may cut it off.";
         if (member.LastAttempt is { } other && !IsAt(member, other.Address))
             return Describe(
-                kind, member, $"{fact} Its server line differs between the members: member {other.From} has {other.Address}.",
-                $"Write the right address into server.{member.Id} on all members, in the same spelling, "
-                + "and restart those with a changed line, one at a time.");
+                kind, member, $"{fact} Its server line differs between members: member {other.From} has {other.Address}.",
+                $"Set server.{member.Id} to the correct address, spelled identically on all members. "
+                + "Then restart the members whose line changed, one at a time.");
         if (member.LastAttempt is not { Failure: { } failure } attempt)
-            return Describe(kind, member, fact, $"If that lasts, run quorate status on the machine of member {others[0]}.");
+            return Describe(kind, member, fact, $"If this persists, run quorate status on member {others[0]}.");
 
         var nextStep = failure switch
         {
             { Remedy: { } remedy } => remedy,
             { Error: SocketError.HostNotFound or SocketError.TryAgain } =>
-                $"Correct DNS or /etc/hosts on the machine of member {attempt.From}.",
-            _ => $"Check the firewall between the two, and where {failure.Address.Host} leads on both machines.",
+                $"Correct DNS or /etc/hosts on member {attempt.From}.",
+            _ => $"Check the firewall between the two, and what {failure.Address.Host} resolves to on both machines.",
         };
-        return Describe(kind, member, $"{fact} The last attempt of member {attempt.From} failed: {failure.Why}.", nextStep);
+        return Describe(kind, member, $"{fact} The last attempt by member {attempt.From} failed: {failure.Why}.", nextStep);
     }
 
     private static Problem Describe(ProblemKind kind, MemberStatus member, string predicate, string nextStep = "") =>

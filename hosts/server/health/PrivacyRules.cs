@@ -3,7 +3,7 @@ namespace Quorate.Hosts.Embedded;
 /// <summary>The rules for what a caller who may not see settings learns from the status.</summary>
 internal static class PrivacyRules
 {
-    private const string AskAMember = "Run quorate status on the machine of a member.";
+    private const string AskAMember = "Run quorate status on a member.";
 
     /// <summary>The problems that follow from the state of the members, which such a caller sees anyway.</summary>
     private static readonly ProblemKind[] OfState =

@@ -14,15 +14,15 @@ internal static class RestartRules
     public static bool PreventsCheck(Problem problem) => problem.Is(ProblemKinds.FolderHangs) || problem.Is(ProblemKinds.MyidChanged);
 
     public static Problem WouldFail(string refusal) => ProblemKinds.RestartWouldFail.With(
-        "A restart of this server would fail, or leave it unreachable.", $"Correct this first: {refusal}");
+        "Restarting this server would fail or leave it unreachable.", $"Fix this first: {refusal}");
 
     public static Problem ConfigurationUnreadable(string error) => ProblemKinds.RestartUnchecked.With(
-        $"The configuration could not be checked, so a restart may fail: {error}", "Check its files and the working folder.");
+        $"The configuration could not be checked, so a restart may fail: {error}", "Check its files and the working directory.");
 
     public static Problem CheckTimedOut() => ProblemKinds.RestartUnchecked.With(
-        "The configuration could not be checked in time.",
-        "Before a restart, check the name servers, the disks of its files, and the load of the machine. "
-        + "Names in /etc/hosts make the check faster, and so does a key store with fewer iterations.");
+        "The configuration check timed out.",
+        "Before restarting, check the name servers, the disks that hold the configured files, and the machine's load. "
+        + "To speed up the check, add names to /etc/hosts or use a key store with fewer iterations.");
 
     /// <summary>Describes a certificate for clients that a restart would use, and that a reload would refuse.</summary>
     public static Problem ChangesCertificate(FileRefusal refusal)
@@ -32,16 +32,16 @@ internal static class RestartRules
     }
 
     public static Problem MovesPeerPort(ServerId id, IPEndPoint used, ListenAddress next) => ProblemKinds.RestartMovesPort.With(
-        $"After a restart, this server would no longer listen at {used}, where other members reach it, but at {next}.",
-        $"Undo the change. If it is to move there: quorate status --changing server.{id}").WhileChanging($"server.{id}");
+        $"After a restart, this server would listen at {next} instead of {used}, where other members reach it.",
+        $"Undo the change. If the move is intended: quorate status --changing server.{id}").WhileChanging($"server.{id}");
 
     /// <summary>Describes a server line that has changed since the start, and at whose address the running member is not.</summary>
     public static Problem WrongLine(EnsembleMember line, string why, bool isOwn)
     {
-        const string Correct = "Correct the line. If that member is to move there, restart it first";
+        const string Correct = "Correct the line. If that member is moving there, restart it first";
         var key = $"server.{line.Id}";
-        var detail = $"The changed line {key} does not lead to that member, so a restart may cut this server off "
-            + $"({line.PeerAddress}: {why}).";
+        var detail =
+            $"The changed {key} line does not point to that member, so a restart may cut this server off ({line.PeerAddress}: {why}).";
         if (isOwn)
             return ProblemKinds.RestartWrongLine.With(detail, $"{Correct}: quorate status --changing {key}").WhileChanging(key);
         return ProblemKinds.RestartWrongLine.With(detail, $"{Correct}. With TLS, it needs a certificate for both of its hosts.");
@@ -56,14 +56,14 @@ internal static class RestartRules
         {
             var changed = next?.Line ?? key;
             yield return ProblemKinds.RestartMovesPort.With(
-                $"After a restart, clients could no longer use port {now.Port} of this member.",
+                $"After a restart, clients could no longer use port {now.Port} on this member.",
                 $"Undo the change. If the clients are prepared for it: quorate status --changing {changed}").WhileChanging(changed);
         }
         var movesToLoopback = !HostName.IsLoopback(now.Host ?? "") && HostName.IsLoopback(next?.Host ?? "");
         if (hasRemoteMembers && movesToLoopback)
             yield return ProblemKinds.RestartMovesPort.With(
-                "After a restart, a port for clients would listen only on loopback, and clients on other machines could not connect.",
-                $"Undo the change of its host. If you make it on all members: quorate status --changing {key}Address")
+                "After a restart, a client port would listen only on loopback, and clients on other machines could not connect.",
+                $"Undo the host change. If you are making it on all members: quorate status --changing {key}Address")
                 .WhileChanging($"{key}Address");
     }
 }

@@ -21,13 +21,13 @@ internal static class SettingIds
     {
         OwnSecret => ($"the first line of {AcceptedSecrets}", [AcceptedSecrets]),
         ClientHost => (
-            "clientPortAddress or the host for clients in the server line (after a reconfig, only quorate members add changes that line)",
+            "clientPortAddress or the client host in the server line (after a reconfig, only quorate members add changes that line)",
             [id]),
         RequiredSchemes => AnyOf(
             "enforce.auth.schemes", "enforce.auth.enabled", "sessionRequireClientSASLAuth", "quorate.closed",
             "java.security.auth.login.config"),
-        MemberAuthority => ("the authority of their certificates (ssl.quorum.keyStore.location)", ["ssl.quorum.keyStore.location"]),
-        ClientAuthority => ("the authority of their certificates for clients (ssl.keyStore.location)", ["ssl.keyStore.location"]),
+        MemberAuthority => ("the CA that issued their certificates (ssl.quorum.keyStore.location)", ["ssl.quorum.keyStore.location"]),
+        ClientAuthority => ("the CA that issued their client-facing certificates (ssl.keyStore.location)", ["ssl.keyStore.location"]),
         "maxSessionTimeout" => ("maxSessionTimeout (or tickTime)", [id, "tickTime"]),
         "ssl.crl" => AnyOf(id, "ssl.ocsp"),
         "ssl.quorum.crl" => AnyOf(id, "ssl.quorum.ocsp"),

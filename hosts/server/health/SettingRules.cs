@@ -35,9 +35,9 @@ internal static class SettingRules
             if (refusing is not null)
                 return ProblemKinds.SecretRefused.At(
                     member.Id,
-                    $"Member {refusing.Id} does not accept the secret of member {member.Id}, so their link can end.",
+                    $"Member {refusing.Id} does not accept member {member.Id}'s secret, so they may lose their connection.",
                     "Give all members the same quorate.peerSecretFile. "
-                    + "hosts/docs/operating/security.md has the steps for a change of all members.");
+                    + "To roll out a change to all members, see hosts/docs/operating/security.md.");
         }
         return null;
     }
@@ -64,9 +64,9 @@ internal static class SettingRules
         if (hasOnlyTls && open.Port != listed.Port)
             return ProblemKinds.ClientAddressDiffers.At(
                 member.Id,
-                $"The members differ in {line} (clientPort, secureClientPort): it has only port {open.Port}, with TLS, "
+                $"The members disagree on {line} (clientPort, secureClientPort): that member listens only on TLS port {open.Port}, "
                 + $"but the member list has {listed.Port}.",
-                $"Name the open port: {Wording.CommandToAdd(member.Id, member.IsObserver)}")
+                $"Specify the open port: {Wording.CommandToAdd(member.Id, member.IsObserver)}")
                 .WhileChanging(line, "clientPort", "secureClientPort");
         if (hasOnlyTls || list is not { IsReconfigured: false })
             return null;
@@ -78,7 +78,7 @@ internal static class SettingRules
             return null;
         return ProblemKinds.ClientAddressDiffers.At(
             member.Id,
-            $"The members differ in {line}: it listens for clients on {open}, but the member list has {listed}.",
+            $"The members disagree on {line}: that member listens for clients on {open}, but the member list has {listed}.",
             "Give all members the same server lines, and restart them one at a time.").WhileChanging(line);
     }
 
@@ -93,10 +93,10 @@ internal static class SettingRules
     {
         var (name, keys) = SettingIds.Describe(id);
         return ProblemKinds.SettingsDiffer.With(
-            $"The members differ in {name}: {string.Join("; ", variants.Select(DescribeVariant))}. "
-            + "One of them can then admit strangers or refuse requests, or be cut off at the next restart or change.",
-            "Make it the same on all members. A member reads a changed file itself or at a SIGHUP, and a changed key at a restart. "
-            + $"Between such restarts: quorate status --changing {keys[0]}").WhileChanging(keys);
+            $"The members disagree on {name}: {string.Join("; ", variants.Select(DescribeVariant))}. As a result, "
+            + "a member may admit unauthorized clients, reject requests, or be cut off by the next restart or change.",
+            "Make it the same on all members. A changed file is reloaded automatically or on SIGHUP; a changed key requires a restart. "
+            + $"Between restarts, run: quorate status --changing {keys[0]}").WhileChanging(keys);
     }
 
     private static string DescribeVariant(IGrouping<string, int> members, int index)
@@ -107,6 +107,6 @@ internal static class SettingRules
             [SettingIds.Hashed, ..] => $"variant {index + 1}",
             _ => members.Key,
         };
-        return $"{value} at member {string.Join(", ", members)}";
+        return $"{value} on member {string.Join(", ", members)}";
     }
 }

@@ -9,10 +9,10 @@ internal static class Wording
     /// <summary>Where an operator finds the way out if too many disks are lost.</summary>
     public const string LostMajority = "hosts/docs/operating/recovery.md, Lost majority";
 
-    public const string HowToBegin = "A new ensemble begins when all its members run and are connected.";
+    public const string HowToBegin = "A new cluster forms once all its members are running and connected.";
     public const string RunsAlone =
-        "This is a single server without a port for members. See hosts/docs/operating/members.md, From one server to three.";
-    public const string AskItsMachine = "If that lasts, run quorate status on its machine.";
+        "This is a standalone server without a peer port. See hosts/docs/operating/members.md, From one server to three.";
+    public const string AskItsMachine = "If this persists, run quorate status on its machine.";
 
     /// <summary>Returns the command that adds a member or changes its address. Without its role, an observer becomes a voter.</summary>
     public static string CommandToAdd(int id, bool isObserver)
@@ -23,7 +23,7 @@ internal static class Wording
 
     /// <summary>Describes the data folder of a member whose configuration names no other member.</summary>
     public static string LacksLines(string folder) =>
-        $"{folder} belongs to an ensemble with other members, which the configuration does not name. Add the server lines of all members.";
+        $"{folder} belongs to a cluster whose other members are missing from the configuration. Add server lines for all members.";
 
     public static string Bytes(long bytes) => bytes switch
     {

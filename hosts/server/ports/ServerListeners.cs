@@ -72,7 +72,7 @@ internal sealed class ServerListeners(
         try
         {
             Bind();
-            return All.Any(static listener => listener.Address is null) ? "The name of this member is not known yet." : null;
+            return All.Any(static listener => listener.Address is null) ? "This member's hostname does not resolve yet." : null;
         }
         catch (StartRefusedException e) when (RebindableListener.IsTaken(e))
         {

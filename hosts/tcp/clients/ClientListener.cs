@@ -189,10 +189,10 @@ internal sealed class ClientListener(
             case Dismissal.NoSlot:
                 services.Refused.Add();
                 HostLog.ClientRefused(services.Log, remote,
-                    $"the limit of {services.Gate.Limits.Handshakes} TLS handshakes is reached (quorate.maxTlsHandshakes)");
+                    $"the limit of {services.Gate.Limits.Handshakes} TLS handshakes has been reached (quorate.maxTlsHandshakes)");
                 break;
             case Dismissal.NoRoom:
-                Refuse(pending.Socket, remote, "unfinished TLS handshakes take half of the room for connections (maxCnxns, ulimit -n)");
+                Refuse(pending.Socket, remote, "pending TLS handshakes are using half of the connection capacity (maxCnxns, ulimit -n)");
                 break;
         }
     }

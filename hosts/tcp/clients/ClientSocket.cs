@@ -213,7 +213,7 @@ internal sealed class ClientSocket : ScheduledConnection
     /// <summary>Resets the connection to get back what the system holds for it. Kernel thread only.</summary>
     public void EvictFromSystem()
     {
-        HostLog.ClientRefused(_services.Log, Remote, "the sockets of all clients hold too much memory (quorate.maxClientBytes)");
+        HostLog.ClientRefused(_services.Log, Remote, "client sockets are using too much memory in total (quorate.maxClientBytes)");
         Abort();
     }
 
@@ -240,7 +240,7 @@ internal sealed class ClientSocket : ScheduledConnection
                 }
                 var exceedsLogin = needsLargeBuffer && BinaryPrimitives.ReadInt32BigEndian(buffer) > LoginFrameBytesMax;
                 if (exceedsLogin && MustLogIn && !_isClosing)
-                    _ = DiscardAndClose("a request before authentication that is longer than any login");
+                    _ = DiscardAndClose("it sent an oversized request before authenticating");
                 if ((sendsMuch || _largeRequest is not null) && !MustLogIn)
                     RequestLargeReceiveBuffer(received);
                 if (filled == buffer.Length)
@@ -349,7 +349,7 @@ internal sealed class ClientSocket : ScheduledConnection
     private string DescribeFault(ReadOnlySpan<byte> bytes)
     {
         if (!_hasReceivedFrame && bytes.StartsWith(TlsHandshake))
-            return "it uses TLS on a port without TLS";
+            return "it attempted TLS on a plaintext port";
         var length = BinaryPrimitives.ReadInt32BigEndian(bytes);
         var text = bytes.ContainsAnyExceptInRange((byte)' ', (byte)'~') ? "" : $", the text \"{Encoding.ASCII.GetString(bytes)}\"";
         return string.Create(CultureInfo.InvariantCulture,
@@ -407,7 +407,7 @@ internal sealed class ClientSocket : ScheduledConnection
     private void OnRequestEvicted()
     {
         HostLog.ClientRefused(
-            _services.Log, Remote, "the incomplete requests of all clients use too much memory (quorate.maxClientBytes)");
+            _services.Log, Remote, "partially received requests are using too much memory in total (quorate.maxClientBytes)");
         Abort();
     }
 

@@ -46,12 +46,12 @@ internal sealed class ConnectionLimiter(int perAddressMax, int max)
         lock (_gate)
         {
             if (_count >= max)
-                return $"the limit of {max} connections is reached (maxCnxns)";
+                return $"the limit of {max} connections has been reached (maxCnxns)";
             if (_count >= Affordable)
-                return "the memory for clients is full (quorate.maxClientBytes)";
+                return "client memory is exhausted (quorate.maxClientBytes)";
             var ofAddress = _byAddress.GetValueOrDefault(address);
             if (perAddressMax > 0 && ofAddress >= perAddressMax)
-                return $"the limit of {perAddressMax} connections from its address is reached (maxClientCnxns)";
+                return $"the limit of {perAddressMax} connections from its address has been reached (maxClientCnxns)";
             _count++;
             _byAddress[address] = ofAddress + 1;
             return null;

@@ -59,7 +59,7 @@ internal sealed class SaslExchanges(SaslOptions options, int concurrencyMax, Mai
         {
             // The framework throws exceptions of several types for faults of the Kerberos library and its configuration.
             HostLog.SaslBroke(log, client.Remote, e.Message);
-            return SaslAnswer.Failed("the server could not evaluate its token");
+            return SaslAnswer.Failed("the server could not process its token");
         }
     }
 

@@ -68,14 +68,14 @@ internal sealed class AuditCursor : IDisposable
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new StartRefusedException($"audit.enable=true needs {path}: {e.Message} "
-                + (DiskErrors.IsFull(e) ? DataFolder.MakeRoom : "Check the device, and the owner of the file."), e);
+                + (DiskErrors.IsFull(e) ? DataFolder.MakeRoom : "Check the device and the file's owner."), e);
         }
         var begun = MemoryMarshal.Read<AuditPosition>(bytes.AsSpan(BegunAt));
         Last = begun with { Number = Math.Max(begun.Number, BitConverter.ToInt64(bytes, MadeAt)) };
         (_opened, _storing) = (Last, Task.Factory.StartNew(StoreMade, default, TaskCreationOptions.LongRunning, TaskScheduler.Default));
         if (Last.Number - BitConverter.ToInt64(bytes, WrittenAt) is > 0 and var unwritten)
-            Notice = $"The audit log lacks up to {unwritten} lines: the last process ended before it had written them. "
-                + "Those of writes that it had not begun to write follow from the journal, unless a snapshot has replaced them.";
+            Notice = $"The audit log is missing up to {unwritten} lines: the previous process exited before writing them. "
+                + "Writes that it had not started to log are replayed from the journal, unless a snapshot has replaced them.";
     }
 
     /// <summary>Records that the log has written <see cref="Notice"/>. Until then its lines count at each start.</summary>

@@ -17,7 +17,7 @@ internal static class ConfigFiles
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            var advice = DiskErrors.IsWrongPlace(e) ? "" : $" It must be a file that the user {FolderAccess.UserName} may read.";
+            var advice = DiskErrors.IsWrongPlace(e) ? "" : $" It must be a file that the user {FolderAccess.UserName} can read.";
             throw new StartRefusedException($"{name ?? path} cannot be read: {e.Message}{advice}", e);
         }
     }

@@ -111,10 +111,11 @@ internal sealed class DataFolder : IDisposable
             if (acceptsCopy || !RunsOnOriginal(folder))
                 return null;
             throw new StartRefusedException(
-                $"{folder} is a copy: {Holder(folder)} still runs on the original, and its newer writes are only there. Name the original. "
-                + "If the copy has taken its place, first undo that move, link or mount. If the original is deleted, see for a member: "
-                + "hosts/docs/operating/members.md, Replace a lost disk. For a single server, read what you need with a client, because "
-                + $"a restart then loses those writes. If you want the older state of the copy, delete its {HolderName}.");
+                $"{folder} is a copy: {Holder(folder)} is still running on the original, and only the original has the latest writes. "
+                + "Specify the original. If the copy has replaced it, first undo that move, link or mount. If the original was deleted on "
+                + "a cluster member, see hosts/docs/operating/members.md, Replace a lost disk. If it was deleted on a standalone server, "
+                + "read what you need with a client, because a restart will lose those writes. To use the copy's older state, "
+                + $"delete its {HolderName}.");
         }
         catch (IOException e)
         {
@@ -137,8 +138,7 @@ internal sealed class DataFolder : IDisposable
         var lost = _locks.ToArray().OfType<FolderLock>().FirstOrDefault(static it => it.IsLost);
         if (lost?.Path is not { } path)
             return null;
-        return $"{path} is no longer the folder that the server has opened: it was unmounted, moved or deleted. "
-            + "Mount it again or move it back.";
+        return $"{path} is no longer the directory that the server opened: it was unmounted, moved or deleted. Remount it or move it back.";
     }
 
     /// <summary>Notes about the folders, such as permissions that were too wide.</summary>
@@ -184,7 +184,8 @@ internal sealed class DataFolder : IDisposable
         if ((ServiceSandbox.FindRefusal(path) ?? FolderAccess.FindUnreachable(path)) is { } refusal)
             throw new StartRefusedException($"{key}={refusal}");
         if (new DirectoryInfo(path) is { Exists: false, LinkTarget: { } target })
-            throw new StartRefusedException($"{key}={path} is a link to {target}, which is no folder. Mount its device, or create it.");
+            throw new StartRefusedException(
+                $"{key}={path} is a link to {target}, which is not a directory. Mount its device, or create it.");
         try
         {
             FileSync.CreateFolder(path);
@@ -200,9 +201,9 @@ internal sealed class DataFolder : IDisposable
         if (DiskErrors.IsFull(failure))
             return MakeRoom;
         if (File.Exists(path))
-            return "It is a file. Name a folder.";
+            return "It is a file. Specify a directory.";
         const string MountOrChoose =
-            "If it should be on a volume that is not mounted, mount that. Otherwise choose a folder this user may write to";
+            "If it belongs on an unmounted volume, mount that volume. Otherwise choose a directory that this user can write to";
         if (failure is UnauthorizedAccessException && !OperatingSystem.IsWindows())
             return $"{MountOrChoose}, or run as root: {FolderAccess.CommandToOwn(path)}";
         return $"{MountOrChoose}.";
@@ -222,8 +223,8 @@ internal sealed class DataFolder : IDisposable
     }
 
     private static StartRefusedException MisplacedData(string dataDir, string other) => new(
-        $"dataDir={dataDir} has no superblock, but {other} has one. If the data there are meant for this server, move the files from there "
-        + "into dataDir. If it is to begin without them, move them further away, or choose another dataDir.");
+        $"dataDir={dataDir} has no superblock, but {other} has one. If that data belongs to this server, move the files into dataDir. "
+        + "To start without it, move the files further away, or choose another dataDir.");
 
     /// <summary>Refuses a folder with ZooKeeper's data, which must not be served as an empty tree, unless it has a superblock.</summary>
     private void RefuseZooKeeper(string folder, string? config, bool isMember)
@@ -280,11 +281,11 @@ internal sealed class DataFolder : IDisposable
     private static StartRefusedException NeedsImport(string folder, bool isMember, string arguments)
     {
         var elsewhere = isMember
-            ? $"Import on only one member of the ensemble. On the others, rename {ZooKeeperName}; they receive the data from that member. "
+            ? $"Import on only one cluster member. On the others, rename {ZooKeeperName}; they will receive the data from that member. "
             : "";
-        return new($"{folder} holds data of Apache ZooKeeper ({ZooKeeperName}), which Quorate cannot use directly. "
-            + $"To start with an empty tree on purpose, rename {ZooKeeperName}, or choose a dataDir elsewhere. {elsewhere}"
-            + $"To keep the data, stop ZooKeeper, then import them: quorate import {arguments}");
+        return new($"{folder} contains Apache ZooKeeper data ({ZooKeeperName}), which Quorate cannot use directly. To deliberately start "
+            + $"with an empty tree, rename {ZooKeeperName}, or choose a dataDir elsewhere. {elsewhere}To keep the data, stop ZooKeeper, "
+            + $"then import it: quorate import {arguments}");
     }
 
     /// <summary>
@@ -323,10 +324,10 @@ internal sealed class DataFolder : IDisposable
         if (files.Count == 0)
             return;
         throw new StartRefusedException(files.Exists(static found => found.File.Kind == DiskFileKind.Superblock)
-            ? $"{Path} already holds the data of a Quorate server ({DiskFiles.NameOf(files[0].File)}). Choose another folder: {verb} … "
-            + "--to FOLDER."
-            : $"{Path} holds {DiskFiles.NameOf(files[0].File)}, but no superblock. If a previous {verb} was interrupted, delete that file "
-                + $"and repeat it. Otherwise this is the journal or the damaged folder of a server. Choose another: {verb} … --to FOLDER.");
+            ? $"{Path} already contains Quorate data ({DiskFiles.NameOf(files[0].File)}). Choose another directory: {verb} … --to DIR."
+            : $"{Path} contains {DiskFiles.NameOf(files[0].File)}, but no superblock. If a previous {verb} was interrupted, "
+                + "delete that file and try again. Otherwise this is a server's journal directory or a corrupt data directory. "
+                + $"Choose another: {verb} … --to DIR.");
     }
 
     private void Lock(string folder, string key)
@@ -351,17 +352,18 @@ internal sealed class DataFolder : IDisposable
         }
         catch (UnauthorizedAccessException e)
         {
-            throw new StartRefusedException($"{key}={folder} is not writable for this user. Change its owner or choose another folder.", e);
+            throw new StartRefusedException(
+                $"{key}={folder} is not writable by this user. Change its owner or choose another directory.", e);
         }
         catch (IOException e) when (IsHeld(e))
         {
             throw new StartRefusedException(
-                $"{key}={folder} is in use by another server, {Holder(folder)}. Stop that server, or choose another folder.", e);
+                $"{key}={folder} is in use by another server, {Holder(folder)}. Stop that server, or choose another directory.", e);
         }
         catch (IOException e)
         {
-            const string MountForWriting = "Mount it for writing. If it was, check the device and the system log: "
-                + "a file system that lost writes stays read-only until it is mounted again.";
+            const string MountForWriting = "Mount it read-write. If it already was, check the device and the system log: "
+                + "a file system that lost writes stays read-only until it is remounted.";
             var advice = DiskErrors.IsFull(e) ? MakeRoom : MountForWriting;
             throw new StartRefusedException($"{key}={folder} cannot be written: {e.Message.TrimEnd('.')}. {advice}", e);
         }
@@ -375,10 +377,10 @@ internal sealed class DataFolder : IDisposable
             var name = System.IO.Path.GetFileName(path);
             var file = DiskFiles.FileOf(name);
             if (file is { Number: > long.MaxValue })
-                throw new StartRefusedException($"{path} has a number that no server reaches. Move it out of the folder.");
+                throw new StartRefusedException($"{path} has an out-of-range file number. Move it out of the directory.");
             var mustBeFile = name is LockName or HolderName || file is not null;
             if (mustBeFile && FileStatus.Of(path, followsLink: false) is { IsFolder: true })
-                throw new StartRefusedException($"{path} is a folder, and the server needs that name for a file. Remove or rename it.");
+                throw new StartRefusedException($"{path} is a directory, but the server needs that name for a file. Remove or rename it.");
             if (IsOwn(name))
                 PrivateFiles.RefuseLink(path);
         }
@@ -392,14 +394,14 @@ internal sealed class DataFolder : IDisposable
     public static void RefuseAsOutput(string output)
     {
         if (System.IO.Path.GetFileName(output) == "-")
-            throw new StartRefusedException("This command cannot write to standard output (-). Give it another name to write to.");
+            throw new StartRefusedException("This command cannot write to standard output (-). Specify a different output path.");
         string[] reserved = [.. OwnNames, "quorate.", "myid", "zoo.cfg", ZooKeeperName];
         for (var path = System.IO.Path.GetFullPath(output); System.IO.Path.GetDirectoryName(path) is { } folder; path = folder)
         {
             var name = System.IO.Path.GetFileName(path);
             var isReserved = Array.Exists(reserved, prefix => name.StartsWith(prefix, StringComparison.OrdinalIgnoreCase));
             if (isReserved && BelongsToServer(folder))
-                throw new StartRefusedException($"{output} is reserved for the server on {folder}. Choose another folder.");
+                throw new StartRefusedException($"{output} is reserved for the server on {folder}. Choose another directory.");
         }
     }
 

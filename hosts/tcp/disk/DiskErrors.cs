@@ -60,7 +60,7 @@ internal static class DiskErrors
 
     /// <summary>Returns the text of an error for the log.</summary>
     public static string Describe(Exception problem) =>
-        IsTooLarge(problem) ? "The file would exceed the limit of the file system or of the process on file sizes."
+        IsTooLarge(problem) ? "The file would exceed the file size limit of the file system or process."
         : IsOutOfDescriptors(problem) ? $"{problem.Message} Raise the limit (ulimit -n, LimitNOFILE)."
         : problem.Message;
 

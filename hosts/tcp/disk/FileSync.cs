@@ -69,9 +69,9 @@ internal static partial class FileSync
         if (TryForgetCached(file, out var error))
             return;
         throw new IOException(
-            $"The page cache cannot be dropped for {path} (posix_fadvise: {Marshal.GetPInvokeErrorMessage(error)}). Without that, a "
-            + "restart could rely on writes that never reached the disk. Allow the system call fadvise64 in your sandbox or seccomp "
-            + "profile, or use a kernel that has it.", error);
+            $"The page cache cannot be dropped for {path} (posix_fadvise: {Marshal.GetPInvokeErrorMessage(error)}). Without that, "
+            + "a restart could rely on writes that never reached the disk. "
+            + "Allow the fadvise64 system call in your sandbox or seccomp profile, or use a kernel that supports it.", error);
     }
 
     /// <summary>Drops the cached data of a file where that is only a hint. Returns false, with the system's error, if it stays.</summary>

@@ -36,15 +36,15 @@ internal static partial class FolderAccess
         if (status.Owner != Root)
         {
             if (IsPlanted(folder, status.Owner))
-                throw new StartRefusedException($"{key}={folder} belongs to the user {status.Owner}, who could not use files of root. "
-                    + "Root does not hand them over, because any user can create a folder there. Run the command as that user, or name "
-                    + "another folder.");
+                throw new StartRefusedException($"{key}={folder} belongs to user {status.Owner}, who could not use files owned by root. "
+                    + "Ownership is not transferred, because any user can create a directory there. Run the command as that user, "
+                    + "or specify another directory.");
         }
         else if (IsOfGroup(folder))
         {
             if (HasAcl(folder, "access") && !HasAcl(folder, "default"))
-                throw new StartRefusedException($"{key}={folder} has a POSIX ACL that new files do not get, so its users could not use "
-                    + "those of root. Run the command as the user of the server, or first run: "
+                throw new StartRefusedException($"{key}={folder} has a POSIX ACL that new files do not inherit, so its users could not use "
+                    + "files owned by root. Run the command as the server's user, or first run: "
                     + $"setfacl -dm u:USER:rwx {DataFolder.Quoted(folder)}");
         }
         else if (status.Mode.HasFlag(UnixFileMode.OtherWrite))
@@ -52,8 +52,9 @@ internal static partial class FolderAccess
             // In a folder of root that is open to all, new files of root would have no other owner or group to go to.
             var user = FilesOfServer(folder).Max(static path => FileStatus.Of(path, followsLink: false)?.Owner);
             if (user > Root)
-                throw new StartRefusedException($"{key}={folder} has files of the user {user}, who could not use those of root. Run the "
-                    + $"command as that user. If that is the user of the server, you can also run: chown {user} {QuotedTree(folder)}");
+                throw new StartRefusedException($"{key}={folder} contains files owned by user {user}, who could not use files owned by "
+                    + "root. Run the command as that user. If that is the server's user, you can also run: "
+                    + $"chown {user} {QuotedTree(folder)}");
         }
     }
 
@@ -72,19 +73,20 @@ internal static partial class FolderAccess
         if (other is not null && !hasZooKeeperFolder && !FilesOfServer(folder).Any())
         {
             var own = Path.Combine(folder, "quorate");
-            throw new StartRefusedException($"{key}={folder} is not writable for this user, and holds folders of other programs. If this "
-                + $"server has had data, name their folder. Otherwise set {key}={own}, and run as root: {CommandToOwn(own)}");
+            throw new StartRefusedException($"{key}={folder} is not writable by this user, and contains other programs' directories. "
+                + $"If this server had data before, specify the directory that holds it. Otherwise set {key}={own}, "
+                + $"and run as root: {CommandToOwn(own)}");
         }
 
-        var message = $"{key}={folder} is not writable for this user: {UserName} may not change {denied}. ";
+        var message = $"{key}={folder} is not writable by this user: {UserName} cannot modify {denied}. ";
         if (denied == folder)
-            message += "If it should be on a volume that is not mounted, mount that. ";
+            message += "If it belongs on an unmounted volume, mount that volume. ";
         if (other is not null)
-            message += $"If a folder in it, such as {other}, is another program's and no dataLogDir, first move it away. ";
+            message += $"If a subdirectory, such as {other}, belongs to another program and is not a dataLogDir, move it away first. ";
         if (hasZooKeeperFolder || ZooKeeperFiles.AreIn(folder))
-            message += "If ZooKeeper may need it again, run this command as the user of ZooKeeper. Otherwise";
+            message += "If ZooKeeper may need it again, run this command as the ZooKeeper user. Otherwise";
         else
-            message += "If the folder is right";
+            message += "If this is the right directory";
         throw new StartRefusedException($"{message}, run as root: {CommandToOwn(folder)}");
     }
 
@@ -105,8 +107,8 @@ internal static partial class FolderAccess
             return;
         var user = FileStatus.Of(dataDir)?.Owner;
         if (user > Root)
-            throw new StartRefusedException($"{dataDir} belongs to the user {user}, who could not use a new {folder} of root. "
-                + $"First run: install -d -m 700 -o {user} {DataFolder.Quoted(folder)}");
+            throw new StartRefusedException($"{dataDir} belongs to user {user}, who could not use a new {folder} owned by root. First run: "
+                + $"install -d -m 700 -o {user} {DataFolder.Quoted(folder)}");
     }
 
     /// <summary>Describes a folder below one that this user may not enter, or returns null. No chown of the folder would help.</summary>
@@ -116,8 +118,8 @@ internal static partial class FolderAccess
             return null;
         if (ServiceSandbox.FindRefusal(Path.GetFullPath(folder)) is { } ofSandbox)
             return ofSandbox;
-        return $"{folder} cannot be reached: {UserName} may not enter a folder above it. Give this user the permission x on that one. "
-            + $"To find it, run as root: namei -l {DataFolder.Quoted(Path.GetFullPath(folder))}";
+        return $"{folder} is not accessible: {UserName} cannot enter one of its parent directories. Give this user execute permission on "
+            + $"that directory. To find it, run as root: namei -l {DataFolder.Quoted(Path.GetFullPath(folder))}";
     }
 
     /// <summary>Returns the command of root that makes a folder usable for this user, and creates it if necessary.</summary>
@@ -165,14 +167,14 @@ internal static partial class FolderAccess
             return null;
         foreach (var path in FilesOfServer(folder).Prepend(folder))
             if (Access(path, Write) != 0 && Marshal.GetLastPInvokeError() != Missing)
-                return $"{path} cannot be written ({Marshal.GetLastPInvokeErrorMessage()}), so the server stops when it needs that. "
-                    + "Check the system log, the options of the mount, and its attributes (lsattr -d).";
+                return $"{path} cannot be written ({Marshal.GetLastPInvokeErrorMessage()}), so the server will exit when it needs to write "
+                    + "there. Check the system log, the mount options, and the file attributes (lsattr -d).";
         var words = new ulong[StatVfsWords];
         var limitsInodes = StatVfs(folder, words) == 0 && words[InodesAt] != 0;   // a file system without a limit reports none at all
         if (!limitsInodes || words[FreeInodesAt] >= FreeInodesMin)
             return null;
-        return $"Only {words[FreeInodesAt]} inodes are free for {folder} (df -i). A server that cannot create a file stops. "
-            + "Delete files of other programs from that device.";
+        return $"Only {words[FreeInodesAt]} inodes are free for {folder} (df -i). A server exits when it cannot create a file. "
+            + "Delete other programs' files from that device.";
     }
 
     /// <summary>Whether a folder was given to a group, as with fsGroup and in OpenShift. The next server may be another user.</summary>

@@ -31,8 +31,8 @@ internal static class JournalLocation
             // Each folder would lack the files that the server looks for in it, so the server would begin with an empty tree.
             if (!HasSuperblock(dataDir) && HasSuperblock(dataLogDir))
                 throw new StartRefusedException(
-                    $"dataLogDir={dataLogDir} holds a superblock, and dataDir={dataDir} does not. If the two keys are swapped, exchange "
-                    + "their values. Otherwise choose another dataLogDir.");
+                    $"dataLogDir={dataLogDir} contains a superblock, but dataDir={dataDir} does not. If the two keys are swapped, "
+                    + "swap them back. Otherwise choose another dataLogDir.");
             if (FindMismatch(NoJournalFolder(dataDir), dataLogDir) is { } problem)
                 throw new StartRefusedException($"{problem} {Remedy(dataDir, dataLogDir)}");
             Remember(dataDir, dataLogDir);
@@ -50,7 +50,7 @@ internal static class JournalLocation
     public static string NoJournalFolder(string folder) =>
         File.Exists(Path.Combine(folder, IdFile)) && !File.Exists(Path.Combine(folder, LocationFile)) && !HasSuperblock(folder)
         && (File.Exists(Path.Combine(folder, "tailmark")) || Directory.EnumerateFiles(folder, "journal-*").Any())
-            ? throw new StartRefusedException($"{folder} holds only a journal, so it is the dataLogDir of a server. Name its dataDir.")
+            ? throw new StartRefusedException($"{folder} contains only a journal, so it is a server's dataLogDir. Specify its dataDir.")
             : folder;
 
     /// <summary>Says where the journal is, if not in a folder; null if it is there, or nothing is recorded. Changes nothing.</summary>
@@ -61,14 +61,14 @@ internal static class JournalLocation
         if (Known(dataDir) is not var (id, folder) || Ids(dataLogDir).Contains(id))
             return null;
         return folder == dataLogDir
-            ? $"The journal of this server is no longer in {dataLogDir}."
-            : $"The journal of this server is in {folder}, not in {dataLogDir}.";
+            ? $"This server's journal is no longer in {dataLogDir}."
+            : $"This server's journal is in {folder}, not in {dataLogDir}.";
     }
 
     /// <summary>Describes a change of the ids while the server runs, and so has its journal; null if they still match.</summary>
     public static string? FindChanged(string dataDir, string dataLogDir) => FindMismatch(dataDir, dataLogDir) is null ? null
-        : $"{IdFile} in {dataLogDir} no longer matches {LocationFile}, so a restart would fail. Keep the folders as they are, and run: "
-            + $"rm {DataFolder.Quoted(Path.Combine(dataDir, LocationFile))}";
+        : $"{IdFile} in {dataLogDir} no longer matches {LocationFile}, so a restart would fail. Leave the directories as they are, "
+            + $"and run: rm {DataFolder.Quoted(Path.Combine(dataDir, LocationFile))}";
 
     /// <summary>Whether two data folders refer to the same journal, so that one is a copy of the other.</summary>
     public static bool IsSame(string dataDir, string other) => Known(dataDir) is var (id, _) && id == Known(other)?.Id;
@@ -80,9 +80,9 @@ internal static class JournalLocation
         return (folder == dataLogDir
                 ? $"Mount the device, or put the files {files} back. If only {IdFile} is lost, delete {LocationFile} in dataDir. "
                 : $"Set dataLogDir={folder}; or move the files {files} from there to {dataLogDir}. ")
-            + "If that journal is lost for good, and other members have the data, start this one on an empty folder. A single server, or a "
-            + "restored folder that has never served, continues from its last snapshot, without later writes, if you delete "
-            + $"{Path.Combine(dataDir, LocationFile)}.";
+            + "If that journal is permanently lost and other members have the data, start this member with an empty directory. "
+            + "A standalone server, or a restored directory that has never served clients, can resume from its last snapshot, "
+            + $"losing later writes, if you delete {Path.Combine(dataDir, LocationFile)}.";
     }
 
     private static void Remember(string dataDir, string dataLogDir)

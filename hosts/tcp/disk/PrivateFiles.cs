@@ -58,9 +58,10 @@ internal static class PrivateFiles
     {
         var isStream = DescriptorOf(path) is not null || FileStatus.Of(path) is { IsStream: true };
         if (!isStream && FileStatus.Of(path) is { IsRegular: false, IsFolder: false })
-            throw new StartRefusedException($"{path} is a disk. Give the name of a file or a pipe.");
+            throw new StartRefusedException($"{path} is a disk. Specify a file or a pipe.");
         if (isStream && FileStatus.Of(path, followsLink: false)?.IsForeign() == true)
-            throw new StartRefusedException($"{path} belongs to another user, who would get the data. Name a file or a pipe of your own.");
+            throw new StartRefusedException(
+                $"{path} belongs to another user, who would receive the data. Specify a file or pipe you own.");
         return isStream;
     }
 
@@ -78,16 +79,16 @@ internal static class PrivateFiles
     {
         if (new FileInfo(path).LinkTarget is { } target)
             throw new StartRefusedException(
-                $"{path} is a link to {target}. Quorate does not follow it, since another user may have put it there. If the target is a "
-                + "file of this server, move it to the place of the link: without it, data can be lost. To use another disk, set dataDir "
-                + "or dataLogDir. Remove the link only if its target never belonged there.");
+                $"{path} is a link to {target}. Quorate does not follow it, since another user may have put it there. If the target is one "
+                + "of this server's files, replace the link with it to avoid data loss. To use another disk, set dataDir or dataLogDir. "
+                + "Remove the link only if its target never belonged there.");
         if (FileStatus.Of(path) is { IsRegular: false, IsFolder: false })
-            throw new StartRefusedException($"{path} is a pipe or a device, and not a file. Remove it.");
+            throw new StartRefusedException($"{path} is a pipe or a device, not a regular file. Remove it.");
         // Files that are set aside have two names as well, but they belong to the owner of the folder or to its group.
         if (FileStatus.Of(path) is { IsRegular: true, Links: > 1 } file && Path.GetDirectoryName(path) is { } parent
             && FileStatus.Of(parent) is { Owner: not 0 } folder && folder.Owner != file.Owner && !FolderAccess.IsOfGroup(parent))
-            throw new StartRefusedException($"{path} is a hard link to a file of another user than the owner of its folder. Remove it. "
-                + $"If it is a file of the server, run as root: chown {folder.Owner} {DataFolder.Quoted(path)}");
+            throw new StartRefusedException($"{path} is a hard link to a file that does not belong to the directory's owner. Remove it. "
+                + $"If it is one of the server's files, run as root: chown {folder.Owner} {DataFolder.Quoted(path)}");
     }
 
     /// <summary>Creates a private folder. Its parent must exist.</summary>
@@ -123,18 +124,18 @@ internal static class PrivateFiles
                 if ((DataFolder.IsOwn(file.Name) || (!isOfZooKeeper && IsOurs(file.FullName))) && Tighten(file.FullName, others))
                     changed++;
             if (File.GetUnixFileMode(folder).HasFlag(UnixFileMode.StickyBit | UnixFileMode.OtherWrite))
-                return new(LogLevel.Warning, $"{key}={folder}: all users of this machine can create files there, also under the names "
-                    + "that the server needs. Stop the server, move its files into a folder of its own, and name that.");
+                return new(LogLevel.Warning, $"{key}={folder}: any user on this machine can create files there, even with names that the "
+                    + "server needs. Stop the server, move its files to a dedicated directory, and use that instead.");
             return changed == 0 ? null : new(LogLevel.Warning,
-                $"{key}={folder}: other users of this machine had permissions on the folder or on files in it ({changed} changed). "
+                $"{key}={folder}: other users on this machine had permissions on the directory or its files ({changed} changed). "
                 + $"Only the owner {(isOfGroup ? "and the group have" : "has")} permissions now. "
-                + $"Before a server of another user starts there, run: chown -R USER {FolderAccess.QuotedTree(folder)}");
+                + $"Before you start a server there as another user, run: chown -R USER {FolderAccess.QuotedTree(folder)}");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             return new(LogLevel.Warning,
-                $"{key}={folder}: other users of this machine may be able to read the data, and the server cannot change that: {e.Message} "
-                + $"As root, run: chown -R {FileStatus.User()} {FolderAccess.QuotedTree(folder)}");
+                $"{key}={folder}: other users on this machine may be able to read the data, and the server cannot change that: "
+                + $"{e.Message} As root, run: chown -R {FileStatus.User()} {FolderAccess.QuotedTree(folder)}");
         }
     }
 

@@ -86,6 +86,6 @@ internal sealed class ReadOnlyFiles(string dataFolder, string logFolder) : IDisk
     /// <summary>Describes a file or a folder of a server that a command cannot read, and what to do.</summary>
     public static StartRefusedException Unreadable(string path, Exception problem) => new(
         $"{path} cannot be read: {problem.Message} " + (problem is UnauthorizedAccessException
-            ? "Run the command as the user of the server, or else as root: sudo quorate ..." : "Check the device and the system log."),
+            ? "Run the command as the server's user, or as root: sudo quorate ..." : "Check the device and the system log."),
         problem);
 }

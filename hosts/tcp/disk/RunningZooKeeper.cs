@@ -40,7 +40,7 @@ internal static class RunningZooKeeper
     /// <exception cref="IOException">It is no plain file. Those of the system, such as /proc/kmsg, have the length 0.</exception>
     private static string Plain(string file) => FileStatus.Of(file) is null or { IsRegular: true, Length: > 0 and < (1 << 20) }
         ? file
-        : throw new IOException($"{file} is no file with settings.");
+        : throw new IOException($"{file} is not a configuration file.");
 
     private static string[] Words(string file) =>
         Try(() => File.ReadAllText(file).Split('\0', StringSplitOptions.RemoveEmptyEntries)) ?? [];

@@ -74,7 +74,8 @@ internal static class SafePaths
         if (found == expected || found == $"{expected} (deleted)" || expected.StartsWith("/proc/", StringComparison.Ordinal))
             return true;
         file.Dispose();
-        throw DiskErrors.WrongPlace($"{expected} was exchanged for {found} while it was being opened. Check who can write to its folders.");
+        throw DiskErrors.WrongPlace(
+            $"{expected} was replaced by {found} while it was being opened. Check who can write to its parent directories.");
     }
 
     /// <summary>Returns the path without links. What does not exist, or lies behind a loop of links, stays as it is.</summary>
@@ -118,7 +119,7 @@ internal static class SafePaths
         if (isSystemLink || !link.IsForeign(exactEnd))
             return end ?? next;
 
-        var why = $"{next} is a link of another user to {target}. If you trust it, run: chown -h 0 {DataFolder.Quoted(next)}";
+        var why = $"{next} is a link to {target}, owned by another user. If you trust it, run: chown -h 0 {DataFolder.Quoted(next)}";
         throw refusal?.Invoke(why) ?? DiskErrors.WrongPlace(why);
     }
 }

@@ -24,7 +24,7 @@ internal static class ServiceSandbox
         };
         if (settings is null)
             return null;
-        return $"{folder} is not writable in the sandbox of this service. Make sure that the folder exists and belongs to "
-            + $"{FolderAccess.UserName}. Then add {settings} below [Service]: systemctl edit quorate";
+        return $"{folder} is not writable in this service's sandbox. Make sure the directory exists and belongs to "
+            + $"{FolderAccess.UserName}. Then add {settings} under [Service]: systemctl edit quorate";
     }
 }

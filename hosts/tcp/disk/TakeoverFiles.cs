@@ -31,8 +31,8 @@ internal sealed class TakeoverFiles(string dataDir, string dataLogDir)
         if (!IsFollowing)
         {
             if (found.Count > 0)
-                throw new StartRefusedException($"{dataDir} already holds data of Quorate. If they are out of date, move everything but "
-                    + "myid and version-2 out of the folder. Otherwise use quorate serve.");
+                throw new StartRefusedException($"{dataDir} already contains Quorate data. If it is out of date, "
+                    + "move everything but myid and version-2 out of the directory. Otherwise use quorate serve.");
             FileSync.Delete(Command);
             FileSync.WriteText(_following, "");
         }
@@ -64,9 +64,9 @@ internal sealed class TakeoverFiles(string dataDir, string dataLogDir)
         var last = new ZooKeeperFiles(dataDir, dataLogDir).History(after: new(taken)).Last;
         if (last.Value > taken)
             throw new StartRefusedException(
-                $"ZooKeeper has run on {dataDir} after the import, and has written up to zxid {last}. Quorate lacks these writes. "
-                + "To keep ZooKeeper's data, move everything but myid and version-2 out of the folders of all members. "
-                + "To keep Quorate's and lose these writes, move version-2 away.");
+                $"ZooKeeper ran on {dataDir} after the import and wrote up to zxid {last}. Quorate does not have these writes. "
+                + "To keep ZooKeeper's data, move everything but myid and version-2 out of every member's directories. "
+                + "To keep Quorate's data and lose these writes, move version-2 away.");
     }
 
     /// <summary>Writes in place, since the file must never be missing.</summary>

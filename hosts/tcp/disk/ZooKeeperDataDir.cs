@@ -14,12 +14,12 @@ internal sealed class ZooKeeperDataDir
         DataFolder.RefuseAsOutput(DataDir = Path.GetFullPath(path));
         _snapshots = Path.Combine(DataDir, "version-2");
         if (File.Exists(DataDir))
-            throw new StartRefusedException($"{DataDir} is a file. Choose a new folder: --to DIR.");
+            throw new StartRefusedException($"{DataDir} is a file. Choose a new directory: --to DIR.");
         if (!Directory.Exists(DataDir))
             return;
         foreach (var name in Directory.EnumerateFileSystemEntries(DataDir).Select(Path.GetFileName))
             if (name is not (IdFile or "lost+found"))
-                throw new StartRefusedException($"{DataDir} is not empty: it holds {name}. Choose a new folder: --to DIR.");
+                throw new StartRefusedException($"{DataDir} is not empty: it contains {name}. Choose a new directory: --to DIR.");
     }
 
     /// <summary>The full path of the folder.</summary>

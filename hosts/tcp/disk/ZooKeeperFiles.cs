@@ -20,7 +20,7 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
             return new(source, source);
         var (dataDir, dataLogDir) = Folders(source);
         return dataDir is null
-            ? throw new StartRefusedException($"{source} does not set dataDir. Name the zoo.cfg or the dataDir of a ZooKeeper server.")
+            ? throw new StartRefusedException($"{source} does not set dataDir. Specify a ZooKeeper server's zoo.cfg or dataDir.")
             : new(dataDir, dataLogDir ?? dataDir);
     }
 
@@ -37,8 +37,8 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
             if (string.IsNullOrEmpty(path))
                 return null;
             if (path.Length > ConfigFiles.FolderLengthMax || path.Contains('\0', StringComparison.Ordinal))
-                throw new StartRefusedException($"{config}: this {key} is not allowed: it must be the path of a folder, "
-                    + $"with at most {ConfigFiles.FolderLengthMax} characters.");
+                throw new StartRefusedException($"{config}: this {key} is not allowed: "
+                    + $"it must be a directory path of at most {ConfigFiles.FolderLengthMax} characters.");
             return path;
         }
     }
@@ -54,7 +54,7 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
         {
-            throw new StartRefusedException($"The configuration {config} cannot be read: {e.Message}", e);
+            throw new StartRefusedException($"The configuration file {config} cannot be read: {e.Message}", e);
         }
     }
 
@@ -108,7 +108,7 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
     public void RefuseRunning()
     {
         if (Processes() is [var process, ..])
-            throw new StartRefusedException($"ZooKeeper, process {process}, still runs on {DataDir}. Stop it first, then import.");
+            throw new StartRefusedException($"ZooKeeper (process {process}) is still running on {DataDir}. Stop it first, then import.");
     }
 
     /// <summary>Reads which transactions the server has logged, for a comparison with other members of its ensemble.</summary>
@@ -156,8 +156,8 @@ internal sealed class ZooKeeperFiles(string dataDir, string dataLogDir)
         if (Directory.Exists(inside))
             return inside;
         throw new StartRefusedException(Path.GetFileName(Path.TrimEndingDirectorySeparator(folder)) == Version2
-            ? $"Name the folder that contains {folder}."
-            : $"{folder} has no folder {Version2}, so it is not the dataDir or dataLogDir of a ZooKeeper server.");
+            ? $"Specify the directory that contains {folder}."
+            : $"{folder} has no {Version2} directory, so it is not a ZooKeeper dataDir or dataLogDir.");
     }
 
     private static IEnumerable<string> Names(string folder)

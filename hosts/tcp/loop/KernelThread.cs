@@ -48,8 +48,8 @@ internal sealed class KernelThread(IBatchRunner runner, Mailbox<QueuedInput> mai
         runner.Close(afterException: _exception is not null);
         // First, so that a start that failed is not taken for one that succeeded.
         _ended.SetResult(_exception is null ? runner.Failure
-            : LacksMemoryToStart ? $"The memory of this process ran out while the server read {lastRead?.Invoke()}. "
-                + "Give the server at least the memory that it had before, then start it again."
+            : LacksMemoryToStart ? $"The server ran out of memory while reading {lastRead?.Invoke()}. "
+                + "Give it at least as much memory as it had before, then start it again."
             : $"the kernel failed: {_exception.Message}");
         _started.TrySetResult();
         mailbox.Poller?.Finish();

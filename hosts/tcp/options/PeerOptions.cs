@@ -1,6 +1,6 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>Options of the links with other members. Their addresses are in the kernel's settings.</summary>
+/// <summary>Provides options for peer connections. Peer addresses are part of the kernel settings.</summary>
 public sealed record PeerOptions
 {
     /// <summary>The beginning of the keys for TLS between members, for messages.</summary>
@@ -11,19 +11,24 @@ public sealed record PeerOptions
     /// <summary>How long a member waits for each step of a handshake with another.</summary>
     internal static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>The address on which other members connect.</summary>
+    /// <summary>Gets or initializes the listen address for peer connections.</summary>
     public required ListenAddress Listen { get; init; }
 
     /// <summary>
-    /// The secret that all members share (quorate.peerSecret); null for none. While it is being changed, each line has a secret that is
-    /// accepted, and the first is used.
+    /// Gets or initializes the secret shared by all members (quorate.peerSecret), or <see langword="null"/> for none. During rotation,
+    /// specify one secret per line: all are accepted, and this member uses the first.
     /// </summary>
     public string? Secret { get; init; }
 
-    /// <summary>The file from which <see cref="Secret"/> is read again when it changes; null if it does not change.</summary>
+    /// <summary>
+    /// Gets or initializes the file from which <see cref="Secret"/> is reloaded when it changes, or <see langword="null"/> if the secret is
+    /// fixed.
+    /// </summary>
     public string? SecretFile { get; init; }
 
-    /// <summary>The TLS options of the links (sslQuorum); null for no encryption.</summary>
+    /// <summary>
+    /// Gets or initializes the TLS options for peer connections (sslQuorum), or <see langword="null"/> for no encryption.
+    /// </summary>
     public TlsOptions? Tls { get; init; }
 
     /// <summary>Whether this member connects without TLS, and uses <see cref="Tls"/> only for members that connect with it.</summary>
@@ -32,15 +37,20 @@ public sealed record PeerOptions
     /// <summary>Reads myid again, and returns whether a restart would find the same id; null if the application sets the id.</summary>
     internal Func<bool>? KeepsId { get; init; }
 
-    /// <summary>Whether a member's certificate must match the host in its server line (ssl.quorum.hostnameVerification).</summary>
+    /// <summary>
+    /// Gets or initializes a value indicating whether a member's certificate must match the host in its server line
+    /// (ssl.quorum.hostnameVerification).
+    /// </summary>
     public bool VerifyHostNames { get; init; } = true;
 
-    /// <summary>Whether members on other machines are accepted without authentication (quorate.peerInsecure).</summary>
+    /// <summary>
+    /// Gets or initializes a value indicating whether members on other machines are accepted without authentication (quorate.peerInsecure).
+    /// </summary>
     public bool Insecure { get; init; }
 
     /// <summary>The largest number of unsent bytes for a member. Above it, the link is closed and restored.</summary>
     internal long UnsentBytesMax { get; init; } = 32 << 20;
 
-    /// <summary>Returns the address, and no secret.</summary>
+    /// <summary>Returns the listen address, omitting secrets.</summary>
     public override string ToString() => $"PeerOptions {{ Listen = {Listen} }}";
 }

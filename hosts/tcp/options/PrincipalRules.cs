@@ -4,10 +4,10 @@ namespace Quorate.Hosts.Tcp;
 internal sealed partial class PrincipalRules
 {
     /// <summary>What the rules must be, for error messages.</summary>
-    public const string Expected = "DEFAULT or rules such as RULE:[2:$1@$0](nn@EXAMPLE.COM)s/.*/hdfs/, separated by spaces. "
-        + @"Their patterns are those of .NET: write [a-z] for \p{Lower}, and + for ++. "
-        + @"Write no named group, no \ before a digit, and [Kk] for (?i)k. A class may have no [ and no &&. "
-        + @"A replacement may have no \, and $ only before the one digit of a group of its pattern: Java reads these differently";
+    public const string Expected = "expected DEFAULT or rules such as RULE:[2:$1@$0](nn@EXAMPLE.COM)s/.*/hdfs/, separated by spaces. "
+        + @"Patterns use .NET syntax: write [a-z] for \p{Lower}, and + for ++. "
+        + @"Do not use named groups or \ before a digit, and write [Kk] for (?i)k. A character class must not contain [ or &&. "
+        + @"A replacement must not contain \, and may use $ only for a single-digit group in its pattern: Java reads these differently";
 
     private static readonly TimeSpan MatchTimeout = TimeSpan.FromSeconds(1);
 
@@ -54,7 +54,7 @@ internal sealed partial class PrincipalRules
         if (!SameInJava().IsMatch(Unquote(rule.Groups["filter"])) || !SameInJava().IsMatch(Unquote(rule.Groups["from"]))
             || JavaReplacement().IsMatch(rule.Groups["to"].Value)
             || Parameter().Matches(rule.Groups["to"].Value).Any(group => group.Value[1] - '0' >= from!.GetGroupNumbers().Length))
-            throw new ArgumentException("The rule would give other names than in ZooKeeper.", nameof(rule));
+            throw new ArgumentException("The rule would produce different names than in ZooKeeper.", nameof(rule));
         return (parts, _) =>
         {
             if (parts.Length - 1 != count - '0')

@@ -1,56 +1,79 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>Whether clients need a certificate.</summary>
+/// <summary>Specifies whether clients must present a certificate.</summary>
 public enum ClientCertificates
 {
     /// <summary>Clients are not asked for a certificate.</summary>
     None,
-    /// <summary>Clients may present a certificate. An invalid one is refused.</summary>
+    /// <summary>Clients may present a certificate. Invalid certificates are rejected.</summary>
     Want,
     /// <summary>Clients must present a valid certificate.</summary>
     Need,
 }
 
-/// <summary>TLS options of a port.</summary>
+/// <summary>Provides TLS options for a port.</summary>
 public sealed record TlsOptions
 {
-    /// <summary>The file with the server's certificate and key, PEM, PKCS#12 or JKS (ssl.keyStore.location).</summary>
+    /// <summary>
+    /// Gets or initializes the PEM, PKCS#12 or JKS file that contains the server certificate and key (ssl.keyStore.location).
+    /// </summary>
     public required string KeyStore { get; init; }
 
-    /// <summary>The password of <see cref="KeyStore"/>; null for none.</summary>
+    /// <summary>Gets or initializes the password for <see cref="KeyStore"/>, or <see langword="null"/> for none.</summary>
     public string? KeyStorePassword { get; init; }
 
-    /// <summary>A file with that password, which is then read instead of it; null for none.</summary>
+    /// <summary>
+    /// Gets or initializes the file to read the store password from, or <see langword="null"/> for none. It overrides a password that is
+    /// set directly.
+    /// </summary>
     public string? KeyStorePasswordFile { get; init; }
 
-    /// <summary>The file with the trusted authorities for client certificates; null for those that the system trusts.</summary>
+    /// <summary>
+    /// Gets or initializes the file that contains the CAs trusted for client certificates, or <see langword="null"/> to use the system
+    /// trust store.
+    /// </summary>
     public string? TrustStore { get; init; }
 
-    /// <summary>The password of <see cref="TrustStore"/>; null for none.</summary>
+    /// <summary>Gets or initializes the password for <see cref="TrustStore"/>, or <see langword="null"/> for none.</summary>
     public string? TrustStorePassword { get; init; }
 
-    /// <summary>A file with that password, which is then read instead of it; null for none.</summary>
+    /// <summary>
+    /// Gets or initializes the file to read the store password from, or <see langword="null"/> for none. It overrides a password that is
+    /// set directly.
+    /// </summary>
     public string? TrustStorePasswordFile { get; init; }
 
-    /// <summary>Whether the files are read again as soon as they change. Otherwise only SIGHUP makes the server read them.</summary>
+    /// <summary>
+    /// Gets or initializes a value indicating whether to reload the files as soon as they change. If <see langword="false"/>, they are
+    /// reloaded only on SIGHUP.
+    /// </summary>
     public bool WatchesFiles { get; init; } = true;
 
-    /// <summary>Whether clients need a certificate.</summary>
+    /// <summary>Gets or initializes a value indicating whether clients must present a certificate.</summary>
     public ClientCertificates Clients { get; init; } = ClientCertificates.Need;
 
-    /// <summary>The allowed protocol versions.</summary>
+    /// <summary>Gets or initializes the allowed protocol versions.</summary>
     public SslProtocols Protocols { get; init; } = SslProtocols.Tls12 | SslProtocols.Tls13;
 
-    /// <summary>Whether to check if a client's certificate was revoked (ssl.crl, ssl.ocsp).</summary>
+    /// <summary>Gets or initializes a value indicating whether to check client certificates for revocation (ssl.crl, ssl.ocsp).</summary>
     public bool CheckRevocation { get; init; }
 
-    /// <summary>The allowed cipher suites; null for those of the system (ssl.ciphersuites). Not supported on Windows.</summary>
+    /// <summary>
+    /// Gets or initializes the allowed cipher suites (ssl.ciphersuites), or <see langword="null"/> for the system defaults. Not supported
+    /// on Windows.
+    /// </summary>
     public CipherSuitesPolicy? CipherSuites { get; init; }
 
-    /// <summary>Whether a client's certificate must name its address, or the DNS name of that (ssl.clientHostnameVerification).</summary>
+    /// <summary>
+    /// Gets or initializes a value indicating whether a client's certificate must match its IP address or reverse DNS name
+    /// (ssl.clientHostnameVerification).
+    /// </summary>
     public bool VerifiesClientHosts { get; init; }
 
-    /// <summary>Whether clientPort or the peer port accepts connections with and without TLS (portUnification).</summary>
+    /// <summary>
+    /// Gets or initializes a value indicating whether clientPort or the peer port accepts both TLS and plaintext connections
+    /// (portUnification).
+    /// </summary>
     public bool UnifiesPort { get; init; }
 
     /// <summary>The hosts by which clients may know the server.</summary>
@@ -59,6 +82,6 @@ public sealed record TlsOptions
     /// <summary>The hosts in the server lines of all members.</summary>
     internal string[] MemberHosts { get; init; } = [];
 
-    /// <summary>Returns the files, and no password.</summary>
+    /// <summary>Returns the file paths, omitting passwords.</summary>
     public override string ToString() => $"TlsOptions {{ KeyStore = {KeyStore}, TrustStore = {TrustStore} }}";
 }

@@ -96,8 +96,8 @@ internal sealed class AddressCheck(PeerSlot slot, PeerAddress address, PeerServi
         await Task.WhenAny(Task.WhenAll(attempts), Task.Delay(problem is null ? RetryInterval * 2 : PeerOptions.HandshakeTimeout));
         var found = attempts.Where(static it => it is { IsCompletedSuccessfully: true, Result.Problem: null })
             .DistinctBy(static it => it.Result.Process).Count();
-        return found == 0 ? problem : found == 1 ? null : new(address, $"that name leads to {found} servers with this id",
-            "Keep the one with the present data of the member. Stop the others, and remove their addresses from the name.");
+        return found == 0 ? problem : found == 1 ? null : new(address, $"that name resolves to {found} servers with this id",
+            "Keep the one with the member's current data. Stop the others, and remove their addresses from that DNS name.");
     }
 
     private async Task<(LinkFailure? Problem, bool IsAccepted, ulong Process)> Try(string host)

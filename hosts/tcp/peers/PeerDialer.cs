@@ -105,7 +105,7 @@ internal sealed class PeerDialer(PeerSlot slot, PeerServices services, TimeSpan 
     {
         // If the port is in the ephemeral range and nothing listens, TCP can connect the socket to itself.
         if (Equals(socket.LocalEndPoint, socket.RemoteEndPoint))
-            return Fail(new(address, "no server listens there", null), isRefusal: false);
+            return Fail(new(address, "no server is listening there", null), isRefusal: false);
         services.Prepare(socket);
         var (transport, tls) = await services.Dial(socket, plain, address.Host);
         if (tls is null && !services.AcceptsRemote && !PeerServices.IsLocal(socket))

@@ -12,9 +12,9 @@ internal sealed class PeerSecrets(string? text)
     private const int LengthMin = 16;
 
     /// <summary>What a secret must be, for error messages.</summary>
-    public static readonly string Expected = $"a secret of at least {LengthMin} characters on each line, for example from "
-        + "openssl rand -base64 32. It is in UTF-8, has no space, and begins with a letter, a digit, or one of +/-_. "
-        + "Other text must begin with #";
+    public static readonly string Expected = $"expected one secret of at least {LengthMin} characters per line, for example from openssl "
+        + "rand -base64 32. A secret must be UTF-8, contain no spaces, and begin with a letter, a digit, or one of +/-_. "
+        + "Comments must begin with #";
 
     /// <summary>The secret that this member proves to know; empty if there is none.</summary>
     public byte[] Own => Accepted[0];

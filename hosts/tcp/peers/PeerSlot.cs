@@ -70,7 +70,7 @@ internal sealed class PeerSlot(ServerId id)
             {
                 if (await KeepsLink(current, run, isAtAddress))
                     return (null, PeerFault.AlreadyLinked);
-                current.Abort("a newer connection replaces it");
+                current.Abort("a newer connection replaced it");
                 await current.Ended;
             }
             var link = await connect();

@@ -43,7 +43,7 @@ internal sealed class PeerSocket(ServerId id, ulong processId, string remoteAddr
     {
         HostMeters.PeerLinks.Add(1);
         HostLog.PeerLinked(services.Log, Id, RemoteAddress);
-        var why = "this server stops";
+        var why = "this server is shutting down";
         var isFault = false;
         try
         {
@@ -79,11 +79,11 @@ internal sealed class PeerSocket(ServerId id, ulong processId, string remoteAddr
         if (Output.Append(head, frame) || _endReason is not null)
             return;
         HostMeters.SlowPeers.Add(1);
-        Abort($"it does not read its input, and {Output.UnsentBytes} bytes are unsent");
+        Abort($"it is not reading its input, and {Output.UnsentBytes} bytes are unsent");
     }
 
     /// <summary>Closes the link at once, with a reason for the log.</summary>
-    public void Abort(string why = "this server stops")
+    public void Abort(string why = "this server is shutting down")
     {
         _endReason ??= why;
         transport.Dispose();
@@ -92,7 +92,7 @@ internal sealed class PeerSocket(ServerId id, ulong processId, string remoteAddr
     /// <summary>Closes the link after all flushed frames are sent. Kernel thread only.</summary>
     public void Close()
     {
-        _endReason ??= "this server stops";
+        _endReason ??= "this server is shutting down";
         Output.End();
     }
 
@@ -143,7 +143,7 @@ internal sealed class PeerSocket(ServerId id, ulong processId, string remoteAddr
                     var input = QueuedInput.Of(InputKind.PeerFrame, Id, this, buffer, whole);
                     buffer = next;
                     if (!await _inputs.Deliver(input))
-                        return ("this server stops", false);
+                        return ("this server is shutting down", false);
                 }
                 if (tooLong > 0)
                     return ($"it sent a frame of {tooLong} bytes, but only "

@@ -19,8 +19,8 @@ internal sealed class PeerTls
         // The system's authorities would let the owner of any public certificate become a member.
         if (options.TrustStore is null)
             throw new StartRefusedException(
-                $"{PeerOptions.TrustStoreKey} is not set: "
-                + "name a PEM, PKCS#12 or JKS file with the authority that issues the members' certificates.");
+                $"{PeerOptions.TrustStoreKey} is not set: specify a PEM, "
+                + "PKCS#12 or JKS file with the CA that issues the members' certificates.");
         Certificates = TlsCertificates.Read(options, PeerOptions.TlsPrefix, () => !verifyHosts ? [] : OwnHost is { } host ? [host] : null);
         _options = options with { Clients = ClientCertificates.Need };
         _verifyHosts = verifyHosts;
@@ -38,8 +38,8 @@ internal sealed class PeerTls
         if (Certificates.Current.FaultAsMember(_verifyHosts ? OwnHost : null) is not { } fault)
             return null;
         return new(
-            FileFault.Unfit, $"{Certificates.Source}: the certificate {fault}, so members refuse it.",
-            "Replace the file that has the fault; the server reads it again. A new path needs a restart. "
+            FileFault.Unfit, $"{Certificates.Source}: the certificate {fault}, so members reject it.",
+            "Replace the faulty file; the server will reload it. Changing the path requires a restart. "
             + "If the host in the server line is wrong instead, correct that.");
     }
 
@@ -52,7 +52,8 @@ internal sealed class PeerTls
             return null;
         return new(
             FileFault.Unfit, $"{Certificates.Source}: the certificate {fault}. A member that restarts may stay cut off.",
-            "Replace a revoked certificate; otherwise repair the service of its authority. A new path needs a restart.");
+            "If the certificate is revoked, replace it; otherwise repair the CA's revocation service. "
+            + "Changing the path requires a restart.");
     }
 
     /// <summary>Says why other members would refuse this one after a restart with other files; null if they would not.</summary>
@@ -79,8 +80,8 @@ internal sealed class PeerTls
                 : stream.AuthenticateAsClientAsync(handshake.OptionsFor(host)));
             below.EndHandshake();
             if (host is not null && !IsFor(handshake.Certificate!, [new(host, 0)]))
-                throw handshake.Refuse($"its certificate {handshake.Certificate!.Subject} does not name the host of its server line "
-                    + "(ssl.quorum.hostnameVerification)");
+                throw handshake.Refuse($"its certificate {handshake.Certificate!.Subject} does not match the host in its "
+                    + "server line (ssl.quorum.hostnameVerification)");
             await handshake.Complete(client: null, PeerOptions.HandshakeTimeout, pending.Dismissed);
             return (new TlsTransport(pending.Socket, stream, Senders), handshake);
         }

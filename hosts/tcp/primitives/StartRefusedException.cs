@@ -1,20 +1,25 @@
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>An error at the start that the operator can correct. The message is one line with the problem and what to do.</summary>
+/// <summary>
+/// The exception that is thrown when startup fails for a reason that the operator can fix. The one-line message describes the problem and
+/// the remedy.
+/// </summary>
 public sealed class StartRefusedException : Exception
 {
-    /// <summary>Creates an exception without a message.</summary>
+    /// <summary>Initializes a new instance of the <see cref="StartRefusedException"/> class.</summary>
     public StartRefusedException()
     {
     }
 
-    /// <summary>Creates an exception with a message.</summary>
+    /// <summary>Initializes a new instance of the <see cref="StartRefusedException"/> class with the specified message.</summary>
     public StartRefusedException(string message)
         : base(message)
     {
     }
 
-    /// <summary>Creates an exception with a message and a cause.</summary>
+    /// <summary>
+    /// Initializes a new instance of the <see cref="StartRefusedException"/> class with the specified message and inner exception.
+    /// </summary>
     public StartRefusedException(string message, Exception innerException)
         : base(message, innerException)
     {

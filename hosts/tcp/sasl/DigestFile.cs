@@ -17,7 +17,7 @@ internal static class DigestFile
     {
         if (identity.Split(':') is [_, var hash] && IsHash(hash, algorithm))
             return null;
-        return "expected USER:HASH, with a HASH from: "
+        return "expected USER:HASH, where HASH is the output of: "
             + $"printf USER:PASSWORD | openssl {algorithm.ToLowerInvariant()} -binary | base64 -w0";
     }
 

@@ -44,14 +44,14 @@ internal sealed class DigestMd5Exchange(
             Stage.Fresh when token.IsEmpty => new(Encoding.Latin1.GetBytes(
                 $"realm=\"{realm}\",nonce=\"{nonce}\",qop=\"auth\",charset=utf-8,algorithm=md5-sess")),
             Stage.Challenged when token.Length < TokenBytesMax => Check(token),
-            _ => SaslAnswer.Failed("its token is too long, or no step of DIGEST-MD5"),
+            _ => SaslAnswer.Failed("its token is too long, or is not a valid DIGEST-MD5 step"),
         };
     }
 
     private SaslAnswer Check(ReadOnlySpan<byte> token)
     {
         if (DigestDirectives.Parse(Encoding.Latin1.GetString(token)) is not { } sent)
-            return SaslAnswer.Failed("its digest-response cannot be read");
+            return SaslAnswer.Failed("its digest-response cannot be parsed");
         string Sent(string name) => sent.GetValueOrDefault(name, "");
         var uri = Sent("digest-uri");
         if (Sent("nonce") != nonce || Sent("nc") != "00000001" || Sent("cnonce").Length == 0)
@@ -59,7 +59,7 @@ internal sealed class DigestMd5Exchange(
         if (!uri.Equals(service, StringComparison.OrdinalIgnoreCase) || (Sent("realm") is { Length: > 0 } named && named != realm))
             return SaslAnswer.Failed($"its digest-response is not for the service {service} in the realm {realm}");
         if (sent.GetValueOrDefault("qop", "auth") != "auth")
-            return SaslAnswer.Failed("it asks for a security layer, which this server does not have");
+            return SaslAnswer.Failed("it requested a security layer, which this server does not support");
 
         var user = Decode(Sent("username"));
         var isKnown = passwords.TryGetValue(user, out var password);
@@ -79,7 +79,7 @@ internal sealed class DigestMd5Exchange(
         // The client may ask to act as another user (authzid). As in ZooKeeper, it gets its own identity.
         return isKnown && proof is not null
             ? new(Encoding.Latin1.GetBytes("rspauth=" + proof), user)
-            : SaslAnswer.Failed($"the user {AuditLine.Quote(user)} does not exist or has another password") with { Claimed = user };
+            : SaslAnswer.Failed($"the user {AuditLine.Quote(user)} does not exist or the password is incorrect") with { Claimed = user };
     }
 
     private static string Decode(string latin1)

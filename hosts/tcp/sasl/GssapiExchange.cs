@@ -39,8 +39,8 @@ internal sealed class GssapiExchange(KerberosService service) : ISaslExchange
         service.UseKeyTab();
         var proof = _context.GetOutgoingBlob(token, out var status) ?? [];
         if (status is not (NegotiateAuthenticationStatusCode.Completed or NegotiateAuthenticationStatusCode.ContinueNeeded))
-            return Over($"its Kerberos ticket is not accepted ({status}): compare the service that it is for with the principal in the "
-                + "JAAS file, and the clocks");
+            return Over($"its Kerberos ticket was rejected ({status}): "
+                + "check that the ticket's service matches the principal in the JAAS file, and check for clock skew");
         if (status == NegotiateAuthenticationStatusCode.ContinueNeeded)
             return new(proof);
         _stage = Stage.Proof;
@@ -62,7 +62,7 @@ internal sealed class GssapiExchange(KerberosService service) : ISaslExchange
         if (_context.Unwrap(token, choice, out _) != NegotiateAuthenticationStatusCode.Completed || choice.WrittenCount < LayersLength)
             return Over("its last token is not valid");
         if (choice.WrittenSpan[0] != NoLayer)
-            return Over("it asks for a security layer, which this server does not have");
+            return Over("it requested a security layer, which this server does not support");
         // The client may ask to act as another user in the rest of the token. As in ZooKeeper, it gets its own identity.
         if (service.IdentityOf(_context.RemoteIdentity.Name) is not { } identity)
             return Over("its ticket is anonymous");

@@ -25,10 +25,11 @@ internal sealed partial class JaasFile(string text)
         IReadOnlyList<JaasModule>? found = null;
         while (file._token.Length > 0 || file._isQuoted)
         {
-            file._isWanted = file.Word("the name of a section") == name;
+            file._isWanted = file.Word("a section name") == name;
             var modules = file.Modules();
             if (file._isWanted)
-                found = found is null ? modules : throw new FormatException($"there are two sections {name}. Merge them, or remove one");
+                found = found is null ? modules : throw new FormatException(
+                    $"there are two sections named {name}. Merge them, or remove one");
         }
         return found;
     }
@@ -39,7 +40,7 @@ internal sealed partial class JaasFile(string text)
         Demand("{");
         while (!Is("}"))
         {
-            var module = Word("the name of a login module");
+            var module = Word("a login module name");
             Word("required, requisite, sufficient or optional");
             var options = new Dictionary<string, string>(StringComparer.Ordinal);
             while (!Is(";"))
@@ -70,11 +71,11 @@ internal sealed partial class JaasFile(string text)
         if (!_isQuoted && _token is "" or "{" or "}" or ";" or "=")
             throw Fault($"{what} is missing");
         if (_isWanted && _isQuoted && Regex.IsMatch(_token, @"\$\{(?!\{).*\}"))   // Java keeps ${ without an end, and ${{
-            throw Fault("variables such as ${user.home} are not supported; write the value");
+            throw Fault("variables such as ${user.home} are not supported; use a literal value");
         if (!_isQuoted && _token.StartsWith('\''))
-            throw Fault("a value needs double quotation marks");
+            throw Fault("values must use double quotes");
         if (!_isQuoted && _token.IndexOf('/') > 0)
-            throw Fault("a value with a slash needs double quotation marks, because Java takes the rest of the line for a comment");
+            throw Fault("a value with a slash needs double quotes, because Java treats the rest of the line as a comment");
         var word = _token;
         Advance();
         return word;
@@ -88,12 +89,12 @@ internal sealed partial class JaasFile(string text)
         _isQuoted = token.Groups["quoted"].Success;
         _token = _isQuoted ? Escape().Replace(token.Groups["quoted"].Value, Unescape) : token.Groups["plain"].Value;
         if (_isQuoted && !token.Groups["closed"].Success)
-            throw Fault("a closing quotation mark is missing");
+            throw Fault("a closing quote is missing");
     }
 
     private string Unescape(Match escape) => escape.Value[1] switch
     {
-        >= '0' and <= '7' when _isWanted => throw Fault("octal escapes are not supported; write the character"),
+        >= '0' and <= '7' when _isWanted => throw Fault("octal escapes are not supported; use the literal character"),
         'n' => "\n",
         't' => "\t",
         'r' => "\r",
@@ -105,7 +106,7 @@ internal sealed partial class JaasFile(string text)
     };
 
     private FormatException Fault(string what) => new($"line {1 + text.AsSpan(0, _at).Count('\n')}: {what}"
-        + (Regex.IsMatch(text[.._at], @"(?m)^[ \t]*#") ? ". A comment begins with //, and not with #" : ""));
+        + (Regex.IsMatch(text[.._at], @"(?m)^[ \t]*#") ? ". Comments begin with //, not #" : ""));
 
     [GeneratedRegex("""
         \G( [\s\x00-\x1F] | /\*.*?(\*/|\z)                   # space, control characters and comments

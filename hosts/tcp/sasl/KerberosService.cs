@@ -65,8 +65,8 @@ internal sealed partial class KerberosService(string? keyTab, string? principal,
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            throw new FormatException($"the keyTab cannot be read: {e.Message.TrimEnd('.')}. "
-                + "Name the file with keyTab=, since default_keytab_name of krb5.conf does not count", e);
+            throw new FormatException($"the keyTab cannot be read: {e.Message.TrimEnd('.')}. Specify the file with keyTab=, "
+                + "because default_keytab_name in krb5.conf is ignored", e);
         }
         catch (Exception e) when (e is DllNotFoundException or EntryPointNotFoundException)
         {
@@ -78,7 +78,7 @@ internal sealed partial class KerberosService(string? keyTab, string? principal,
     private byte[] KeysOfService(ReadOnlySpan<byte> file)
     {
         if (file is not [5, 2, .. var rest])
-            throw new FormatException($"{_keyTab} is no key file of Kerberos. Check it: klist -k {_keyTab}");
+            throw new FormatException($"{_keyTab} is not a Kerberos keytab. Check it: klist -k {_keyTab}");
         if (principal is null)
             throw new FormatException($"Krb5LoginModule has no principal. Set principal=\"NAME\" to one of these: klist -k {_keyTab}");
 
@@ -103,7 +103,7 @@ internal sealed partial class KerberosService(string? keyTab, string? principal,
         }
         if (kept.Count == 0)
             throw new FormatException(
-                $"{_keyTab} has no key for the principal {principal}. Choose one of those that it has: klist -k {_keyTab}");
+                $"{_keyTab} has no key for the principal {principal}. Choose one of its principals: klist -k {_keyTab}");
         return [5, 2, .. kept];
     }
 

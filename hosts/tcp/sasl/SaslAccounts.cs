@@ -48,9 +48,9 @@ internal sealed record SaslAccounts(IReadOnlyDictionary<string, string> Password
             if (name.Length <= UserPrefix.Length || !name.StartsWith(UserPrefix, StringComparison.Ordinal))
                 continue;
             if (password is "")   // as after a template with an unset variable
-                throw new FormatException($"{name} has an empty password, with which every client could log in. Set one");
+                throw new FormatException($"{name} has an empty password, which would let any client log in. Set one");
             if (ConfigFiles.HasLostBytes(name + password))
-                throw new FormatException($"{name} or its password is not in UTF-8. Save the file in that encoding");
+                throw new FormatException($"{name} or its password is not valid UTF-8. Save the file in that encoding");
             passwords[name[UserPrefix.Length..]] = password;
         }
     }

@@ -35,8 +35,8 @@ internal static partial class FileDescriptors
             ? null
             : string.Create(
                 CultureInfo.InvariantCulture,
-                $"the process may open {max} files and connections, and the last {reserve} are reserved for files "
-                + $"(quorate.reservedDescriptors). Raise the limit (ulimit -n, LimitNOFILE)");
+                $"the process is limited to {max} files and connections, "
+                + $"and the last {reserve} are reserved for files (quorate.reservedDescriptors). Raise the limit (ulimit -n, LimitNOFILE)");
     }
 
     /// <summary>Whether the next client would be refused. Counting the descriptors would take long with many connections.</summary>

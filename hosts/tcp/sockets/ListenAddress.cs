@@ -2,10 +2,12 @@ using System.Net.NetworkInformation;
 
 namespace Quorate.Hosts.Tcp;
 
-/// <summary>An address on which the server listens.</summary>
-/// <param name="Host">An IP address or a name of this machine; null, 0.0.0.0 or :: for all addresses of both families.</param>
+/// <summary>Represents an address on which the server listens.</summary>
+/// <param name="Host">
+/// A local IP address or host name. Use <see langword="null"/>, 0.0.0.0 or :: to listen on all IPv4 and IPv6 addresses.
+/// </param>
 /// <param name="Port">The port; 0 lets the system choose one.</param>
-/// <param name="Key">The configuration key of the port, for messages.</param>
+/// <param name="Key">The port's configuration key, for use in messages.</param>
 public sealed record ListenAddress(string? Host, int Port, string Key)
 {
     /// <summary>The <see cref="Key"/> of the port for members, which only a server line sets.</summary>
@@ -99,8 +101,8 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
         var allowed = (this with { Host = Restriction }).Resolve();
         var usable = Array.FindAll(addresses, address => IPAddress.IsLoopback(address) || allowed.Contains(address));
         if (usable.Length == 0)
-            throw new StartRefusedException($"clientPortAddress={Restriction} forbids {Host}. {AnotherHost()}: a line with only the "
-                + "client port fits each value of that key. Or remove the key, and restart a server that runs with it.");
+            throw new StartRefusedException($"clientPortAddress={Restriction} does not allow {Host}. {AnotherHost()}: a line with only the "
+                + "client port works with any value of that key. Alternatively, remove the key, and restart the server if it is running.");
         return usable;
     }
 
@@ -204,8 +206,8 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
 
     private string DescribeBindFailure(SocketException failure) => failure.SocketErrorCode switch
     {
-        SocketError.AddressNotAvailable => $"This machine has no address {Host}.{LateName()}{OtherId()} {AnotherHost()}.",
-        SocketError.AccessDenied => $"This user may not listen on port {Port}. Choose one above 1023: {AnotherPort()}.",
+        SocketError.AddressNotAvailable => $"This machine does not have the address {Host}.{LateName()}{OtherId()} {AnotherHost()}.",
+        SocketError.AccessDenied => $"This user is not permitted to listen on port {Port}. Choose one above 1023: {AnotherPort()}.",
         _ => $"Cannot listen on {this} ({Key}): {failure.Message}",
     };
 
@@ -218,7 +220,7 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
             _ => $"{Host} ({address})",
         };
         var user = UsedFor ?? "another process";
-        var exchange = IsListed ? " If the line exchanges two ports of this server, it holds both itself: undo that." : "";
+        var exchange = IsListed ? " If the line swaps two of this server's ports, the server itself is holding both: undo the swap." : "";
         var fact = $"Port {Port} on {place} is in use by {user}.";
         return new($"{fact}{OtherId()} Choose another port: {AnotherPort()}.{exchange}", cause) { Fact = fact };
     }
@@ -226,10 +228,11 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
     private string DescribeLookupFailure(Exception failure)
     {
         if (failure is SocketException { SocketErrorCode: SocketError.TryAgain })
-            return $"{Line ?? HostKey}: no name server answers for {Host}. Check the name servers, or put the name into /etc/hosts.";
+            return $"{Line ?? HostKey}: no name server responded for {Host}. Check the name servers, or add the name to /etc/hosts.";
         if (Line is not null)
-            return $"{Line}: the host {Host} does not exist, or leads to 0.0.0.0.{LateName()} {AnotherHost()}.";
-        return $"{HostKey}={Host}: no such host, or it is 0.0.0.0. Use an address or a name of this machine. A member waits for it.";
+            return $"{Line}: the host {Host} does not exist, or resolves to 0.0.0.0.{LateName()} {AnotherHost()}.";
+        return $"{HostKey}={Host}: no such host, or it resolves to 0.0.0.0. Use a local address or hostname. "
+            + "A cluster member waits for the name to resolve.";
     }
 
     private string Name => Line is null ? Key : $"the {Key} of {Line}";
@@ -239,15 +242,16 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
     {
         if (Line is null || IsListed)
             return "";
-        return $" {Line} may be the line of another server. {PeerFaults.SwappedIds} If only this one has a wrong id, correct myid and "
-            + "restart it. Otherwise:";
+        return $" {Line} may be another server's line. {PeerFaults.SwappedIds} If only this server has the wrong id, "
+            + "correct myid and restart it. Otherwise:";
     }
 
     private string LateName()
     {
         if (Line is null || IPAddress.TryParse(Host, out _))
             return "";
-        return " If the name is right, wait until DNS leads it to its machine, or correct DNS or /etc/hosts: a running member tries again.";
+        return " If the name is correct, wait until it resolves to the right machine, or correct DNS or /etc/hosts: "
+            + "a running member keeps retrying.";
     }
 
     /// <summary>Says where to set another port.</summary>
@@ -259,7 +263,7 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
             return $"{Name}, first with quorate members add on a running member, and then in the configuration";
         if (Line is null)
             return $"--{Key} PORT, or {Key}=PORT in the configuration";
-        return $"{Name}, in the configuration of every member";
+        return $"{Name}, in every member's configuration";
     }
 
     /// <summary>Says how to set another host.</summary>
@@ -269,7 +273,7 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
         if (isSetByKey)
         {
             var key = IsListed ? "clientPortAddress" : HostKey;
-            return $"Set {key} to an address of this machine, or to 0.0.0.0 to listen on all";
+            return $"Set {key} to a local address, or to 0.0.0.0 to listen on all addresses";
         }
         if (IsListed)
             return $"Correct {Line} with quorate members add";
@@ -278,10 +282,10 @@ public sealed record ListenAddress(string? Host, int Port, string Key)
         var isForPeers = Key == PeerKey;
         if (IsAlsoListed)
         {
-            var correction = $"Correct {Line} in the configuration, start the server, and give that line to quorate members add";
+            var correction = $"Correct {Line} in the configuration, start the server, and pass that line to quorate members add";
             return isForPeers ? $"{correction}; {ListenOnAll} instead" : correction;
         }
-        return isForPeers ? $"Correct {Line}; {ListenOnAll}" : $"Correct {Line}, or remove the host from its address for clients";
+        return isForPeers ? $"Correct {Line}; {ListenOnAll}" : $"Correct {Line}, or remove the host from its client address";
     }
 
     private IPAddress[] Resolve()

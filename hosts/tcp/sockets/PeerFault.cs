@@ -54,7 +54,7 @@ internal sealed record LinkFailure(PeerAddress Address, string Why, string? Reme
         : e is AuthenticationException ? new(address, e.Message, PeerFaults.CompareTls)
         : wasEndedByPeer ? new(address, PeerFaults.Describe(PeerFault.Incomplete), PeerFaults.CompareTls)
         : new(address, e is SocketException { SocketErrorCode: not SocketError.OperationAborted } ? e.Message.TrimEnd('.')
-            : "it does not answer", null)
+            : "it is not responding", null)
         { Error = (e as SocketException)?.SocketErrorCode ?? default };
 }
 
@@ -68,20 +68,20 @@ internal sealed record UnlistedCall(ServerId Id, string From, Instant At);
 internal static class PeerFaults
 {
     /// <summary>What to do if the TLS handshake fails, or the peer gives no reason.</summary>
-    public const string CompareTls = "The log of that server may say more. The first port in its server line must be its peer port, and "
-        + "none for clients or HTTP: correct a wrong line. If one uses TLS, sslQuorum must be the same on all members, "
-        + "and each needs a certificate for its host from a trusted authority. Also compare ssl.quorum.protocol, ciphersuites and crl.";
+    public const string CompareTls = "Check that server's log for details. The first port in its server line must be its peer port, "
+        + "not a client or HTTP port; correct the line if needed. If any member uses TLS, sslQuorum must be the same on all members, "
+        + "and each needs a certificate for its host from a trusted CA. Also compare ssl.quorum.protocol, ciphersuites and crl.";
 
     public const string RenewCertificate = "If that is not its peer port, correct its line. Otherwise give it a certificate for its host "
-        + "from a trusted authority. If it has a valid one, check the member that refuses it: its trust store, its clock, and with "
-        + "ssl.quorum.crl its access to the authority.";
+        + "from a trusted CA. If it has a valid one, check the member that rejects it: its trust store, its clock, "
+        + "and (with ssl.quorum.crl) whether it can reach the CA.";
 
-    public const string ShareSecret = "Give all members the same secret (quorate.peerSecretFile). A member reads a changed file itself. "
-        + "Restart those whose configuration you change.";
+    public const string ShareSecret = "Give all members the same secret (quorate.peerSecretFile). "
+        + "Members reload a changed file automatically. Restart any member whose configuration you change.";
 
     /// <summary>Comes before advice to change myid. Such members may serve, and would not start with another id than their data.</summary>
     public const string SwappedIds =
-        "If members have each other's ids, change no myid: stop them, and exchange their data folders, with myid and a dataLogDir.";
+        "If members have each other's ids, do not edit myid: stop them and swap their data directories, including myid and any dataLogDir.";
 
     /// <summary>Says what to do about a fault of the handshake with the server at the address of a member.</summary>
     /// <param name="fault">The fault.</param>
@@ -90,32 +90,34 @@ internal static class PeerFaults
     public static string Remedy(PeerFault fault, ServerId member, ServerId found) => fault switch
     {
         PeerFault.WrongMember =>
-            $"The server there has the id {found}. If that is the machine of member {found}, change no myid: correct the line "
-            + $"server.{member}, or its host in DNS or /etc/hosts. {SwappedIds} Otherwise: Write {member} into its myid and restart it.",
+            $"The server there has id {found}. If that is member {found}'s machine, do not edit myid: correct the line server.{member}, "
+            + $"or its host in DNS or /etc/hosts. {SwappedIds} Otherwise write {member} to its myid and restart it.",
         PeerFault.SecretMissing or PeerFault.SecretMismatch => ShareSecret,
-        PeerFault.AlreadyLinked => "If the myid of this server is wrong, correct it and restart. Run quorate status on that machine: if "
-            + "it lists other members than this one, it is of another ensemble, so correct its line. Otherwise one of the two is a copy: "
-            + "keep the one that runs at the address of their server line, and stop the other. If both do, keep the present data.",
-        PeerFault.WrongCertificate => "If the myid of this server is wrong, correct it and restart. Otherwise run quorate members list on "
-            + "that machine. If this server has moved from the host in that list, run quorate members add there with its new server "
-            + "line; without a majority, correct that line on all members and restart them. Else give it a certificate for that host.",
-        PeerFault.NotListed => "If this server is a member and has a leader, that one has missed changes of the members: give it the "
-            + "present server lines, and restart it. "
-            + "If this server was removed, stop it. If it is to be a member, run on the machine of one: "
-            + "quorate members add \"server.ID=HOST:PEERPORT:ELECTIONPORT;CLIENTPORT\". A new ensemble needs the same server lines on all.",
+        PeerFault.AlreadyLinked => "If this server's myid is wrong, correct it and restart. Run quorate status on that machine: "
+            + "if it lists different members than this one does, it belongs to another cluster, so correct its line. Otherwise one of the "
+            + "two is a copy: keep the one running at the address in their server line, and stop the other. If both are, "
+            + "keep the one with the current data.",
+        PeerFault.WrongCertificate => "If this server's myid is wrong, correct it and restart. Otherwise run quorate members list on that "
+            + "machine. If this server has moved from the host in that list, run quorate members add there with its new server line; "
+            + "without a majority, correct that line on all members and restart them. If it has not moved, "
+            + "give it a certificate for that host.",
+        PeerFault.NotListed => "If this server is a member and has a leader, the other server has missed membership changes: give it the "
+            + "current server lines, and restart it. If this server was removed, stop it. If it should be a member, run this on an "
+            + "existing member: quorate members add \"server.ID=HOST:PEERPORT:ELECTIONPORT;CLIENTPORT\". "
+            + "A new cluster needs the same server lines on all members.",
         PeerFault.Incomplete or PeerFault.UnexpectedTls => CompareTls,
-        PeerFault.UnknownProtocol => $"Stop the program that has this port, or correct the line server.{member}. {CompareTls}",
+        PeerFault.UnknownProtocol => $"Stop the process that is using this port, or correct the line server.{member}. {CompareTls}",
         PeerFault.VersionMismatch => "Run the same release on all members.",
-        _ => "The log of that server may say more.",
+        _ => "Check that server's log for details.",
     };
 
     public static string Describe(PeerFault fault) => fault switch
     {
-        PeerFault.Incomplete => "the connection ended during the handshake",
+        PeerFault.Incomplete => "the connection was closed during the handshake",
         PeerFault.UnknownProtocol => "the other side does not use Quorate's peer protocol",
         PeerFault.UnexpectedTls => "only one side uses TLS: sslQuorum must be the same on all members, unless portUnification=true",
         PeerFault.VersionMismatch => "the members use different versions of the peer protocol",
-        PeerFault.WrongMember => "another member was expected at this address: compare the server lines with the myid files",
+        PeerFault.WrongMember => "a different member was expected at this address: compare the server lines with the myid files",
         PeerFault.DuplicateId => "both members have the same id: compare the server lines with the myid files",
         PeerFault.SecretMissing => "only one of the members has a quorate.peerSecret",
         PeerFault.SecretMismatch => "the members have different values of quorate.peerSecret",
@@ -123,7 +125,7 @@ internal static class PeerFaults
             "the members are on different machines and cannot authenticate: set quorate.peerSecretFile or sslQuorum=true on "
             + "all members, or quorate.peerInsecure=true on a network that only members can reach",
         PeerFault.WrongCertificate =>
-            "the certificate does not name the host of the member's server line (ssl.quorum.hostnameVerification)",
+            "the certificate does not match the host in the member's server line (ssl.quorum.hostnameVerification)",
         PeerFault.NotListed => "the connecting server is not in the member list, and with TLS only members are accepted",
         PeerFault.AlreadyLinked => "another process with the same id is connected: two members have the same myid",
         PeerFault.TooManyHandshakes => "too many handshakes are in progress (quorate.maxPeerHandshakes)",

@@ -22,7 +22,7 @@ internal sealed class CertificateChange(TlsCertificates former, TlsCertificates 
             return null;
 
         // Only the operator knows whether the former certificate was the wrong one.
-        return new($"{Refusal(fault)} If they are right, and this member is cut off with the former ones, restart it.");
+        return new($"{Refusal(fault)} If they are correct, and the previous files leave this member cut off, restart it.");
     }
 
     /// <summary>Says why the files for clients must not replace those in use, and what to do; null if they may.</summary>
@@ -34,8 +34,8 @@ internal sealed class CertificateChange(TlsCertificates former, TlsCertificates 
             return new(Refusal(fault));
 
         // Only the operator knows whether clients expect the new certificate.
-        var why = $"{Refusal(fault)} If you change hosts or the authority, and clients are prepared for that, restart one "
-            + $"member after the other. Try a client after each restart, and run before it: quorate status --changing {KeyStoreKey}";
+        var why = $"{Refusal(fault)} If you are changing hosts or the CA, and clients are prepared for that, restart the members one at a "
+            + $"time. Test a client after each restart. Before each restart, run: quorate status --changing {KeyStoreKey}";
         return new(why, MayBePlanned: true);
     }
 
@@ -48,7 +48,7 @@ internal sealed class CertificateChange(TlsCertificates former, TlsCertificates 
         if (newFaults != X509ChainStatusFlags.NoError)
             return former.Describe(newFaults, next.Leaf);
         if (next.TryHandshake(then, ofCaller: now) is not null)
-            return "is offered with no TLS version or cipher suite that they allow";
+            return "is not offered with any TLS version or cipher suite that they allow";
         var isCheckedAlready = now.CheckRevocation && then.KeyStore == now.KeyStore;
         return then.CheckRevocation && !isCheckedAlready ? FindRevoked(next) : null;
     }
@@ -57,7 +57,7 @@ internal sealed class CertificateChange(TlsCertificates former, TlsCertificates 
     {
         if (MissingIssuer() is { } missing && missing != fault)
             fault += $". It {missing}";
-        return $"The certificate {next.Leaf.Subject} {fault}. Correct the files: {Guide}. A restart would use them as they are.";
+        return $"The certificate {next.Leaf.Subject} {fault}. Correct the files (see {Guide}). A restart would use them as they are.";
     }
 
     private string? FaultForMembers(string[] hosts)
@@ -65,7 +65,7 @@ internal sealed class CertificateChange(TlsCertificates former, TlsCertificates 
         if (LostHosts(hosts) is { } lost)
             return lost;
         if (TrustsOnlyItselfNow())
-            return $"is the only one in {next.TrustKey}, in the place of its authority, so this member would refuse the others";
+            return $"has replaced its CA as the only certificate in {next.TrustKey}, so this member would reject the others";
 
         var faultsBefore = former.Verify(former.Chain, ServerUsage, ClientUsage);
         var newFaults = next.Verify(next.Chain, ServerUsage, ClientUsage) & ~faultsBefore;
@@ -75,7 +75,7 @@ internal sealed class CertificateChange(TlsCertificates former, TlsCertificates 
         var wasTrusted = !faultsBefore.HasFlag(X509ChainStatusFlags.UntrustedRoot);
         var othersRefuseNext = former.Verify(next.Chain, ServerUsage, ClientUsage).HasFlag(X509ChainStatusFlags.UntrustedRoot);
         if (wasTrusted && othersRefuseNext && next.Distrusts(former.Chain))
-            return $"and {next.TrustKey} change the authority at once, which cuts this member off from those with the former files";
+            return $"and {next.TrustKey} switch CAs at the same time, which would cut this member off from members with the previous files";
         return null;
     }
 
@@ -92,7 +92,7 @@ internal sealed class CertificateChange(TlsCertificates former, TlsCertificates 
             return lost;
         // .NET does not check this, but Java does.
         if (MaySign(former.Leaf) && !MaySign(next.Leaf))
-            return "lacks the keyUsage digitalSignature, which clients require";
+            return "is missing the digitalSignature keyUsage, which clients require";
         if (!Lacks(former.Leaf, ServerUsage) && Lacks(next.Leaf, ServerUsage))
             return next.Describe(X509ChainStatusFlags.NotValidForUsage, next.Leaf);
 
@@ -128,7 +128,7 @@ internal sealed class CertificateChange(TlsCertificates former, TlsCertificates 
             return missing;
         if (TrustsBoth(former) || TrustsBoth(next))
             return null;
-        return $"has another authority than the former one, which is from {top.Issuer}, and {next.TrustKey} does not trust both";
+        return $"has a different CA than the previous one, which was issued by {top.Issuer}, and {next.TrustKey} does not trust both";
 
         bool TrustsBoth(TlsCertificates store) => !store.Distrusts(former.Chain) && !store.Distrusts(next.Chain);
     }
@@ -144,7 +144,7 @@ internal sealed class CertificateChange(TlsCertificates former, TlsCertificates 
     private string? LostHosts(string[] hosts)
     {
         var isLost = hosts.Any(former.IsFor) && !hosts.Any(next.IsFor);
-        return isLost ? $"does not name {string.Join(" or ", hosts)}" : null;
+        return isLost ? $"does not match {string.Join(" or ", hosts)}" : null;
     }
 
     /// <summary>Returns the hosts of the former certificate, of which the next must name one.</summary>

@@ -39,7 +39,7 @@ internal sealed class HandshakeStream(PendingSocket pending, Transport? transpor
     private async ValueTask<int> ReadInTurn(Memory<byte> buffer, CancellationToken cancel)
     {
         if (_received >= BytesMax)
-            throw new AuthenticationException($"it has more than {BytesMax >> 10} KiB");
+            throw new AuthenticationException($"it exceeds {BytesMax >> 10} KiB");
         var count = await Receive(buffer[..Math.Min(buffer.Length, BytesMax - _received)], cancel);
         _received += count;
         ThrowIfEnded(hasTurn: await _pending!.TakeTurn());
@@ -56,6 +56,6 @@ internal sealed class HandshakeStream(PendingSocket pending, Transport? transpor
     private void ThrowIfEnded(bool hasTurn)
     {
         if (!hasTurn || Socket.SafeHandle.IsClosed)
-            throw new OperationCanceledException("it took too long");
+            throw new OperationCanceledException("it timed out");
     }
 }

@@ -21,7 +21,7 @@ internal abstract class Reloadable(string source, bool isWatched)
     public bool IsWatched => isWatched;
 
     /// <summary>The sentence that follows advice to change the files, with a space before it; empty if they are watched.</summary>
-    public string Reminder => isWatched ? "" : " This server reads changed files only after systemctl reload quorate, or kill -HUP PID.";
+    public string Reminder => isWatched ? "" : " This server reloads changed files only after systemctl reload quorate, or kill -HUP PID.";
 
     /// <summary>Reads the value again if a file has changed. If that fails, the former value stays.</summary>
     /// <returns>Whether there is a new value.</returns>
@@ -120,7 +120,7 @@ internal sealed class Reloadable<T>(
         }
         catch (Exception e) when (e is not StartRefusedException)
         {
-            throw new StartRefusedException($"{name}: the content cannot be used ({e.Message.TrimEnd('.')}). Replace the file.", e);
+            throw new StartRefusedException($"{name}: the contents cannot be used ({e.Message.TrimEnd('.')}). Replace the file.", e);
         }
     }
 

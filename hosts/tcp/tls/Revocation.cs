@@ -21,7 +21,7 @@ namespace Quorate.Hosts.Tcp;
 internal static class Revocation
 {
     private const int AnswersMax = 100_000, CrlSign = 6, ParsedBytesMax = 64 << 10;
-    private const string NotSigned = "the authority has not signed it, or the signature depends on MD5 or on RSA below 1024 bits";
+    private const string NotSigned = "it is not signed by the CA, or the signature relies on MD5 or on RSA below 1024 bits";
 
     /// <summary>How long an answer of OCSP counts that does not say so itself.</summary>
     private static readonly TimeSpan DefaultValidity = TimeSpan.FromMinutes(15);
@@ -48,11 +48,11 @@ internal static class Revocation
             try
             {
                 if (await checks[i] is { } refusal && (refusal.IsRevoked || isDoubtEnough))
-                    return i == 0 ? refusal.Fault : $"is from {chain[i].Subject}, which {refusal.Fault}";
+                    return i == 0 ? refusal.Fault : $"was issued by {chain[i].Subject}, which {refusal.Fault}";
             }
             catch (Exception e) when (e is CryptographicException or ArgumentException or IOException or InvalidOperationException)
             {
-                return $"may be revoked: the addresses of the authority in {chain[i].Subject} are malformed";
+                return $"may be revoked: the CA URLs in {chain[i].Subject} are malformed";
             }
         return null;
     }
@@ -71,7 +71,7 @@ internal static class Revocation
         var serial = new BigInteger(certificate.SerialNumberBytes.ToArray());
         var sources = SourcesOf(certificate, serial, issuer, keepsAnswers: ageMax is not null);
         if (sources.Count == 0)
-            return Doubt("it names no revocation list for all reasons and no OCSP responder with HTTP");
+            return Doubt("it has no HTTP URL for an OCSP responder or for a CRL that covers all revocation reasons");
 
         // One source is enough, but a slow one may know more.
         var asked = sources.ConvertAll(source => source.Refresh(ageMax ?? TimeSpan.Zero));
@@ -83,12 +83,12 @@ internal static class Revocation
         if (answers.Any(answer => answer.Revoked.Contains(KeyOf(serial.ToByteArray()))))
             return ("has been revoked", true);
         if (answers.Length == 0 || cancel.IsCancellationRequested)
-            return Doubt(asked[0].Query.Exception?.InnerException?.Message ?? "its authority does not answer");
+            return Doubt(asked[0].Query.Exception?.InnerException?.Message ?? "its CA is not responding");
         if (answers.Any(static answer => answer.Expires > DateTime.UtcNow))
             return null;
         if (answers[^1].Expires == default)
-            return Doubt("its authority does not know it");
-        return Doubt("the last answer of its authority has expired");
+            return Doubt("its CA does not recognize it");
+        return Doubt("the last response from its CA has expired");
 
         TimeSpan TimeLeft(TimeSpan age) => age < queryTimeout ? queryTimeout - age : TimeSpan.Zero;
 
@@ -151,7 +151,7 @@ internal static class Revocation
             {
                 var answer = await Task.Run(query);
                 if (answer.Issued > DateTime.UtcNow + ClockSkew)
-                    throw new FormatException("its date is in the future: compare the clocks of this machine and of the authority");
+                    throw new FormatException("it is dated in the future: check for clock skew between this machine and the CA");
                 newest = newest?.With(answer) ?? answer;
                 return newest;
             }
@@ -159,9 +159,9 @@ internal static class Revocation
             {
                 var why = e.Message;
                 if (e is HttpRequestException { HttpRequestError: HttpRequestError.ConfigurationLimitExceeded })
-                    why = $"it exceeds {Http.MaxResponseContentBufferSize >> 10} KiB. "
-                        + "Up to 32 MiB, that limit grows with the server's memory";
-                throw new IOException($"{url} gives no valid answer ({why.TrimEnd('.')})", e);
+                    why = $"it exceeds {Http.MaxResponseContentBufferSize >> 10} KiB. This limit scales with the server's memory, "
+                        + "up to 32 MiB";
+                throw new IOException($"{url} did not return a valid response ({why.TrimEnd('.')})", e);
             }
         }, TimeSpan.Zero);
     }
@@ -174,7 +174,7 @@ internal static class Revocation
         if (!IsSigned(list.CertificateList, issuer, content))
             throw new FormatException(NotSigned);
         if (issuer.GetKeyUsage() is { } usages && !usages[CrlSign])
-            throw new FormatException("the certificate of the authority lacks the keyUsage cRLSign");
+            throw new FormatException("the CA certificate is missing the cRLSign keyUsage");
         if (!IsCompleteFor(list, points, isAuthority))
             throw new FormatException("it is not the complete list for this certificate");
 
@@ -232,7 +232,7 @@ internal static class Revocation
         if (PemEncoding.TryFindUtf8(bytes.Span, out var pem)
             && Base64.DecodeFromUtf8InPlace(bytes.Span[pem.Base64Data], out var length) is OperationStatus.Done)
             return bytes[pem.Base64Data][..length];
-        throw new FormatException("it is no revocation list");
+        throw new FormatException("it is not a revocation list");
     }
 
     private static Asn1Object ReadField(AsnReader reader)
@@ -260,14 +260,14 @@ internal static class Revocation
         if (bytes.Length > ParsedBytesMax)
             throw new FormatException("it is too large");
         if (new OcspResp(bytes).GetResponseObject() is not BasicOcspResp response)
-            throw new FormatException("it refuses the request");
+            throw new FormatException("it rejected the request");
         var signers = response.GetCerts().Where(IsDelegate).Append(issuer);
         if (!signers.Any(signer => IsSigned(Asn1Object.FromByteArray(response.GetEncoded()), signer)))
-            throw new FormatException($"{NotSigned}. A responder needs a current certificate from it, with the usage OCSPSigning");
+            throw new FormatException($"{NotSigned}. A responder needs a current certificate from the CA with the OCSPSigning usage");
 
         var entries = Array.FindAll(response.Responses, entry => IsAsked(entry.GetCertID()));
         if (entries.Length == 0 || entries.Append<IX509Extension>(response).Any(static it => it.GetCriticalExtensionOids()?.Count > 0))
-            throw new FormatException("it is about other certificates, or has a critical extension");
+            throw new FormatException("it covers other certificates, or has a critical extension");
 
         // If the entries contradict each other, the worst counts.
         var isRevoked = entries.Any(static entry => entry.GetCertStatus() is RevokedStatus);

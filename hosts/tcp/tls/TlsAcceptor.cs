@@ -16,7 +16,7 @@ internal sealed class TlsAcceptor(TlsOptions options, TimeSpan timeout, ILogger 
         var dismissed = pending.Dismissed;
         var below = new HandshakeStream(pending);
         var stream = new SslStream(below);
-        var handshake = new TlsHandshake(options, Certificates, "it has no certificate (ssl.clientAuth=need)");
+        var handshake = new TlsHandshake(options, Certificates, "it presented no certificate (ssl.clientAuth=need)");
         try
         {
             await handshake.Run(
@@ -46,7 +46,7 @@ internal sealed class TlsAcceptor(TlsOptions options, TimeSpan timeout, ILogger 
             return refusal;
         if (handshake.HasBegun)
             return $"the TLS handshake failed: {TlsHandshake.ReasonOf(problem)}";
-        return problem is AuthenticationException ? "it does not use TLS on a port with TLS" : null;
+        return problem is AuthenticationException ? "it sent plaintext to a TLS port" : null;
     }
 
     private static ReadOnlyMemory<byte> IdentitiesOf(X509Certificate2? certificate)

@@ -9,7 +9,7 @@ internal sealed class TlsCertificates
     public const string KeyStoreKey = "ssl.keyStore.location";
 
     public const string ServerUsage = "1.3.6.1.5.5.7.3.1", ClientUsage = "1.3.6.1.5.5.7.3.2";
-    public const string Guide = "hosts/docs/operating/security.md, Replace certificates and secrets";
+    public const string Guide = "hosts/docs/operating/security.md, Secret and certificate rotation";
 
     private const string AnyUsage = "2.5.29.37.0", NetscapeType = "2.16.840.1.113730.1.1";
     private const string Md5WithRsa = "1.2.840.113549.1.1.4", Sha1WithRsa = "1.2.840.113549.1.1.5", Sha1WithEcdsa = "1.2.840.10045.4.1";
@@ -77,7 +77,7 @@ internal sealed class TlsCertificates
     /// <summary>The configuration key of the trusted authorities.</summary>
     public string TrustKey { get; }
 
-    public string Untrusted => $"is not from a trusted authority ({TrustKey})";
+    public string Untrusted => $"was not issued by a trusted CA ({TrustKey})";
 
     /// <summary>Whether this is the certificate of the client port, and lacks a key usage that clients require.</summary>
     public bool IsRefusedByClients { get; }
@@ -143,8 +143,8 @@ internal sealed class TlsCertificates
         var sent = context.IntermediateCertificates;
         var bytes = sent.Append(Leaf).Sum(static it => it.RawDataMemory.Length);
         if (sent.Count >= ChainScreen.LengthMax || bytes > ChainBytesMax)
-            throw new StartRefusedException($"{_keyStore}: the chain of {Leaf.Subject} has more than "
-                + $"{ChainScreen.LengthMax} certificates or 32 KiB, the limits of Java and of members. Use a smaller one.");
+            throw new StartRefusedException($"{_keyStore}: the chain for {Leaf.Subject} exceeds {ChainScreen.LengthMax} certificates or 32 "
+                + "KiB, the limits that Java and members enforce. Use a shorter chain.");
         return context;
 
         bool IsRootWithTwin(X509Certificate2 root) =>
@@ -177,13 +177,13 @@ internal sealed class TlsCertificates
     {
         if (TryHandshake(options) is not { } fault)
             return;
-        var failure = $"{_keyStore}: no TLS handshake succeeds with {Leaf.Subject}";
+        var failure = $"{_keyStore}: cannot complete a TLS handshake with {Leaf.Subject}";
         var isDueToSuites = options.CipherSuites is not null && TryHandshake(options with { CipherSuites = null }) is null;
         if (isDueToSuites)
         {
             var keyType = Leaf.GetRSAPublicKey() is null ? "ECDSA" : "RSA";
-            throw new StartRefusedException($"{failure}, because OpenSSL here lacks the {prefix}ciphersuites, or they need another key. "
-                + $"Use another key, or add the suite TLS_ECDHE_{keyType}_WITH_AES_256_GCM_SHA384.");
+            throw new StartRefusedException($"{failure}, because the system's OpenSSL does not support the {prefix}ciphersuites, "
+                + $"or they need a different key type. Use another key, or add the suite TLS_ECDHE_{keyType}_WITH_AES_256_GCM_SHA384.");
         }
         throw new StartRefusedException($"{failure} ({fault}). Use ECDSA with P-256 or P-384, or RSA with 2048 bits or more, signed with "
             + "SHA-256. If the file has a better key, remove this one.");
@@ -234,9 +234,10 @@ internal sealed class TlsCertificates
             return null;
         var interim = new TlsCertificates(options, PeerOptions.TlsPrefix, kept: Chain);
         interim.InheritLastTrusted(this);
-        var why = $"The member at {refusal.Address} refuses the new certificate {next.Leaf.Subject}, so only the new trust store is in "
-            + $"use ({refusal.Why}). Do not restart this server. If the certificate does not name the host of this member, replace it. "
-            + $"Otherwise put its authority into {TrustKey} on all members; this server then takes it. Or put the former one back.";
+        var why = $"The member at {refusal.Address} rejects the new certificate {next.Leaf.Subject}, so only the new trust store is in use "
+            + $"({refusal.Why}). Do not restart this server. If the certificate does not match this member's host, replace it. "
+            + $"Otherwise add its CA to {TrustKey} on all members, and this server will start using it. Alternatively, "
+            + "restore the previous certificate.";
         return (interim, why);
     }
 
@@ -299,14 +300,14 @@ internal sealed class TlsCertificates
         _ when faults.HasFlag(X509ChainStatusFlags.NotSignatureValid) => DescribeUntrusted(certificate),
         _ when faults.HasFlag(X509ChainStatusFlags.NotTimeValid) => DescribeDates(certificate),
         _ when faults.HasFlag(X509ChainStatusFlags.NotValidForUsage) =>
-            "is not valid for this use: keyUsage, extendedKeyUsage, nsCertType or requireExplicitPolicy forbids that, in this certificate "
-            + "or in that of an authority above it (an extendedKeyUsage needs serverAuth for a server, clientAuth for a client, and both "
-            + "for a member; anyExtendedKeyUsage alone permits nothing)",
+            "is not valid for this use: keyUsage, extendedKeyUsage, nsCertType or requireExplicitPolicy forbids it, in this certificate or "
+            + "in a CA certificate above it (an extendedKeyUsage needs serverAuth for a server, clientAuth for a client, "
+            + "and both for a member; anyExtendedKeyUsage alone permits nothing)",
         _ when faults.HasFlag(X509ChainStatusFlags.HasWeakSignature) =>
-            "depends on MD5, on RSA or DSA below 1024 bits, or on a curve below 224 bits. Issue a new one",
+            "relies on MD5, on RSA or DSA below 1024 bits, or on a curve below 224 bits. Issue a new one",
         _ when faults.HasFlag(X509ChainStatusFlags.InvalidBasicConstraints) =>
             "depends on an issuer whose basicConstraints lack CA:true, or forbid a chain of this length",
-        X509ChainStatusFlags.HasNotSupportedCriticalExtension => "depends on a critical extension that is unknown",
+        X509ChainStatusFlags.HasNotSupportedCriticalExtension => "depends on an unknown critical extension",
         _ => $"is not valid: {faults}",
     };
 
@@ -314,8 +315,8 @@ internal sealed class TlsCertificates
     {
         if (!Policy.CustomTrustStore.Any(it => it.Subject == certificate.Issuer))
             return Untrusted;
-        return $"{Untrusted}, although one has the name of its issuer: the keys differ, or an extension is malformed, or key identifiers "
-            + "are missing";
+        return $"{Untrusted}, although a trusted CA has the same name as its issuer: the keys differ, an extension is malformed, "
+            + "or key identifiers are missing";
     }
 
     private string DescribeDates(X509Certificate2 certificate)
@@ -323,15 +324,15 @@ internal sealed class TlsCertificates
         if (certificate.NotAfter < DateTime.Now)
             return "has expired";
         if (certificate.NotBefore > DateTime.Now)
-            return "is not valid yet (compare the clocks)";
-        return $"depends on an authority that has expired, or is not valid yet (in its chain or in {TrustKey})";
+            return "is not valid yet (check for clock skew)";
+        return $"depends on a CA certificate that has expired or is not valid yet (in its chain or in {TrustKey})";
     }
 
     /// <summary>Describes why a member with this trust store would refuse the certificate, apart from its dates; otherwise null.</summary>
     public string? FaultAsMember(string? host)
     {
         if (host is not null && !IsFor(host))
-            return $"does not name {host}";
+            return $"does not match {host}";
         return Describe(Verify(Chain, ServerUsage, ClientUsage) & ~X509ChainStatusFlags.NotTimeValid, Leaf);
     }
 
@@ -347,15 +348,15 @@ internal sealed class TlsCertificates
         if (Expires > now + WarnBefore)
             return null;
 
-        var verb = Expires <= now ? "has expired" : "expires";
+        var verb = Expires <= now ? "expired" : "expires";
         var when = FormattableString.Invariant($"{verb} on {Expires.UtcDateTime:yyyy-MM-dd}");
         if (_trustEndsFirst)
-            return $"{_trustStore}: the last authority, {_firstToExpire.Subject}, {when}. After that date, no certificate "
-                + "is accepted. Add a new authority to that file, and issue new certificates with it.";
+            return $"{_trustStore}: the last CA certificate, {_firstToExpire.Subject}, {when}. After that date, "
+                + "no certificate is accepted. Add a new CA to that file, and issue new certificates from it.";
         if (_firstToExpire == Leaf)
-            return $"{_keyStore}: the certificate {when}. Replace the file; the server reads it again.";
-        return $"{_keyStore}: its authority {_firstToExpire.Subject} {when}. Get a chain with a renewed one, or change the authority: "
-            + $"{Guide}.";
+            return $"{_keyStore}: the certificate {when}. Replace the file; the server will reload it.";
+        return $"{_keyStore}: its CA certificate {_firstToExpire.Subject} {when}. Obtain a chain with a renewed CA certificate, "
+            + $"or switch CAs (see {Guide}).";
     }
 
     /// <summary>Whether the certificates would outlast a restart, so that a warning of their expiry need not hold one up.</summary>
@@ -369,14 +370,14 @@ internal sealed class TlsCertificates
         if (Leaf.NotBefore > now)
             return $"{_keyStore}: the certificate is not valid yet. Check the clock, or replace the file.";
         if (IsRefusedByClients)
-            return $"{_keyStore}: the certificate lacks the key usage serverAuth or digitalSignature, so clients refuse "
-                + "it. An nsCertType must include server. Replace the file; the server reads it again.";
+            return $"{_keyStore}: the certificate is missing the serverAuth or digitalSignature key usage, so clients reject it. "
+                + "An nsCertType must include server. Replace the file; the server will reload it.";
         if (WasOfOtherMember)
-            return $"{_keyStore}: the certificate names only other members ({string.Join(", ", HostsOf(Leaf))}), so "
-                + "clients refuse it. If myid is right, replace the file; the server reads it again.";
+            return $"{_keyStore}: the certificate matches only other members ({string.Join(", ", HostsOf(Leaf))}), so clients reject it. "
+                + "If myid is correct, replace the file; the server will reload it.";
         if (_distrustsLast)
-            return $"{_trustStore}: the changed file refuses the last client, and has accepted no other. If that is a mistake, "
-                + "correct the file. Otherwise connect a client with a trusted certificate to this server.";
+            return $"{_trustStore}: the changed file rejects the most recent client, and no other client has been accepted since. "
+                + "If that is a mistake, correct the file. Otherwise connect a client with a trusted certificate to this server.";
         return null;
     }
 
@@ -466,5 +467,5 @@ internal sealed class TlsCertificates
     }
 
     private static string? PasswordOf(string? password, string? file) =>
-        file is null ? password : ConfigFiles.ReadFile(file, $"The file with the password, {file},").TrimEnd('\r', '\n');
+        file is null ? password : ConfigFiles.ReadFile(file, $"The password file {file}").TrimEnd('\r', '\n');
 }

@@ -8,8 +8,8 @@ namespace Quorate.Hosts.Tcp;
 internal static partial class TlsFiles
 {
     private const int LineEndBytesMax = 8, InvalidPassword = unchecked((int)0x80070056);
-    private const string OddProtection = ".NET reads nothing that RC4, scrypt, SHA-224 or a shortened SHA-512 protects.";
-    private const string OddCurve = "the key has a compressed point or explicit parameters. In that case replace it by the output of: "
+    private const string OddProtection = ".NET cannot read data protected with RC4, scrypt, SHA-224 or truncated SHA-512.";
+    private const string OddCurve = "the key has a compressed point or explicit parameters. In that case replace it with the output of: "
         + "openssl pkey -ec_conv_form uncompressed -ec_param_enc named_curve -in KEY -out NEWFILE";
 
     /// <summary>Reads the server's own certificate with its key, and the intermediate certificates.</summary>
@@ -39,8 +39,9 @@ internal static partial class TlsFiles
             {
                 [] => throw new FormatException("the file is empty"),
                 [0xfe, 0xed, 0xfe, 0xed, ..] => Jks(bytes, password, key, wantsKey),
-                [0xce, 0xce, 0xce, 0xce, ..] => throw new FormatException("only Java reads the format JCEKS. Convert it: keytool "
-                    + $"-importkeystore -srckeystore {path} -destkeystore {Path.ChangeExtension(path, ".p12")} -deststoretype PKCS12"),
+                [0xce, 0xce, 0xce, 0xce, ..] => throw new FormatException("only Java can read the JCEKS format. Convert it: "
+                    + $"keytool -importkeystore -srckeystore {path} -destkeystore "
+                    + $"{Path.ChangeExtension(path, ".p12")} -deststoretype PKCS12"),
                 _ when text.Contains("-BEGIN ", StringComparison.OrdinalIgnoreCase) => Pem(text, password, key, wantsKey),
                 _ => wantsKey ? Pkcs12(bytes, password, key) : WithoutChains(Pkcs12(bytes, password, key), bytes, password),
             };
@@ -49,7 +50,7 @@ internal static partial class TlsFiles
         catch (Exception e)   // the readers of JKS and ASN.1 throw many types for a damaged file, some with a stack trace
         {
             throw new StartRefusedException($"{key}.location={path}: {e.Message.Split('\n')[0].TrimEnd('.')}."
-                + (e is UnauthorizedAccessException ? $" It must be a file that the user {FolderAccess.UserName} may read." : ""), e);
+                + (e is UnauthorizedAccessException ? $" It must be a file that the user {FolderAccess.UserName} can read." : ""), e);
         }
     }
 
@@ -60,19 +61,19 @@ internal static partial class TlsFiles
         var blocks = PemBlock().Matches(Regex.Replace(text, @"(?mi)^[ \t]*(// .*|(#|//)(?>.*?-BEGIN ).*-END .*)", "#"))
             .Select(static it => (Label: it.Groups[1].Value.ToUpperInvariant(), Body: it.Groups[2].Value)).ToArray();
         if (!wantsKey && blocks.DistinctBy(static block => block.Body.TrimStart().AsSpan().ContainsAny(' ', '\t')).Count() > 1)
-            throw new FormatException("some blocks have spaces in their Base64, as from an indentation, so ZooKeeper would not trust them. "
-                + "Remove the spaces, or those blocks");
+            throw new FormatException("some blocks have spaces in their Base64, perhaps from indentation, "
+                + "so ZooKeeper would not trust them. Remove the spaces, or those blocks");
         X509Certificate2Collection all = [.. blocks.Where(static block => block.Label.EndsWith("CERTIFICATE", StringComparison.Ordinal))
             .Select(block => LoadCertificate(FromBase64(block.Body), isAuthority: !wantsKey))];
         var (label, body) = blocks.FirstOrDefault(static block => block.Label.EndsWith("PRIVATE KEY", StringComparison.Ordinal));
         if (!wantsKey || label is null || all.Count == 0)
             return all;
         if (body.Contains("DEK-Info", StringComparison.Ordinal))
-            throw new FormatException("the private key has OpenSSL's legacy encryption. Keep the certificates in the file, and "
-                + "replace the key by the output of: openssl pkcs8 -topk8 -in FILE");
+            throw new FormatException("the private key uses OpenSSL's legacy encryption. Keep the certificates in the file, "
+                + "and replace the key with the output of: openssl pkcs8 -topk8 -in FILE");
         var secret = FromBase64(body);
         if (secret is not [0x30, ..] || !AsnDecoder.TryReadEncodedValue(secret, AsnEncodingRules.BER, out _, out _, out _, out _))
-            throw new FormatException(FaultOfKeyType(all[0]) ?? "the private key is damaged, or is not PKCS#8, PKCS#1 or SEC 1");
+            throw new FormatException(FaultOfKeyType(all[0]) ?? "the private key is corrupt, or is not PKCS#8, PKCS#1 or SEC 1");
 
         // ZooKeeper reads PKCS#8 under any label. It has an algorithm: first if it is encrypted, and otherwise after a version.
         var fields = new AsnReader(secret, AsnEncodingRules.BER).ReadSequence();
@@ -81,7 +82,7 @@ internal static partial class TlsFiles
         if (isEncrypted && string.IsNullOrEmpty(password))
             throw new FormatException($"the private key is encrypted. Set {key}.password, or {key}.passwordPath");
         if (isEncrypted && HasOddProtection(secret))
-            throw new FormatException($"{OddProtection} Replace the key in the file by the output of: "
+            throw new FormatException($"{OddProtection} Replace the key in the file with the output of: "
                 + "openssl pkcs8 -topk8 -provider legacy -provider default -in FILE -out NEWFILE");
         return WithKey(all, PemEncoding.WriteString(label, secret), isEncrypted ? password : null, key);
     }
@@ -94,8 +95,8 @@ internal static partial class TlsFiles
             return certificate;
         var marks = new AsnReader(appended, AsnEncodingRules.BER).ReadSequence();
         return ListsClients(Asn1Tag.Sequence) != false && ListsClients(new(TagClass.ContextSpecific, 0, true)) != true ? certificate
-            : throw new FormatException($"{certificate.Subject} is marked as not trusted for clients, and such marks do not count here. "
-                + "Remove its block. To trust it, replace the block by its output of: openssl x509");
+            : throw new FormatException($"{certificate.Subject} is marked as not trusted for clients, but Quorate does not support such "
+                + "trust settings. Remove its block. To trust it, replace the block with the output of: openssl x509");
 
         bool? ListsClients(Asn1Tag tag) => !marks.HasData || marks.PeekTag() != tag ? null
             : Regex.IsMatch(Convert.ToHexString(marks.ReadEncodedValue().Span), "06082B06010505070302|0604551D2500");   // clientAuth, any
@@ -123,7 +124,7 @@ internal static partial class TlsFiles
         var paddingLength = -text.Count(static it => !char.IsWhiteSpace(it)) & 3;
         var padded = text + new string('=', paddingLength);
         if (!System.Buffers.Text.Base64.IsValid(padded))
-            throw new FormatException("the text between a BEGIN line and the next END line is not only Base64. Copy the file again");
+            throw new FormatException("the text between a BEGIN line and the next END line is not valid Base64. Copy the file again");
         return Convert.FromBase64String(padded);
     }
 
@@ -142,17 +143,17 @@ internal static partial class TlsFiles
                 // It may belong to the next one.
             }
         throw new FormatException(FaultOfKeyType(all[0])
-            ?? $"{(password is null ? "" : $"{key}.password is wrong, or ")}the private key belongs to none of the certificates"
-                + " (then put the matching pair into the file), or " + (all[0].GetKeyAlgorithm() is "1.2.840.10045.2.1" ? OddCurve
-                    : ".NET cannot read it, as an RSA key without two primes of equal length. Then make a new key"));
+            ?? $"{(password is null ? "" : $"{key}.password is wrong, or ")}the private key matches none of the certificates (if so, "
+                + "put the matching pair in the file), or " + (all[0].GetKeyAlgorithm() is "1.2.840.10045.2.1" ? OddCurve
+                    : ".NET cannot read it, for example an RSA key without two primes of equal length. In that case generate a new key"));
     }
 
     public static string? FaultOfKeyType(X509Certificate2 own) =>
         own.GetKeyAlgorithm() is "1.2.840.10045.2.1" && own.Extensions.OfType<X509KeyUsageExtension>().Any(static it =>
             (it.KeyUsages & (X509KeyUsageFlags.KeyAgreement | X509KeyUsageFlags.DigitalSignature)) == X509KeyUsageFlags.KeyAgreement)
-            ? "the keyUsage of the certificate has keyAgreement, and lacks digitalSignature. Issue one with digitalSignature"
+            ? "the certificate's keyUsage has keyAgreement but not digitalSignature. Issue one with digitalSignature"
         : own.GetKeyAlgorithm() is "1.2.840.113549.1.1.1" or "1.2.840.10045.2.1" ? null
-        : $"the certificate has a key of the type {own.PublicKey.Oid.FriendlyName ?? own.GetKeyAlgorithm()}. Use RSA or ECDSA";
+        : $"the certificate has a key of type {own.PublicKey.Oid.FriendlyName ?? own.GetKeyAlgorithm()}. Use RSA or ECDSA";
 
     /// <summary>Looks for the encoded identifiers of algorithms that .NET lacks, since it fails as for a wrong password.</summary>
     /// <remarks>In the order of the pattern: RC4, HMAC with the three hashes, the hashes themselves, and scrypt.</remarks>
@@ -179,8 +180,8 @@ internal static partial class TlsFiles
         }
         catch (IOException) when (isIntact)
         {
-            throw new FormatException("the key has another password than the JKS file. Give it the same: keytool -keypasswd -keystore FILE "
-                + "-alias NAME");
+            throw new FormatException(
+                "the key and the JKS file have different passwords. Make them the same: keytool -keypasswd -keystore FILE -alias NAME");
         }
         catch (IOException) when (bytes.Length - bytes.AsSpan().TrimEnd("\r\n"u8).Length is > 0 and <= LineEndBytesMax)
         {
@@ -189,8 +190,8 @@ internal static partial class TlsFiles
         }
         catch (Exception e) when (e is IOException or OutOfMemoryException or ArgumentException)   // the reader believes any length
         {
-            throw new FormatException($"{key}.password is wrong for this JKS file, or the file is damaged or has bytes "
-                + $"after its end ({e.GetBaseException().Message})", e);
+            throw new FormatException($"{key}.password is wrong for this JKS file, "
+                + $"or the file is corrupt or has trailing bytes ({e.GetBaseException().Message})", e);
         }
     }
 
@@ -205,12 +206,12 @@ internal static partial class TlsFiles
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
-            throw new FormatException(bytes is not [0x30, ..] ? "the file is not PEM or PKCS#12 or JKS"
+            throw new FormatException(bytes is not [0x30, ..] ? "the file is not PEM, PKCS#12 or JKS"
                 : !AsnDecoder.TryReadEncodedValue(bytes, AsnEncodingRules.BER, out _, out _, out _, out _) ? "the file is incomplete"
                 : HasOddProtection(bytes) ? $"{OddProtection} Convert the file: keytool -importkeystore -srckeystore FILE -destkeystore "
-                    + "NEWFILE. If it is no trust store, or has no key, this works too: openssl pkcs12 -legacy -in FILE -out NEWFILE. "
-                    + "That writes PEM, in which the authorities above a key would be trusted"
-                : e.HResult == InvalidPassword ? $"{key}.password is wrong or missing, or the file is damaged"
+                    + "NEWFILE. If it is not a trust store, or has no key, this works too: openssl pkcs12 -legacy -in FILE -out NEWFILE. "
+                    + "That writes PEM, in which the CAs above a key would be trusted"
+                : e.HResult == InvalidPassword ? $"{key}.password is wrong or missing, or the file is corrupt"
                 : FaultOfKeys(bytes, password), e);
         }
     }
@@ -223,11 +224,11 @@ internal static partial class TlsFiles
             var all = X509CertificateLoader.LoadPkcs12Collection(
                 bytes, password, loaderLimits: new(Pkcs12LoaderLimits.DangerousNoLimits) { IgnorePrivateKeys = true });
             return all.Select(FaultOfKeyType).FirstOrDefault(static fault => fault is not null)
-                ?? $"a key is damaged, or has another cipher than AES or 3DES (export the file again), or {OddCurve}";
+                ?? $"a key is corrupt, or uses a cipher other than AES or 3DES (export the file again), or {OddCurve}";
         }
         catch (CryptographicException)
         {
-            return "the file is not PEM or PKCS#12 or JKS, or is damaged";
+            return "the file is not PEM, PKCS#12 or JKS, or is corrupt";
         }
     }
 

@@ -4,7 +4,7 @@ namespace Quorate.Hosts.Tcp;
 /// <param name="options">The options of the port.</param>
 /// <param name="source">The certificates.</param>
 /// <param name="missing">The refusal of a side without a certificate.</param>
-internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificates> source, string missing = "it has no certificate")
+internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificates> source, string missing = "it presented no certificate")
 {
     private const int SubjectMax = 256;
 
@@ -26,7 +26,8 @@ internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificate
 
     /// <summary>Runs the handshake behind a <see cref="ChainScreen"/>.</summary>
     public Task Run(Func<Task> authenticate) => new ChainScreen(_certificates.Policy.CustomTrustStore, (subject, isTooLong) => Refusal =
-        About(isTooLong ? $"is in a chain of more than {ChainScreen.LengthMax}" : _certificates.Untrusted, subject)).Run(authenticate);
+        About(isTooLong ? $"is in a chain of more than {ChainScreen.LengthMax} certificates" : _certificates.Untrusted, subject))
+        .Run(authenticate);
 
     /// <summary>Returns the options of the accepting side. Called when the client's first message has arrived.</summary>
     public SslServerAuthenticationOptions AuthenticationOptions()
@@ -63,7 +64,7 @@ internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificate
     public static string ReasonOf(Exception e)
     {
         var cause = e.GetBaseException();
-        return cause is ObjectDisposedException ? "it took too long" : cause.Message.TrimEnd('.');
+        return cause is ObjectDisposedException ? "it timed out" : cause.Message.TrimEnd('.');
     }
 
     /// <summary>Records why the other side is refused, and returns that as an exception.</summary>
@@ -86,7 +87,7 @@ internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificate
             throw Refuse(fault);
         if (client is not null && Certificate is { } shown && !TlsCertificates.Names(shown, client.ToString())
             && !await HostConnector.OnOwnThread(() => NamesHostOf(shown, client)).WaitAsync(cancel))
-            throw Refuse(About($"names neither {client} nor the host name of that address (ssl.clientHostnameVerification)")!);
+            throw Refuse(About($"matches neither {client} nor its reverse DNS name (ssl.clientHostnameVerification)")!);
         if (Certificate is not null)
             _certificates.RecordTrusted(_chain);
     }
@@ -106,7 +107,7 @@ internal sealed class TlsHandshake(TlsOptions options, Reloadable<TlsCertificate
     {
         var former = Interlocked.Exchange(ref _certificates, source.Current);
         if (former != _certificates && _certificates.Verify(_chain).HasFlag(X509ChainStatusFlags.UntrustedRoot))
-            return Task.FromResult(About($"is no longer from a trusted authority ({_certificates.TrustKey})"));
+            return Task.FromResult(About($"was issued by a CA that is no longer trusted ({_certificates.TrustKey})"));
         _certificates.RecordTrusted(_chain);
         return FindRevoked(AgeForExisting, TimeSpan.FromSeconds(1), isDoubtEnough: false, CancellationToken.None);
     }

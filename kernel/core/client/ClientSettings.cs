@@ -53,7 +53,7 @@ internal sealed record ClientSettings
     {
         Demand(Servers >= 1, "Servers must be at least 1");
         Demand(SessionTimeout > TimeSpan.Zero && SessionTimeout.TotalMilliseconds <= int.MaxValue,
-            "SessionTimeout must fit into 31 bits of milliseconds");
+            "SessionTimeout must fit in 31 bits of milliseconds");
         Demand(ClockDrift is >= 0 and < 1_000_000, "ClockDrift must be below a million");
         Demand(MaxOutstandingRequests is >= 1 and <= 1 << 30, "MaxOutstandingRequests must be 1 to 1,073,741,824");
         Demand(WaitingBytesMax >= 0 && WatchesMax >= 0 && CredentialsMax >= 0, "bounds must not be negative");

@@ -1,15 +1,17 @@
 namespace Quorate;
 
-/// <summary>What a call says about the instance that got it.</summary>
+/// <summary>Specifies what a call's outcome indicates about the health of the instance.</summary>
 public enum CallOutcome
 {
-    /// <summary>The instance answered, even if it refused the request. If it was ejected from load balancing, it returns.</summary>
+    /// <summary>The instance responded, even if it rejected the request. An ejected instance is restored to load balancing.</summary>
     Succeeded,
-    /// <summary>The instance reported an error of its own, or the connection broke. Three in a row eject it.</summary>
+    /// <summary>
+    /// The instance reported an internal error, or the connection was dropped. Three consecutive failures eject the instance.
+    /// </summary>
     Failed,
     /// <summary>
-    /// The caller could not connect, or the call timed out. This ejects the instance at once. It counts as <see cref="Failed"/> if the
-    /// instance has recently answered a call that began after this call.
+    /// The caller could not connect, or the call timed out. This ejects the instance immediately. However, it is treated as
+    /// <see cref="Failed"/> if the instance recently responded to a call that started after this one.
     /// </summary>
     Unreachable,
 }

@@ -1,12 +1,12 @@
 namespace Quorate;
 
-/// <summary>What an instance of a service says about itself.</summary>
+/// <summary>Specifies the status that a service instance advertises.</summary>
 public enum ServiceStatus
 {
-    /// <summary>The instance takes calls.</summary>
+    /// <summary>The instance is accepting calls.</summary>
     Ready,
-    /// <summary>The instance gets calls only while no ready instance can take them.</summary>
+    /// <summary>The instance receives calls only when no ready instance can handle them.</summary>
     NotReady,
-    /// <summary>The instance stops in order. Callers forget it at once.</summary>
+    /// <summary>The instance is shutting down gracefully. Callers drop it immediately.</summary>
     Draining,
 }

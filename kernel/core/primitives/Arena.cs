@@ -1,14 +1,15 @@
 namespace Quorate.Kernel;
 
-/// <summary>The position and length of bytes in an <see cref="Arena"/>.</summary>
+/// <summary>Represents a byte range in an <see cref="Arena"/>.</summary>
 public readonly record struct Slice(int Offset, int Length);
 
 /// <summary>
-/// A growing buffer for bytes that are needed together: they are appended, addressed as slices, and all removed by <see cref="Clear"/>.
+/// Represents a growable buffer for bytes that share a lifetime. Bytes are appended, addressed as slices, and discarded together by
+/// <see cref="Clear"/>.
 /// </summary>
 /// <remarks>
-/// Spans from an arena are valid until the next append, because the array may grow. Slices are valid until <see cref="Clear"/>. The arena
-/// keeps its size up to a limit, so a steady load allocates nothing.
+/// Spans are valid until the next append, because the array may be reallocated. Slices are valid until <see cref="Clear"/> is called. The
+/// arena retains its capacity up to a limit, so it does not allocate under steady load.
 /// </remarks>
 public sealed class Arena
 {
@@ -17,7 +18,8 @@ public sealed class Arena
     private long _removed;
 
     /// <summary>
-    /// Creates an arena of <paramref name="initial"/> bytes. <see cref="Clear"/> releases arrays larger than <paramref name="kept"/> bytes.
+    /// Initializes a new instance of the <see cref="Arena"/> class with a capacity of <paramref name="initial"/> bytes. <see cref="Clear"/>
+    /// releases arrays larger than <paramref name="kept"/> bytes.
     /// </summary>
     public Arena(int initial = 4096, int kept = 4 << 20)
     {
@@ -36,7 +38,7 @@ public sealed class Arena
 
     internal Span<byte> this[Slice slice] => _bytes.AsSpan(slice.Offset, slice.Length);
 
-    /// <summary>All appended bytes.</summary>
+    /// <summary>Gets all appended bytes.</summary>
     public ReadOnlySpan<byte> Written => _bytes.AsSpan(0, Length);
 
     /// <summary>Appends a copy of <paramref name="bytes"/>.</summary>

@@ -1,13 +1,13 @@
 namespace Quorate.Kernel;
 
-/// <summary>The id of a member (ZooKeeper's <c>myid</c>), 1 to 255.</summary>
+/// <summary>Represents a member ID (ZooKeeper's <c>myid</c>), from 1 to 255.</summary>
 public readonly record struct ServerId(byte Value)
 {
     /// <inheritdoc/>
     public override string ToString() => Value.ToString(CultureInfo.InvariantCulture);
 }
 
-/// <summary>The id of a client connection to a server, never reused while the server runs; 0 is none.</summary>
+/// <summary>Identifies a client connection. IDs are never reused while the server is running; 0 means no connection.</summary>
 public readonly record struct ConnectionId(ulong Value)
 {
     /// <summary>No connection.</summary>
@@ -17,25 +17,25 @@ public readonly record struct ConnectionId(ulong Value)
     public override string ToString() => Value.ToString(CultureInfo.InvariantCulture);
 }
 
-/// <summary>A Raft term. It is also the epoch of all zxids assigned by its leader.</summary>
+/// <summary>Represents a Raft term. It is also the epoch of all zxids assigned by its leader.</summary>
 public readonly record struct Term(uint Value) : IComparable<Term>
 {
-    /// <summary>The next term.</summary>
+    /// <summary>Gets the next term.</summary>
     public Term Next => new(checked(Value + 1));
 
     /// <inheritdoc/>
     public int CompareTo(Term other) => Value.CompareTo(other.Value);
 
-    /// <summary>Whether <paramref name="a"/> is older than <paramref name="b"/>.</summary>
+    /// <summary>Determines whether <paramref name="a"/> is older than <paramref name="b"/>.</summary>
     public static bool operator <(Term a, Term b) => a.Value < b.Value;
 
-    /// <summary>Whether <paramref name="a"/> is newer than <paramref name="b"/>.</summary>
+    /// <summary>Determines whether <paramref name="a"/> is newer than <paramref name="b"/>.</summary>
     public static bool operator >(Term a, Term b) => a.Value > b.Value;
 
-    /// <summary>Whether <paramref name="a"/> is not newer than <paramref name="b"/>.</summary>
+    /// <summary>Determines whether <paramref name="a"/> is not newer than <paramref name="b"/>.</summary>
     public static bool operator <=(Term a, Term b) => a.Value <= b.Value;
 
-    /// <summary>Whether <paramref name="a"/> is not older than <paramref name="b"/>.</summary>
+    /// <summary>Determines whether <paramref name="a"/> is not older than <paramref name="b"/>.</summary>
     public static bool operator >=(Term a, Term b) => a.Value >= b.Value;
 
     /// <inheritdoc/>

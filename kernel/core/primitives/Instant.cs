@@ -1,7 +1,7 @@
 namespace Quorate.Kernel;
 
-/// <summary>An instant on the monotonic clock of a computer, in ticks of 100 ns since an arbitrary origin.</summary>
-/// <remarks>Instants of different computers cannot be compared.</remarks>
+/// <summary>Represents an instant on a machine's monotonic clock, in 100 ns ticks since an arbitrary origin.</summary>
+/// <remarks>Instants from different machines are not comparable.</remarks>
 public readonly record struct Instant(long Ticks) : IComparable<Instant>
 {
     /// <summary>An instant that is never reached, used for a deadline that is not set.</summary>
@@ -19,19 +19,19 @@ public readonly record struct Instant(long Ticks) : IComparable<Instant>
     /// <summary>Returns the instant <paramref name="span"/> after this one; <see cref="Never"/> stays <see cref="Never"/>.</summary>
     public static Instant operator +(Instant at, TimeSpan span) => at == Never ? Never : new(at.Ticks + span.Ticks);
 
-    /// <summary>Returns the time between two instants of the same clock.</summary>
+    /// <summary>Returns the time elapsed between two instants on the same clock.</summary>
     public static TimeSpan operator -(Instant later, Instant earlier) => new(later.Ticks - earlier.Ticks);
 
-    /// <summary>Whether <paramref name="a"/> is before <paramref name="b"/>.</summary>
+    /// <summary>Determines whether <paramref name="a"/> is before <paramref name="b"/>.</summary>
     public static bool operator <(Instant a, Instant b) => a.Ticks < b.Ticks;
 
-    /// <summary>Whether <paramref name="a"/> is after <paramref name="b"/>.</summary>
+    /// <summary>Determines whether <paramref name="a"/> is after <paramref name="b"/>.</summary>
     public static bool operator >(Instant a, Instant b) => a.Ticks > b.Ticks;
 
-    /// <summary>Whether <paramref name="a"/> is not after <paramref name="b"/>.</summary>
+    /// <summary>Determines whether <paramref name="a"/> is not after <paramref name="b"/>.</summary>
     public static bool operator <=(Instant a, Instant b) => a.Ticks <= b.Ticks;
 
-    /// <summary>Whether <paramref name="a"/> is not before <paramref name="b"/>.</summary>
+    /// <summary>Determines whether <paramref name="a"/> is not before <paramref name="b"/>.</summary>
     public static bool operator >=(Instant a, Instant b) => a.Ticks >= b.Ticks;
 
     /// <inheritdoc/>

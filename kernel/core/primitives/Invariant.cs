@@ -22,15 +22,19 @@ internal static class Invariant
     public static void Broken(string? expression) => throw new BrokenInvariantException(expression ?? "unreachable");
 }
 
-/// <summary>The exception for a broken invariant. The state can no longer be trusted, so the server must stop.</summary>
+/// <summary>
+/// The exception that is thrown when an invariant is violated. The state can no longer be trusted, so the server must stop.
+/// </summary>
 public sealed class BrokenInvariantException : Exception
 {
-    /// <summary>Creates an exception with the broken condition.</summary>
+    /// <summary>Initializes a new instance of the <see cref="BrokenInvariantException"/> class with the violated condition.</summary>
     public BrokenInvariantException(string expression) : base("Invariant broken: " + expression) { }
 
-    /// <summary>Creates an exception without a condition.</summary>
+    /// <summary>Initializes a new instance of the <see cref="BrokenInvariantException"/> class.</summary>
     public BrokenInvariantException() : this("unnamed") { }
 
-    /// <summary>Creates an exception with the broken condition and its cause.</summary>
+    /// <summary>
+    /// Initializes a new instance of the <see cref="BrokenInvariantException"/> class with the violated condition and an inner exception.
+    /// </summary>
     public BrokenInvariantException(string expression, Exception inner) : base("Invariant broken: " + expression, inner) { }
 }

@@ -1,11 +1,11 @@
 namespace Quorate;
 
-/// <summary>The id of a client session; 0 is none.</summary>
+/// <summary>Identifies a client session; 0 means no session.</summary>
 public readonly record struct SessionId(long Value)
 {
     /// <summary>No session.</summary>
     public static readonly SessionId None;
 
-    /// <summary>Returns ZooKeeper's format: hexadecimal with 0x.</summary>
+    /// <summary>Returns the ID in ZooKeeper's format: hexadecimal with a 0x prefix.</summary>
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"0x{Value:x}");
 }

@@ -2,9 +2,9 @@ using Quorate.Kernel;
 
 namespace Quorate;
 
-/// <summary>A transaction id: the epoch (the Raft term) in the high 32 bits, and a counter in the low 32 bits.</summary>
+/// <summary>Represents a transaction ID: the epoch (the Raft term) in the high 32 bits, and a counter in the low 32 bits.</summary>
 /// <remarks>
-/// Zxids are compared as signed 64-bit numbers, as in ZooKeeper. They follow from the log alone (docs/design/statemachine.md#zxids).
+/// Zxids are compared as signed 64-bit integers, as in ZooKeeper. They are derived solely from the log (docs/design/statemachine.md#zxids).
 /// </remarks>
 public readonly record struct Zxid(long Value) : IComparable<Zxid>
 {
@@ -25,18 +25,18 @@ public readonly record struct Zxid(long Value) : IComparable<Zxid>
     /// <inheritdoc/>
     public int CompareTo(Zxid other) => Value.CompareTo(other.Value);
 
-    /// <summary>Whether <paramref name="a"/> is before <paramref name="b"/>.</summary>
+    /// <summary>Determines whether <paramref name="a"/> is before <paramref name="b"/>.</summary>
     public static bool operator <(Zxid a, Zxid b) => a.Value < b.Value;
 
-    /// <summary>Whether <paramref name="a"/> is after <paramref name="b"/>.</summary>
+    /// <summary>Determines whether <paramref name="a"/> is after <paramref name="b"/>.</summary>
     public static bool operator >(Zxid a, Zxid b) => a.Value > b.Value;
 
-    /// <summary>Whether <paramref name="a"/> is not after <paramref name="b"/>.</summary>
+    /// <summary>Determines whether <paramref name="a"/> is not after <paramref name="b"/>.</summary>
     public static bool operator <=(Zxid a, Zxid b) => a.Value <= b.Value;
 
-    /// <summary>Whether <paramref name="a"/> is not before <paramref name="b"/>.</summary>
+    /// <summary>Determines whether <paramref name="a"/> is not before <paramref name="b"/>.</summary>
     public static bool operator >=(Zxid a, Zxid b) => a.Value >= b.Value;
 
-    /// <summary>Returns ZooKeeper's format: hexadecimal with 0x.</summary>
+    /// <summary>Returns the ID in ZooKeeper's format: hexadecimal with a 0x prefix.</summary>
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"0x{Value:x}");
 }

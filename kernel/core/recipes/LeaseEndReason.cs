@@ -1,20 +1,20 @@
 namespace Quorate;
 
-/// <summary>The reasons for which a lock, a leadership or the wait for it has ended.</summary>
+/// <summary>Specifies why a lease, or an attempt to acquire one, ended.</summary>
 public enum LeaseEndReason : byte
 {
-    /// <summary>Not ended.</summary>
+    /// <summary>The lease has not ended.</summary>
     None,
-    /// <summary>The owner released it.</summary>
+    /// <summary>The owner released the lease.</summary>
     Released,
-    /// <summary>It was not acquired before the timeout.</summary>
+    /// <summary>The lease was not acquired before the timeout.</summary>
     TimedOut,
-    /// <summary>The fence was reached: the session may have expired, and another contender may have acquired the lock.</summary>
+    /// <summary>The lease deadline passed. The session may have expired, and another contender may have acquired the lock.</summary>
     Fenced,
     /// <summary>Another client deleted the contender's znode.</summary>
     Deleted,
-    /// <summary>The session has ended.</summary>
+    /// <summary>The session has expired or been closed.</summary>
     SessionOver,
-    /// <summary>The service refused a required request. The error code has the reason.</summary>
+    /// <summary>The service rejected a required request. The error code indicates why.</summary>
     Refused,
 }

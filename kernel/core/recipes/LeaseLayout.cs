@@ -1,10 +1,12 @@
 namespace Quorate;
 
-/// <summary>The naming schemes of queue znodes, for compatibility with other client libraries in the same queue.</summary>
+/// <summary>Specifies how queue znodes are named, so that a queue can be shared with other client libraries.</summary>
 public enum LeaseLayout : byte
 {
-    /// <summary>Names of Curator's LeaderLatch, InterProcessMutex and InterProcessReadWriteLock: <c>_c_UUID-latch-0000000000</c>.</summary>
+    /// <summary>
+    /// The naming scheme used by Curator's LeaderLatch, InterProcessMutex and InterProcessReadWriteLock: <c>_c_UUID-latch-0000000000</c>.
+    /// </summary>
     Curator,
-    /// <summary>The names of kazoo's Election, Lock, ReadLock and WriteLock: <c>UUID__lock__0000000000</c>.</summary>
+    /// <summary>The naming scheme used by kazoo's Election, Lock, ReadLock and WriteLock: <c>UUID__lock__0000000000</c>.</summary>
     Kazoo,
 }

@@ -1,6 +1,6 @@
 namespace Quorate;
 
-/// <summary>The states of a registration.</summary>
+/// <summary>Specifies the state of a registration.</summary>
 public enum RegistrationState : byte
 {
     /// <summary>The znode is being created or checked.</summary>
@@ -9,7 +9,7 @@ public enum RegistrationState : byte
     Registered,
     /// <summary>The znode belongs to another session. The registration waits until it is deleted.</summary>
     Blocked,
-    /// <summary>A server refused the registration, and a retry would not help.</summary>
+    /// <summary>A server rejected the registration, and retrying would not help.</summary>
     Refused,
     /// <summary>The registration was released, and its znode is deleted.</summary>
     Released,

@@ -1,16 +1,16 @@
 namespace Quorate;
 
 // docs/protocol.md#error-codes lists the codes that this server sends, and when.
-/// <summary>The error codes of ZooKeeper's protocol.</summary>
+/// <summary>Defines the ZooKeeper protocol error codes.</summary>
 public enum ErrorCode
 {
     /// <summary>No error.</summary>
     Ok = 0,
     /// <summary>The server failed.</summary>
     SystemError = -1,
-    /// <summary>An operation of a multi was not executed because an earlier one failed.</summary>
+    /// <summary>An operation in a multi was not executed because an earlier one failed.</summary>
     RuntimeInconsistency = -2,
-    /// <summary>The data are inconsistent.</summary>
+    /// <summary>The data is inconsistent.</summary>
     DataInconsistency = -3,
     /// <summary>The connection was lost. Only clients report this.</summary>
     ConnectionLoss = -4,
@@ -24,17 +24,17 @@ public enum ErrorCode
     BadArguments = -8,
     /// <summary>The session does not exist.</summary>
     UnknownSession = -12,
-    /// <summary>The new quorum of a reconfig is not connected.</summary>
+    /// <summary>A quorum of the new configuration is not connected.</summary>
     NewConfigNoQuorum = -13,
-    /// <summary>Another reconfig is in progress.</summary>
+    /// <summary>Another reconfiguration is in progress.</summary>
     ReconfigInProgress = -14,
     /// <summary>The znode does not exist.</summary>
     NoNode = -101,
-    /// <summary>The client lacks the permission.</summary>
+    /// <summary>The client does not have the required permission.</summary>
     NoAuth = -102,
     /// <summary>The version does not match.</summary>
     BadVersion = -103,
-    /// <summary>Ephemerals cannot have children.</summary>
+    /// <summary>Ephemeral znodes cannot have children.</summary>
     NoChildrenForEphemerals = -108,
     /// <summary>The znode already exists.</summary>
     NodeExists = -110,
@@ -50,11 +50,11 @@ public enum ErrorCode
     SessionMoved = -118,
     /// <summary>The server is read-only.</summary>
     NotReadOnly = -119,
-    /// <summary>A local session cannot create ephemerals.</summary>
+    /// <summary>A local session cannot create ephemeral znodes.</summary>
     EphemeralOnLocalSession = -120,
-    /// <summary>The watch does not exist.</summary>
+    /// <summary>The exception that is thrown when a watch does not exist.</summary>
     NoWatcher = -121,
-    /// <summary>Reconfig is disabled.</summary>
+    /// <summary>Reconfiguration is disabled.</summary>
     ReconfigDisabled = -123,
     /// <summary>The server requires authentication.</summary>
     SessionClosedRequireSaslAuth = -124,

@@ -1,15 +1,15 @@
 namespace Quorate.Kernel;
 
-/// <summary>The kinds of data at the start of a receive buffer.</summary>
+/// <summary>Specifies the kind of data at the start of a receive buffer.</summary>
 public enum FrameKind : byte
 {
     /// <summary>An incomplete frame: receive more bytes.</summary>
     NeedMore,
-    /// <summary>A whole frame.</summary>
+    /// <summary>A complete frame.</summary>
     Frame,
-    /// <summary>A four-letter word instead of the first frame, with its arguments.</summary>
+    /// <summary>A four-letter word and its arguments, sent instead of the first frame.</summary>
     FourLetterWord,
-    /// <summary>Invalid data: close the connection. <see cref="FrameSplitter.Fault"/> has the reason.</summary>
+    /// <summary>Invalid data: close the connection. See <see cref="FrameSplitter.Fault"/> for the reason.</summary>
     Bad,
 }
 
@@ -18,9 +18,8 @@ public enum FrameKind : byte
 /// (docs/protocol.md#frames). A connection may start with a four-letter word instead (docs/semantics.md#four-letter-words).
 /// </summary>
 /// <remarks>
-/// A length is checked as soon as its four bytes have arrived, so a frame that is too long closes the connection before its payload is
-/// received. Only the first four bytes of a connection can be a four-letter word. Later, such text is read as a length that is far too
-/// large.
+/// The length prefix is validated as soon as its four bytes arrive, so an oversized frame closes the connection before its payload is
+/// received. Only the first four bytes on a connection can be a four-letter word. After that, such text is parsed as an oversized length.
 /// </remarks>
 public struct FrameSplitter(int frameBytesMax)
 {
@@ -30,12 +29,12 @@ public struct FrameSplitter(int frameBytesMax)
     private readonly int _max = frameBytesMax;
     private bool _begun;
 
-    /// <summary>Why the last result was <see cref="FrameKind.Bad"/>; otherwise null.</summary>
+    /// <summary>Gets the reason the last result was <see cref="FrameKind.Bad"/>, or <see langword="null"/> for any other result.</summary>
     public string? Fault { get; private set; }
 
     /// <summary>Finds the next frame or four-letter word in a receive buffer.</summary>
-    /// <param name="buffered">The received and not yet consumed bytes, oldest first.</param>
-    /// <param name="start">The position of the frame's payload or of the word.</param>
+    /// <param name="buffered">The bytes received but not yet consumed, oldest first.</param>
+    /// <param name="start">The offset of the payload or word.</param>
     /// <param name="length">The length of the payload or word.</param>
     /// <param name="consumed">The number of bytes to remove from the buffer afterwards; 0 unless a frame or a word was found.</param>
     public FrameKind Next(ReadOnlySpan<byte> buffered, out int start, out int length, out int consumed)

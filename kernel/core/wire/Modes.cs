@@ -1,22 +1,22 @@
 namespace Quorate;
 
 // These are the flags of a create on the wire. The operation matters, too: docs/protocol.md#create-modes.
-/// <summary>The kinds of znodes.</summary>
+/// <summary>Specifies the kind of znode.</summary>
 public enum ZnodeKind
 {
     /// <summary>Exists until it is deleted.</summary>
     Persistent = 0,
-    /// <summary>Deleted at the end of the session that created it.</summary>
+    /// <summary>Deleted when the session that created it expires or is closed.</summary>
     Ephemeral = 1,
-    /// <summary>Persistent, with a number appended to its name.</summary>
+    /// <summary>Persistent, with a sequence number appended to its name.</summary>
     PersistentSequential = 2,
-    /// <summary>Ephemeral, with a number appended to its name.</summary>
+    /// <summary>Ephemeral, with a sequence number appended to its name.</summary>
     EphemeralSequential = 3,
-    /// <summary>Deleted some time after its last child; created by createContainer.</summary>
+    /// <summary>Deleted some time after its last child is removed; created by createContainer.</summary>
     Container = 4,
-    /// <summary>Deleted when it has had no children and no changes for its time to live; created by createTTL.</summary>
+    /// <summary>Deleted after remaining unmodified and childless for its time to live (TTL); created by createTTL.</summary>
     PersistentTtl = 5,
-    /// <summary>Persistent with a time to live, and with a number appended to its name.</summary>
+    /// <summary>Persistent with a TTL, and with a sequence number appended to its name.</summary>
     PersistentSequentialTtl = 6,
 }
 
@@ -29,7 +29,7 @@ internal enum AddWatchMode
     Recursive = 1,
 }
 
-/// <summary>The watches that removeWatches and checkWatches refer to.</summary>
+/// <summary>Specifies which watches removeWatches and checkWatches apply to.</summary>
 public enum WatcherType
 {
     /// <summary>The one-shot watch set by getChildren.</summary>

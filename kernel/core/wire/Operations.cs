@@ -1,6 +1,6 @@
 namespace Quorate;
 
-/// <summary>The request types of ZooKeeper 3.9 (docs/protocol.md#operations).</summary>
+/// <summary>Defines the ZooKeeper 3.9 request types (docs/protocol.md#operations).</summary>
 public enum OpCode
 {
     /// <summary>A watch event, sent only by servers.</summary>
@@ -33,7 +33,7 @@ public enum OpCode
     Multi = 14,
     /// <summary>Creates a znode and returns its path and Stat.</summary>
     Create2 = 15,
-    /// <summary>Changes the membership of the ensemble.</summary>
+    /// <summary>Changes the cluster membership.</summary>
     Reconfig = 16,
     /// <summary>Checks whether a watch is set.</summary>
     CheckWatches = 17,
@@ -49,15 +49,15 @@ public enum OpCode
     MultiRead = 22,
     /// <summary>Adds an authenticated identity to the connection.</summary>
     Auth = 100,
-    /// <summary>Sets the watches again after a reconnect.</summary>
+    /// <summary>Restores watches after a reconnect.</summary>
     SetWatches = 101,
     /// <summary>A step of a SASL exchange.</summary>
     Sasl = 102,
-    /// <summary>Lists the session's ephemerals.</summary>
+    /// <summary>Lists the session's ephemeral znodes.</summary>
     GetEphemerals = 103,
     /// <summary>Counts all descendants.</summary>
     GetAllChildrenNumber = 104,
-    /// <summary>Sets the watches again after a reconnect, including persistent ones.</summary>
+    /// <summary>Restores watches, including persistent watches, after a reconnect.</summary>
     SetWatches2 = 105,
     /// <summary>Sets a persistent watch.</summary>
     AddWatch = 106,
@@ -65,7 +65,7 @@ public enum OpCode
     WhoAmI = 107,
     /// <summary>Opens a session. Created by the server from a ConnectRequest.</summary>
     CreateSession = -10,
-    /// <summary>Ends the session.</summary>
+    /// <summary>Closes the session.</summary>
     CloseSession = -11,
     /// <summary>An error in a multi's results.</summary>
     Error = -1,

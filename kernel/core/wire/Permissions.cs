@@ -1,6 +1,6 @@
 namespace Quorate;
 
-/// <summary>The permission bits of an ACL entry. Unknown higher bits are stored and returned unchanged.</summary>
+/// <summary>Defines the permission bits of an ACL entry. Unknown higher bits are stored and returned unchanged.</summary>
 [Flags]
 public enum Permissions
 {

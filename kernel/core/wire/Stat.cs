@@ -1,33 +1,33 @@
 namespace Quorate;
 
-/// <summary>The metadata of a znode that clients see, 68 bytes on the wire. Times are in milliseconds since 1970.</summary>
+/// <summary>Represents a znode's client-visible metadata (68 bytes on the wire). Times are in milliseconds since the Unix epoch.</summary>
 /// <remarks>
-/// All values are as clients see them: <see cref="Cversion"/> counts the creates and deletes of children, and <see cref="EphemeralOwner"/>
-/// is 0 for containers and TTL znodes.
+/// All values are as seen by clients: <see cref="Cversion"/> counts child creations and deletions, and <see cref="EphemeralOwner"/> is 0
+/// for containers and TTL znodes.
 /// </remarks>
 public readonly record struct Stat
 {
-    /// <summary>The zxid that created the znode.</summary>
+    /// <summary>Gets or initializes the zxid that created the znode.</summary>
     public required Zxid Czxid { get; init; }
-    /// <summary>The zxid that last changed the data.</summary>
+    /// <summary>Gets or initializes the zxid that last changed the data.</summary>
     public required Zxid Mzxid { get; init; }
-    /// <summary>When the znode was created.</summary>
+    /// <summary>Gets or initializes the time the znode was created.</summary>
     public required long Ctime { get; init; }
-    /// <summary>When the data were last changed.</summary>
+    /// <summary>Gets or initializes the time the data was last modified.</summary>
     public required long Mtime { get; init; }
-    /// <summary>The number of changes of the data.</summary>
+    /// <summary>Gets or initializes the number of changes to the data.</summary>
     public required int Version { get; init; }
-    /// <summary>The number of creates and deletes of children.</summary>
+    /// <summary>Gets or initializes the number of child creations and deletions.</summary>
     public required int Cversion { get; init; }
-    /// <summary>The number of changes of the ACL.</summary>
+    /// <summary>Gets or initializes the number of changes to the ACL.</summary>
     public required int Aversion { get; init; }
-    /// <summary>The session that owns an ephemeral; none for other znodes.</summary>
+    /// <summary>Gets or initializes the session that owns the znode, or 0 if the znode is not ephemeral.</summary>
     public required SessionId EphemeralOwner { get; init; }
-    /// <summary>The length of the data; 0 for null.</summary>
+    /// <summary>Gets or initializes the data length, or 0 if the data is <see langword="null"/>.</summary>
     public required int DataLength { get; init; }
-    /// <summary>The number of direct children.</summary>
+    /// <summary>Gets or initializes the number of direct children.</summary>
     public required int NumChildren { get; init; }
-    /// <summary>The zxid that last created or deleted a child.</summary>
+    /// <summary>Gets or initializes the zxid that last created or deleted a child.</summary>
     public required Zxid Pzxid { get; init; }
 
     /// <summary>Writes the 68 bytes.</summary>

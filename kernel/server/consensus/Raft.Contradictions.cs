@@ -52,7 +52,7 @@ internal sealed partial class Raft
     }
 
     private void FailAsContradicted(LogIndex index) =>
-        Fail($"The log of this member differs from a majority's at entry {index}: its disk or its memory is damaged. "
+        Fail($"This member's log differs from the majority's at entry {index}: its disk or memory is corrupt. "
             + RecoveryText.Replace);
 
     /// <summary>

@@ -184,8 +184,8 @@ internal sealed partial class Raft
     {
         if (_responseFlags != ResponseFlags.Contradicts)
             _trace.Log(LogSeverity.Warning, 0,
-                $"The log of leader {Leader} differs from this member's at entry {here.Index}: one of them is damaged. "
-                + "The one that contradicts a majority will stop.");
+                $"The log of leader {Leader} differs from this member's at entry {here.Index}: one of them is corrupt. "
+                + "The member that disagrees with the majority will stop.");
         _responseFlags = ResponseFlags.Contradicts;
         _hint = here;
     }

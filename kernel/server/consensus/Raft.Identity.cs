@@ -45,8 +45,8 @@ internal sealed partial class Raft
         if (Recognizes(from, message.Sender))
             return IsProvisional || IsTakenFromProvisional(message.Kind);
         if (!_peers.Links.HasWarned(from))
-            _peers.Links.Warn(from, $"Member {from} belongs to another ensemble. Its frames are dropped. "
-                + "Check its address, its data folder, and that both have the same server lines.");
+            _peers.Links.Warn(from, $"Member {from} belongs to a different cluster. Dropping its frames. "
+                + "Check its address, its data directory, and that both have the same server lines.");
         return false;
     }
 

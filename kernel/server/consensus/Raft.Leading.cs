@@ -115,7 +115,7 @@ internal sealed partial class Raft
             AbandonTransfer(now);
         if (Role == Role.Leader && through >= _stalls.CommitDeadline(StallTimeout))
         {
-            StepDown("nothing was committed for two election timeouts, although followers respond", now);
+            StepDown("nothing was committed for two election timeouts, although followers are responding", now);
             _electionTimer.Postpone(StallTimeout);   // members that may do better start first
             _timeout.ObserveFailure(now.Instant);    // if none does, the disks need more time
         }

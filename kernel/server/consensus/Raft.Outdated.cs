@@ -49,7 +49,7 @@ internal sealed partial class Raft
         if (notice.DiskId != Identity.DiskId || MayLackEntries)
             return;
         if (_outdatedDisks.CheckNotice(from, notice.Acknowledged, end, now.Instant))
-            Failure = $"Member {from} knows that this member had acknowledged entry {notice.Acknowledged.Index}, "
+            Failure = $"Member {from} reports that this member had acknowledged entry {notice.Acknowledged.Index}, "
                 + $"but the log ends at entry {end.Index}. {RecoveryText.Outdated}";
     }
 

@@ -2,7 +2,7 @@ using Quorate.Kernel.Storage;
 
 namespace Quorate.Kernel.Consensus;
 
-/// <summary>The repair of members that lost entries which they may have acknowledged (docs/design.md#damaged-members).</summary>
+/// <summary>The repair of members that lost entries which they may have acknowledged (docs/design.md#corrupt-members).</summary>
 /// <remarks>
 /// A member whose tail mark is lost cannot tell what it acknowledged. Its votes and acknowledgements do not count until it holds everything
 /// up to the last index of a leader that a quorum without this member has confirmed after the first contact. That quorum shares a member
@@ -106,7 +106,7 @@ internal sealed partial class Raft
         {
             peer.Repair.Begin(response.RepairToken, Log.Last, RequestReadIndex());
             _trace.Log(LogSeverity.Warning, 0,
-                $"Member {peer.Id} may have lost acknowledged entries. It does not count for majorities until it has all entries again.");
+                $"Member {peer.Id} may have lost acknowledged entries. It does not count toward a majority until it has caught up.");
         }
         peer.Repair.Match = response.Matched;
     }

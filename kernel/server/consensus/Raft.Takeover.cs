@@ -61,8 +61,8 @@ internal sealed partial class Raft
         if (IsImportRejected)
             return;
         IsImportRejected = true;
-        _trace.Log(LogSeverity.Warning, 0, $"{reason} This member copies its files to {RecoveryText.SetAsideFolder}, and takes the state "
-            + "of the ensemble. When the ensemble has your data, check that folder with quorate inspect and delete it.");
+        _trace.Log(LogSeverity.Warning, 0, $"{reason} Copying this member's files to {RecoveryText.SetAsideFolder} and adopting the "
+            + "cluster's state. Once the cluster has your data, check that directory with quorate inspect and delete it.");
         BecomeFollower(Term, Role == Role.Follower ? Leader : default, now);
     }
 
@@ -88,7 +88,7 @@ internal sealed partial class Raft
     private void RejectImportIfReplaced(LogIndex index, Term term, ClockReading now)
     {
         if (index <= Committed && term > Log.TermAt(Committed) && IsCommitAssumed)
-            RejectImport("The state of this member differs from the ensemble's: it has applied transactions of its ZooKeeper server "
+            RejectImport("This member's state differs from the cluster's: it applied transactions from its ZooKeeper server "
                 + "that a majority did not have, and that were never acknowledged.", now);
     }
 }

@@ -79,7 +79,7 @@ internal sealed partial class Raft
     {
         Invariant.Holds(Role == Role.Leader && !IsTransferring);
         _transfer = new(successor.Id, now.Instant + _settings.ElectionTimeout);
-        _trace.Log(LogSeverity.Information, 0, $"Transferring the leadership of term {Term} to member {successor.Id}.");
+        _trace.Log(LogSeverity.Information, 0, $"Transferring leadership of term {Term} to member {successor.Id}.");
         Failpoints?.Pass(Failpoint.TransferBegun);
     }
 
@@ -93,7 +93,7 @@ internal sealed partial class Raft
         BeginTransfer(preferred, now);
         preferred.Placement.RecordHandover(now.Instant);
         _trace.Log(LogSeverity.Information, 0,
-            $"Member {preferred.Id} has a higher priority: {preferred.Placement.Priority}, this member {_settings.Priority}.");
+            $"Member {preferred.Id} has a higher priority: {preferred.Placement.Priority} (this member: {_settings.Priority}).");
         _trace.HandsOver(preferred.Id);
     }
 
@@ -102,7 +102,7 @@ internal sealed partial class Raft
         if (IsTransferring || _placement.FindReliableSuccessor(now.Instant) is not { } successor)
             return;
         _placement.RecordPauseTransfer(now.Instant);
-        _trace.Log(LogSeverity.Warning, 0, "This member pauses repeatedly. Transferring leadership. Check the load of this machine.");
+        _trace.Log(LogSeverity.Warning, 0, "This member keeps stalling. Transferring leadership. Check the load on this machine.");
         BeginTransfer(successor, now);
     }
 
@@ -114,7 +114,7 @@ internal sealed partial class Raft
         if (Transfer(now))
             _transfer!.Fallback = TransferFallback.StepDownIfDiskIsStuck;
         else
-            StepDown("its disk does not respond, and no other member can lead", now);
+            StepDown("its disk is unresponsive, and no other member can lead", now);
     }
 
     private void CampaignAgain(ClockReading now)
@@ -134,11 +134,11 @@ internal sealed partial class Raft
                 CampaignAgain(now);
                 break;
             case TransferFallback.StepDownIfDiskIsStuck when now.Instant >= _stalls.FlushDeadline(StallTimeout):
-                StepDown("its disk does not respond", now);
+                StepDown("its disk is unresponsive", now);
                 break;
             default:
                 _trace.Log(LogSeverity.Information, 0,
-                    $"Member {_transfer.Successor} was not elected within an election timeout. This member keeps leading term {Term}.");
+                    $"Member {_transfer.Successor} was not elected within an election timeout. This member remains leader of term {Term}.");
                 _transfer = null;
                 break;
         }
@@ -162,7 +162,7 @@ internal sealed partial class Raft
         _isTimeoutNowPending = HasMembershipToApply;
         if (!MayCampaign || IsDiskStuck(now))
             return;
-        _trace.Log(LogSeverity.Information, 0, $"Leader {Leader} transfers leadership to this member.");
+        _trace.Log(LogSeverity.Information, 0, $"Leader {Leader} is transferring leadership to this member.");
         Campaign(now, forced: true);
     }
 

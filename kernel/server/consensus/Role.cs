@@ -1,12 +1,12 @@
 namespace Quorate.Kernel;
 
-/// <summary>The role of a member.</summary>
+/// <summary>Specifies a member's role.</summary>
 public enum Role : byte
 {
     /// <summary>Follows a leader, or waits for one.</summary>
     Follower,
     /// <summary>Has started an election.</summary>
     Candidate,
-    /// <summary>Leads its term.</summary>
+    /// <summary>Is the leader for its term.</summary>
     Leader,
 }

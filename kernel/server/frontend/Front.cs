@@ -106,7 +106,7 @@ internal sealed class Front
         if (_authentication.TrySetInitialIdentities(connection, from))
             return;
         Statistics.ConnectionsRejected++;
-        Connections.Refuse(connection, "the identities in its certificate take too many bytes (quorate.maxIdentityBytes)", effects);
+        Connections.Refuse(connection, "the identities in its certificate are too large (quorate.maxIdentityBytes)", effects);
     }
 
     /// <summary>Returns whether a connection is open, and has sent nothing yet.</summary>
@@ -375,7 +375,7 @@ internal sealed class Front
     {
         if (!RequestHeader.TryRead(frame, out var header, out var record))
         {
-            Connections.Refuse(connection, "a request without a readable header", effects);
+            Connections.Refuse(connection, "malformed request header", effects);
             return;
         }
         _throttle.CountUnread(connection, frame.Length, effects);

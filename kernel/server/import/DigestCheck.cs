@@ -43,7 +43,7 @@ internal sealed class DigestCheck(bool ignore)
         if (ignore || digest is not { Version: TxnDigest.KnownVersion } expected)
             return null;
         if (expected.Value != actual)
-            return _possibleError ?? record.Error("the tree's digest is not the one that ZooKeeper logged with it", Remedy);
+            return _possibleError ?? record.Error("the tree digest does not match the one that ZooKeeper logged with it", Remedy);
         _possibleError = null;
         return null;
     }
@@ -52,7 +52,7 @@ internal sealed class DigestCheck(bool ignore)
     public ImportError? Finish() => ignore ? null : _possibleError;
 
     private const string Remedy =
-        "Files are missing or come from different servers: check that the snapshot and all logs since are there. "
+        "Files are missing or come from different servers: check that the snapshot and all later logs are present. "
         + ImportError.AnotherCopy;
 
     private void CompareWithSnapshot(SnapshotDigest awaited, ulong actual)
@@ -60,6 +60,6 @@ internal sealed class DigestCheck(bool ignore)
         _awaited = null;
         if (awaited.Value != actual)
             _possibleError =
-                new(_snapshot, null, $"The tree's digest after transaction {awaited.Zxid} is not the one in the snapshot", Remedy);
+                new(_snapshot, null, $"The tree digest after transaction {awaited.Zxid} does not match the one in the snapshot", Remedy);
     }
 }

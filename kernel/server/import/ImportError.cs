@@ -8,10 +8,10 @@ namespace Quorate.Kernel.Importing;
 internal sealed record ImportError(string File, long? Offset, string What, string Remedy)
 {
     /// <summary>The advice for damaged files.</summary>
-    public const string AnotherCopy = "Restore the file from a backup, or import the folder of another member of the ensemble.";
+    public const string AnotherCopy = "Restore the file from a backup, or import another member's data directory.";
 
     /// <summary>The advice for files that have a name like ZooKeeper's but another content.</summary>
-    public const string Foreign = "If the file does not belong to ZooKeeper, remove it from the folder. " + AnotherCopy;
+    public const string Foreign = "If the file does not belong to ZooKeeper, remove it from the directory. " + AnotherCopy;
 
     /// <inheritdoc/>
     public override string ToString()

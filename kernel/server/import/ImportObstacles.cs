@@ -10,8 +10,8 @@ internal static class ImportObstacles
     private const int SetDataOverhead = 5 * sizeof(int);
 
     /// <summary>The explanation of unusable identities for the operator.</summary>
-    public const string OnIdentities = "The ACLs contain identities that need a setting or are not supported. Those of the scheme sasl "
-        + "grant nothing until clients can authenticate with SASL (java.security.auth.login.config). Those of other schemes grant nothing "
+    public const string OnIdentities = "The ACLs contain identities that need a setting or are not supported. Those with the sasl scheme "
+        + "grant nothing until clients can authenticate with SASL (java.security.auth.login.config). Other schemes grant nothing "
         + "to any client: change the ACLs in ZooKeeper before the import, or afterwards as the superuser.";
 
     /// <summary>Finds the identities in ACLs with which no client can authenticate, or only with SASL, in alphabetical order.</summary>
@@ -53,23 +53,23 @@ internal static class ImportObstacles
         var exceeded = new List<string>();
         if (request > limits.FrameBytes)
             exceeded.Add(FormattableString.Invariant($"Writing {Encoding.UTF8.GetString(tree.PathOf(largest))} takes {request} bytes, ")
-                + "more than jute.maxbuffer allows. Quorate does not see the options of ZooKeeper's JVM: set jute.maxbuffer in every "
-                + FormattableString.Invariant($"zoo.cfg to the value there, at least {request}."));
+                + "more than jute.maxbuffer allows. Quorate cannot see ZooKeeper's JVM options: set jute.maxbuffer in every "
+                + FormattableString.Invariant($"zoo.cfg to the same value, at least {request}."));
         Check(tree.Count, StateBudget.Usable(limits.Znodes), "znodes", "maxZnodes");
         Check(tree.Bytes, StateBudget.Usable(limits.DataBytes), "bytes of paths and data", "maxDataBytes");
         var stateBytes = StateBudget.BytesOf(tree);
         var usable = StateBudget.Usable(limits.StateBytes);
         if (stateBytes > usable)
-            exceeded.Add(FormattableString.Invariant($"The znodes count as {stateBytes} bytes, but Quorate would allow {usable}. ")
-                + "Give every member more memory: the default of quorate.maxStateBytes follows it.");
+            exceeded.Add(FormattableString.Invariant($"The znodes require {stateBytes} bytes, but Quorate would allow {usable}. ")
+                + "Give every member more memory: the default for quorate.maxStateBytes scales with it.");
         var directory = Encoding.UTF8.GetString(tree.PathOf(widest));
-        Check(tree.ListBytesOf(widest), limits.ListBytes, $"bytes in the list of {directory}", "maxListBytes");
-        Check(2 * tree.ListBytesOf(widest), limits.ClientBytes, $"bytes needed to send the list of {directory}", "maxClientBytes");
+        Check(tree.ListBytesOf(widest), limits.ListBytes, $"bytes in the child list of {directory}", "maxListBytes");
+        Check(2 * tree.ListBytesOf(widest), limits.ClientBytes, $"bytes needed to send the child list of {directory}", "maxClientBytes");
         Check(aclBytes, limits.BytesPerAcl, "bytes in an ACL", "maxBytesPerAcl");
         Check(machine.Sessions.Count, limits.Sessions, "sessions", "maxSessions");
         Check(levels, limits.PathDepth, "levels in a path", "maxPathLevels");
         Check(entries, limits.AclEntries, "entries in an ACL", "maxAclEntries");
-        Check(ephemerals, limits.EphemeralsPerSession, "ephemerals of a session", "maxEphemeralsPerSession");
+        Check(ephemerals, limits.EphemeralsPerSession, "ephemerals in one session", "maxEphemeralsPerSession");
         return exceeded;
 
         void Check(long size, long limit, string unit, string key)

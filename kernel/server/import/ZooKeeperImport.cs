@@ -59,16 +59,16 @@ internal sealed class ZooKeeperImport
     {
         get
         {
-            const string Remedy = "Name the zoo.cfg instead of the folder, or the folder of the logs with --dataLogDir. "
-                + "If the server had no logs, say so with --trust-snapshot.";
+            const string Remedy = "Specify zoo.cfg instead of the directory, or specify the log directory with --dataLogDir. "
+                + "If the server had no logs, pass --trust-snapshot.";
             if (_options.TrustSnapshot)
                 return null;
             if (_folder.Logs.Count == 0)
-                return Missing("There are snapshots but no log, so what was written after the last snapshot may be missing", Remedy);
+                return Missing("There are snapshots but no log, so writes after the last snapshot may be missing", Remedy);
             if (!EndsBeforeSnapshot)
                 return null;
             return Missing(
-                $"The logs end at zxid {LastLogged}, before the snapshot {Snapshot}, so what was written after it may be missing", Remedy);
+                $"The logs end at zxid {LastLogged}, before the snapshot {Snapshot}, so later writes may be missing", Remedy);
         }
     }
 
@@ -134,7 +134,7 @@ internal sealed class ZooKeeperImport
         var isFirstLog = file.Zxid.Counter == 0 && first.Zxid.Counter == 1;
         if (first.Zxid.Value > file.Zxid.Value + 1 && !isFirstLog)
             Error = new(
-                file.Name, null, $"No log covers the transactions between {file.Name} and {first.Name}, and the newer snapshot is damaged",
+                file.Name, null, $"No log covers the transactions between {file.Name} and {first.Name}, and the newer snapshot is corrupt",
                 ImportError.AnotherCopy);
     }
 
@@ -173,10 +173,10 @@ internal sealed class ZooKeeperImport
     private void BeginWithoutSnapshot()
     {
         if (_folder.Logs.Count == 0)
-            Error = Missing("There is neither a snapshot nor a log of ZooKeeper in this folder", "Name the dataDir of a ZooKeeper server.");
+            Error = Missing("This directory contains no ZooKeeper snapshot or log", "Specify the dataDir of a ZooKeeper server.");
         else if (!_options.TrustEmpty)
             Error = Missing(
-                "There are logs but no snapshot, so what came before the logs may be missing",
+                "There are logs but no snapshot, so data from before the logs may be missing",
                 "Restore a snapshot; or, if the server was new when the logs started, "
                 + "accept an empty start with --trust-empty.");
         else
@@ -209,8 +209,8 @@ internal sealed class ZooKeeperImport
         var suffix = Snapshot.EndsWith(".gz", StringComparison.Ordinal) ? ".gz" : "";
         var renamed = string.Create(CultureInfo.InvariantCulture, $"snapshot.{newest.Value:x}{suffix}");
         return new(
-            Snapshot, null, $"The snapshot was taken under writes, and no log completes the transactions after {_snapshotZxid}",
-            "Copy the files log.* of the same server next to it, or name their directory with --dataLogDir. A snapshot from the "
+            Snapshot, null, $"The snapshot was taken during writes, and no log completes the transactions after {_snapshotZxid}",
+            "Copy the log.* files from the same server next to it, or specify their directory with --dataLogDir. A snapshot from the "
                 + "AdminServer needs them too. If they are lost, and you accept that these transactions are missing or partly applied, "
                 + $"rename the file to {renamed} and add --trust-snapshot --ignore-digests.");
     }
@@ -219,7 +219,7 @@ internal sealed class ZooKeeperImport
     {
         if (next.Compression == SnapshotCompression.Snappy)
             Error = new(
-                next.Name, null, "Snapshots packed with Snappy cannot be read",
+                next.Name, null, "Snappy-compressed snapshots are not supported",
                 "Set snapshot.compression.method to gz, restart ZooKeeper so that it writes a new snapshot, stop it, and import again.");
         else
             Wanted = next;

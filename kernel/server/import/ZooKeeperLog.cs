@@ -91,12 +91,12 @@ internal sealed class ZooKeeperLog(string file, FileBytes bytes, long start = 0)
         var version = reader.Int();
         var database = reader.Long();
         if (magic != Magic)
-            Error = new(file, 0, "This is not a transaction log of ZooKeeper: it does not begin with ZKLG", ImportError.Foreign);
+            Error = new(file, 0, "This is not a ZooKeeper transaction log: it does not begin with ZKLG", ImportError.Foreign);
         else if (version != FormatVersion)
             Error = ZooKeeperSnapshot.UnknownVersion(file, version);
         else if (database != 0)
             Error = new(
-                file, 2 * sizeof(int), "The database number is not 0: the file is damaged", ImportError.AnotherCopy);
+                file, 2 * sizeof(int), "The database number is not 0: the file is corrupt", ImportError.AnotherCopy);
         _at = FileHeaderLength;
         return Error is null;
     }
@@ -167,7 +167,7 @@ internal sealed class ZooKeeperLog(string file, FileBytes bytes, long start = 0)
     private void HandleTornRecord()
     {
         if (ContainsRecord(_at))
-            ReportDamage("it is empty or cut off, although complete records follow", isLast: false);
+            ReportDamage("it is empty or truncated, although complete records follow", isLast: false);
         else
             Note = Invariantly($"{file} ends at byte {_at} with an incomplete record. It was never acknowledged and is not imported.");
     }
@@ -176,9 +176,9 @@ internal sealed class ZooKeeperLog(string file, FileBytes bytes, long start = 0)
     {
         var cut = isLast
             ? " This is the last record. If the machine stopped while it was being written, it was never acknowledged, "
-                + Invariantly($"and you can import a copy of the file that is cut to {start + _at} bytes.")
+                + Invariantly($"and you can import a copy of the file truncated to {start + _at} bytes.")
             : "";
-        Error = new(file, start + _at, Invariantly($"Record {_number} is damaged: {how}"), ImportError.AnotherCopy + cut);
+        Error = new(file, start + _at, Invariantly($"Record {_number} is corrupt: {how}"), ImportError.AnotherCopy + cut);
     }
 
     private static string Invariantly(FormattableString text) => FormattableString.Invariant(text);

@@ -109,7 +109,7 @@ internal sealed class ZooKeeperSnapshot
         if (_reader.Failed)
             return Unreadable(0, "header");
         if (magic != Magic)
-            return new(File, 0, "This is not a snapshot of ZooKeeper: it does not begin with ZKSN", ImportError.Foreign);
+            return new(File, 0, "This is not a ZooKeeper snapshot: it does not begin with ZKSN", ImportError.Foreign);
         return version == FormatVersion ? null : UnknownVersion(File, version);
     }
 
@@ -227,7 +227,7 @@ internal sealed class ZooKeeperSnapshot
         if (_reader.Failed)
             return Unreadable(start, "seal");
         if (sum != expected)
-            return new(File, start, "The checksum does not match: the file is damaged", ImportError.AnotherCopy);
+            return new(File, start, "The checksum does not match: the file is corrupt", ImportError.AnotherCopy);
         return mark.SequenceEqual(EncodedEnd) ? null : Unreadable(start + sizeof(long), "end of a seal");
     }
 

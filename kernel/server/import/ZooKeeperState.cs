@@ -6,7 +6,8 @@ namespace Quorate.Kernel.Importing;
 /// <summary>The state of a ZooKeeper folder: a snapshot, and the later transactions of the logs.</summary>
 internal sealed class ZooKeeperState : IZooKeeperSnapshotSink
 {
-    private const string Incomplete = "Logs are missing. If the server has a separate dataLogDir, name it, too. " + ImportError.AnotherCopy;
+    private const string Incomplete = "Logs are missing. If the server has a separate dataLogDir, specify it too. "
+        + ImportError.AnotherCopy;
 
     private const int NamedZnodesMax = 20;
 
@@ -101,7 +102,7 @@ internal sealed class ZooKeeperState : IZooKeeperSnapshotSink
         if ((record.Number == 1 || _damagedSnapshots.Count > 0) && !Follows(zxid, LastZxid))
             return GapError(record);
         if (SkipsDamagedSnapshot(zxid))
-            return record.Error($"it continues a damaged snapshot, and the logs before it end at {LastZxid}", ImportError.AnotherCopy);
+            return record.Error($"it continues a corrupt snapshot, and the logs before it end at {LastZxid}", ImportError.AnotherCopy);
         Tree.Sweep();
         if (!_replay.TryApply(record.Transaction, out var digest))
             return UnknownTypeError(record);
@@ -134,8 +135,8 @@ internal sealed class ZooKeeperState : IZooKeeperSnapshotSink
         if (withoutAcl.Count > 0)
             DenyAccess(withoutAcl);
         if (orphans is [var first, ..])
-            notes.Add(string.Create(CultureInfo.InvariantCulture, $"{orphans.Count} ephemerals of unknown sessions are not imported, ")
-                + $"among them {Name(first)} of session {Tree.ZnodeOf(first).EphemeralOwner}.");
+            notes.Add(string.Create(CultureInfo.InvariantCulture, $"{orphans.Count} ephemerals from unknown sessions are not imported, ")
+                + $"including {Name(first)} of session {Tree.ZnodeOf(first).EphemeralOwner}.");
         // ZooKeeper gives the parents the last zxid. In a takeover they keep their pzxid, since each import ends at another transaction.
         var pzxid = isForTakeover ? Zxid.Zero : LastZxid;
         foreach (var orphan in orphans)
@@ -148,8 +149,8 @@ internal sealed class ZooKeeperState : IZooKeeperSnapshotSink
         for (var row = 0; row < Machine.Sessions.Rows; row++)
             if (ZooKeeperReplay.IsAmbiguous(Machine.Sessions[row].Id))
                 return new(
-                    "", null, $"The ephemerals of the open session {Machine.Sessions[row].Id} cannot be told from TTL znodes",
-                    "The ZooKeeper server with myid 255 has opened it. Run ZooKeeper without that server, or give it another id. Restart "
+                    "", null, $"The ephemerals of the open session {Machine.Sessions[row].Id} cannot be distinguished from TTL znodes",
+                    "The ZooKeeper server with myid 255 opened it. Run ZooKeeper without that server, or give it a different id. Restart "
                         + "the clients whose session ids begin with 0xff0000, wait until these sessions have expired, and import again.");
         return null;
     }
@@ -165,9 +166,9 @@ internal sealed class ZooKeeperState : IZooKeeperSnapshotSink
         var names = slots.GetRange(0, Math.Min(slots.Count, NamedZnodesMax)).ConvertAll(Name);
         if (slots.Count > names.Count)
             names.Add(string.Create(CultureInfo.InvariantCulture, $"and {slots.Count - names.Count} more"));
-        LostAcls = $"The ACLs of these znodes are in none of the files: {string.Join(", ", names)}. They are imported with an ACL that "
-            + "permits nothing. Afterwards, delete them, or set their ACLs as the superuser (DigestAuthenticationProvider.superDigest). "
-            + "Another member may still have the ACLs.";
+        LostAcls = $"The ACLs of these znodes are missing from all files: {string.Join(", ", names)}. They are imported with an ACL "
+            + "that denies all access. After the import, delete them, or set their ACLs as the superuser "
+            + "(DigestAuthenticationProvider.superDigest). Another member may still have the ACLs.";
     }
 
     private ImportError? Audit()
@@ -232,8 +233,8 @@ internal sealed class ZooKeeperState : IZooKeeperSnapshotSink
         var first = next.Epoch == LastZxid.Epoch ? new Zxid(LastZxid.Value + 1) : new(next.Epoch, 1);
         return record.Error(
             $"the transactions {first} to {new Zxid(next.Value - 1)} before it are missing",
-            "Copy the missing or cut log from ZooKeeper's dataLogDir or from a backup, or import the folder of another member. "
-                + "If all logs are there, start ZooKeeper on the folder and stop it again: it then writes a complete snapshot.");
+            "Copy the missing or truncated log from ZooKeeper's dataLogDir or from a backup, or import another member's data. "
+                + "If all logs are present, start ZooKeeper on the directory and stop it again: it then writes a complete snapshot.");
     }
 
     private static ImportError UnknownTypeError(in LogRecord record)
@@ -241,7 +242,7 @@ internal sealed class ZooKeeperState : IZooKeeperSnapshotSink
         var type = ((int)record.Header.Type).ToString(CultureInfo.InvariantCulture);
         return record.Error(
             $"its type {type} is unknown or its content is invalid, although its checksum matches",
-            "Check whether a newer ZooKeeper or another program wrote this folder. " + ImportError.AnotherCopy);
+            "Check whether a newer ZooKeeper or another program wrote this directory. " + ImportError.AnotherCopy);
     }
 
     private static long LastChangeOf(in Znode znode) => Math.Max(znode.Czxid.Value, Math.Max(znode.Mzxid.Value, znode.Pzxid.Value));

@@ -135,9 +135,9 @@ internal sealed class ZooKeeperTail(Zxid last, LogPlace? known, int largest)
         if (zxid > Last)
         {
             if (!ZooKeeperState.Follows(zxid, Last))
-                Interruption = $"ZooKeeper has logged {zxid} directly after {Last}";
+                Interruption = $"ZooKeeper logged {zxid} directly after {Last}";
             else if (!IsEntry(record, largest))
-                Interruption = $"Transaction {zxid} is larger than jute.maxbuffer, or of an unsupported type or session";
+                Interruption = $"Transaction {zxid} is larger than jute.maxbuffer, or has an unsupported type or session";
             if (Interruption is not null)
                 return false;
             if (zxid.Epoch != Last.Epoch && !TryBeginEpoch(zxid))
@@ -166,7 +166,7 @@ internal sealed class ZooKeeperTail(Zxid last, LogPlace? known, int largest)
     {
         foreach (var snapshot in _folder.Snapshots)
             if (snapshot.Zxid > Last && snapshot.Zxid < next)
-                Interruption = $"ZooKeeper has received {snapshot.Name} in place of its log";
+                Interruption = $"ZooKeeper has received {snapshot.Name} to replace its log";
         if (_folder.Snapshots is [.., var oldest] && oldest.Zxid >= next)
             Interruption = $"ZooKeeper has purged the snapshots that would show whether {next} continues {Last}";
         return Interruption is null;

@@ -19,10 +19,10 @@ internal static class StateAudit
         var tree = machine.Tree;
         foreach (var owner in tree.EphemeralOwners())
             if (machine.Sessions.Find(owner) == Sessions.None)
-                return $"the session {owner} has ephemerals, but is not open";
+                return $"session {owner} has ephemerals but is not open";
         for (var slot = Tree.Root; slot != Tree.None; slot = tree.NextInSubtree(slot, Tree.Root))
             if ((Int128)tree.ZnodeOf(slot).Ordinal - last.Value > OrdinalLeadMax)
-                return "the ordinal of a znode leaves no room for further siblings";
+                return "a znode's ordinal leaves no room for further siblings";
         try
         {
             tree.CheckInvariants();

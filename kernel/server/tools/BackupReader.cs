@@ -54,9 +54,9 @@ internal sealed class BackupReader(uint newestFormat = FormatVersion.Newest)
         else if (_part == Part.End && bytes.IsEmpty)
             Conclude();
         else if (_part == Part.End)
-            Refuse("there is more data after the end of the backup");
+            Refuse("there is trailing data after the end of the backup");
         else if (bytes.Length < Wanted)
-            Refuse($"chunk {_checks!.Next} is incomplete: the file ends within it");
+            Refuse($"chunk {_checks!.Next} is incomplete: the file ends inside it");
         else if (_part == Part.ChunkHeader)
             TakeChunkHeader(bytes);
         else
@@ -76,7 +76,7 @@ internal sealed class BackupReader(uint newestFormat = FormatVersion.Newest)
                 break;
             default:
                 SetRefusal(
-                    "the file is not a backup, or is cut off or damaged. If it is compressed, unpack it. Otherwise use another backup.");
+                    "the file is not a backup, or is truncated or corrupt. If compressed, decompress it. Otherwise use another backup.");
                 break;
         }
     }
@@ -97,7 +97,7 @@ internal sealed class BackupReader(uint newestFormat = FormatVersion.Newest)
                 RefuseNewer(SnapshotChunk.VersionOf(bytes));
                 break;
             default:
-                Refuse($"chunk {_checks!.Next} is damaged: its header is not valid");
+                Refuse($"chunk {_checks!.Next} is corrupt: its header is invalid");
                 break;
         }
     }
@@ -156,7 +156,7 @@ internal sealed class BackupReader(uint newestFormat = FormatVersion.Newest)
     }
 
     private void RefuseNewer(uint version) =>
-        SetRefusal($"the backup has format version {version}, and this program reads up to {newestFormat}. Use a newer version.");
+        SetRefusal($"the backup has format version {version}, but this binary reads up to {newestFormat}. Use a newer version.");
 
     private void Refuse(string what) => SetRefusal($"{what}. {AnotherCopy}");
 

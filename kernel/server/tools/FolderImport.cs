@@ -139,7 +139,7 @@ internal sealed class FolderImport
             _error = _import.MissingLogs;
         if (State.HadMembers)
             _notes.Add("The members in /zookeeper/config are not imported. The configuration of the new servers "
-                + "defines the new ensemble.");
+                + "defines the new cluster.");
         ExceededLimits = ImportObstacles.Sizes(machine, _limits);
         _notes.AddRange(ExceededLimits);
         if (LostAcls is not null)

@@ -22,14 +22,14 @@ internal sealed class FolderRestore
         Invariant.Holds(backup.Summary is not null);
         if (keepsSessions && backup.Summary.IsEarlier)
         {
-            Refusal = "It holds the state at an earlier zxid, so its sessions would get back locks that have passed to others since. "
-                + "Leave out --keep-sessions.";
+            Refusal = "It holds the state at an earlier zxid, so its sessions would regain locks that others have since acquired. "
+                + "Omit --keep-sessions.";
             return;
         }
         if (keepsSessions && backup.Summary.LacksAcknowledged)
         {
-            Refusal = "It lacks acknowledged writes, so its sessions could get back locks that have passed to others since. "
-                + "Leave out --keep-sessions.";
+            Refusal = "It is missing acknowledged writes, so its sessions could regain locks that others have since acquired. "
+                + "Omit --keep-sessions.";
             return;
         }
         Cutover = Cutover.From(backup.Machine, backup.Summary.NewestTerm, now, _ => keepsSessions);

@@ -79,12 +79,12 @@ internal sealed partial class Tree
         {
             case ZnodeRecord.AclTag:
                 AclList.Read(ref reader);
-                InvalidContentException.ThrowUnless(!reader.Failed && reader.Rest.IsEmpty, "the record of an ACL is malformed");
+                InvalidContentException.ThrowUnless(!reader.Failed && reader.Rest.IsEmpty, "an ACL record is malformed");
                 _loading.Lists.Add(Acls.InternBytes(record[1..]));
                 break;
             case ZnodeRecord.Tag:
                 var znode = ZnodeRecord.Read(ref reader);
-                InvalidContentException.ThrowUnless(!reader.Failed && reader.Rest.IsEmpty, "the record of a znode is malformed");
+                InvalidContentException.ThrowUnless(!reader.Failed && reader.Rest.IsEmpty, "a znode record is malformed");
                 Load(znode, _loading);
                 break;
             default:
@@ -125,12 +125,12 @@ internal sealed partial class Tree
 
     private void Load(in ZnodeRecord record, Loading loading)
     {
-        InvalidContentException.ThrowUnless(record.Acl >= 0 && record.Acl <= loading.Lists.Count, "the ACL of a znode is missing");
+        InvalidContentException.ThrowUnless(record.Acl >= 0 && record.Acl <= loading.Lists.Count, "a znode's ACL is missing");
         var isRoot = record.Path.IsEmpty;
         if (isRoot)
             InvalidContentException.ThrowUnless(!IsLive(Root), "there are two roots");
         else
-            InvalidContentException.ThrowUnless(Paths.IsChild(record.Path), "the path of a znode is malformed");
+            InvalidContentException.ThrowUnless(Paths.IsChild(record.Path), "a znode's path is malformed");
         var slot = isRoot ? Root : _slots.Take();
         ref var znode = ref _slots[slot];
         znode = record.Znode;
@@ -154,7 +154,7 @@ internal sealed partial class Tree
         ref var znode = ref _slots[slot];
         var parent = FindParent(slot, loading.LastParent);
         loading.LastParent = parent;
-        InvalidContentException.ThrowUnless(parent != None, "the parent of a znode is missing");
+        InvalidContentException.ThrowUnless(parent != None, "a znode's parent is missing");
         InvalidContentException.ThrowUnless(!_slots[parent].IsEphemeral, "an ephemeral znode has children");
         if (znode.Ordinal < _siblings.NextOrdinal(parent))
             loading.DisorderedParents.Add(parent);

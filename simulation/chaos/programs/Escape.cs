@@ -13,13 +13,13 @@ internal sealed record Escape(string Program, string How, string? Method, string
     public static Escape Here(string program)
     {
         var stack = new StackTrace(skipFrames: 1, fNeedFileInfo: true);
-        return new(program, "it runs on another thread than the simulation", MethodNames.Of(stack), stack.ToString());
+        return new(program, "it runs outside the simulation thread", MethodNames.Of(stack), stack.ToString());
     }
 
     /// <summary>Returns a description with the program, the method, the cause and the solution.</summary>
     public string Describe() => $"{Program} left the simulation{(Method is null ? "" : $" in {Method}")}: {How}. "
-        + "Take every delay and clock from computer.Time, await nothing with ConfigureAwait(false), start no Task.Run, no thread "
-        + $"and no timer of your own.{(Stack.Length == 0 ? "" : "\n" + Stack.TrimEnd())}";
+        + "Use computer.Time for all delays and clocks. Do not use ConfigureAwait(false) or Task.Run, and do not start your own threads "
+        + $"or timers.{(Stack.Length == 0 ? "" : "\n" + Stack.TrimEnd())}";
 
     /// <summary>Creates an escape for a continuation that was posted from another thread.</summary>
     /// <param name="program">The name of the program.</param>
@@ -28,6 +28,6 @@ internal sealed record Escape(string Program, string How, string? Method, string
     {
         var stack = new StackTrace(skipFrames: 1, fNeedFileInfo: true);
         var method = MethodNames.Of(continuation) ?? MethodNames.Of(stack);
-        return new(program, "it awaits something that another thread has completed", method, stack.ToString());
+        return new(program, "it awaits something completed by another thread", method, stack.ToString());
     }
 }

@@ -19,7 +19,7 @@ internal static class HashCodes
     public static string? DescribeCall(MethodBase called, Type? receiver) =>
         called.DeclaringType is { } type && Differs(called, type) && !IsStable(receiver ?? type)
             ? $"{Written(called, receiver ?? type)}, which differs between processes. Compute the number from the value itself, "
-                + "as with SHA256.HashData."
+                + "for example with SHA256.HashData."
             : null;
 
     /// <summary>Returns whether a method is the GetHashCode of a type or comparer, written by the user or generated for a record.</summary>

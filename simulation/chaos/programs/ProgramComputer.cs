@@ -243,7 +243,7 @@ internal sealed class ProgramComputer(
     private int RunWithoutClient(ProgramRun life, Instant now)
     {
         if (KeepsLog && Leases.Exists(static lease => lease.HasEndedUnnoticed))
-            AddToStory("woke up before its cancellation token fired; only MayAct showed the end of its lease", isWarning: true);
+            AddToStory("woke up before its cancellation token fired; only MayAct showed that its lease had ended", isWarning: true);
         life.FireDueOfProgram(now);
         var steps = 0;
         while (steps < World.Scenario.BatchInputs && life.RunNextOrdinary())
@@ -282,7 +282,7 @@ internal sealed class ProgramComputer(
             }
             catch (Exception problem) when (IsCausedByFault(problem))
             {
-                World.Checkers.Write($"{Name} ended and is restarted: {problem.Message}");
+                World.Checkers.Write($"{Name} exited and is restarting: {problem.Message}");
             }
             catch (Exception problem)
             {

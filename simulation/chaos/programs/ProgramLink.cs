@@ -45,7 +45,7 @@ internal sealed class ProgramLink(ProgramComputer computer, ClientLink link, ILi
             tap.Received(bytes.Span);
             link.Session = tap.Session;
             if (tap.ProtocolError is { } fault)
-                computer.World.Checkers.Report("Protocol", $"{computer.Name} got {fault}.");
+                computer.World.Checkers.Report("Protocol", $"{computer.Name} received {fault}.");
         }
         owner.Received(bytes.Span);
     }

@@ -55,7 +55,7 @@ internal static class SuspendedCode
         Task task when MachineOf(task) is { } machine => VisitMachine(place, machine),
         Task task => VisitPromise(place, task),
         IAsyncStateMachine machine => VisitMachine(place, machine),   // an iterator is its own state machine
-        not null when IsOutside(awaited.GetType()) => place.Found("it waits for real input or output"),
+        not null when IsOutside(awaited.GetType()) => place.Found("it waits for real I/O"),
         _ => null,
     };
 

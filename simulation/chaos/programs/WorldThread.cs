@@ -62,8 +62,8 @@ internal sealed class WorldThread
             return;
         Escaped(Programs.Escape.Here(program));
         throw new InvalidOperationException(
-            $"{program} runs on another thread than the simulation. Do not use ConfigureAwait(false) or "
-            + "Task.Run, and take every delay from computer.Time.");
+            $"{program} runs outside the simulation thread. Do not use ConfigureAwait(false) or "
+            + "Task.Run, and use computer.Time for all delays.");
     }
 
     private void Record(ref Escape? first, Escape escape)

@@ -30,9 +30,9 @@ internal static class FailureSummaryPage
             <ol>{string.Join('\n', items)}</ol>
             <figure>{picture.Draw()}
             <figcaption>Bars are leases, and shaded areas are faults. ◆ is an accepted action, ◇ was not accepted. The red line is the
-            failure. Dots are log lines: point at one to read it. Tokens are numbered in their order.</figcaption></figure>
-            <details><summary>All events of this period</summary><pre>{HtmlEncode(all)}</pre></details>
-            <details><summary>Repeat this run</summary>
+            failure. Dots are log lines: hover over one to read it. Tokens are numbered in order.</figcaption></figure>
+            <details><summary>All events in this period</summary><pre>{HtmlEncode(all)}</pre></details>
+            <details><summary>Reproduce this run</summary>
             <p>Run the test with <code>{Chaos.SeedVariable}={seed}</code>, or pass this text to <code>Chaos.Replay</code>:</p>
             <pre>{HtmlEncode(ScenarioText.Print(scenario))}</pre></details>
             <details><summary>Servers, messages and disks</summary>

@@ -47,7 +47,7 @@ internal sealed class FailureSummaryPicture
 
     public string Draw()
     {
-        Add($"<svg viewBox='0 0 {Width} {Height}' role='img' aria-label='The events of the list on a time axis'>");
+        Add($"<svg viewBox='0 0 {Width} {Height}' role='img' aria-label='Timeline of the listed events'>");
         DrawAxes();
         DrawFaults();
         DrawLeases();

@@ -12,7 +12,7 @@ internal sealed record TimelineEvent(TrueTime At, string Lane, string Text);
 internal sealed class Timeline
 {
     /// <summary>The lane of all members.</summary>
-    public const string Ensemble = "the ensemble";
+    public const string Ensemble = "the cluster";
 
     private const int NamesMax = 3;
 
@@ -62,17 +62,17 @@ internal sealed class Timeline
 
     public IEnumerable<TimelineEvent> Describe(ProgramLease lease)
     {
-        var (who, what) = (lease.Who, $"the {lease.Kind} {lease.Path}");
+        var (who, what) = (lease.Who, lease.Kind == "leadership" ? $"leadership of {lease.Path}" : $"the {lease.Kind} {lease.Path}");
         yield return new(lease.Begun, who, $"{who} took {what} with {NameOf(lease.Token)}");
         if (lease.End is (var at, var reason and not LeaseEndReason.None))
             yield return new(at, who, reason switch
             {
-                LeaseEndReason.Released when lease.IsNearDeadline => $"{who} gave up {what}, because its lease was about to end",
+                LeaseEndReason.Released when lease.IsNearDeadline => $"{who} gave up {what} because its lease was about to expire",
                 LeaseEndReason.Released => $"{who} released {what}",
-                LeaseEndReason.Fenced => $"the lease of {who} ended at its deadline",
-                LeaseEndReason.Deleted => $"the lease of {who} ended, because its znode was deleted",
-                LeaseEndReason.SessionOver => $"the lease of {who} ended with its session",
-                _ => $"the lease of {who} ended, because a server refused a request",
+                LeaseEndReason.Fenced => $"{who}'s lease expired at its deadline",
+                LeaseEndReason.Deleted => $"{who}'s lease ended because its znode was deleted",
+                LeaseEndReason.SessionOver => $"{who}'s lease ended with its session",
+                _ => $"{who}'s lease ended because a server rejected a request",
             });
     }
 
@@ -82,16 +82,16 @@ internal sealed class Timeline
         var late = act.MayAct ? "" : ", after its lease had ended";
         yield return new(act.Sent, act.Who, act.IsDelayed
             ? $"{act.Who} sent {what} to {act.Resource} with {token}{late}"
-            : $"{act.Who} did {what} on {act.Resource} with {token}{late}{(act.IsAccepted ? "" : ", and was refused")}");
+            : $"{act.Who} performed {what} on {act.Resource} with {token}{late}{(act.IsAccepted ? "" : ", and was rejected")}");
         if (!act.IsDelayed || act.Arrived == TrueTime.Never)
             yield break;
         var verb = act switch
         {
-            { IsLost: true } => "never got",
+            { IsLost: true } => "never received",
             { IsAccepted: true } => "accepted",
-            _ => "refused",
+            _ => "rejected",
         };
-        yield return new(act.Arrived, act.Resource, $"{act.Resource} {verb} {what} of {act.Who} with {token}{act.Remark}");
+        yield return new(act.Arrived, act.Resource, $"{act.Resource} {verb} {what} from {act.Who} with {token}{act.Remark}");
     }
 
     public TimelineEvent Describe(LoggedLine line) => new(line.At, line.Who, $"{line.Who} {line.Text}");
@@ -110,9 +110,9 @@ internal sealed class Timeline
             "cut" => $"{who} could not reach {others}{time}",
             "clog" => $"messages from {who} to {others} were delayed{time}",
             "reset" => $"the connections of {who} were reset",
-            "jump" => $"the wall clock of {who} jumped",
-            "rate" => $"the clock of {who} changed its speed{time}",
-            _ => $"{who} had the fault '{fault.Kind}'{time}",
+            "jump" => $"the wall clock on {who} jumped",
+            "rate" => $"the clock on {who} changed speed{time}",
+            _ => $"{who} experienced the fault '{fault.Kind}'{time}",
         });
     }
 

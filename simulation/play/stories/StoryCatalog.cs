@@ -24,7 +24,7 @@ internal static class StoryCatalog
     /// <summary>Returns the story with a name.</summary>
     /// <exception cref="FormatException">There is no such story.</exception>
     public static Story Find(string name) => All.FirstOrDefault(story => story.Name == name)
-        ?? throw new FormatException($"'{name}' is not a story. Known ones: {string.Join(", ", All.Select(static story => story.Name))}");
+        ?? throw new FormatException($"'{name}' is not a story. Stories: {string.Join(", ", All.Select(static story => story.Name))}");
 
     private static Story Services()
     {

@@ -1,7 +1,7 @@
 namespace Quorate.Simulation.Times;
 
 /// <summary>
-/// The true time of a simulation, in ticks of 100 ns since its beginning. No simulated computer can read it; each has its own drifting
+/// Represents true time in a simulation, in 100 ns ticks since it started. Simulated machines cannot read it; each has its own drifting
 /// clock.
 /// </summary>
 public readonly record struct TrueTime(long Ticks) : IComparable<TrueTime>
@@ -19,25 +19,25 @@ public readonly record struct TrueTime(long Ticks) : IComparable<TrueTime>
     /// <summary>Returns the time <paramref name="span"/> after this one. <see cref="Never"/> stays <see cref="Never"/>.</summary>
     public static TrueTime operator +(TrueTime at, TimeSpan span) => at == Never ? Never : new(at.Ticks + span.Ticks);
 
-    /// <summary>Returns the time span between two times.</summary>
+    /// <summary>Returns the interval between two times.</summary>
     public static TimeSpan operator -(TrueTime later, TrueTime earlier) => new(later.Ticks - earlier.Ticks);
 
-    /// <summary>Returns whether <paramref name="a"/> is before <paramref name="b"/>.</summary>
+    /// <summary>Determines whether <paramref name="a"/> is before <paramref name="b"/>.</summary>
     public static bool operator <(TrueTime a, TrueTime b) => a.Ticks < b.Ticks;
 
-    /// <summary>Returns whether <paramref name="a"/> is after <paramref name="b"/>.</summary>
+    /// <summary>Determines whether <paramref name="a"/> is after <paramref name="b"/>.</summary>
     public static bool operator >(TrueTime a, TrueTime b) => a.Ticks > b.Ticks;
 
-    /// <summary>Returns whether <paramref name="a"/> is not after <paramref name="b"/>.</summary>
+    /// <summary>Determines whether <paramref name="a"/> is not after <paramref name="b"/>.</summary>
     public static bool operator <=(TrueTime a, TrueTime b) => a.Ticks <= b.Ticks;
 
-    /// <summary>Returns whether <paramref name="a"/> is not before <paramref name="b"/>.</summary>
+    /// <summary>Determines whether <paramref name="a"/> is not before <paramref name="b"/>.</summary>
     public static bool operator >=(TrueTime a, TrueTime b) => a.Ticks >= b.Ticks;
 
     /// <inheritdoc/>
     public int CompareTo(TrueTime other) => Ticks.CompareTo(other.Ticks);
 
-    /// <summary>Returns the time in seconds with six decimals.</summary>
+    /// <summary>Returns the time in seconds, to six decimal places.</summary>
     public override string ToString() =>
         this == Never ? "never" :
             string.Create(CultureInfo.InvariantCulture, $"{Ticks / TimeSpan.TicksPerSecond}.{Ticks / 10 % 1_000_000:d6}s");

@@ -75,7 +75,7 @@ public sealed class AuditOutputTests : IDisposable
             .Select(static it => it.Groups[1].Value).ToList();
         Assert.Distinct(created);
         Assert.Equal(3000, created.Count);
-        Assert.Contains(lines, static line => Regex.IsMatch(line, @"The audit log lacks up to 2\d\d\d lines"));
+        Assert.Contains(lines, static line => Regex.IsMatch(line, @"The audit log is missing up to 2\d\d\d lines"));
     }
 
     /// <summary>The test reads the log only after the clients have written. The log level is above that of audit lines.</summary>
@@ -170,7 +170,8 @@ public sealed class AuditOutputTests : IDisposable
 
         var lines = await File.ReadAllLinesAsync(log, cancel);
         Assert.Equal("a line that ends too ear", lines[0]);
-        Assert.Contains($"lacks up to {Operations + 2} lines", Assert.Single(lines, static line => line.Contains("lacks")));
+        Assert.Contains(
+            $"is missing up to {Operations + 2} lines", Assert.Single(lines, static line => line.Contains("log is missing")));
 
         // Only the line of /n is new at each start.
         Task Stop() => Script.Run(new("sh", ["-c", $"kill $(cat {_folder["data/quorate.pid"]}); flock {_folder["data"]} true"]), cancel);

@@ -66,7 +66,7 @@ public sealed class BackupPipeTests
             quorate snapshot data --to pipe --force & quorate export pipe --to volume --no-wait
             wait $!; test -p pipe
 
-            (gzip < redirected | quorate restore - --to packed 2>&1 || true) | grep 'unpack it'
+            (gzip < redirected | quorate restore - --to packed 2>&1 || true) | grep 'decompress it'
             (TMPDIR=/missing quorate snapshot data --to /dev/null 2>&1 || true) | grep '/missing/ (TMPDIR)'
             TMPDIR=/missing quorate snapshot data --to /dev/null || test $? = 1
 

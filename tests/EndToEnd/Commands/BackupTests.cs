@@ -109,7 +109,7 @@ public sealed class BackupTests
         foreach (var member in next.Members)
             member.Launch();
         await next.Until(
-            () => first.Output.Contains("To replace the ensemble, and lose its data, do that with member 3.", StringComparison.Ordinal),
+            () => first.Output.Contains("To replace the cluster and lose its data, do that on member 3.", StringComparison.Ordinal),
             "the member with old data is named", cancel);
         Assert.Null(await first.Mode(cancel));
         await next.Members[2].Kill();
@@ -128,7 +128,7 @@ public sealed class BackupTests
         Copy(survivor.Data, next.Members[2].Data);
         next.Members[2].Launch();
         await next.Until(
-            () => next.Members[2].Output.Contains("belongs to another ensemble", StringComparison.Ordinal), "the old one is told apart",
+            () => next.Members[2].Output.Contains("belongs to a different cluster", StringComparison.Ordinal), "the old one is told apart",
             cancel);
         Assert.Null(await next.Members[2].Mode(cancel));
         await book.Verify(first, cancel);
@@ -140,7 +140,8 @@ public sealed class BackupTests
         var cancel = TestContext.Current.CancellationToken;
         using var folder = new TempFolder();
         await using var server = new QuorateProcess(Settings);
-        Assert.Contains("holds no data", await Command(1, "snapshot", server.Data, "--to", folder["backup"]), StringComparison.Ordinal);
+        Assert.Contains(
+            "contains no Quorate data", await Command(1, "snapshot", server.Data, "--to", folder["backup"]), StringComparison.Ordinal);
         await server.Start(cancel);
         using (var client = await RawClient.Connect(server.Port, Timeout / 2, cancel))   // below the wait that restore advises
             Assert.Equal(0, (await client.Create("/a", new byte[5000], 0, cancel)).Error);
@@ -155,7 +156,7 @@ public sealed class BackupTests
         Assert.Contains("process", await Command(1, "restore", folder["backup"], "--to", server.Data), StringComparison.Ordinal);
         await server.Kill();
         Assert.Contains(
-            "already holds the data of a Quorate server", await Command(1, "restore", folder["backup"], "--to", server.Data),
+            "already contains Quorate data", await Command(1, "restore", folder["backup"], "--to", server.Data),
             StringComparison.Ordinal);
 
         await Command(0, "inspect", "--dir", server.Config);
@@ -171,9 +172,9 @@ public sealed class BackupTests
         Assert.Contains($"{folder["damaged"]}, offset ", await Command(1, "restore", folder["damaged"], "--to", folder["new"]),
             StringComparison.Ordinal);
         Assert.Contains("offset ", await Command(3, "inspect", folder["damaged"]), StringComparison.Ordinal);
-        Assert.Contains("Nothing is damaged.", await Command(0, "inspect", folder["backup"]), StringComparison.Ordinal);
+        Assert.Contains("No corruption found.", await Command(0, "inspect", folder["backup"]), StringComparison.Ordinal);
         foreach (var option in (string[])["--json", "--tree", "--records"])
-            Assert.Contains("need a data folder", await Command(1, "inspect", folder["backup"], option), StringComparison.Ordinal);
+            Assert.Contains("require a data directory", await Command(1, "inspect", folder["backup"], option), StringComparison.Ordinal);
         await File.WriteAllBytesAsync(folder["cut"], bytes[..^1], cancel);
         Assert.Contains("offset ", await Command(1, "restore", folder["cut"], "--to", folder["new"]), StringComparison.Ordinal);
         Assert.Contains("cannot be read", await Command(1, "restore", folder["missing"], "--to", folder["new"]), StringComparison.Ordinal);

@@ -18,7 +18,7 @@ public sealed class DataCommandTests : IAsyncLifetime
     {
         var cancel = TestContext.Current.CancellationToken;
         Assert.Equal((0, "/app/config\n"), await Run(cancel, "create", "/app/config", "v1", "--parents"));
-        Assert.Equal((0, "/app/config has version 1.\n"), await Run(cancel, "set", "/app/config", "v2", "--version", "0"));
+        Assert.Equal((0, "/app/config is now at version 1.\n"), await Run(cancel, "set", "/app/config", "v2", "--version", "0"));
         Assert.Equal((0, "v2"), await Run(cancel, "get", "/app/config"));
         Assert.Equal((0, "/app/jobs/n-0000000000\n"), await Run(cancel, "create", "/app/jobs/n-", "--parents", "--sequential"));
         Assert.Equal((0, "/app/old\n"), await Run(cancel, "create", "/app/old", "--ttl", "01:00:00"));
@@ -126,8 +126,9 @@ public sealed class DataCommandTests : IAsyncLifetime
     }
 
     [Theory(Timeout = 300_000)]
-    [InlineData("--dir", "status", "A single server."), InlineData("--server", "status", "does not use the --server of the shell")]
-    [InlineData("--server", "ls / --server 127.0.0.1:1", "a line cannot have --server"), InlineData("--dir", "ls / --tls", "have --tls")]
+    [InlineData("--dir", "status", "Standalone server."), InlineData("--server", "status", "does not use the shell's --server")]
+    [InlineData("--server", "ls / --server 127.0.0.1:1", "--server cannot be used")]
+    [InlineData("--dir", "ls / --tls", "--tls cannot be used")]
     [InlineData("--server", "lock /l -- echo held", "held"), InlineData("--dir", "elect /e --wait 60 -- echo held", "held")]
     public async Task A_line_never_takes_another_server_than_that_of_the_shell(string option, string line, string expected)
     {
@@ -208,7 +209,7 @@ public sealed class DataCommandTests : IAsyncLifetime
         if (await Run(cancel, "get", "/cut") is (0, var data))
             Assert.Equal(5000, data.Length);
         else
-            Assert.Contains("may have cut the line", shown, StringComparison.Ordinal);
+            Assert.Contains("may have truncated the line", shown, StringComparison.Ordinal);
     }
 
     [Fact(Timeout = 300_000)]

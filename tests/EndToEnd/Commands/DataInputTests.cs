@@ -17,7 +17,7 @@ public sealed class DataInputTests(JobShell shell) : IClassFixture<JobShell>
     public async Task Text_that_is_not_UTF8_is_refused(string command)
     {
         var output = await shell.Run($"$QUORATE create $JOB old; {command}; $QUORATE get $JOB");
-        Assert.Contains("is not UTF-8", output, StringComparison.Ordinal);
+        Assert.Contains("is not valid UTF-8", output, StringComparison.Ordinal);
         Assert.EndsWith("old", output, StringComparison.Ordinal);
     }
 

@@ -346,7 +346,7 @@ public sealed partial class DnsTests : IAsyncLifetime
     }
 
     [Theory(Timeout = 300_000)]
-    [InlineData("--listen", "53", "is not an IP address with a port")]
+    [InlineData("--listen", "53", "is not an IP address and port")]
     [InlineData("--http", "192.0.2.1:80", "Choose another address with --http")]
     [InlineData("--leader", "/billing", "such as billing=/billing/leader")]
     public async Task A_wrong_option_is_named(string option, string value, string advice)
@@ -373,7 +373,7 @@ public sealed partial class DnsTests : IAsyncLifetime
         }
         using var second = Start();
         await Until(() => Task.FromResult(second.Output.Length > 0));
-        Assert.Contains("Answering DNS", second.Output, StringComparison.Ordinal);
+        Assert.Contains("Serving DNS", second.Output, StringComparison.Ordinal);
     }
 
     [Fact(Timeout = 300_000)]
@@ -386,7 +386,7 @@ public sealed partial class DnsTests : IAsyncLifetime
         await _server.Kill();
         await BothLog("Connection refused");
         await _server.Start(TestContext.Current.CancellationToken);
-        await BothLog("Connected again");
+        await BothLog("Reconnected");
 
         Task BothLog(string words) => Until(() => Task.FromResult(
             dns.Output.Contains(words, StringComparison.Ordinal) && register.Output.Contains(words, StringComparison.Ordinal)));

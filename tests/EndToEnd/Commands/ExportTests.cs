@@ -25,7 +25,7 @@ public sealed class ExportTests
 
         var (code, _, errors) = await QuorateProcess.Run(
             cancel, "export", leader.Data, "--to", folder["export"], "--stop-writes", "--wait", "2");
-        Assert.Contains("but still may", errors, StringComparison.Ordinal);
+        Assert.Contains("but may still do so", errors, StringComparison.Ordinal);
         Assert.Equal(2, code);
     }
 
@@ -43,9 +43,9 @@ public sealed class ExportTests
         await quorate.Kill();
 
         var output = await Command(0, "export", quorate.Data, "--to", zooKeeper.Data, "--no-wait");
-        Vectors.Says("Left out: 1 session, with 1 ephemeral.", output);
-        Vectors.Says("1 znode with a time to live: set extendedTypesEnabled=true", output);
-        Vectors.Says("Clients get new sessions", output);
+        Vectors.Says("Dropped: 1 session, with 1 ephemeral.", output);
+        Vectors.Says("1 znode with a TTL: set extendedTypesEnabled=true", output);
+        Vectors.Says("Clients will get new sessions", output);
         Assert.DoesNotContain("one stopped member", output, StringComparison.Ordinal);
 
         await zooKeeper.Start(Cancel);
@@ -87,7 +87,8 @@ public sealed class ExportTests
 
         var follower = quorate.Others(await quorate.Leader(Cancel))[0];
         var first = zooKeeper.Members[0];
-        Vectors.Says("Writes after the start of this command are missing", await Command(0, "export", follower.Data, "--to", first.Data));
+        Vectors.Says(
+            "Writes made after the start of this command will be missing", await Command(0, "export", follower.Data, "--to", first.Data));
         foreach (var other in zooKeeper.Others(first))
             Copy(Path.Combine(first.Data, "version-2"), Path.Combine(other.Data, "version-2"));
         foreach (var member in quorate.Members)
@@ -130,7 +131,7 @@ public sealed class ExportTests
         await quorate.Kill();
 
         Vectors.Says(
-            "1 session can be continued at ZooKeeper",
+            "1 session can be resumed on ZooKeeper",
             await Command(0, "export", quorate.Data, "--to", after.Data, "--no-wait"));
         await after.Start(Cancel);
         using var again = new RawSession(after.Port, 60_000, id, password);
@@ -144,12 +145,12 @@ public sealed class ExportTests
     {
         using var folder = new TempFolder();
         await using var server = new QuorateProcess(ServerSettings.LongSessions);
-        await Refused("holds no data", server.Data, folder["new"]);
+        await Refused("contains no Quorate data", server.Data, folder["new"]);
         await Refused("does not exist", folder["missing"], folder["new"]);
         await server.Start(TestContext.Current.CancellationToken);
         Directory.CreateDirectory(folder["full"]);
         folder.Write("full/notes.txt", "");
-        await Refused("is not empty: it holds notes.txt", server.Data, folder["full"]);
+        await Refused("is not empty: it contains notes.txt", server.Data, folder["full"]);
         await Refused("is not empty", server.Data, server.Data);
         await Refused("is a file", server.Data, folder["full/notes.txt"]);
 
@@ -174,7 +175,7 @@ public sealed class ExportTests
             session.Create("/late");
         await server.Kill();
 
-        await Refused("Name its folder: --dataLogDir DIR", server.Data, folder["new"]);
+        await Refused("Specify its location: --dataLogDir DIR", server.Data, folder["new"]);
         Vectors.Says("--dataLogDir DIR", await Command(1, "snapshot", server.Data, "--to", folder["backup"]));
         Vectors.Says("--dataLogDir DIR", await Command(0, "inspect", server.Data));
         var wrong = Directory.CreateDirectory(folder["wrong"]).FullName;
@@ -193,7 +194,7 @@ public sealed class ExportTests
         using var session = new RawSession(server.Port, 6_000);
         await server.Kill();
         var due = DateTime.UtcNow.AddMilliseconds(session.TimeoutMilliseconds);
-        Vectors.Says("have given up their locks", await Command(0, "export", server.Data, "--to", folder["new"]));
+        Vectors.Says("have released their locks", await Command(0, "export", server.Data, "--to", folder["new"]));
         Assert.True(Directory.GetLastWriteTimeUtc(folder["new/version-2"]) >= due);
     }
 
@@ -217,7 +218,7 @@ public sealed class ExportTests
         export.Signal(Signals.Continue);
 
         Assert.Equal(1, await export.Exit(Cancel));
-        Vectors.Says("during the export, which would lack its writes", export.Output);
+        Vectors.Says("during the export, so its writes would be missing", export.Output);
         Assert.False(Directory.Exists(folder["new"]));
     }
 

@@ -35,12 +35,12 @@ public sealed class FollowerTests : IAsyncDisposable
         await Prints(follower, "Following");
         Vectors.Says("If this member has taken over before", follower.Output);
         var status = await QuorateProcess.Run(TestContext.Current.CancellationToken, "status", _member.Config);
-        Vectors.Says("follows ZooKeeper", status.Errors);
+        Vectors.Says("is following ZooKeeper", status.Errors);
 
         await TakeOver();
         await Prints(follower, $"Port {_member.Port} on 127.0.0.1 is in use");
         File.Delete(InData("quorate.take-over"));
-        await Prints(follower, "withdrawn");
+        await Prints(follower, "takeover was canceled");
         await Prints(follower, "Following", times: 2);
 
         await TakeOver();
@@ -75,7 +75,7 @@ public sealed class FollowerTests : IAsyncDisposable
         File.WriteAllBytes(InData("version-2/log.17"), new LogFile().SetData(0x17, "/", "later", 1).Bytes());
         var (code, _, errors) = await QuorateProcess.Run(TestContext.Current.CancellationToken, "serve", _member.Config);
         Assert.Equal(1, code);
-        Vectors.Says("has written up to zxid 0x17", errors);
+        Vectors.Says("wrote up to zxid 0x17", errors);
     }
 
     [Theory(Timeout = 300_000)]

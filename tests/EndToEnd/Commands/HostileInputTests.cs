@@ -263,7 +263,7 @@ public sealed class HostileInputTests : IDisposable
     {
         _folder.Write("journal-ffffffffffffffff", "x");
         var refusal = Assert.Throws<StartRefusedException>(() => new DataFolder(_folder.Path, _folder.Path));
-        Assert.Contains("a number that no server reaches", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("an out-of-range file number", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -334,11 +334,11 @@ public sealed class HostileInputTests : IDisposable
         var (code, _, errors) = await QuorateProcess.Run(
             TestContext.Current.CancellationToken, "simulate", "--replay", _folder.Write("long.scenario", lines), "--minutes", "0.01");
         Assert.Equal(2, code);
-        Assert.Contains("has not ended after 0.6 s", errors, StringComparison.Ordinal);
+        Assert.Contains("did not finish within 0.6 s", errors, StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData("--help >&-", 2, "standard output cannot be written"), InlineData("--help >/dev/full", 2, "No space left")]
+    [InlineData("--help >&-", 2, "Cannot write to standard output"), InlineData("--help >/dev/full", 2, "No space left")]
     [InlineData("--help >&- 2>&-", 2, ""), InlineData("inspect /missing 2>/dev/full", 1, "")]
     public async Task A_closed_or_full_output_ends_a_command_with_its_exit_code(string line, int code, string words)
     {
@@ -352,7 +352,7 @@ public sealed class HostileInputTests : IDisposable
     [InlineData("inspect ''", "An argument is empty"), InlineData("serve", "appsettings.json is malformed")]
     [InlineData("get /a --dir ''", "An argument is empty", 2), InlineData("get /a -s ''", "host:port/chroot.\n")]
     [InlineData("snapshot a --to /dev/fd/5 5>&-", "/dev/fd/5 was not passed"), InlineData("inspect /dev/fd/4 4<&-", "was not passed")]
-    [InlineData("snapshot a --dir b --to c", "Leave one out"), InlineData("get /a --dir . -s a:1", "exclude each other")]
+    [InlineData("snapshot a --dir b --to c", "Use only one"), InlineData("get /a --dir . -s a:1", "mutually exclusive")]
     public async Task A_mistake_of_the_operator_is_not_called_a_bug(string line, string words, int code = 1)
     {
         _folder.Write("appsettings.json", "{");
@@ -393,7 +393,7 @@ public sealed class HostileInputTests : IDisposable
         File.CreateSymbolicLink(_folder["link"], _folder["volume"]);
         Assert.Contains("Check that it is mounted", (await QuorateProcess.Run(Cancel, "status", _folder["link"])).Errors);
         Assert.Contains(
-            $"is no backup file. Name one. To make one of a member: quorate snapshot {data} --to FILE",
+            $"is not a backup file. To create one from a member, run: quorate snapshot {data} --to FILE",
             (await QuorateProcess.Run(Cancel, "restore", data, "--to", _folder["new"])).Errors, StringComparison.Ordinal);
     }
 
@@ -415,7 +415,7 @@ public sealed class HostileInputTests : IDisposable
         using var shell = Shell($"ulimit -f 1; trap '' XFSZ; DOTNET_EnableWriteXorExecute=0 \"$@\" restore {_folder["backup"]} "
             + $"--to {_folder["new"]} --no-wait");
         var errors = await shell.StandardError.ReadToEndAsync(cancel);
-        Assert.Contains("and repeat the command.", errors, StringComparison.Ordinal);
+        Assert.Contains("and run the command again.", errors, StringComparison.Ordinal);
         Assert.DoesNotContain("start the server", errors, StringComparison.Ordinal);
     }
 
@@ -444,7 +444,8 @@ public sealed class HostileInputTests : IDisposable
     }
 
     [Theory(Timeout = 300_000)]
-    [InlineData("{}", "--set quorate.closed:true", "no equals sign"), InlineData("{\"quorate.closed\": true}", "", "Move it there")]
+    [InlineData("{}", "--set quorate.closed:true", "no equals sign")]
+    [InlineData("{\"quorate.closed\": true}", "", "Move it into that section")]
     public async Task A_misplaced_setting_starts_no_server(string settings, string arguments, string advice)
     {
         _folder.Write("appsettings.json", settings);

@@ -63,7 +63,7 @@ public sealed class ImportTests
 
         (code, _, errors) = await QuorateProcess.Run(TestContext.Current.CancellationToken, "import", folder.Path);
         Assert.Equal(1, code);
-        Assert.Contains("already holds the data of a Quorate server", errors, StringComparison.Ordinal);
+        Assert.Contains("already contains Quorate data", errors, StringComparison.Ordinal);
     }
 
     [Fact(Timeout = 300_000)]
@@ -92,11 +92,11 @@ public sealed class ImportTests
         Assert.Equal(0, (await QuorateProcess.Run(TestContext.Current.CancellationToken, "import", folder.Path, "--to", folder["new"],
             "--trust-empty")).Code);
 
-        await Refused("Name the folder that", folder["version-2"]);
-        await Refused("has no folder version-2", folder["new"], "--to", folder["newer"]);
+        await Refused("Specify the directory that", folder["version-2"]);
+        await Refused("has no version-2 directory", folder["new"], "--to", folder["newer"]);
 
         using var other = Recorded(Vectors.Names);
-        await Refused("holds data of Apache ZooKeeper", folder.Path, "--to", other.Path, "--trust-empty");
+        await Refused("contains Apache ZooKeeper data", folder.Path, "--to", other.Path, "--trust-empty");
         other.Write("snapshot-0000000000000001", "");
         await Refused("If a previous import was interrupted", other.Path);
         using var held = new Quorate.Hosts.Tcp.DataFolder(folder["held"], folder["held"]);
@@ -136,7 +136,7 @@ public sealed class ImportTests
 
         using var stranger = Recorded("snapshot.0");
         File.WriteAllBytes(stranger["version-2/log.1"], new LogFile().SetData(1, "/", "x", 1).Bytes());
-        await Refused("not members of one ensemble", stranger.Path, ahead.Path, "--to", ahead["newer"]);
+        await Refused("not members of the same cluster", stranger.Path, ahead.Path, "--to", ahead["newer"]);
     }
 
     [Fact(Timeout = 300_000)]
@@ -149,14 +149,14 @@ public sealed class ImportTests
         var (code, _, errors) = await QuorateProcess.Run(
             TestContext.Current.CancellationToken, "import", theirs.Path, "--to", theirs["new"]);
         Assert.Equal(1, code);
-        Assert.Contains("still runs on", errors, StringComparison.Ordinal);
+        Assert.Contains("still running on", errors, StringComparison.Ordinal);
 
         // The folder has another name, and the configuration has been moved: only its open files tell.
         session.Ask(OpCode.Create, static writer => Create(writer, "/a", 0));
         File.Move(theirs["zoo.cfg"], theirs["old.cfg"]);
         var link = theirs["link"];
         Directory.CreateSymbolicLink(link, theirs.Path);
-        await Refused("still runs on", link, "--to", theirs["new"]);
+        await Refused("still running on", link, "--to", theirs["new"]);
     }
 
     private static async Task Refused(string words, params string[] arguments)

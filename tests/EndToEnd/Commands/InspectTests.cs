@@ -35,7 +35,7 @@ public sealed class InspectTests
         (code, var tables, _) = await QuorateProcess.Run(cancel, "inspect", server.Data, "--tree");
         Assert.Equal(0, code);
         foreach (var words in (string[])["superblock", "tail mark", "journal-0000000000000001", "newest state", "/n7",
-            "Nothing is damaged."])
+            "No corruption found."])
             Assert.Contains(words, tables, StringComparison.Ordinal);
         Assert.Equal(before, Contents(server.Data));
     }
@@ -60,7 +60,7 @@ public sealed class InspectTests
         Assert.Equal(victim.GetProperty("index").GetUInt64() - 1, report.GetProperty("state").GetProperty("index").GetUInt64());
         (code, var tables, _) = await QuorateProcess.Run(cancel, "inspect", server.Data);
         Assert.Equal(3, code);
-        Assert.Contains("A server refuses this folder: ", tables, StringComparison.Ordinal);
+        Assert.Contains("A server would reject this directory: ", tables, StringComparison.Ordinal);
         Assert.Equal(before, Contents(server.Data));
     }
 
@@ -109,7 +109,7 @@ public sealed class InspectTests
         using var empty = new TempFolder();
         (code, _, errors) = await QuorateProcess.Run(cancel, "inspect", empty.Path);
         Assert.Equal(1, code);
-        Assert.Contains("holds no data of a Quorate server", errors, StringComparison.Ordinal);
+        Assert.Contains("contains no Quorate data", errors, StringComparison.Ordinal);
         Assert.Empty(Directory.GetFileSystemEntries(empty.Path));
     }
 

@@ -61,10 +61,10 @@ public sealed class JobTests : IAsyncLifetime
 
     [Theory(Timeout = 300_000)]
     [InlineData("lock /job --timeout soon -- echo ran", "soon is not allowed")]
-    [InlineData("lock /job --timout 0 -- echo ran", "'--timout' is no option")]
-    [InlineData("elect /job echo --once ran", "the whole program after it")]
-    [InlineData("register orders http://0.0.0.0:1 -- echo ran", "stands for all addresses")]
-    [InlineData("register a/b http://127.0.0.1:1 -- echo ran", "it has a slash")]
+    [InlineData("lock /job --timout 0 -- echo ran", "'--timout' is not an option")]
+    [InlineData("elect /job echo --once ran", "the program and its arguments after it")]
+    [InlineData("register orders http://0.0.0.0:1 -- echo ran", "is a wildcard address")]
+    [InlineData("register a/b http://127.0.0.1:1 -- echo ran", "it contains a slash")]
     public async Task A_mistake_in_the_command_line_starts_no_program(string line, string message)
     {
         var words = line.Split(' ');
@@ -95,7 +95,7 @@ public sealed class JobTests : IAsyncLifetime
         network.Cut();
         await NextWrites(token, cancel);
         Assert.Equal(125, await first.Exit(cancel));
-        Assert.Contains("does not run again", first.Output, StringComparison.Ordinal);
+        Assert.Contains("will not be restarted", first.Output, StringComparison.Ordinal);
     }
 
     [Fact(Timeout = 300_000)]
@@ -127,7 +127,7 @@ public sealed class JobTests : IAsyncLifetime
         if (signal != Signals.Stop)
             return;
         first.Signal(Signals.Continue);
-        while (!first.Output.Contains("waits for its turn", StringComparison.Ordinal))
+        while (!first.Output.Contains("waiting for its next turn", StringComparison.Ordinal))
             await Task.Delay(20, cancel);
         token = Tokens()[^1];
         second.Signal(Signals.Terminate);

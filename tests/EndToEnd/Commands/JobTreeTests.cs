@@ -147,7 +147,7 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
         Assert.Equal("124\n0", await shell.Run(JobShell.WithoutCgroup + """
             setpriv --bounding-set -kill $LOCK setpriv --reuid 65534 sh -c 'echo $$; exec sleep 600' >up 2>errors & holder=$!; disown
             read survivor <up; guard=$(guard_of $holder); kill -KILL $holder
-            until grep -q "STILL RUNS.*($survivor)" errors; do sleep 0.05; done
+            until grep -q "STILL RUNNING.*($survivor)" errors; do sleep 0.05; done
             $QUORATE lock $JOB --timeout 0 -- true; echo $?
             kill -KILL $survivor; until_ended $guard; $QUORATE lock $JOB --timeout 0 -- true; echo $?
             """, options: "--kill-after 0"));
@@ -266,7 +266,7 @@ public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
         Assert.SkipUnless(Environment.IsPrivilegedProcess, "requires root");
         Assert.Equal("125\n1", await shell.Run("""
             mkdir -m 1777 open; ln -s /etc/passwd open/ca; chown -h 65534 open/ca
-            $LOCK true 2>errors; echo $?; grep -c 'link of another user' errors
+            $LOCK true 2>errors; echo $?; grep -c 'is a link to .*, owned by another user' errors
             """, options: "--tls-ca open/ca"));
     }
 

@@ -62,7 +62,7 @@ public sealed class MissingFeatureTests : IDisposable
         await server.Kill();
         var restart = await Script.Run(With(library, "serve", server.Config), cancel);
         Assert.Equal(1, restart.Exit);
-        Assert.Contains("Allow the system call fadvise64", restart.Output, StringComparison.Ordinal);
+        Assert.Contains("Allow the fadvise64 system call", restart.Output, StringComparison.Ordinal);
 
         server.Variables.Clear();
         await server.Start(cancel);

@@ -43,7 +43,7 @@ public sealed class OperatorCommandTests
             await writer.Continues(trio);
             lost.Launch();
             Assert.Equal(0, await replacing.Exit(cancel));
-            Assert.Contains("Member 3 takes part again.", replacing.Output, StringComparison.Ordinal);
+            Assert.Contains("Member 3 has rejoined the cluster.", replacing.Output, StringComparison.Ordinal);
         }
         await IsHealthy(trio, trio.Members[0]);
         await writer.Continues(trio);
@@ -119,7 +119,7 @@ public sealed class OperatorCommandTests
         Assert.Equal(quiet, server.Output.Length);
         Assert.Equal(0, (await Run(server, "log-level", "debug")).Code);
         Assert.Equal(0, (await Run(server, "snapshot", "--to", server.Folder + "/backup")).Code);
-        Assert.True(await server.Prints("Creating a backup for an operator.", TimeSpan.FromSeconds(60), cancel), server.Output);
+        Assert.True(await server.Prints("Creating a backup at an operator's request.", TimeSpan.FromSeconds(60), cancel), server.Output);
     }
 
     [Fact(Timeout = 300_000)]
@@ -180,7 +180,7 @@ public sealed class OperatorCommandTests
         using var folder = new TempFolder();
         var (code, _, errors) = await QuorateProcess.Run(cancel, command, "--dir", folder.Path);
         Assert.Equal(2, code);
-        Assert.StartsWith($"quorate: No server runs on {folder.Path}. ", errors, StringComparison.Ordinal);
+        Assert.StartsWith($"quorate: No server is running on {folder.Path}. ", errors, StringComparison.Ordinal);
     }
 
     [Fact(Timeout = 300_000)]
@@ -190,7 +190,7 @@ public sealed class OperatorCommandTests
         using var folder = new TempFolder();
         var (code, _, errors) = await QuorateProcess.Run(cancel, "status", folder.Path);
         Assert.Equal(2, code);
-        Assert.StartsWith($"quorate: No server runs on {folder.Path}. ", errors, StringComparison.Ordinal);
+        Assert.StartsWith($"quorate: No server is running on {folder.Path}. ", errors, StringComparison.Ordinal);
         (_, _, errors) = await QuorateProcess.Run(cancel, "status", folder.Write("zoo.cfg", "dataDir=elsewhere"));
         Assert.Contains("dataDir=elsewhere is relative", errors, StringComparison.Ordinal);
     }
@@ -208,7 +208,7 @@ public sealed class OperatorCommandTests
         Assert.Equal(0, (await Script.Run(new("sh", ["-c", moves.Replace("$0", "\"$0\""), server.Data]), cancel)).Exit);
         foreach (var command in (string[][])[["status"], ["snapshot", "--to", server.Data + ".backup"]])
             Assert.Contains(
-                "still runs on the original", (await QuorateProcess.Run(cancel, [.. command, server.Data])).Errors,
+                "still running on the original", (await QuorateProcess.Run(cancel, [.. command, server.Data])).Errors,
                 StringComparison.Ordinal);
     }
 
@@ -218,7 +218,7 @@ public sealed class OperatorCommandTests
     {
         var (code, _, errors) = await QuorateProcess.Run(Cancel, line.Split(' '));
         Assert.Equal(1, code);
-        Assert.Contains("Run it on the machine of a member", errors, StringComparison.Ordinal);
+        Assert.Contains("Run it on a member's host", errors, StringComparison.Ordinal);
     }
 
     [Fact(Timeout = 300_000)]
@@ -291,7 +291,7 @@ public sealed class OperatorCommandTests
         await File.WriteAllLinesAsync(member.Config, [$"dataDir={member.Data}", "clientPort=2181"], cancel);
         var (code, output) = await Run(member, "status");
         Assert.Equal(1, code);
-        Assert.Contains("Add the server lines of all members", output, StringComparison.Ordinal);
+        Assert.Contains("Add server lines for all members", output, StringComparison.Ordinal);
     }
 
     [Fact(Timeout = 640_000)]
@@ -336,7 +336,7 @@ public sealed class OperatorCommandTests
         var foreign = folder.Write("foreign", Certificates.Pem(other.Issue("CN=member")));
         (string Line, string Fault)[] changes =
         [
-            ($"ssl.quorum.keyStore.location={foreign}", "is not from a trusted authority"),
+            ($"ssl.quorum.keyStore.location={foreign}", "was not issued by a trusted CA"),
             ("quorate.peerSecret=the-secret-of-another-ensemble", "only one side has a secret"),
             ("sslQuorum=false", "only one side uses TLS"),
         ];
@@ -347,13 +347,13 @@ public sealed class OperatorCommandTests
         }
         var moved = usable.Replace("=127.0.0.1:", "=127.0.0.9:", StringComparison.Ordinal);
         await File.WriteAllTextAsync(member.Config, $"{moved}\nssl.quorum.hostnameVerification=true\n", cancel);
-        Assert.Contains("does not name 127.0.0.9", (await Run(member, "status")).Output, StringComparison.Ordinal);
+        Assert.Contains("does not match 127.0.0.9", (await Run(member, "status")).Output, StringComparison.Ordinal);
     }
 
     [Theory(Timeout = 640_000)]
-    [InlineData("ssl.quorum.protocol", "TLSv1.2", "TLSv1.3", "no TLS version or cipher suite")]
-    [InlineData("ssl.quorum.ciphersuites", "TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "no TLS version or cipher suite")]
-    [InlineData("ssl.quorum.crl", "false", "true", "names no revocation list")]
+    [InlineData("ssl.quorum.protocol", "TLSv1.2", "TLSv1.3", "with any TLS version or cipher suite")]
+    [InlineData("ssl.quorum.ciphersuites", "TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "with any TLS version or cipher suite")]
+    [InlineData("ssl.quorum.crl", "false", "true", "has no HTTP URL for an OCSP responder or for a CRL")]
     public async Task The_status_says_that_a_changed_TLS_setting_would_cut_a_member_off(string key, string now, string next, string fault)
     {
         var cancel = TestContext.Current.CancellationToken;
@@ -368,7 +368,7 @@ public sealed class OperatorCommandTests
         await File.AppendAllTextAsync(member.Config, $"\n{key}={next}\n", cancel);
         var (_, status) = await Run(member, "status");
         Assert.Contains(fault, status, StringComparison.Ordinal);
-        Assert.DoesNotContain("at once", status, StringComparison.Ordinal);
+        Assert.DoesNotContain("at the same time", status, StringComparison.Ordinal);
     }
 
     [Fact(Timeout = 640_000)]
@@ -384,7 +384,7 @@ public sealed class OperatorCommandTests
         foreach (var (code, output) in answers)
         {
             Assert.Equal(1, code);
-            Assert.DoesNotMatch(@"(?s)Member (\d) leads.*\n\1 +follower", output);
+            Assert.DoesNotMatch(@"(?s)Member (\d) is the leader.*\n\1 +follower", output);
         }
     }
 

@@ -25,12 +25,12 @@ public sealed class RefusedCommandTests : IAsyncLifetime
     }
 
     [Theory(Timeout = 300_000)]
-    [InlineData("delete -r /top/app --version 7", null, "/top/app has another version")]
+    [InlineData("delete -r /top/app --version 7", null, "/top/app is not at the expected version")]
     [InlineData("delete -r /top/app", "/top", "/top/app is not permitted")]
     [InlineData("delete -r /top/app", "/top/app", "is not permitted")]
     [InlineData("delete -r /top/app", "/top/app/other", "/top/app/other/child is not permitted")]
-    [InlineData("delete -r /zookeeper", null, "/zookeeper was refused")]
-    [InlineData("delete -r /zookeeper/quota", null, "/zookeeper/quota was refused")]
+    [InlineData("delete -r /zookeeper", null, "/zookeeper was rejected")]
+    [InlineData("delete -r /zookeeper/quota", null, "/zookeeper/quota was rejected")]
     [InlineData("delete -r /", null, "The root cannot be deleted")]
     public async Task A_refused_recursive_delete_deletes_nothing(string line, string? readOnly, string reason)
     {
@@ -94,7 +94,7 @@ public sealed class RefusedCommandTests : IAsyncLifetime
         var (code, _, errors) = await Run("delete -r /app");
         var deleted = before.Count - (await AllZnodes()).Count;
         Assert.InRange(deleted, 2, 100);
-        Assert.EndsWith($"Before it stopped, the command deleted {deleted} znodes of /app.\n", errors, StringComparison.Ordinal);
+        Assert.EndsWith($"Before it stopped, the command deleted {deleted} znodes in /app.\n", errors, StringComparison.Ordinal);
         Assert.Equal(2, code);
     }
 

@@ -98,7 +98,7 @@ public class RoundTripTests
 
         // Quorate's folder now lacks writes.
         await first.Kill();
-        Assert.Contains("ZooKeeper has run", (await QuorateProcess.Run(Cancel, "serve", first.Config)).Errors, StringComparison.Ordinal);
+        Assert.Contains("ZooKeeper ran on", (await QuorateProcess.Run(Cancel, "serve", first.Config)).Errors, StringComparison.Ordinal);
     }
 
     /// <summary>Changes the id of the first member in the files, as the guide says for server.0.</summary>

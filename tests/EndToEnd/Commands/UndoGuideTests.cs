@@ -42,7 +42,7 @@ public sealed class UndoGuideTests : IAsyncDisposable
         var backup = Path.Combine(_server.Folder, "before.backup");
         var kept = await QuorateProcess.Run(cancel, "restore", backup, "--to", $"{_server.Data}-new", "--keep-sessions");
         Assert.Equal(1, kept.Code);
-        Assert.Contains("Leave out --keep-sessions", kept.Errors, StringComparison.Ordinal);
+        Assert.Contains("Omit --keep-sessions", kept.Errors, StringComparison.Ordinal);
     }
 
     [Fact(Timeout = 480_000)]

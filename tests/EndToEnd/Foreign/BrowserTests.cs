@@ -55,7 +55,7 @@ public sealed partial class BrowserTests : IAsyncLifetime
         await _client.CreateAsync("/services/billing/b1", "10.0.0.8:80"u8.ToArray(), ZnodeKind.Ephemeral, cancellationToken: cancel);
         await using var browser = await Browser.Open($"http://localhost:{_port}/", Path.Combine(_server.Folder, "browser"), cancel);
         await browser.Emulate(1280, 800, isDark: false, reducesMotion: true, cancel);
-        await Shows("single server. Survives 0 more failures .*reads.*[0-9]/s.* 1 standalone .*quorate.maxZnodes 9 of");
+        await Shows("standalone server. Survives 0 more failures .*reads.*[0-9]/s.* 1 standalone .*quorate.maxZnodes 9 of");
 
         await Open("services");
         await Shows("orders 0 of 1 ready 0 1 0 billing 1 of 1 ready 1 0 0");
@@ -65,7 +65,7 @@ public sealed partial class BrowserTests : IAsyncLifetime
         await browser.Click("tbody a", cancel);
         await Shows("http://10.0.0.7:8080 not ready west 9 a1");
         await browser.Click("tbody a[href*=sessions]", cancel);
-        await Shows("allow the list of sessions.* /services/orders/a1");
+        await Shows("enable the session list.* /services/orders/a1");
 
         await Open("subtrees");
         await Shows("/ 9 .*/services 5 ");
@@ -75,7 +75,7 @@ public sealed partial class BrowserTests : IAsyncLifetime
         await Shows("Survives");
         await _client.DisposeAsync();
         await _server.Kill();
-        await Shows("no longer current");
+        await Shows("out of date");
 
         Task Open(string page) => browser.Click($"nav a[href$={page}]", cancel);
 
@@ -140,7 +140,7 @@ public sealed partial class BrowserTests : IAsyncLifetime
         var page = await Dom("#/znode/" + Uri.EscapeDataString(Markup));
         Assert.Contains("<pre>&lt;img src=x onerror=alert(1)&gt;</pre>", page, StringComparison.Ordinal);
         var secret = await Text("#/znode/secret");
-        Assert.Contains("Only clients that authenticate may read /secret", secret, StringComparison.Ordinal);
+        Assert.Contains("Only authenticated clients may read /secret", secret, StringComparison.Ordinal);
         Assert.DoesNotContain("password", secret, StringComparison.Ordinal);
     }
 

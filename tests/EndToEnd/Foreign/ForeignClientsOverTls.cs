@@ -43,8 +43,8 @@ public sealed class ForeignClientsOverTls(TlsAuthority authority) : IClassFixtur
         Tools.NeedKazoo();
         await using var server = await SecureServer.Start(authority, Cancel, ("ssl.clientAuth", asked));
         await Script.RunToVerdict(Kazoo("tls_admission", [server.Endpoint, .. fates]), Cancel);
-        await Logged("nobody", "it has no certificate (ssl.clientAuth=need).");
-        await Logged("stranger", "its certificate CN=stranger is not from a trusted authority (ssl.trustStore.location).");
+        await Logged("nobody", "it presented no certificate (ssl.clientAuth=need).");
+        await Logged("stranger", "its certificate CN=stranger was not issued by a trusted CA (ssl.trustStore.location).");
         await Logged("late", "its certificate CN=late has expired.");
 
         async Task Logged(string client, string fault)

@@ -85,7 +85,7 @@ public sealed class PlayTests(PlayProcess play) : IClassFixture<PlayProcess>, IA
     public async Task Time_runs_backward_and_a_link_repeats_what_was_then_done_differently()
     {
         await Navigate("#services/0.2:kill-3@0.3");
-        Assert.Contains("Copy A, off, killed", await Names());
+        Assert.Contains("Instance A, off, killed", await Names());
         await Use("#reverse");
         await _browser.Until("document.body.dataset.direction === '0'", Cancel);
         Assert.Equal("0.0 s", await Text("#clock"));
@@ -98,13 +98,13 @@ public sealed class PlayTests(PlayProcess play) : IClassFixture<PlayProcess>, IA
         await Idle();
         _usesKeys = false;
         await Use("#back");
-        Assert.Equal("Copies on the caller’s list: 3", await Text("#announcement"));
+        Assert.Equal("Instances on the caller’s list: 3", await Text("#announcement"));
         var (link, shown, scenario) = (new Uri(await Copy("#link")).Fragment, await Text("main"), await Copy("#scenario"));
         Assert.Equal("#services/0.1:cut-6@7", link);
         await _browser.Until($"location.hash === '{link}'", Cancel);
 
         await Use("#next");
-        Assert.Equal("Kill Copy B", await Text("#next"));
+        Assert.Equal("Kill Instance B", await Text("#next"));
         await Navigate(link);
         Assert.Equal(shown, await Text("main"));
         Assert.Equal(scenario, await Copy("#scenario"));

@@ -101,7 +101,7 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
         Tools.NeedKerberos();
         await using var server = await Start(false, Kerberos(realm.ServerKeys, "zookeeper/127.0.0.1") + ";\n");
         await Script.RunToVerdict(Kazoo(server, "GSSAPI", "nobody"), Cancel);
-        Assert.True(await server.Prints("its Kerberos ticket is not accepted", TimeSpan.FromSeconds(60), Cancel), server.Output);
+        Assert.True(await server.Prints("its Kerberos ticket was rejected", TimeSpan.FromSeconds(60), Cancel), server.Output);
     }
 
     [Fact]
@@ -126,7 +126,7 @@ public sealed class SaslClients(KerberosRealm realm) : IClassFixture<KerberosRea
         using var client = await Processes.RawClient.Connect(server, 10_000, Cancel);
         await client.Post(102, new JuteBytes().Buffer(Convert.FromHexString("600c06092a864886f71201020201")), Cancel);
         Assert.True(await server.Prints("audit: forged", TimeSpan.FromSeconds(60), Cancel), server.Output);
-        Assert.Matches("could not be evaluated: .*keys audit: forged", server.Output);
+        Assert.Matches("could not be processed: .*keys audit: forged", server.Output);
     }
 
     [Fact]

@@ -11,7 +11,7 @@ public sealed class SecurePortRefusals(TlsAuthority authority) : IClassFixture<T
     [InlineData("locked.pem", "", "Set ssl.keyStore.password")]
     [InlineData("server.crt", "", "no private key")]
     [InlineData("missing.pem", "", "Could not find file")]
-    [InlineData("names", "", "the file is not PEM or PKCS#12")]
+    [InlineData("names", "", "the file is not PEM, PKCS#12")]
     public async Task A_key_store_that_cannot_be_used(string file, string password, string part)
     {
         Tools.NeedOpenSsl();

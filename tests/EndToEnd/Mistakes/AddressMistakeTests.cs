@@ -24,7 +24,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
         var member = _operator[3];
         await _operator.Recovers(at);
         var line = $"server.3={peers ?? member.Address};{clients ?? $"127.0.0.1:{member.ClientPort}"}";
-        await _operator.IsNotAdded(at, line, $"The member list has {member.Line} again.");
+        await _operator.IsNotAdded(at, line, $"The member list was reverted to {member.Line}.");
         await _operator.Until(async () => await _operator[at].Status() is { Problems: [], FailuresSurvived: 1 });
         Assert.Equal(member.Address, (await member.Status()).Self!.PeerAddress);
     }
@@ -60,7 +60,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
         await _operator.Until(async () => await _operator[3].Status() is { FailuresSurvived: 0, Self.Mode.Length: > 0 });
         using var client = new HttpClient { BaseAddress = new($"http://127.0.0.1:{port}") };
         using var answer = await client.GetAsync(new Uri("/readyz", UriKind.Relative), cancel);
-        Assert.Contains("A port for clients is not open", await answer.Content.ReadAsStringAsync(cancel), StringComparison.Ordinal);
+        Assert.Contains("A client port is not open", await answer.Content.ReadAsStringAsync(cancel), StringComparison.Ordinal);
         Assert.Contains("\nquorate_serving 0\n", await client.GetStringAsync(new Uri("/metrics", UriKind.Relative), cancel));
         taken.Stop();
         await _operator.Until(async () => (await _operator[1].Status()).FailuresSurvived == 1);
@@ -74,7 +74,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
         var next = new ZooConfig().AddFile(member.Config).Build();
         var now = next with { Clients = next.Clients! with { Restriction = null } };
         var refusal = Assert.Throws<StartRefusedException>(() => new RestartCheck(now, next, listed).Verify(null));
-        Assert.Contains("clientPortAddress=127.0.0.1 forbids 192.0.2.1", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("clientPortAddress=127.0.0.1 does not allow 192.0.2.1", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -86,7 +86,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
         await _operator.Until(async () => await _operator[1].Status() is { Problems: [] });
         using var taken = new TcpListener(IPAddress.Parse("127.0.0.2"), member.ClientPort);
         taken.Start();
-        await _operator.IsNotAdded(at: 1, $"server.3={member.Address};{member.ClientPort}", "does not listen for clients at 0.0.0.0");
+        await _operator.IsNotAdded(at: 1, $"server.3={member.Address};{member.ClientPort}", "is not listening for clients at 0.0.0.0");
     }
 
     [Fact]
@@ -100,7 +100,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
         await member.Start();
         Assert.Contains("first with quorate members add on a running member, and then in the configuration", member.Refusal);
         member.ClientPort = ServerProcess.FreePort();
-        await _operator.IsNotAdded(at: 1, member.Line, $"The member list has {member.Line} now");
+        await _operator.IsNotAdded(at: 1, member.Line, $"The member list now contains {member.Line}");
         await member.Start();
         await _operator.Until(async () => await _operator[1].Status() is { Problems: [], FailuresSurvived: 1 });
     }
@@ -179,11 +179,11 @@ public sealed class AddressMistakeTests : IAsyncLifetime
         await _operator[3].Start();
         await _operator.Until(async () => await _operator[1].Status() is { Members: [_, _, { NotConnectedTo: [2] }] });
         await _operator.Until(async () => (await _operator.Refused(at: 1, "members", "add", _operator[3].Line, "--wait", "0"))
-            .Contains($"The member list has {_operator[3].Line} now.", StringComparison.Ordinal));
+            .Contains($"The member list now contains {_operator[3].Line}.", StringComparison.Ordinal));
         // As the leader, member 2 or 3 would leave the other one without service.
         await _operator.Until(async () => (await _operator[1].Status()).Leader is { } leader
             && (await LiteralOperator.Run(_operator[1], "leader", "move", leader == 3 ? "2" : "3")).Errors
-                .Contains("The leadership stays.", StringComparison.Ordinal));
+                .Contains("Cannot transfer leadership.", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -193,7 +193,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
         await _operator.Until(async () => (await _operator[1].Status()).FailuresSurvived == 0);
         var line = $"server.3=127.0.0.1:1:2;127.0.0.1:{_operator[3].ClientPort}";
         await _operator.Until(async () => (await _operator.Refused(at: 1, "members", "add", line, "--wait", "0"))
-            .Contains($"The member list has {line} now.", StringComparison.Ordinal));
+            .Contains($"The member list now contains {line}.", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -202,7 +202,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
         await _operator[3].Stop();
         var line = $"server.3={_operator[3].Address}:observer;127.0.0.1:1";
         await _operator.Until(async () => (await _operator.Refused(at: 1, "members", "add", line, "--wait", "0"))
-            .Contains($"The member list has {line} now.", StringComparison.Ordinal));
+            .Contains($"The member list now contains {line}.", StringComparison.Ordinal));
         var listed = await QuorateProcess.Run(TestContext.Current.CancellationToken, "members", "list", _operator[1].Config);
         Assert.Contains("not connected (observer)", listed.Output, StringComparison.Ordinal);
     }
@@ -212,7 +212,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
     {
         var line = $"server.3={_operator[3].Address};192.0.2.1:{ServerProcess.FreePort()}";
         await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], "members", "add", line, "--wait", "2")).Errors
-            .Contains("It reports: clientPortAddress=127.0.0.1 forbids 192.0.2.1", StringComparison.Ordinal));
+            .Contains("It reports: clientPortAddress=127.0.0.1 does not allow 192.0.2.1", StringComparison.Ordinal));
         Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "members", "add", _operator[3].Line, "--wait", "120")).Code);
         await _operator.Recovers(at: 1);
     }

@@ -52,7 +52,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
 
     [Theory]
     [InlineData("add", "server.4=127.0.0.1:2888:3888", "has no client port")]
-    [InlineData("add", "server.4=0.0.0.0:2888:3888;2181", "has an address for listening")]
+    [InlineData("add", "server.4=0.0.0.0:2888:3888;2181", "uses a wildcard address")]
     [InlineData("replace", "4", "is not a member")]
     public async Task A_new_server_is_named_wrongly(string verb, string argument, string reason)
     {
@@ -72,7 +72,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         await _operator.Recovers(at: 4, "add");
         Assert.Equal(written, File.GetLastWriteTimeUtc(_operator[1].Config));
         var (_, output, _) = await QuorateProcess.Run(TestContext.Current.CancellationToken, "status", _operator[1].Config);
-        Assert.Matches(@"\nnote +server-lines-differ: .* server\.4 is missing in", output);
+        Assert.Matches(@"\nnote +server-lines-differ: .* server\.4 is missing from", output);
         Assert.Empty((await _operator[4].Status()).Notes!);
     }
 
@@ -85,7 +85,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         File.Delete(pid);
         Directory.CreateDirectory(pid);
         await _operator.Until(async () => (await _operator[1].Queries.Examine(new(4))).IsStuck);
-        Assert.Contains("its disk is full or fails", await _operator.Refused(at: 1, "members", "add", _operator[4].Line, "--wait", "0"));
+        Assert.Contains("its disk is full or failing", await _operator.Refused(at: 1, "members", "add", _operator[4].Line, "--wait", "0"));
         Assert.Equal(3, (await _operator[1].Status()).Members.Count);
     }
 
@@ -95,7 +95,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         _operator[4].Settings["skipACL"] = "yes";
         await _operator[4].Start();
         await _operator.Until(async () => (await _operator[1].Queries.Examine(new(4))).OtherAccess is not null);
-        await _operator.IsNotAdded(at: 1, _operator[4].Line, "differs from this member in skipACL");
+        await _operator.IsNotAdded(at: 1, _operator[4].Line, "and this member disagree on skipACL");
         Assert.Equal(3, (await _operator[1].Status()).Members.Count);
     }
 
@@ -106,10 +106,10 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         (added.PortKey, added.Settings["ssl.clientAuth"]) = ("secureClientPort", "none");
         added.Settings["ssl.keyStore.location"] = added.Files.Write("key.pem", Hosts.Certificates.SelfSignedPem(days: 100));
         await added.Start();
-        await _operator.IsNotAdded(at: 1, $"{added.Line};1", "with TLS. Name that port");
+        await _operator.IsNotAdded(at: 1, $"{added.Line};1", "with TLS. Specify that port");
         var (_, output, _) = await QuorateProcess.Run(TestContext.Current.CancellationToken,
             "members", "add", $"{added.Line};{added.ClientPort}", "--wait", "120", "--dir", _operator[1].Config);
-        Assert.Contains($"Put {added.Line} into the configuration of all members.", output);
+        Assert.Contains($"Add {added.Line} to every member's configuration.", output);
         Assert.Contains("secureClientPort", output);
     }
 
@@ -131,14 +131,14 @@ public sealed class CommandMistakeTests : IAsyncLifetime
             [.. Enumerable.Range(2, 2).Select(id => _operator[id].Line.Replace(";", ":observer;", StringComparison.Ordinal))];
         Assert.Contains("set standaloneEnabled=false", await _operator.Refused(at: 1, ["members", "add", .. observers]));
         var line = $"server.3={_operator[2].Address};127.0.0.1:{_operator[3].ClientPort}";
-        Assert.Contains("because a port of a host can have only one use", await _operator.Refused(at: 1, "members", "add", line));
+        Assert.Contains("because each port on a host can be used only once", await _operator.Refused(at: 1, "members", "add", line));
     }
 
     [Fact]
     public async Task Two_lines_have_one_id()
     {
         var message = await _operator.Refused(at: 1, "members", "add", _operator[2].Line, "server.2=127.0.0.1:1:2;3", "--wait", "0");
-        Assert.Contains("Several lines are for server 2", message, StringComparison.Ordinal);
+        Assert.Contains("Server 2 appears in more than one line", message, StringComparison.Ordinal);
         Assert.DoesNotContain((await _operator[1].Status()).Members, static member => member.PeerAddress == "127.0.0.1:1:2");
     }
 
@@ -165,7 +165,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
     {
         using var silent = new TcpListener(IPAddress.Loopback, 0);
         silent.Start();
-        await _operator.IsNotAdded(at: 1, $"server.4={silent.LocalEndpoint}:2;3", "it does not answer");
+        await _operator.IsNotAdded(at: 1, $"server.4={silent.LocalEndpoint}:2;3", "it is not responding");
     }
 
     [Fact]
@@ -174,19 +174,19 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         await _operator[4].Start();
         await _operator.Finds(at: 4, "not-a-member");
         var message = await _operator.Refused(at: 1, "members", "add", "server.4=127.0.0.1:1:2;3", "--wait", "0");
-        Assert.Contains("Check its line", message, StringComparison.Ordinal);
+        Assert.Contains("Check its server line", message, StringComparison.Ordinal);
         // A server with only its own line gives the same refusal, and its own status finds no problem.
-        Assert.Contains("start it with an empty data folder and the server lines of all members", message, StringComparison.Ordinal);
+        Assert.Contains("start it with an empty data directory and server lines for all members", message, StringComparison.Ordinal);
         await _operator.Recovers(at: 4, "add");
     }
 
     [Theory]
-    [InlineData("members --dir d list", "--dir is an option of list"), InlineData("--dir=d status", "--dir is an option of status")]
-    [InlineData("upgrade --json status", "--json is an option of status"), InlineData("--server s ls /", "--server is an option of ls")]
+    [InlineData("members --dir d list", "--dir is an option for list"), InlineData("--dir=d status", "--dir is an option for status")]
+    [InlineData("upgrade --json status", "--json is an option for status"), InlineData("--server s ls /", "--server is an option for ls")]
     public async Task An_option_comes_before_its_command(string line, string words)
     {
         var (code, _, errors) = await QuorateProcess.Run(TestContext.Current.CancellationToken, line.Split(' '));
-        Assert.Equal((1, $"quorate: {words}. Put it after that word."), (code, errors.TrimEnd()));
+        Assert.Equal((1, $"quorate: {words}. Put it after the command name."), (code, errors.TrimEnd()));
     }
 
     [Fact]
@@ -217,7 +217,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         clone.Lines = [1, 2, 3];
         await clone.Start();
         await _operator.Finds(at: 4, "handshake-failed", quoting: "myid");
-        await _operator.IsNotAdded(at, $"server.3={clone.Address};127.0.0.1:{clone.ClientPort}", "another server with its id answers");
+        await _operator.IsNotAdded(at, $"server.3={clone.Address};127.0.0.1:{clone.ClientPort}", "another server with the same id");
         await clone.Stop();
         await _operator.Recovers(at: 1);
     }
@@ -253,7 +253,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         await _operator[3].Start();
         await _operator.Finds(at: 1, "other-ensemble", member: 3);
         // Such a server never copies. To accept it would only disown the former folder.
-        Assert.Contains("start it with an empty data folder", await _operator.Refused(at: 1, "members", "replace", "3"));
+        Assert.Contains("start it with an empty data directory", await _operator.Refused(at: 1, "members", "replace", "3"));
         await _operator.Finds(at: 3, "cannot-join");
         await _operator.Recovers(at: 1, "empty", "replace");
     }
@@ -282,7 +282,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         var observer = $"server.2={_operator[2].Address}:observer;{_operator[2].ClientPort}";
         foreach (var change in (string[][])[["remove", "2"], ["add", observer]])
             Assert.Contains(
-                "too few of the remaining voters work. First correct what quorate status reports",
+                "too few of the remaining voters are healthy. Fix the problems that quorate status reports first",
                 await _operator.Refused(at: 1, ["members", .. change, "--wait", "0"]), StringComparison.Ordinal);
         await _operator.Recovers(at: 1, "start");
     }
@@ -297,7 +297,7 @@ public sealed class CommandMistakeTests : IAsyncLifetime
         await _operator.Finds(at: 1, "other-disk", member: 2);
         await _operator.Finds(at: 1, "other-disk", member: 3);
         await _operator.Finds(at: 1, "no-majority");
-        await _operator.Finds(at: 2, "cannot-join", quoting: "another data folder");
+        await _operator.Finds(at: 2, "cannot-join", quoting: "a different data directory");
         foreach (var id in (int[])[1, 2])
             Assert.DoesNotContain("members replace", string.Concat((await _operator[id].Status()).Problems), StringComparison.Ordinal);
         await _operator.Follow(at: 1, await _operator.Refused(at: 1, "members", "replace", "2"));

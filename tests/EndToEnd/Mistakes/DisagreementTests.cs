@@ -118,7 +118,7 @@ public sealed class DisagreementTests : IAsyncDisposable
         machine.Files.Write("zoo.cfg", $"{lines}\n{_operator[4].Line}\n");
         Assert.Empty((await machine.Status()).Problems);
         machine.Files.Write("zoo.cfg", Regex.Replace(lines, "server.3=.*", $"clientPort={machine.ClientPort}"));
-        await _operator.Finds(at: 3, "restart-would-fail", quoting: "it would have the id 1");
+        await _operator.Finds(at: 3, "restart-would-fail", quoting: "this server would have id 1");
     }
 
     [Fact]
@@ -129,7 +129,7 @@ public sealed class DisagreementTests : IAsyncDisposable
         Directory.CreateDirectory(Path.Combine(_operator[3].Data, "quorate.pid"));
         await _operator.Finds(at: 1, "folder-unusable", member: 3, quoting: "quorate.pid");
         await _operator[3].Start();
-        Assert.Contains("quorate.pid is a folder", _operator[3].Refusal, StringComparison.Ordinal);
+        Assert.Contains("quorate.pid is a directory", _operator[3].Refusal, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -174,8 +174,8 @@ public sealed class DisagreementTests : IAsyncDisposable
             TestContext.Current.CancellationToken, "status", "--dir", _operator[1].Config, "--changing", "QUORATE_CLOSED")).Output
             .Contains("exempt    settings-differ: ", StringComparison.Ordinal));
         Assert.Equal(1, await Gate("--changing", "quorate.closed", "--changing", ""));
-        Assert.Contains("that is no key", await _operator.Refused(at: 2, "status", "--changing", "closed"));
-        Assert.Contains("exempts nothing for: skipACL.", await _operator.Refused(at: 2, "status", "--changing", "skipACL"));
+        Assert.Contains("unknown key", await _operator.Refused(at: 2, "status", "--changing", "closed"));
+        Assert.Contains("matched no problems for: skipACL.", await _operator.Refused(at: 2, "status", "--changing", "skipACL"));
 
         (_operator[3].Settings["quorate.closed"], _operator[3].Settings["skipACL"]) = ("true", "yes");
         await _operator[3].Start();
@@ -297,8 +297,9 @@ public sealed class DisagreementTests : IAsyncDisposable
 
     /// <summary>Member 1 changes its configuration. Its own certificate fits that, and the one of member 3 does not.</summary>
     [Theory]
-    [InlineData("ssl.quorum.hostnameVerification", "does not name"), InlineData("ssl.quorum.trustStore.location", "is not from a trusted")]
-    [InlineData("ssl.quorum.trustStore.location", "is not from a trusted", "trust")]
+    [InlineData("ssl.quorum.hostnameVerification", "does not match")]
+    [InlineData("ssl.quorum.trustStore.location", "was not issued by a trusted")]
+    [InlineData("ssl.quorum.trustStore.location", "was not issued by a trusted", "trust")]
     public async Task A_restart_that_would_refuse_another_member_is_reported(string key, string words, string newStore = "fewer")
     {
         using Certificates common = new(extraDays: 300), other = new("CN=other", extraDays: 300);
@@ -352,7 +353,7 @@ public sealed class DisagreementTests : IAsyncDisposable
         }
         await _operator.SetUp();
         File.Copy(_operator[3].Files["key"], _operator[3].Files["trust"], overwrite: true);
-        await _operator.Finds(at: 3, "file-not-in-use", member: 3, quoting: "would refuse the others");
+        await _operator.Finds(at: 3, "file-not-in-use", member: 3, quoting: "would reject the others");
     }
 
     [Fact]
@@ -391,7 +392,7 @@ public sealed class DisagreementTests : IAsyncDisposable
             machine.Files.Write("trust", next.Authority.ExportCertificatePem());
             machine.Files.Write("key", Certificates.Pem(next.Issue("CN=member")));
             machine.Reload();
-            Assert.DoesNotContain(machine.Log.All, static line => line.Contains("refuses the new certificate", StringComparison.Ordinal));
+            Assert.DoesNotContain(machine.Log.All, static line => line.Contains("rejects the new certificate", StringComparison.Ordinal));
         }
         // The report of another member can still be from before its reload, so the operator only waits.
         foreach (var machine in Three)
@@ -449,7 +450,7 @@ public sealed class DisagreementTests : IAsyncDisposable
 
     /// <summary>Members still connect without TLS, so only the next step would show these faults.</summary>
     [Theory]
-    [InlineData("elsewhere", true, "does not name 127.0.0.1"), InlineData("localhost", false, "is not from a trusted authority")]
+    [InlineData("elsewhere", true, "does not match 127.0.0.1"), InlineData("localhost", false, "was not issued by a trusted CA")]
     public async Task A_certificate_that_members_would_refuse_is_reported_before_they_use_it(string host, bool isTrusted, string words)
     {
         using Certificates issuer = new(), other = new("CN=other");

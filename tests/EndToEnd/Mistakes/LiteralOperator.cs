@@ -37,23 +37,23 @@ internal sealed class LiteralOperator : IAsyncDisposable
     /// <summary>The advice in messages without a code: a name for the step, the words, and the action if the conditions hold.</summary>
     private (string Step, string Words, Func<MemberMachine, Match, Func<Task>?> Action)[] Advice =>
     [
-        ("write myid", @"the N of its own server\.N line|or correct \S+myid", static (at, _) => () => SetId(at)),
-        ("write myid", @"Write (\d) into its myid and restart it", (_, words) => Of(words) is var it && it.MyId != $"{it.Id}"
+        ("write myid", @"the N in its own server\.N line|or correct \S+myid", static (at, _) => () => SetId(at)),
+        ("write myid", @"Otherwise write (\d) to its myid and restart it", (_, words) => Of(words) is var it && it.MyId != $"{it.Id}"
             ? () => SetId(it) : null),
-        ("same lines", "Add the server lines of all members|check that the configuration has the server lines", static (at, _) =>
+        ("same lines", "Add server lines for all members|check that the configuration has its cluster's server lines", static (at, _) =>
             at.Lines.Length < 3 ? () => SetLines(at) : null),
-        ("write myid", @"If it is to be member (\d), write \1 into the file myid", (at, words) => at == Of(words) ? () => SetId(at) : null),
-        ("mount", "If dataDir names another folder than before, or its volume is not mounted, correct that", static (at, _) =>
+        ("write myid", @"If it should be member (\d), write \1 to the myid file", (at, words) => at == Of(words) ? () => SetId(at) : null),
+        ("mount", "If dataDir has changed or its volume is not mounted, correct that", static (at, _) =>
             !at.IsLost && at.Data != at.Files["data"] ? () => Mount(at, at.Files["data"]) : null),
-        ("empty with journal", "A dataLogDir counts as a part of its data folder. Move everything but myid out", static (at, _) =>
+        ("empty with journal", "A dataLogDir counts as part of its data directory. Move everything but myid out", static (at, _) =>
             at.Settings.TryGetValue("dataLogDir", out var journal) ? () => StartEmpty(at, journal) : null),
         ("empty", "Otherwise move everything but myid out|Move everything but myid out", static (at, _) => () => StartEmpty(at)),
-        ("empty", "To keep that ensemble and its data, stop this member, move everything", static (at, _) => () => StartEmpty(at)),
+        ("empty", "To keep that cluster and its data, stop this member, move everything", static (at, _) => () => StartEmpty(at)),
         ("same secret", "Give all members the same secret", (_, _) => Align(MemberMachine.SecretKey, MemberMachine.Secret)),
         ("same sslQuorum", "sslQuorum must be the same on all members", (_, _) => Align("sslQuorum", null)),
         ("same lines", "Use the same server lines on all members", (_, _) =>
             _machines.Take(3).FirstOrDefault(static it => it.Lines.Length != 3) is { } odd ? () => SetLines(odd) : null),
-        ("lost majority", @"are lost for good: hosts/docs/operating/recovery\.md, Lost majority", (at, _) => RecoverLostMajority(at)),
+        ("lost majority", @"permanently lost, see hosts/docs/operating/recovery\.md, Lost majority", (at, _) => RecoverLostMajority(at)),
         ("start", @"Server (\d) cannot be reached .* start it first", (_, words) => StartIfDown(Of(words))),
         ("add", @"quorate members add ""server\.(\d)=(HOST:PEERPORT:ELECTIONPORT|[\d.:]+);CLIENTPORT""", (_, words) =>
             AddIfNew(Of(words))),
@@ -197,7 +197,7 @@ internal sealed class LiteralOperator : IAsyncDisposable
             return status.Members.FirstOrDefault(static member => member.Mode is "leader")?.Id;
         if (problem.Code is "stranger-calls")
             return problem.Member == status.Id ? null : problem.Member;
-        var referral = Regex.Match(problem.Text, @"Run quorate status on the machine of member (\d)");
+        var referral = Regex.Match(problem.Text, @"Run quorate status on member (\d)'s host");
         return CodesWithForeignAdvice.Contains(problem.Code) && referral.Success ? Number(referral.Groups[1]) : null;
     }
 

@@ -71,7 +71,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
         _operator[4].Files.Write("key", Certificates.Pem(other.Issue("CN=member")));
         _operator[4].Files.Write("trust", other.Authority.ExportCertificatePem());
         await _operator[4].Start();
-        await _operator.IsNotAdded(at: 1, _operator[4].Line, "a certificate for its host from a trusted authority");
+        await _operator.IsNotAdded(at: 1, _operator[4].Line, "a certificate for its host from a trusted CA");
     }
 
     [Theory]
@@ -141,7 +141,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
         await File.AppendAllLinesAsync(
             _operator[3].Config, [$"ssl.quorum.keyStore.location={path}"], TestContext.Current.CancellationToken);
         await _operator.Until(async () => (await _operator[3].Status()).Problems.Any(it => it.Code == code
-            && it.Text.Contains("does not name the host of the member's")
+            && it.Text.Contains("does not match the host in the member's")
             && RestartRules.ForbidsRestart(it, "ssl.quorum.hostnameVerification")));
     }
 
@@ -176,7 +176,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
     }
 
     [Theory]
-    [InlineData("its disk is full or fails"), InlineData("differs from this member in skipACL")]
+    [InlineData("its disk is full or failing"), InlineData("and this member disagree on skipACL")]
     public async Task With_TLS_a_new_server_shows_only_after_the_change_that_it_is_unfit(string reason)
     {
         UseTls();

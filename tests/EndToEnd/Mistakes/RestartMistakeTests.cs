@@ -32,7 +32,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         {
             var (code, _, errors) = await QuorateProcess.Run(TestContext.Current.CancellationToken, command);
             Assert.NotEqual(0, code);
-            Assert.Contains($"quorate status --dir {_operator[1].Data} says why", errors);
+            Assert.Contains($"quorate status --dir {_operator[1].Data} to find out why", errors);
             Assert.DoesNotContain("client ports", errors);
             Assert.DoesNotContain(":2181", errors);
         }
@@ -270,8 +270,8 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         drops = true;
         Assert.Contains(3, (await _operator[3].Status()).Members[0].NotReachedBy!);
         await _operator.Until(async () => (await _operator[1].Status()).Members[0].NotReachedBy is [2, 3]);
-        await _operator.Finds(at: 1, "address-unreached", member: 1, quoting: "it does not answer");
-        await _operator[2].Log.Has($"cannot be reached at its address {relay.LocalEndpoint}: it does not answer", cancel);
+        await _operator.Finds(at: 1, "address-unreached", member: 1, quoting: "it is not responding");
+        await _operator[2].Log.Has($"cannot be reached at its address {relay.LocalEndpoint}: it is not responding", cancel);
         drops = false;
         await _operator.Recovers(at: 1);
 
@@ -417,7 +417,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     public async Task Two_members_have_the_data_of_each_other()
     {
         await Exchange();
-        Assert.Contains("empty no folder: stop both, and exchange their data folders", _operator[2].Refusal, StringComparison.Ordinal);
+        Assert.Contains("delete nothing: stop both and swap their data directories", _operator[2].Refusal, StringComparison.Ordinal);
         await Exchange();
         await _operator.Recovers(at: 1);
 
@@ -450,7 +450,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         (_operator[3].MyId, _operator[3].OwnHost) = ("2", "203.0.113.2");
         _operator[3].Settings["quorumListenOnAllIPs"] = "true";
         await _operator[3].Start();
-        Assert.Contains("this machine is localhost of server.3, and not 203.0.113.2", _operator[3].Refusal, StringComparison.Ordinal);
+        Assert.Contains("this machine is localhost (server.3), not 203.0.113.2", _operator[3].Refusal, StringComparison.Ordinal);
         _operator[3].OwnHost = null;
         await _operator[2].Start();
         await _operator.Recovers(at: 1, "write myid", "empty", "replace");

@@ -171,7 +171,7 @@ public sealed class SetupMistakeTests : IAsyncDisposable
             TestContext.Current.CancellationToken,
             "members", "add", $"{added.Line};{added.ClientPort}", "--wait", "120", "--dir", _operator[1].Config);
         Assert.Equal(0, code);
-        Assert.Contains($"Put {added.Line} into the configuration", output, StringComparison.Ordinal);
+        Assert.Contains($"Add {added.Line} to every member's configuration", output, StringComparison.Ordinal);
         var list = await QuorateProcess.Run(TestContext.Current.CancellationToken, "members", "list", "--dir", _operator[1].Config);
         Assert.Contains($"127.0.0.1:{_operator[1].ClientPort} ", list.Output, StringComparison.Ordinal);
     }
@@ -198,7 +198,7 @@ public sealed class SetupMistakeTests : IAsyncDisposable
             (code, output, _) = await QuorateProcess.Run(TestContext.Current.CancellationToken, "status", "--dir", _operator[1].Config);
             return code == 0;
         });
-        Assert.Matches(@"FREE +CERTIFICATE UNTIL\n([123] .*B +[\d.]+ .iB +\d{4}-\d\d-\d\d\n){3}", output);
+        Assert.Matches(@"FREE +CERT EXPIRES\n([123] .*B +[\d.]+ .iB +\d{4}-\d\d-\d\d\n){3}", output);
         Assert.Contains("survives  1 more failure\n", output, StringComparison.Ordinal);
     }
 

@@ -21,7 +21,7 @@ public sealed class SingleServerMistakeTests : IDisposable
         new DataFolder(data, journal).Dispose();
         _folder.Write("data/superblock", "");
         var refusal = Assert.Throws<StartRefusedException>(() => new DataFolder(journal, data).Dispose());
-        Assert.Contains("exchange their values", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("swap them back", refusal.Message, StringComparison.Ordinal);
         new DataFolder(data, journal).Dispose();
     }
 
@@ -80,10 +80,11 @@ public sealed class SingleServerMistakeTests : IDisposable
 
     [Fact]
     public async Task A_command_gets_a_configuration_whose_folder_has_a_null_character() => Assert.Contains(
-        "the path of a folder", (await QuorateProcess.Run(Cancel, "inspect", _folder.Write("zoo.cfg", @"dataDir=a\u0000"))).Errors,
+        "a directory path", (await QuorateProcess.Run(Cancel, "inspect", _folder.Write("zoo.cfg", @"dataDir=a\u0000"))).Errors,
         StringComparison.Ordinal);
 
     [Fact]
     public void A_folder_is_named_as_the_configuration() => Assert.Contains(
-        "Name a file", Assert.Throws<StartRefusedException>(() => new ZooConfig().AddFile(_folder.Path)).Message, StringComparison.Ordinal);
+        "Specify a file", Assert.Throws<StartRefusedException>(() => new ZooConfig().AddFile(_folder.Path)).Message,
+            StringComparison.Ordinal);
 }

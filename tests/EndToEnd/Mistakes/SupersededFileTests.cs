@@ -49,7 +49,7 @@ public sealed class SupersededFileTests : IAsyncLifetime
         }
         using var stranger = new Certificates("CN=stranger");
         WriteKey(_operator[1], $"{prefix}key", stranger, "new");
-        await GateReports(_operator[1], "not from a trusted authority");
+        await GateReports(_operator[1], "not issued by a trusted CA");
         WriteKey(_operator[1], $"{prefix}key", _issuer, "new");
         await RestartAtGate(Three);
     }

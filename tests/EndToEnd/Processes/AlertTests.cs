@@ -62,7 +62,7 @@ public sealed partial class AlertTests
         Assert.DoesNotContain("1 more failure", status, StringComparison.Ordinal);
         var id = (await File.ReadAllTextAsync(Path.Combine(frozen.Data, "myid"), cancel)).Trim();
         var (_, _, advice) = await QuorateProcess.Run(cancel, "members", "replace", id, "--dir", other.Data, "--wait", "0");
-        Assert.Matches("member-silent|If the disk of the member is lost", advice);
+        Assert.Matches("member-silent|If the member's disk is lost", advice);
         await Write(leader, 10_100);
         await Expect("QuorateMemberBehind");
 

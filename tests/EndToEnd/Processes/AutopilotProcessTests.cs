@@ -77,7 +77,7 @@ public sealed class AutopilotProcessTests : IAsyncDisposable
         await AwaitMetric(_servers[1], "zk_server_state\tobserver\n");
         WriteFiles(_lines[0], _lines[4].Replace("server.5", "server.2", StringComparison.Ordinal));
         await AwaitMetric(_servers[0], "zk_quorum_size\t2\n");
-        await AwaitProblem("is not followed");
+        await AwaitProblem("is not being applied");
     }
 
     private async Task RestartSecond()
@@ -132,7 +132,7 @@ public sealed class AutopilotProcessTests : IAsyncDisposable
             Launch(id);
         }
         foreach (var server in _servers.Skip(running))
-            Assert.True(await server.Prints("The data folder is empty", TimeSpan.FromMinutes(2), Cancel));
+            Assert.True(await server.Prints("The data directory is empty", TimeSpan.FromMinutes(2), Cancel));
         for (var id = 1; id <= running; id++)
             WriteFile(id, members);
         foreach (var server in _servers.Take(members))

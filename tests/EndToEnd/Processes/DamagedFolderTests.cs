@@ -25,14 +25,14 @@ public sealed class DamagedFolderTests
         await File.WriteAllBytesAsync(journal, bytes, cancel);
 
         damaged.Launch();
-        await trio.Logs("A copy of the damaged files is in the folder set-aside", [damaged], cancel);
+        await trio.Logs("A copy of the corrupt files is in the set-aside directory", [damaged], cancel);
         var copy = Path.Combine(damaged.Data, "set-aside");
         var (code, report, _) = await QuorateProcess.Run(cancel, "inspect", copy);
         Assert.Equal(3, code);
         Assert.Contains("/after", report, StringComparison.Ordinal);
         var backup = await QuorateProcess.Run(cancel, "snapshot", copy, "--to", folder["backup"]);
         Assert.Equal(0, backup.Code);
-        Assert.Contains("had lost entries", backup.Output, StringComparison.Ordinal);
+        Assert.Contains("have lost entries", backup.Output, StringComparison.Ordinal);
         var restore = await QuorateProcess.Run(cancel, "restore", folder["backup"], "--to", folder["new"], "--unconfirmed", "--no-wait");
         Assert.Equal(0, restore.Code);
         Assert.Contains("/before", (await QuorateProcess.Run(cancel, "inspect", folder["new"], "--tree")).Output, StringComparison.Ordinal);
@@ -67,7 +67,7 @@ public sealed class DamagedFolderTests
         string[] restore = ["restore", folder["backup"], "--to", folder["new"], "--no-wait"];
         Assert.Contains("add --unconfirmed", (await QuorateProcess.Run(cancel, restore)).Errors, StringComparison.Ordinal);
         var withSessions = await QuorateProcess.Run(cancel, [.. restore, "--unconfirmed", "--keep-sessions"]);
-        Assert.Contains("Leave out --keep-sessions", withSessions.Errors, StringComparison.Ordinal);
+        Assert.Contains("Omit --keep-sessions", withSessions.Errors, StringComparison.Ordinal);
         Assert.Equal(0, (await QuorateProcess.Run(cancel, [.. restore, "--unconfirmed"])).Code);
         Assert.Contains("/kept", (await QuorateProcess.Run(cancel, "inspect", folder["new"], "--tree")).Output, StringComparison.Ordinal);
     }
@@ -150,7 +150,7 @@ public sealed class DamagedFolderTests
         server.Variables["DOTNET_GCHeapHardLimit"] = "2000000";   // 32 MiB, in hexadecimal
         server.Launch();
         Assert.Equal(1, await server.Ended(cancel));
-        var named = Regex.Match(server.Output, @"while the server read (.+)\. Give the server at least the memory").Groups[1].Value;
+        var named = Regex.Match(server.Output, @"while reading (.+)\. Give it at least as much memory").Groups[1].Value;
         Assert.True(File.Exists(named) && new FileInfo(named).Length > 1_000_000, server.Output);
         server.Variables.Clear();
         await server.Start(cancel);

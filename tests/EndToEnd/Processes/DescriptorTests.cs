@@ -49,7 +49,7 @@ public sealed class DescriptorTests
                     // The server has refused the connection before the call returned.
                 }
             }
-            var refusal = $"the process may open {Descriptors} files and connections, and the last {reserved} are reserved for files "
+            var refusal = $"the process is limited to {Descriptors} files and connections, and the last {reserved} are reserved for files "
                 + "(quorate.reservedDescriptors)";
             Assert.True(await server.Prints(refusal, TimeSpan.FromSeconds(30), cancel), server.Output);
             await WriteSegments(client, "/a", cancel);

@@ -108,7 +108,7 @@ public sealed class FaultyDiskTests
         await server.Start(cancel);
         using var client = await RawClient.Connect(server.Port, Timeout, cancel);
         Assert.Equal(0, (await client.Create("/x", "1"u8.ToArray(), 0, cancel)).Error);
-        Assert.True(await server.Prints("Writes wait for it. Check the disk.", TimeSpan.FromSeconds(60), cancel), server.Output);
+        Assert.True(await server.Prints("Slow flushes delay writes. Check the disk.", TimeSpan.FromSeconds(60), cancel), server.Output);
 
         disk.Hang();
         var write = client.Set("/x", "2"u8.ToArray(), cancel);

@@ -74,7 +74,7 @@ public sealed class JournalFolderTests
             ["history", "/a", "--dir", logs], ["status", "--dir", logs], ["serve", "--dataDir", logs],
         ];
         foreach (var command in commands)
-            Assert.Contains("is the dataLogDir of a server", (await QuorateProcess.Run(cancel, command)).Errors, StringComparison.Ordinal);
+            Assert.Contains("is a server's dataLogDir", (await QuorateProcess.Run(cancel, command)).Errors, StringComparison.Ordinal);
     }
 
     [Fact(Timeout = 300_000)]
@@ -90,7 +90,7 @@ public sealed class JournalFolderTests
         File.Move(segment, folder["moved"]);
         File.CreateSymbolicLink(segment, folder["moved"]);
         var (_, _, errors) = await QuorateProcess.Run(cancel, "serve", server.Config);
-        Assert.Matches("a file of this server, move it to the place of the link.* Remove the link only if", errors);
+        Assert.Matches("one of this server's files, replace the link with it.* Remove the link only if", errors);
         File.Move(folder["moved"], segment, overwrite: true);
         await server.Start(cancel);
         Assert.Equal(0, (await QuorateProcess.Run(cancel, "get", "/a", "--dir", server.Data)).Code);

@@ -12,8 +12,8 @@ public sealed class ManifestTests
     [InlineData("config.clientPort=0", "clientTls.only")]
     [InlineData("clientTls.existingSecret=tls,config.CLIENT_PORT=2181", "clientTls.only")]
     [InlineData("config.secureClientPort=2282", "clientTls.only")]
-    [InlineData("config.dataDir=/data", "its own value of dataDir")]
-    [InlineData(@"config.metricsProvider\.httpPort=7000", "its own value of metricsProvider.httpPort")]
+    [InlineData("config.dataDir=/data", "The chart manages dataDir")]
+    [InlineData(@"config.metricsProvider\.httpPort=7000", "The chart manages metricsProvider.httpPort")]
     [InlineData("clientTls.only=true", "clientTls.existingSecret")]
     [InlineData("restore=monday.backup", "Only helm install and helm upgrade can restore")]
     public async Task The_chart_refuses_values_that_cannot_work(string values, string reason)
@@ -88,7 +88,7 @@ public sealed class ManifestTests
         Assert.Equal(ports.Split(' '), service.Nodes("spec", "ports").Select(static port => port.Text("port")));
         Assert.Equal(hasPlainPort ? "2181" : "0", PlainPortOf(chart));
         Assert.Equal(hasPlainPort, notes.Contains("without TLS", StringComparison.Ordinal));
-        Assert.Equal(admitsStrangers, notes.Contains("every pod", StringComparison.Ordinal));
+        Assert.Equal(admitsStrangers, notes.Contains("any pod", StringComparison.Ordinal));
         Assert.Equal(hasPlainPort || admitsStrangers, notes.Contains("values-production.yaml", StringComparison.Ordinal));
     }
 

@@ -25,7 +25,7 @@ public sealed class OutdatedFolderTests
         outdated.Launch();
         Assert.Equal(2, await outdated.Ended(cancel));
         Assert.True(await outdated.Prints("quorate members replace", TimeSpan.FromSeconds(10), cancel));
-        await trio.Logs("its disk was reset to an older copy", trio.Others(outdated), cancel);
+        await trio.Logs("its disk was rolled back to an older copy", trio.Others(outdated), cancel);
         outdated.Launch();
         Assert.Equal(1, await outdated.Ended(cancel));
     }

@@ -26,7 +26,7 @@ public sealed class RollingSettingTests
             Assert.Equal(0, (await client.Create("/small", [], 0, cancel)).Error);
             Assert.Equal(0, (await other.Create("/other", [], 0, cancel)).Error);
         }
-        await trio.Logs("Refused a request of", trio.Others(follower), cancel);
+        await trio.Logs("Rejected a request of", trio.Others(follower), cancel);
 
         foreach (var member in trio.Others(follower))
             await Enlarge(trio, member, cancel);

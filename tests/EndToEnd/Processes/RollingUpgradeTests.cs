@@ -57,7 +57,7 @@ public sealed class RollingUpgradeTests : IAsyncDisposable
 
         await Install(New, 1, 2);
         await Expect(1, "upgrade commit", 1, $"not committed. Member 3 supports only format version {Old}.");
-        await Expect(1, "status", 0, "upgrade   The members run different releases.");
+        await Expect(1, "status", 0, "upgrade   The members are running different releases.");
         await Install(New, 3);
         await Expect(3, "upgrade status", 0, "All members are ready.");
         await Expect(3, "upgrade commit", 0, $"Format version {New} is committed.");
@@ -69,7 +69,7 @@ public sealed class RollingUpgradeTests : IAsyncDisposable
         var files = DataFiles(3);
         _releases[3] = Old;
         var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => _members.Start(3));
-        Assert.Contains($"has format version {New}; this program reads up to {Old}.", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains($"has format version {New}; this binary reads up to {Old}.", refusal.Message, StringComparison.Ordinal);
         Assert.Equal(files, DataFiles(3));
 
         MissCommit(3);

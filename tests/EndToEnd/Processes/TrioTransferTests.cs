@@ -27,7 +27,7 @@ public sealed class TrioTransferTests
         using var client = await RawClient.Connect(leader.Port, Timeout, cancel);
         others.ForEach(static disk => disk.Hang());   // their members answer the leader's round, but cannot commit the change
         var change = client.Call(Reconfig, new JuteBytes().Null().Text(string.Join(',', ids)).Null().Long(-1), cancel);
-        Assert.True(await leader.Prints("Changing the ensemble", TimeSpan.FromMinutes(1), cancel));
+        Assert.True(await leader.Prints("Changing the cluster", TimeSpan.FromMinutes(1), cancel));
 
         var end = leader.Terminate(cancel);
         Assert.True(await leader.Prints("Stopping:", TimeSpan.FromMinutes(1), cancel));

@@ -43,7 +43,7 @@ public sealed class CommandTests : IDisposable
         Assert.Equal(await Run("members", "add", "--help"), await Run("help", "members", "add"));
         var (code, _, errors) = await Run("help", "nonsense");
         Assert.Equal(1, code);
-        Assert.Contains("There is no command nonsense", errors, StringComparison.Ordinal);
+        Assert.Contains("Unknown command: nonsense", errors, StringComparison.Ordinal);
     }
 
     /// <summary>The second server finds the usual port of the console taken, by the first one or by another program.</summary>
@@ -122,7 +122,7 @@ public sealed class CommandTests : IDisposable
     [InlineData("tickTime=abc", "zoo.cfg:3: tickTime=abc is not allowed")]
     [InlineData("server.1=a:1:2\nserver.2=b:1:2", "myid is missing")]
     [InlineData("secureClientPort=1\nssl.clientAuth=none\nssl.keyStore.location=/none.pem", "/none.pem")]
-    [InlineData("clientPortAddress=203.0.113.7", "This machine has no address 203.0.113.7")]
+    [InlineData("clientPortAddress=203.0.113.7", "This machine does not have the address 203.0.113.7")]
     public async Task A_refused_start_prints_one_line_and_exits_with_code_1(string line, string part)
     {
         var config = _folder.Write("zoo.cfg", $"dataDir={PropertiesFile.Quote(_folder["data"])}\nclientPort=2199\n{line}\n");
@@ -140,7 +140,7 @@ public sealed class CommandTests : IDisposable
     {
         var (code, _, errors) = await Run("serve", "--clientPort", "0", "--dataDir", _folder.Path);
         Assert.Equal(1, code);
-        Assert.Contains("Set the port for clients", errors, StringComparison.Ordinal);
+        Assert.Contains("Set a client port", errors, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -202,7 +202,7 @@ public sealed class CommandTests : IDisposable
     {
         var (code, _, errors) = await Run("serve", "--log-level", "loud");
         Assert.Equal(1, code);
-        Assert.Contains("--log-level loud is not allowed: debug, info, warning or error.", errors, StringComparison.Ordinal);
+        Assert.Contains("--log-level loud is not allowed: expected debug, info, warning or error.", errors, StringComparison.Ordinal);
     }
 
     /// <summary>Reads the message that a server prints after its start.</summary>

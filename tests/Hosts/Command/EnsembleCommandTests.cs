@@ -70,8 +70,8 @@ public sealed partial class EnsembleCommandTests : IDisposable
     }
 
     [Theory]
-    [InlineData("--members 10", "--members 10 is not allowed: 1 to 9.")]
-    [InlineData("--members 0", "--members 0 is not allowed: 1 to 9.")]
+    [InlineData("--members 10", "--members 10 is not allowed: expected 1 to 9.")]
+    [InlineData("--members 0", "--members 0 is not allowed: expected 1 to 9.")]
     [InlineData("--port 65535", "--port 65535 is not allowed")]
     public async Task Impossible_requests_are_refused_in_one_line(string arguments, string refusal)
     {
@@ -88,7 +88,7 @@ public sealed partial class EnsembleCommandTests : IDisposable
         Directory.CreateDirectory(_folder["member-1"]);
         File.WriteAllText(_folder["member-1/zoo.cfg"], "");
         var process = Start("--members", "3");
-        Assert.Contains("holds an ensemble of 1", await process.StandardError.ReadToEndAsync(Cancel), StringComparison.Ordinal);
+        Assert.Contains("contains a cluster of 1", await process.StandardError.ReadToEndAsync(Cancel), StringComparison.Ordinal);
     }
 
     private Process Start(params string[] arguments) => StartIn(_folder.Path, arguments);

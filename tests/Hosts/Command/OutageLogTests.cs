@@ -13,7 +13,7 @@ public sealed class OutageLogTests
         var lines = Outage(from: 0, seconds: 86_400, "Refused.");
         Assert.Equal("No connection for 2 s. Refused. Retrying.", lines[0]);
         Assert.InRange(lines.Count, 24, 32);
-        Assert.Equal("Connected again after 86400 s.", _log.Connected(TimeSpan.FromSeconds(86_400)));
+        Assert.Equal("Reconnected after 86400 s.", _log.Connected(TimeSpan.FromSeconds(86_400)));
         Assert.Null(_log.Connected(TimeSpan.FromSeconds(86_401)));
         Assert.Single(Outage(from: 86_402, seconds: 3, "Refused."));
     }

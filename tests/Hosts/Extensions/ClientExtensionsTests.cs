@@ -50,7 +50,7 @@ public class ClientExtensionsTests
     [InlineData("SessionTimeout", "00:00:00", "QuorateClient:SessionTimeout is 00:00:00")]
     [InlineData("ServicesRoot", "services", "QuorateClient:ServicesRoot is 'services'")]
     [InlineData("ServicesRoot", "/services/", "QuorateClient:ServicesRoot is '/services/'")]
-    [InlineData("Credential", "secret", "QuorateClient:Credential is not of the form user:password")]
+    [InlineData("Credential", "secret", "QuorateClient:Credential is not in the form user:password")]
     public async Task Invalid_options_are_reported_at_the_start(string key, string value, string says)
     {
         using var ensemble = MemoryEnsemble.Start();

@@ -73,7 +73,7 @@ public sealed class InstanceTests : IDisposable
         builder.Services.AddQuorateServiceInstance("orderService");
         using var host = builder.Build();
         await host.StartAsync(Cancel);
-        while (!_log.Lines.Any(static line => line.Text.Contains("listens on no port", StringComparison.Ordinal)))
+        while (!_log.Lines.Any(static line => line.Text.Contains("is not listening on any port", StringComparison.Ordinal)))
             await Task.Delay(5, Cancel);
         await host.StopAsync(Cancel);
         Assert.Empty(_log.Complaints);
@@ -86,7 +86,7 @@ public sealed class InstanceTests : IDisposable
         builder.Services.AddQuorateServiceInstance("shop.orders").AddSingleton<IServer>(new Listening("http://[::]:8080"));
         using var host = builder.Build();
         await host.StartAsync(Cancel);
-        while (!_log.Complaints.Any(static line => line.Contains("shop.orders has a dot", StringComparison.Ordinal)))
+        while (!_log.Complaints.Any(static line => line.Contains("shop.orders contains a dot", StringComparison.Ordinal)))
             await Task.Delay(5, Cancel);
         await host.StopAsync(Cancel);
     }
@@ -180,7 +180,7 @@ public sealed class InstanceTests : IDisposable
             new() { Service = "orderService", Endpoint = new($"http://127.0.0.1:{ServerProcess.FreePort()}") }, Cancel);
         using (var orders = host.Services.GetRequiredService<IHttpClientFactory>().CreateClient("orders"))
             await Assert.ThrowsAsync<HttpRequestException>(() => orders.GetAsync(new Uri("/", UriKind.Relative), Cancel));
-        Assert.StartsWith("No answer from orderService/", Assert.Single(_log.Complaints), StringComparison.Ordinal);
+        Assert.StartsWith("No response from orderService/", Assert.Single(_log.Complaints), StringComparison.Ordinal);
         _log.Lines.Clear();
         await host.StopAsync(Cancel);
         await ((IAsyncDisposable)host).DisposeAsync();

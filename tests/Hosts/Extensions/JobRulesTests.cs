@@ -196,9 +196,9 @@ public sealed class JobRulesTests
         var rules = Rules("0 2 * * *");
         Assert.Null(rules.FindProblem(Started with { Pending = new(Noon, Attempts: 3) }, Noon));
         Assert.Null(rules.FindProblem(Started, At("2027-01-11 02:05Z")));
-        Assert.EndsWith("has not begun.", rules.FindProblem(Started, At("2027-01-11 02:06Z")), StringComparison.Ordinal);
+        Assert.EndsWith("has not started.", rules.FindProblem(Started, At("2027-01-11 02:06Z")), StringComparison.Ordinal);
         Assert.EndsWith("was wrong.", rules.FindProblem(Started, Noon.AddHours(-1)), StringComparison.Ordinal);
-        Assert.EndsWith("given up.", rules.FindProblem(Started with { GivenUp = Noon }, Noon), StringComparison.Ordinal);
+        Assert.EndsWith("abandoned.", rules.FindProblem(Started with { GivenUp = Noon }, Noon), StringComparison.Ordinal);
         Assert.EndsWith("3 times.", rules.FindProblem(Started with { Pending = new(Noon, Attempts: 4) }, Noon), StringComparison.Ordinal);
         Assert.EndsWith("(1 in a row).", rules.FindProblem(Started with { Pending = new(Noon, 1, 1) }, Noon), StringComparison.Ordinal);
     }

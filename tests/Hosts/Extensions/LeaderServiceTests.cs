@@ -34,7 +34,7 @@ public sealed class LeaderServiceTests : IDisposable
         await stopping;
         Assert.True(call.Service.IsDisposed);
         Assert.True((await _calls.Reader.ReadAsync(Cancel)).Leadership.FencingToken > call.Leadership.FencingToken);
-        await _log.Has("Information: Job gives up /job", Cancel);
+        await _log.Has("Information: Job is giving up /job", Cancel);
         Assert.DoesNotContain(_log.All, static line => line.Split(':')[0] is "Warning" or "Error");
     }
 
@@ -50,7 +50,7 @@ public sealed class LeaderServiceTests : IDisposable
         network.CutOff();
         _ensemble.Advance(TimeSpan.FromSeconds(30));
         Assert.Equal(1, (await left.Task.WaitAsync(Cancel)).TotalSeconds, tolerance: 0.002);
-        await _log.Has("Warning: Job still runs after the deadline of /job", Cancel);
+        await _log.Has("Warning: Job is still running past the deadline for /job", Cancel);
         call.End.SetCanceled(call.Token);
         await _log.Has("Warning: Job no longer leads /job: no server confirmed", Cancel);
         network.Heal();
@@ -111,7 +111,7 @@ public sealed class LeaderServiceTests : IDisposable
         var call = await _calls.Reader.ReadAsync(Cancel);
         call.Token.Register(() => call.End.SetCanceled(call.Token));
         _database = HealthStatus.Unhealthy;
-        await AdvanceUntil(_log.Has("It is a candidate again in 2 s", Cancel));
+        await AdvanceUntil(_log.Has("Rejoining the election in 2 s", Cancel));
         Assert.Contains("'database' is unhealthy", await _log.Has("Error: Job failed", Cancel), StringComparison.Ordinal);
         Assert.False(call.Leadership.MayAct || _calls.Reader.TryPeek(out _));
         _database = HealthStatus.Degraded;
@@ -126,7 +126,7 @@ public sealed class LeaderServiceTests : IDisposable
         foreach (var (pause, health) in new[] { (1, HealthStatus.Degraded), (2, HealthStatus.Degraded), (4, HealthStatus.Unhealthy) })
         {
             (await AdvanceToNextCall()).End.SetException(new InvalidDataException());
-            await _log.Has($"It is a candidate again in {pause} s", Cancel);
+            await _log.Has($"Rejoining the election in {pause} s", Cancel);
             Assert.Equal(health, await HealthOf(host));
         }
         await AdvanceToNextCall();

@@ -35,7 +35,7 @@ public sealed class ScheduledJobTests : IDisposable
         using var metrics = new Metrics(_path);
         using var first = await StartAndWait(Two);
         using var second = await Start();
-        Assert.Equal("No success of Job is known.", (await HealthOf(second)).Description);
+        Assert.Equal("No successful run of Job is on record.", (await HealthOf(second)).Description);
         var call = await AdvanceToCall(Two);
         Assert.Equal((Two, 1, true), (call.Run.DueTime, call.Run.Attempt, call.Run.Leadership.MayAct));
         _ensemble.Advance(TimeSpan.FromSeconds(3));
@@ -43,7 +43,8 @@ public sealed class ScheduledJobTests : IDisposable
         await Waits(Two.AddDays(1));
         Assert.True(call.Service.IsDisposed);
 
-        var health = await AdvanceUntilHealth(second, "Job last succeeded at 2027-01-10 02:00:03Z, in the run of 2027-01-10 02:00:00Z.");
+        var health = await AdvanceUntilHealth(
+            second, "Job last succeeded at 2027-01-10 02:00:03Z, in the run due at 2027-01-10 02:00:00Z.");
         Assert.Equal(HealthStatus.Healthy, health.Status);
         Assert.Equal([Two.AddSeconds(3), Two.AddDays(1)], [health.Data["lastSuccess"], health.Data["nextDue"]]);
         await AdvanceUntil(() => metrics.Points.Contains($"quorate.client.job.last_success {Two.ToUnixTimeSeconds() + 3}"));
@@ -81,7 +82,7 @@ public sealed class ScheduledJobTests : IDisposable
         var again = await NextCall();
         Assert.Equal((Two, 2), (again.Run.DueTime, again.Run.Attempt));
         Assert.True(again.Run.Leadership.FencingToken > call.Run.Leadership.FencingToken);
-        await _log.Has("Warning: Job was interrupted in the run of 2027-01-10 02:00:00Z", Cancel);
+        await _log.Has("Warning: Job was interrupted during the run due at 2027-01-10 02:00:00Z", Cancel);
         Assert.DoesNotContain(_log.All, static line => line.StartsWith("Error", StringComparison.Ordinal));
     }
 
@@ -93,7 +94,7 @@ public sealed class ScheduledJobTests : IDisposable
         var stopping = new TaskCompletionSource<Task>();
         _log.Written = line =>
         {
-            if (!line.Contains("has completed", StringComparison.Ordinal))
+            if (!line.Contains("completed the run", StringComparison.Ordinal))
                 return;
             stopping.SetResult(first.StopAsync(Cancel));
             SpinWait.SpinUntil(() => call.Token.IsCancellationRequested, TimeSpan.FromMinutes(2));
@@ -120,7 +121,7 @@ public sealed class ScheduledJobTests : IDisposable
         await AdvanceUntil(() => _calls.Reader.TryPeek(out _));
         var call = await NextCall();
         call.End.SetResult();
-        await AdvanceUntil(() => IsLogged("waits until 2027-01-11"));
+        await AdvanceUntil(() => IsLogged("is waiting until 2027-01-11"));
         Assert.True(network.Lost.Task.IsCompleted);
         Assert.Equal(1, call.Run.Attempt);
         Assert.True(call.Run.Leadership.MayAct);
@@ -140,13 +141,13 @@ public sealed class ScheduledJobTests : IDisposable
             await Waits(Two.AddSeconds(next));
             Assert.False(call.Run.Leadership.MayAct);
         }
-        var failure = await _log.Has("Error: Job has failed in the run of 2027-01-10 02:00:00Z", Cancel);
+        var failure = await _log.Has("Error: Job failed during the run due at 2027-01-10 02:00:00Z", Cancel);
         Assert.Contains("of its own", failure, StringComparison.Ordinal);
         var later = await AdvanceToCall(Two.AddMinutes(1));
         Assert.Equal((Two.AddMinutes(1), 1), (later.Run.DueTime, later.Run.Attempt));
-        await _log.Has("Error: Job gives up the run of 2027-01-10 02:00:00Z, which has failed (3 in a row).", Cancel);
+        await _log.Has("Error: Job is abandoning the run due at 2027-01-10 02:00:00Z, which failed (3 in a row).", Cancel);
         Assert.Contains("quorate.client.job.dropped given_up 1", metrics.Points);
-        Assert.Equal(HealthStatus.Degraded, (await AdvanceUntilHealth(host, "was given up.")).Status);
+        Assert.Equal(HealthStatus.Degraded, (await AdvanceUntilHealth(host, "was abandoned.")).Status);
     }
 
     [Fact]
@@ -159,7 +160,7 @@ public sealed class ScheduledJobTests : IDisposable
         Assert.False(call.Token.IsCancellationRequested);
         _ensemble.Advance(TimeSpan.FromSeconds(0.1));
         await Waits(Two.AddSeconds(15));
-        await _log.Has("longer than its timeout of 00:00:05", Cancel);
+        await _log.Has("exceeded its timeout of 00:00:05", Cancel);
         Assert.Equal(2, (await AdvanceToCall(Two.AddSeconds(15))).Run.Attempt);
     }
 
@@ -172,7 +173,7 @@ public sealed class ScheduledJobTests : IDisposable
         await AdvanceUntil(() => _calls.Reader.TryPeek(out _));
         Assert.True(_ensemble.Time.Provider.GetUtcNow() >= Two.AddSeconds(35));
         Assert.False(call.Run.Leadership.MayAct);
-        await _log.Has("Job still runs 30 s after its timeout", Cancel);
+        await _log.Has("Job is still running 30 s after its timeout", Cancel);
         Assert.Equal(HealthStatus.Unhealthy, await StatusOf(first));
         await AdvanceUntilHealth(second, "has failed (1 in a row).");
     }
@@ -204,7 +205,7 @@ public sealed class ScheduledJobTests : IDisposable
             call.End.SetResult();
         }
         await Waits(Two.AddDays(1).AddMinutes(1));
-        await _log.Has("Warning: Job skips the missed runs from 2027-01-10 02:00:00Z to 2027-01-10 02:02:00Z", Cancel);
+        await _log.Has("Warning: Job is skipping the missed runs from 2027-01-10 02:00:00Z to 2027-01-10 02:02:00Z", Cancel);
         Assert.Contains("quorate.client.job.dropped skipped 3", metrics.Points);
     }
 
@@ -215,7 +216,7 @@ public sealed class ScheduledJobTests : IDisposable
         await connection.EnsureExistsAsync($"{_path}/record", Cancel);
         using var host = await Start();
         Assert.Contains("delete this znode", await _log.Has("Error: Job failed", Cancel), StringComparison.Ordinal);
-        await AdvanceUntilHealth(host, "is not the record of a scheduled job");
+        await AdvanceUntilHealth(host, "is not a scheduled job record");
         await connection.DeleteAsync($"{_path}/record", cancellationToken: Cancel);
         await AdvanceUntil(() => IsLogged("Job follows the schedule '0 2 * * *' in UTC"));
     }
@@ -230,7 +231,7 @@ public sealed class ScheduledJobTests : IDisposable
         await connection.EnsureExistsAsync(_path, Cancel);
         await connection.CreateAsync($"{_path}/record", Encoding.UTF8.GetBytes(record), cancellationToken: Cancel);
         using var host = await Start();
-        await AdvanceUntil(() => IsLogged("a candidate again in 4 s"));
+        await AdvanceUntil(() => IsLogged("Rejoining the election in 4 s"));
         await AdvanceUntilHealth(host, mistake);
         Assert.Equal(HealthStatus.Degraded, await StatusOf(host));
     }
@@ -261,12 +262,12 @@ public sealed class ScheduledJobTests : IDisposable
 
     [Theory]
     [InlineData("jobs", Nightly, "does not begin with a slash")]
-    [InlineData("/", Nightly, "a path of its own")]
-    [InlineData("/taken", Nightly, "Another job has the path /taken")]
+    [InlineData("/", Nightly, "its own path")]
+    [InlineData("/taken", Nightly, "Another job already uses the path /taken")]
     [InlineData("/job", " ", "It is empty")]
-    [InlineData("/job", "0 2 * *", "as in '0 2 * * *'")]
+    [InlineData("/job", "0 2 * *", "such as '0 2 * * *'")]
     [InlineData("/job", "0 24 * * *", "Hours")]
-    [InlineData("/job", "H 2 * * *", "The schedule 'H 2 * * *' of Job is invalid")]
+    [InlineData("/job", "H 2 * * *", "The schedule 'H 2 * * *' for Job is invalid")]
     [InlineData("/job", "0 0 30 2 *", "No date matches")]
     public void A_wrong_path_or_schedule_is_refused_at_once(string path, string schedule, string message)
     {
@@ -295,7 +296,7 @@ public sealed class ScheduledJobTests : IDisposable
     private bool IsLogged(string words) => _log.All.Any(line => line.Contains(words, StringComparison.Ordinal));
 
     /// <summary>Returns when the leader has set its timer, so that the time can advance.</summary>
-    private Task<string> Waits(DateTimeOffset until) => _log.Has($"Job waits until {until:u}", Cancel);
+    private Task<string> Waits(DateTimeOffset until) => _log.Has($"Job is waiting until {until:u}", Cancel);
 
     private Task<Call> NextCall() => _calls.Reader.ReadAsync(Cancel).AsTask().WaitAsync(TimeSpan.FromMinutes(2), Cancel);
 

@@ -50,7 +50,7 @@ public sealed class CatalogueTests
         ["link-missing"] = static () => Check(Follower with { NotConnectedTo = [3] }),
         ["member-behind"] = static () => Check(Follower with { IsBehind = true }),
         ["address-unreached"] = static () =>
-            Check(Follower with { NotReachedBy = [3], LastAttempt = new(3, 2, Second, new(Second, "it does not answer", null)) }),
+            Check(Follower with { NotReachedBy = [3], LastAttempt = new(3, 2, Second, new(Second, "it is not responding", null)) }),
         ["settings-differ"] = static () =>
             SettingRules.Differences(WithSettings(new() { ["skipACL"] = "no" }, new() { ["skipACL"] = "yes" })),
         ["secret-refused"] = static () => [SettingRules.RefusedSecret(
@@ -89,7 +89,7 @@ public sealed class CatalogueTests
         ["restart-would-fail"] = static () => [RestartRules.WouldFail(Message)],
         ["restart-unchecked"] = static () => [RestartRules.CheckTimedOut()],
         ["restart-moves-port"] = static () => RestartRules.CheckClientPort(Port, Port with { Port = 2182 }, "clientPort", true),
-        ["restart-wrong-line"] = static () => [RestartRules.WrongLine(Lines[1], "it does not answer", isOwn: false)],
+        ["restart-wrong-line"] = static () => [RestartRules.WrongLine(Lines[1], "it is not responding", isOwn: false)],
         ["restart-changes-certificate"] = static () => [RestartRules.ChangesCertificate(new(Message, MayBePlanned: true))],
         ["further-problems"] = static () => PrivacyRules.WithoutSettings(Healthy with { Problems = [DiskRules.FolderHangs()] }).Problems,
     };
@@ -149,21 +149,21 @@ public sealed class CatalogueTests
     /// <summary>A line of status has no room for the conditions of such a step, so only the guide has it.</summary>
     [Fact]
     public void No_next_step_says_to_empty_a_folder() => Assert.All(Codes, static code =>
-        Assert.DoesNotMatch("(?i)move everything|empty", Examples[code]().Single()!.NextStep));
+        Assert.DoesNotMatch("(?i)move everything|empty|wipe", Examples[code]().Single()!.NextStep));
 
     [Fact]
     public void The_guide_says_to_empty_a_server_only_under_conditions()
     {
         Dictionary<string, string> conditions = new()
         {
-            ["not-a-member"] = "If the members were emptied on purpose",
-            ["ensembles-mixed"] = "Do not empty any server before you know which data you need",
-            ["serves-alone"] = "Only if the data are not needed",
-            ["other-ensemble"] = "Only if its address is right, its data are not needed, and this ensemble has a leader",
-            ["copied-folder"] = "Wait until this is the only problem and the ensemble survives a failure",
+            ["not-a-member"] = "If the members were wiped on purpose",
+            ["ensembles-mixed"] = "Do not wipe any server until you know which data you need",
+            ["serves-alone"] = "Wipe this server only if you do not need the data",
+            ["other-ensemble"] = "Wipe it only if its address is correct, you do not need its data, and this cluster has a leader",
+            ["copied-folder"] = "Wait until this is the only problem and the cluster can tolerate a failure",
         };
         var sections = File.ReadAllText(GuidePath).ReplaceLineEndings(" ").Split("### ").Skip(1)
-            .Where(static section => section.Contains("empty", StringComparison.OrdinalIgnoreCase))
+            .Where(static section => Regex.IsMatch(section, "(?i)empty|wipe"))
             .ToDictionary(static section => section.Split(' ')[0]);
         Assert.Equal(conditions.Keys, sections.Keys);
         Assert.All(conditions, condition => Assert.Contains(condition.Value, sections[condition.Key], StringComparison.Ordinal));

@@ -16,14 +16,15 @@ public sealed class RuleTests
     [InlineData(SocketError.ConnectionRefused, "member-unreachable")]
     public void The_error_of_the_last_attempt_decides_and_its_words_do_not(SocketError error, string code)
     {
-        var failure = LinkFailure.Of(new("host2", 2888), new SocketException((int)error, "no name server answers"), wasEndedByPeer: false);
+        var failure = LinkFailure.Of(
+            new("host2", 2888), new SocketException((int)error, "no name server responded"), wasEndedByPeer: false);
         var status = Facts.WithSecond(MemberRules.Unreached(Facts.Absent, failure));
         Assert.Equal(code, Assert.Single(EnsembleRules.Check(status, null, [])).Code);
     }
 
     [Theory]
-    [InlineData("HOST3:2888:3888;[::]:2181", null), InlineData("host3:2888:3888:observer;2181", "has 1, 2, 3 (observer).")]
-    [InlineData("other:2888:3888;2181", "is not followed"), InlineData("host3:2888:3888;2182", "is not followed")]
+    [InlineData("HOST3:2888:3888;[::]:2181", null), InlineData("host3:2888:3888:observer;2181", "lists 1, 2, 3 (observer).")]
+    [InlineData("other:2888:3888;2181", "is not being applied"), InlineData("host3:2888:3888;2182", "is not being applied")]
     public void Another_role_or_address_in_the_file_of_members_is_a_problem(string third, string? words)
     {
         Assert.Equal(ErrorCode.Ok, ServerSpec.Parse($"server.3={third}", out var line));

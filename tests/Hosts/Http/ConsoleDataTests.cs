@@ -94,7 +94,7 @@ public sealed class ConsoleDataTests : IAsyncLifetime
         await writer.Delete("/lock", cancel);
         await writer.Close(cancel);
         lost.Dispose();
-        await _log.Has($"Session 0x{reader.Session:x} is connected from 127.0.0.1:", cancel);
+        await _log.Has($"Session 0x{reader.Session:x} connected from 127.0.0.1:", cancel);
         await _log.Has($"Session 0x{writer.Session:x} is no longer connected from 127.0.0.1:", cancel);
         await _log.Has($"Session 0x{lost.Session:x} is no longer connected from 127.0.0.1:", cancel);
         Assert.Single(_log.All, line => line.Contains($"0x{reader.Session:x} ", StringComparison.Ordinal));

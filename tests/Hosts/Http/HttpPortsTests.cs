@@ -88,7 +88,7 @@ public sealed class HttpPortsTests : IDisposable
         await using var server = await Start(_ => new ZooConfig().AddFile(file).Build());
         Assert.Equal(HttpStatusCode.OK, (await Get(server, 0, "/livez")).Status);
         Assert.Equal(
-            (HttpStatusCode.ServiceUnavailable, "The server belongs to no ensemble yet. It waits for the other members.\n"),
+            (HttpStatusCode.ServiceUnavailable, "The server has not joined a cluster yet. It is waiting for the other members.\n"),
             await Get(server, 0, "/readyz"));
         Assert.Contains("\nquorate_serving 0\n", (await Get(server, 0, "/metrics")).Body, StringComparison.Ordinal);
         Assert.Equal("This ZooKeeper instance is not currently serving requests", await Error(server, "srvr"));
@@ -157,9 +157,9 @@ public sealed class HttpPortsTests : IDisposable
         await using var server = await Start(log: log);
         Assert.Equal(HttpStatusCode.OK, (await Get(server, 0, "/api/znode/")).Item1);
         await server.Server.Operators!.StopWrites();
-        await log.Has("An operator has stopped all writes", Cancel);
+        await log.Has("An operator stopped all writes", Cancel);
         foreach (var path in (string[])["/readyz", "/api/znode/", "/api/ephemerals", "/api/services", "/api/subtrees"])
-            Assert.Equal((HttpStatusCode.ServiceUnavailable, "An export has stopped the ensemble.\n"), await Get(server, 0, path));
+            Assert.Equal((HttpStatusCode.ServiceUnavailable, "The cluster was stopped by an export.\n"), await Get(server, 0, path));
         Assert.Contains("\nquorate_serving 0\n", (await Get(server, 1, "/metrics")).Item2, StringComparison.Ordinal);
     }
 

@@ -17,7 +17,7 @@ public sealed class ClientMemoryTests : IDisposable
     private const int Recursive = 1;
     private const int Clients = 8, Herd = 56;
     private const int Length = 1_000_000;
-    private const string SocketsAreFull = "the sockets of all clients hold too much memory (quorate.maxClientBytes)";
+    private const string SocketsAreFull = "client sockets are using too much memory in total (quorate.maxClientBytes)";
 
     private readonly TempFolder _folder = new();
     private readonly LogLines _log = new();
@@ -41,7 +41,7 @@ public sealed class ClientMemoryTests : IDisposable
             var socket = await Greedy(server);
             await Send(socket, new JuteBytes().Buffer(new byte[Length]).ToArray().AsMemory(..Length));
         }
-        await _log.Has("the incomplete requests of all clients use too much memory (quorate.maxClientBytes)", Cancel);
+        await _log.Has("partially received requests are using too much memory in total (quorate.maxClientBytes)", Cancel);
         await GoesOn(other);
 
         // The incomplete requests still fill the limit. They make room for a client that completes its request.
@@ -68,7 +68,7 @@ public sealed class ClientMemoryTests : IDisposable
         using var other = await Other(server);
         await AskWithoutReading(server, other, znodes: Herd);
         Assert.Equal(Length, (await other.Get("/0", Cancel)).Data.Length);
-        await _log.Has("it does not read", Cancel);
+        await _log.Has("it is not reading", Cancel);
         await GoesOn(other);
     }
 
@@ -89,7 +89,7 @@ public sealed class ClientMemoryTests : IDisposable
             // The first byte of the reply shows that the watch is set.
             await QuorateServerTests.Exactly(watcher, new byte[1]);
         }
-        for (var i = 0; !_log.All.Any(static line => line.Contains("it does not read", StringComparison.Ordinal)); i++)
+        for (var i = 0; !_log.All.Any(static line => line.Contains("it is not reading", StringComparison.Ordinal)); i++)
         {
             Assert.True(i < 100, "the server keeps all events");
             Assert.Equal(0, (await other.Set(path, [], Cancel)).Error);

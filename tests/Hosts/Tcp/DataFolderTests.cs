@@ -110,7 +110,7 @@ public class DataFolderTests
 
         var command = $"quorate import {DataFolder.Quoted(folder[ofZooKeeper])} --to {DataFolder.Quoted(folder[dataDir])}";
         Assert.Contains(command, refusal.Message, StringComparison.Ordinal);
-        Assert.Contains("on purpose, rename version-2", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("deliberately start with an empty tree, rename version-2", refusal.Message, StringComparison.Ordinal);
         Directory.Move(folder[$"{ofZooKeeper}/version-2"], folder[$"{ofZooKeeper}/former"]);
         await using var server = await RunningServer.Start(folder[dataDir], cancel);
     }

@@ -58,7 +58,7 @@ public sealed class DiagnosisTests : IDisposable
         var now = FirstOfThree("127.0.0.1");
         var next = now with { Settings = now.Settings with { Id = new(2) } };
         var check = new RestartCheck(now, next, new(now.Settings.Ensemble, isReconfigured));
-        Assert.Contains("it would have the id 2", Assert.Throws<StartRefusedException>(() => check.Verify(links: null)).Message);
+        Assert.Contains("this server would have id 2", Assert.Throws<StartRefusedException>(() => check.Verify(links: null)).Message);
     }
 
     [Fact]
@@ -104,7 +104,7 @@ public sealed class DiagnosisTests : IDisposable
         var now = DateTimeOffset.UtcNow;
         using var own = request.Create(request.SubjectName, X509SignatureGenerator.CreateForECDsa(key), now, now.AddDays(99), [1]);
         var file = _folder.Write("own.pem", $"{key.ExportPkcs8PrivateKeyPem()}\n{own.ExportCertificatePem()}");
-        Assert.Contains("lacks digitalSignature", Assert.Throws<StartRefusedException>(() => TlsFiles.Identity(file, null, "")).Message);
+        Assert.Contains("but not digitalSignature", Assert.Throws<StartRefusedException>(() => TlsFiles.Identity(file, null, "")).Message);
     }
 
     [Fact]

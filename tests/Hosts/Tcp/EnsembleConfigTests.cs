@@ -82,7 +82,7 @@ public sealed class EnsembleConfigTests : IDisposable
         Assert.Contains(options.Notes, note => note.Text.EndsWith(": initLimit is ignored: quorate.electionTimeout and "
             + "quorate.heartbeat set how long members wait for each other.", StringComparison.Ordinal));
         Assert.Contains(
-            options.Notes, note => note.Text.Contains("the election ports of the server lines are not used", StringComparison.Ordinal));
+            options.Notes, note => note.Text.Contains("the election ports in the server lines are not used", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -120,13 +120,13 @@ public sealed class EnsembleConfigTests : IDisposable
         Assert.Equal(
             (null, 2882, null, 2182), (options.Peers!.Listen.Host, options.Peers.Listen.Port, options.Clients!.Host, options.Clients.Port));
         Assert.Contains("electionPort=3882", options.Settings.ConfLines);
-        var refusal = Refuses(lines, "3", ", and this server is server.3 (by its myid)");
+        var refusal = Refuses(lines, "3", ", and this server is server.3 (according to its myid)");
         Assert.Contains("zoo.cfg:3: server.2=", refusal, StringComparison.Ordinal);
         Assert.Contains("as in server.2=host2:2882:3882", refusal, StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData("1", LogLevel.Information, "listens for members on every address", "", null)]
+    [InlineData("1", LogLevel.Information, "listens for members on all addresses", "", null)]
     [InlineData("2", LogLevel.Warning, "only members on the same machine can reach localhost, but server.2 is at two",
         "localhost:2888:3888", "two")]
     public void A_loopback_address_among_others_means_the_server_itself(
@@ -164,7 +164,7 @@ public sealed class EnsembleConfigTests : IDisposable
             "zoo.cfg:3: server.2=127.0.0.1:3:4;2182 is not allowed: its client address differs from clientPort");
         Assert.Equal("10.0.0.1:2182", $"{Read(Lines + "clientPortAddress=10.0.0.1\n", "2").Clients}");
         Refuses(Lines + "clientPortAddress=10.0.0.1\nclientPort=2181\n", "2", "its client address differs from clientPort");
-        Refuses(Lines.Replace("1=127.0.0.1", "1=0.0.0.0", StringComparison.Ordinal), "2", "If this server is member 1, write 1 into");
+        Refuses(Lines.Replace("1=127.0.0.1", "1=0.0.0.0", StringComparison.Ordinal), "2", "If this server is member 1, write 1 to");
         const string Named = "server.1=127.0.0.1:1:2;2181\nserver.2=127.0.0.1:3:4;localhost:2182\n";
         Assert.Equal("localhost", Read(Named + "clientPortAddress=127.0.0.1\n", "2").Clients!.Host);
         Refuses(Named + "clientPortAddress=10.0.0.1\n", "2", "its client address differs from clientPort");
@@ -185,19 +185,18 @@ public sealed class EnsembleConfigTests : IDisposable
 
     [Fact]
     public void The_remedy_for_a_missing_myid_begins_with_a_missing_folder() =>
-        Refuses("server.7=10.0.0.1:2888:3888\nstandaloneEnabled=false\ndataDir=/no/such/folder\n", null, "Otherwise create the folder");
+        Refuses("server.7=10.0.0.1:2888:3888\nstandaloneEnabled=false\ndataDir=/no/such/folder\n", null, "Otherwise create the directory");
 
     [Theory]
     [InlineData(
         null,
-        "myid is missing. It tells the server which server line is its own, as QUORATE_MY_ID does. "
-        + "The host name of this machine selects none. "
-        + "If the folder is on a volume that is not mounted, mount that. "
-        + "Otherwise write the id of this server, the N of its own server.N line, as in: echo N > ")]
-    [InlineData("", "myid: \"\" is not allowed: the id of this server")]
-    [InlineData("x1", "myid: \"x1\" is not allowed: the id of this server")]
-    [InlineData("0", "myid: \"0\" is not allowed: the id of this server")]
-    [InlineData("256", "myid: \"256\" is not allowed: the id of this server")]
+        "myid is missing. Like QUORATE_MY_ID, it identifies the server's own server line, which could not be "
+        + "determined from the hostname. If the directory is on an unmounted volume, mount it. "
+        + "Otherwise write this server's id, the N in its own server.N")]
+    [InlineData("", "myid: \"\" is not allowed: expected this server's id")]
+    [InlineData("x1", "myid: \"x1\" is not allowed: expected this server's id")]
+    [InlineData("0", "myid: \"0\" is not allowed: expected this server's id")]
+    [InlineData("256", "myid: \"256\" is not allowed: expected this server's id")]
     [InlineData("4", "myid contains 4, but there is no line server.4, only server.1, server.2, server.3. ")]
     public void A_bad_myid_is_refused_by_name_with_the_remedy(string? myid, string words)
     {
@@ -216,11 +215,11 @@ public sealed class EnsembleConfigTests : IDisposable
     public void Too_many_voters_or_addresses_are_refused()
     {
         var lines = string.Concat(Enumerable.Range(1, 33).Select(i => $"server.{i}=127.0.0.1:{i}:1\n"));
-        Refuses(lines + "clientPort=1\n", "1", "there are 33 participants, and 32 are allowed");
+        Refuses(lines + "clientPort=1\n", "1", "there are 33 participants, but at most 32 are allowed");
         Assert.Equal(
             33, Read(lines.Replace(":33:1", ":33:1:observer", StringComparison.Ordinal) + "clientPort=1\n", "1").Settings.Ensemble.Count);
         var longNames = string.Concat(Enumerable.Range(1, 20).Select(i => $"server.{i}={new string('x', 150)}{i}:1:1\n"));
-        Refuses(longNames + "clientPort=1\nquorate.peerInsecure=true\n", "1", "together exceed 3000 bytes");
+        Refuses(longNames + "clientPort=1\nquorate.peerInsecure=true\n", "1", "all member addresses exceeds 3000 bytes");
     }
 
     [Fact]
@@ -241,7 +240,7 @@ public sealed class EnsembleConfigTests : IDisposable
         Assert.Equal((new ServerId(3), 3), (options.Settings.Id, options.Settings.Ensemble.Count));
         Assert.DoesNotContain(options.Notes, note => note.Level == LogLevel.Warning);
         Refuses($"clientPort=1\nserver.1=a:1:2\ndynamicConfigFile={PropertiesFile.Quote(dynamic)}\n", "3",
-            "server.1 is set outside of that file");
+            "server.1 is set outside that file");
         _folder.Write("zoo.cfg.dynamic", "server.1=nonsense\n");
         Refuses($"clientPort=1\ndynamicConfigFile={PropertiesFile.Quote(dynamic)}\n", "1",
             $"{dynamic}:1: server.1=nonsense is not allowed: ");
@@ -251,7 +250,7 @@ public sealed class EnsembleConfigTests : IDisposable
     public void Members_on_several_machines_must_authenticate()
     {
         Refuses(Far + "clientPort=1\n", "2",
-            "zoo.cfg:2: server.1=one:2888:3888: members on several machines must authenticate to each other");
+            "zoo.cfg:2: server.1=one:2888:3888: members on different machines must authenticate to each other");
         Assert.Equal("0123456789abcdef", Read(Far + "clientPort=1\nquorate.peerSecret=0123456789abcdef\n", "2").Peers!.Secret);
         var file = _folder.Write("secret", "0123456789abcdef\n");
         Assert.Equal(
@@ -267,11 +266,11 @@ public sealed class EnsembleConfigTests : IDisposable
     public void A_bad_secret_is_refused_and_never_shown()
     {
         var refusal = Refuses(Far + "clientPort=1\nquorate.peerSecret=short\n", "2",
-            "quorate.peerSecret=… is not allowed: a secret of at least 16 characters");
+            "quorate.peerSecret=… is not allowed: expected one secret of at least 16 characters");
         Assert.DoesNotContain("short", refusal, StringComparison.Ordinal);
         var file = _folder.Write("secret", "short");
         Refuses(Far + $"clientPort=1\nquorate.peerSecretFile={PropertiesFile.Quote(file)}\n", "2",
-            $"quorate.peerSecretFile={file} is not allowed: a secret of at least 16");
+            $"quorate.peerSecretFile={file} is not allowed: expected one secret of at least 16");
         Refuses(Far + "clientPort=1\nquorate.peerSecretFile=/does/not/exist\n", "2", "must be able to read it");
         Refuses(Far + $"clientPort=1\nquorate.peerSecret=0123456789abcdef\nquorate.peerSecretFile={PropertiesFile.Quote(file)}\n", "2",
             "Set only one of the two");
@@ -330,7 +329,7 @@ public sealed class EnsembleConfigTests : IDisposable
         var options = new ZooConfig().AddEnvironment(environment).Build();
         Assert.Equal((2, "0123456789abcdef"), (options.Settings.Ensemble.Count, options.Peers!.Secret));
         Assert.Equal(TimeSpan.FromMilliseconds(900), options.Settings.ElectionTimeout);
-        Assert.Contains(options.Notes, note => note.Text.StartsWith("An ensemble of two participants", StringComparison.Ordinal));
+        Assert.Contains(options.Notes, note => note.Text.StartsWith("A cluster of two participants", StringComparison.Ordinal));
     }
 
     [Theory]

@@ -35,7 +35,7 @@ public sealed class LoginMemoryTests : IDisposable
     {
         await using var server = await Start();
         await Open(server, [.. hasSession ? Connect : [], .. LargeWrite[..50_000]]);
-        await _log.Has("a request before authentication that is longer than any login", Cancel);
+        await _log.Has("it sent an oversized request before authenticating", Cancel);
     }
 
     [Fact]
@@ -57,7 +57,7 @@ public sealed class LoginMemoryTests : IDisposable
         await Skip(client, ConnectResponseBytes);
         for (var i = 0; i < 20; i++)
             await Open(server, [.. Connect, .. LargestTicket[..^1]]);
-        await _log.Has("the incomplete requests of all clients use too much memory", Cancel);
+        await _log.Has("partially received requests are using too much memory in total", Cancel);
         await client.SendAsync(LargeWrite.AsMemory(^1), Cancel);
         await AssertLoginAndWriteSucceed(client);
     }

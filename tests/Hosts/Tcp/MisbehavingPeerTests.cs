@@ -68,7 +68,7 @@ public sealed class MisbehavingPeerTests : IAsyncDisposable
         await Start("other", 3);
         await Start(1, 2);
         await Write("/go-on", 1, 2);
-        await LogLines.OneHas([_logs[1], _logs[2]], "Member 3 belongs to another ensemble", Cancel);
+        await LogLines.OneHas([_logs[1], _logs[2]], "Member 3 belongs to a different cluster", Cancel);
         Assert.Contains("not currently serving", await Srvr(3), StringComparison.Ordinal);
         using var client = await RawClient.Connect(_running[1].Port, Timeout, Cancel);
         Assert.Equal(-101, (await client.Exists("/theirs", Cancel)).Error);
@@ -84,7 +84,7 @@ public sealed class MisbehavingPeerTests : IAsyncDisposable
         foreach (var id in (int[])[1, 2, 3])
             await Launch(id, "data", id == odd ? (int[])[odd, 2] : [1, 2, 3]);
         await _logs[odd].Has(Words, Cancel);
-        await _logs[2].Has($"Cannot start a new ensemble with member {odd}" + Words, Cancel);
+        await _logs[2].Has($"Cannot start a new cluster with member {odd}" + Words, Cancel);
         foreach (var id in _running.Keys)
             Assert.Contains("not currently serving", await Srvr(id), StringComparison.Ordinal);
 

@@ -12,7 +12,7 @@ namespace Quorate.Tests.Hosts;
 /// <summary>A server in the environment of the image, the unit or a pod. hosts/deploy/check runs the real image and unit.</summary>
 public sealed class PackagedServerTests : IDisposable
 {
-    private const string Refused = "is not allowed", Warned = "outside of a volume";
+    private const string Refused = "is not allowed", Warned = "not on a volume";
 
     private static readonly string[] Mounts =
     [
@@ -70,7 +70,7 @@ public sealed class PackagedServerTests : IDisposable
     [Theory]
     [InlineData("ZOO_DATA_DIR=/volume", "dataDir=/volume"), InlineData("ZOOKEEPER_DATA_DIR=/volume", "dataDir=/volume")]
     [InlineData("QUORATE_CONFIG=/conf/own.cfg", "without /conf/own.cfg")]
-    [InlineData("QUORATE_SERVERS=server.1=a:2888:3888 server.2=b:2888:3888", "would serve alone")]
+    [InlineData("QUORATE_SERVERS=server.1=a:2888:3888 server.2=b:2888:3888", "would run standalone")]
     public void A_variable_without_effect_is_refused_unless_a_file_says_the_same(string variable, string words)
     {
         Assert.Contains(words, Assert.Throws<StartRefusedException>(() => InImage(null, variable)).Message, StringComparison.Ordinal);
@@ -84,7 +84,7 @@ public sealed class PackagedServerTests : IDisposable
         Assert.Equal(7, InImage(null, "QUORATE_SNAP_COUNT=7", "QUORATE_snapCount=7").Settings.SnapshotEveryEntries);
         var refusal = Assert.Throws<StartRefusedException>(() => InImage(null, "QUORATE_PEER_SECRET=sesame", "QUORATE_peerSecret=other"));
         Assert.Equal(
-            "environment variable QUORATE_PEER_SECRET and environment variable QUORATE_peerSecret give quorate.peerSecret different "
+            "environment variable QUORATE_PEER_SECRET and environment variable QUORATE_peerSecret set quorate.peerSecret to different "
             + "values. Remove one of them.",
             refusal.Message);
     }
@@ -131,8 +131,8 @@ public sealed class PackagedServerTests : IDisposable
     }
 
     [Theory]
-    [InlineData("/srv/data", "add ReadWritePaths=/srv/data below")]
-    [InlineData("/home/data", "add ProtectHome=read-only and ReadWritePaths=/home/data below")]
+    [InlineData("/srv/data", "add ReadWritePaths=/srv/data under")]
+    [InlineData("/home/data", "add ProtectHome=read-only and ReadWritePaths=/home/data under")]
     public void A_folder_that_the_unit_forbids_leads_to_its_settings(string folder, string advice) =>
         Assert.Contains(advice, ServiceSandbox.CheckMount(folder, Mount.Find(folder, Mounts)), StringComparison.Ordinal);
 
@@ -208,7 +208,7 @@ public sealed class PackagedServerTests : IDisposable
         Assert.Contains("\nquorate_storage_problems 1\n", await Metrics(), StringComparison.Ordinal);
 
         File.Move(_folder["moved"], _folder["data/superblock"]);
-        await log.Has("file-missing is over", Cancel);
+        await log.Has("file-missing is resolved", Cancel);
         Assert.Contains("\nquorate_storage_problems 0\n", await Metrics(), StringComparison.Ordinal);
 
         async Task<string> Metrics() =>

@@ -118,7 +118,8 @@ public sealed class PeerLinksTests : IDisposable
         Assert.Equal(
             [InputKind.PeerConnected, InputKind.PeerFrame, InputKind.PeerFrame, InputKind.PeerDisconnected, InputKind.PeerConnected],
             one.Of(two).Select(e => e.Kind));
-        Assert.StartsWith("Warning: The link with member 2", await one.Log.Has("a frame of 1001 bytes, but only 1000 are allowed", Cancel),
+        Assert.StartsWith(
+            "Warning: Disconnected from member 2", await one.Log.Has("a frame of 1001 bytes, but only 1000 are allowed", Cancel),
             StringComparison.Ordinal);
     }
 
@@ -139,7 +140,7 @@ public sealed class PeerLinksTests : IDisposable
         }
         Assert.InRange(most, 1, Bound + (1 << 20) + PeerFrames.HeadLength);
         Assert.StartsWith(
-            "Information: The link with member 2", await one.Log.Has("it does not read its input", Cancel), StringComparison.Ordinal);
+            "Information: Disconnected from member 2", await one.Log.Has("it is not reading its input", Cancel), StringComparison.Ordinal);
         two.IsPaused = false;
         await one.Until(InputKind.PeerConnected, two, 2, Cancel);
         await two.Until(InputKind.PeerConnected, one, 2, Cancel);
@@ -186,13 +187,13 @@ public sealed class PeerLinksTests : IDisposable
         {
             using var transport = new RecordingTransport(new PlainTransport(socket), said);
             Assert.Equal(PeerFault.None, await new PeerHandshake(new LocalPeer(new(2), Shared), transport).Initiate(one.Id));
-            await one.Log.Has("Linked with member 2", Cancel);
+            await one.Log.Has("Connected to member 2", Cancel);
         }
         using var again = await Dial(one.Port);
         foreach (var record in said)
             await again.SendAsync(record, Cancel);
         await one.Log.Has("the members have different values of quorate.peerSecret", Cancel);
-        Assert.Single(one.Log.All, line => line.Contains("Linked", StringComparison.Ordinal));
+        Assert.Single(one.Log.All, line => line.Contains("Connected to member", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -210,7 +211,7 @@ public sealed class PeerLinksTests : IDisposable
         await Exactly(socket, proof);
         await socket.SendAsync(HandshakeRecord.Proof(new LocalPeer(new(1), "other"), two.Id, new HandshakeRecord(proof).Payload), Cancel);
         await two.Log.Has("the members have different values of quorate.peerSecret", Cancel);
-        Assert.DoesNotContain(two.Log.All, line => line.Contains("Linked", StringComparison.Ordinal));
+        Assert.DoesNotContain(two.Log.All, line => line.Contains("Connected to member", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -235,7 +236,7 @@ public sealed class PeerLinksTests : IDisposable
         }
         await one.Log.Has("the other side does not use Quorate's peer protocol", Cancel);
         await one.Log.Has("only one side uses TLS", Cancel);
-        await one.Log.Has("the connection ended during the handshake", Cancel);
+        await one.Log.Has("the connection was closed during the handshake", Cancel);
         Assert.InRange(one.Log.All.Length, 0, 8);
         Assert.DoesNotContain(one.Log.All, line => line.StartsWith("Error", StringComparison.Ordinal));
         one.Send(two, [1]);
@@ -245,7 +246,7 @@ public sealed class PeerLinksTests : IDisposable
 
     [Theory]
     [InlineData(6, 1, "the members use different versions of the peer protocol")]
-    [InlineData(11, 3, "another member was expected at this address")]
+    [InlineData(11, 3, "a different member was expected at this address")]
     [InlineData(10, 1, "both members have the same id")]
     [InlineData(10, 0, "the other side does not use Quorate's peer protocol")]
     [InlineData(8, 2, "the other side does not use Quorate's peer protocol")]
@@ -261,7 +262,7 @@ public sealed class PeerLinksTests : IDisposable
         using var socket = await Dial(one.Port);
         await socket.SendAsync(hello, Cancel);
         await one.Log.Has(words, Cancel);
-        Assert.DoesNotContain(one.Log.All, line => line.Contains("Linked", StringComparison.Ordinal));
+        Assert.DoesNotContain(one.Log.All, line => line.Contains("Connected to member", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -288,8 +289,9 @@ public sealed class PeerLinksTests : IDisposable
         one.Start();
         three.StartAt((2, one.Port));
         Assert.Contains(
-            "member 2 at localhost", await three.Log.Has("another member was expected at this address", Cancel), StringComparison.Ordinal);
-        await one.Log.Has("which claims to be member 3: another member was expected", Cancel);
+            "member 2 at localhost", await three.Log.Has("a different member was expected at this address", Cancel),
+            StringComparison.Ordinal);
+        await one.Log.Has("which claims to be member 3: a different member was expected", Cancel);
         Assert.Empty(one.Of(three));
     }
 
@@ -344,7 +346,7 @@ public sealed class PeerLinksTests : IDisposable
         await two.Until(InputKind.PeerConnected, one, 1, Cancel);
         await one.Until(InputKind.PeerConnected, two, 2, Cancel);
         Assert.Equal([InputKind.PeerConnected, InputKind.PeerDisconnected, InputKind.PeerConnected], one.Of(two).Select(e => e.Kind));
-        await one.Log.Has("a newer connection replaces it", Cancel);
+        await one.Log.Has("a newer connection replaced it", Cancel);
     }
 
     [Fact]
@@ -370,7 +372,7 @@ public sealed class PeerLinksTests : IDisposable
         one.Start();
         using var socket = await Dial(one.Port);
         await End(socket);
-        await one.Log.Has("the connection ended during the handshake", Cancel);
+        await one.Log.Has("the connection was closed during the handshake", Cancel);
     }
 
     [Theory]

@@ -26,7 +26,7 @@ public sealed class PrivateFilesTests : IDisposable
     {
         var file = _folder.Write("file", "");
         SetMode(file, UnixFileMode.UserRead | UnixFileMode.OtherWrite);
-        Assert.Contains("can change this file", SecretExposure.Check(new(key, file, "zoo.cfg:1"), ".")?.Text, StringComparison.Ordinal);
+        Assert.Contains("can modify this file", SecretExposure.Check(new(key, file, "zoo.cfg:1"), ".")?.Text, StringComparison.Ordinal);
     }
 
     [Fact]

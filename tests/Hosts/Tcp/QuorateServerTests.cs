@@ -150,8 +150,8 @@ public sealed class QuorateServerTests : IDisposable
             + $"server.1=127.0.0.1:1:2;2181\nserver.2=127.0.0.1:{port}:2;2182\nserver.3=127.0.0.1:3:2;2183\n"));
         var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => RunningServer.Start(_folder.Path, Cancel, _ => config.Build()));
         Assert.StartsWith($"Port {port} on 127.0.0.1 is in use", refusal.Message, StringComparison.Ordinal);
-        Assert.Contains("the peer port of server.2, in the configuration of every member", refusal.Message, StringComparison.Ordinal);
-        Assert.Matches(@"server\.2 may be the line of another server\. .* change no myid: .* correct myid", refusal.Message);
+        Assert.Contains("the peer port of server.2, in every member's configuration", refusal.Message, StringComparison.Ordinal);
+        Assert.Matches(@"server\.2 may be another server's line\. .* do not edit myid: .* correct myid", refusal.Message);
     }
 
     [Fact]
@@ -163,7 +163,7 @@ public sealed class QuorateServerTests : IDisposable
             $"dataDir={PropertiesFile.Quote(_folder.Path)}\nquorate.peerInsecure=true\n"
             + string.Concat(Enumerable.Range(1, 3).Select(static id => $"server.{id}=203.0.113.{id}:2888:3888;203.0.113.{id}:2181\n"))));
         var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => RunningServer.Start(_folder.Path, Cancel, _ => config.Build()));
-        Assert.Matches(@"server\.2 may be the line of another server\. .* change no myid: .* correct myid", refusal.Message);
+        Assert.Matches(@"server\.2 may be another server's line\. .* do not edit myid: .* correct myid", refusal.Message);
     }
 
     [Fact]

@@ -35,13 +35,14 @@ public sealed class RateLimitedLoggerTests
         foreach (var line in Enumerable.Range(0, 10).Select(static i => $"line {i}"))
             HostLog.Message(limited, LogLevel.Information, line);
         Assert.Equal(["Information: line 0", "Information: line 1"], lines.All);
-        Assert.StartsWith("Information: Omitted 8 more lines", await lines.Has("more lines", Cancel), StringComparison.Ordinal);
+        Assert.StartsWith("Information: Suppressed 8 more connection messages", await lines.Has("more connection messages", Cancel),
+            StringComparison.Ordinal);
         await Task.Delay(interval / 10, Cancel);
         HostLog.Message(limited, LogLevel.Information, "later");
         await lines.Has("later", Cancel);
         for (var level = LogLevel.Information; level <= LogLevel.Error; level++)
             HostLog.Message(limited, level, "again");
-        await lines.Has("Error: Omitted 2 more lines", Cancel);
+        await lines.Has("Error: Suppressed 2 more connection messages", Cancel);
     }
 
     /// <summary>Connections that the host refuses, connections with invalid frames, and sessions that the kernel refuses.</summary>
@@ -72,7 +73,7 @@ public sealed class RateLimitedLoggerTests
                 // The server refused the connection before the client sent anything.
             }
         }
-        await log.Has("more lines about connections", Cancel);
+        await log.Has("more connection messages", Cancel);
         Assert.InRange(log.All.Length, 10, 100);
     }
 }

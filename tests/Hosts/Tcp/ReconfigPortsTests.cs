@@ -67,7 +67,7 @@ public sealed class ReconfigPortsTests : IAsyncDisposable
             foreach (var other in (int[])[2, 3])
                 await _members.Log(other).Has($"Member 1 is connected, but cannot be reached at its address 127.0.0.1:{port}", Cancel);
         }
-        Assert.DoesNotContain(_members.Log(1).All, line => line.Contains("Refused a link", StringComparison.Ordinal));
+        Assert.DoesNotContain(_members.Log(1).All, line => line.Contains("Rejected a peer connection", StringComparison.Ordinal));
         await _members.Serves(_members.Clients[1]);
     }
 
@@ -86,7 +86,7 @@ public sealed class ReconfigPortsTests : IAsyncDisposable
         await _members.Stop(id);
         await _members.Start(id);
         await _members.Serves(clients);
-        var line = await _members.Log(id).Has("The server lines differ from the ensemble's member list", Cancel);
+        var line = await _members.Log(id).Has("The server lines differ from the cluster's member list", Cancel);
         Assert.StartsWith("Warning", line, StringComparison.Ordinal);
         Assert.Matches($@"server\.{id} is 127\.0\.0\.1:{peers}:\d+;127\.0\.0\.1:{clients} in the list", line);
         Assert.Matches($@"and 127\.0\.0\.1:{_members.Peers[id]}:\d+;127\.0\.0\.1:{_members.Clients[id]} in ", line);
@@ -151,10 +151,10 @@ public sealed class ReconfigPortsTests : IAsyncDisposable
         var modes = (await _members.Serves(clients[1]), await _members.Serves(clients[2]));
         Assert.Equal(0, await _members.Change(
             clients[3], _members.Line(1, peers: peers[2], clients: clients[2]), _members.Line(2, peers: peers[1], clients: clients[1])));
-        await _members.Log(1).Has($"a reconfig replaced it by 127.0.0.1:{clients[2]}", Cancel);
-        await _members.Log(2).Has($"a reconfig replaced it by 127.0.0.1:{clients[1]}", Cancel);
-        await _members.Log(1).Has($"a reconfig replaced it by 127.0.0.1:{peers[2]}", Cancel);
-        await _members.Log(2).Has($"a reconfig replaced it by 127.0.0.1:{peers[1]}", Cancel);
+        await _members.Log(1).Has($"a reconfig replaced it with 127.0.0.1:{clients[2]}", Cancel);
+        await _members.Log(2).Has($"a reconfig replaced it with 127.0.0.1:{clients[1]}", Cancel);
+        await _members.Log(1).Has($"a reconfig replaced it with 127.0.0.1:{peers[2]}", Cancel);
+        await _members.Log(2).Has($"a reconfig replaced it with 127.0.0.1:{peers[1]}", Cancel);
         Assert.Equal((modes.Item2, modes.Item1), (await _members.Serves(clients[1]), await _members.Serves(clients[2])));
 
         await _members.Stop(1, 2);
@@ -213,7 +213,7 @@ public sealed class ReconfigPortsTests : IAsyncDisposable
         Assert.Equal(0, await _members.Change(_members.Clients[leader], _members.Line(leader, peers: peers, clients: clients)));
         Assert.Equal("leader", await _members.Serves(clients));
         await _members.IsClosed(_members.Peers[leader]);
-        Assert.DoesNotContain(_members.Log(leader).All, line => line.Contains("has ended", StringComparison.Ordinal));
+        Assert.DoesNotContain(_members.Log(leader).All, line => line.Contains("Disconnected from member", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -222,7 +222,7 @@ public sealed class ReconfigPortsTests : IAsyncDisposable
         await _members.StartThree();
         var (peers, clients) = (_members.Peers, _members.Clients);
         Assert.Equal(0, await _members.Change(clients[2], $"server.3=127.0.0.1:{peers[3]}:{_members.Elections[3]};{clients[3]}"));
-        await _members.Log(3).Has($"a reconfig replaced it by *:{clients[3]}", Cancel);
+        await _members.Log(3).Has($"a reconfig replaced it with *:{clients[3]}", Cancel);
         await _members.Serves(clients[3]);
     }
 
@@ -237,7 +237,7 @@ public sealed class ReconfigPortsTests : IAsyncDisposable
         await _members.Serves(port);
         var line = await _members.Log(3).Has("The server lines differ", Cancel);
         Assert.Contains("Use the same server lines on all members", line, StringComparison.Ordinal);
-        Assert.Contains("They change neither members nor roles", line, StringComparison.Ordinal);
+        Assert.Contains("They do not change membership or roles", line, StringComparison.Ordinal);
 
         await _members.Stop(1, 2, 3);
         foreach (var id in (int[])[1, 2, 3])

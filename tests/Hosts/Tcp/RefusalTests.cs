@@ -20,7 +20,7 @@ public sealed class RefusalTests : IDisposable
     [InlineData("00000000", "empty frame (0 bytes")]
     [InlineData("7FFFFFFF", "frame longer than the limit (2147483647 bytes; jute.maxbuffer allows 1048575)")]
     [InlineData("474554202F20485454502F312E310D0A", "frame longer than the limit (1195725856 bytes, the text \"GET \"")]
-    [InlineData("160301020001", "it uses TLS on a port without TLS")]
+    [InlineData("160301020001", "it attempted TLS on a plaintext port")]
     [InlineData("0000000400000000", "its first frame is not a ConnectRequest")]
     [InlineData("0000000AFFFFFFFFFFFFFFFFFFFF", "its first frame is not a ConnectRequest")]
     public async Task Invalid_first_bytes(string bytes, string why)
@@ -31,10 +31,10 @@ public sealed class RefusalTests : IDisposable
     }
 
     [Theory]
-    [InlineData("00000003000000", "a request without a readable header")]
-    [InlineData("00000008000000010000270F", "a request of the unknown type 9999")]
-    [InlineData("0000000CFFFFFFFC0000006400000000", "an auth packet that cannot be read")]
-    [InlineData("0000000C000000010000006680000000", "a sasl packet that cannot be read")]
+    [InlineData("00000003000000", "malformed request header")]
+    [InlineData("00000008000000010000270F", "unknown request type 9999")]
+    [InlineData("0000000CFFFFFFFC0000006400000000", "malformed auth packet")]
+    [InlineData("0000000C000000010000006680000000", "malformed SASL packet")]
     [InlineData("0000000C000000010000000400000001FFFFFFFE", "negative frame length (-2 bytes")]
     public async Task Invalid_bytes_in_a_session(string bytes, string why)
     {
@@ -84,7 +84,7 @@ public sealed class RefusalTests : IDisposable
         using var second = await RawClient.Connect(server.Port, 40_000, Cancel);
         using var third = await Dial(server.Port);
         Assert.Equal(0, await third.ReceiveAsync(new byte[1], Cancel));
-        await _log.Has($"{third.LocalEndPoint}: the limit of 2 connections from its address is reached (maxClientCnxns)", Cancel);
+        await _log.Has($"{third.LocalEndPoint}: the limit of 2 connections from its address has been reached (maxClientCnxns)", Cancel);
         Assert.Equal(0, (await first.Exists("/", Cancel)).Error);
         Assert.Equal(0, (await second.Exists("/", Cancel)).Error);
         AssertOneLine(third.LocalEndPoint!);
@@ -107,7 +107,7 @@ public sealed class RefusalTests : IDisposable
             await writer.Create("/big", new byte[100_000], 0, Cancel);
         using var stalled = await NonReadingClient.Ask(server.Port, "/big", Cancel, timeout: 2000);
         await stalled.Ended.WaitAsync(TimeSpan.FromSeconds(90), Cancel);
-        Assert.Contains("quorate.maxClientBytes", await _log.Has("it does not read its input, ", Cancel), StringComparison.Ordinal);
+        Assert.Contains("quorate.maxClientBytes", await _log.Has("it is not reading its input, ", Cancel), StringComparison.Ordinal);
         AssertOneLine(stalled.Local);
         using var good = await RawClient.Connect(server.Port, 4000, Cancel);
         Assert.Equal(0, (await good.Exists("/", Cancel)).Error);

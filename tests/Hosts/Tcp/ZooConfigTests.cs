@@ -164,19 +164,19 @@ public class ZooConfigTests
     /// <summary>Invalid values, and a part of the error message.</summary>
     public static readonly TheoryData<string, string, string> Refused = new()
     {
-        { "tickTime", "abc", "a whole number from 1 to 86400000, milliseconds" },
+        { "tickTime", "abc", "a whole number from 1 to 86400000 (milliseconds)" },
         { "tickTime", "0", "a whole number" },
         { "tickTime", "", "a whole number" },
         { "clientPort", "65536", "from 0 to 65535" },
         { "clientPort", "-1", "from 0 to 65535" },
         { "secureClientPort", "x", "from 0 to 65535" },
-        { "clientPortAddress", "", "an address" },
-        { "admin.commandURL", "commands", "a path, as in /commands" },
-        { "quorate.otlpEndpoint", "collector:4318", "a URL, as in http://collector:4318" },
-        { "dataDir", "", "the path of a folder" },
+        { "clientPortAddress", "", "a local address" },
+        { "admin.commandURL", "commands", "a path such as /commands" },
+        { "quorate.otlpEndpoint", "collector:4318", "a URL such as http://collector:4318" },
+        { "dataDir", "", "a directory path" },
         { "minSessionTimeout", "-2", "or -1 for the default" },
         { "maxClientCnxns", "-2", "0 for no limit" },
-        { "maxCnxns", "-1", "0 for a limit by the memory" },
+        { "maxCnxns", "-1", "0 for a memory-based limit" },
         { "jute.maxbuffer", "0x10", "a number of bytes from 1024" },
         { "jute.maxbuffer", "-5", "a number of bytes" },
         { "forceSync", "false", "yes or no" },
@@ -197,7 +197,7 @@ public class ZooConfigTests
         { "quorate.heartbeat", "0", "milliseconds" },
         { "quorate.electionTimeout", "x", "milliseconds" },
         { "quorate.priority", "8", "0 to 7" },
-        { "dynamicConfigFile", "/does/not/exist", "a file with server lines" },
+        { "dynamicConfigFile", "/does/not/exist", "a file of server lines" },
         { "server.0", "a:1:2", "N in server.N must be a number from 1 to 255" },
         { "server.256", "a:1:2", "N in server.N must be a number from 1 to 255" },
         { "server.x", "a:1:2", "N in server.N must be a number from 1 to 255" },
@@ -212,7 +212,7 @@ public class ZooConfigTests
         { "server.1", "a:2888:3888:voter", "participant or observer" },
         { "server.1", "[::1:2888:3888", "host:peerPort:electionPort" },
         { "server.1", "[::1]2888:3888", "host:peerPort:electionPort" },
-        { "server.1", "a:2888:3888|b:2888:3888", "several addresses joined by | are not supported" },
+        { "server.1", "a:2888:3888|b:2888:3888", "multiple addresses separated by | are not supported" },
     };
 
     [Theory]
@@ -316,7 +316,7 @@ public class ZooConfigTests
     {
         var notes = Read(Least + "clientport=5\nfoo.bar=7\n").Notes.Where(note => note.Level == LogLevel.Warning).ToArray();
         Assert.EndsWith(
-            "zoo.cfg:3: unknown key clientport; it has no effect (is clientPort meant?).", notes[0].Text, StringComparison.Ordinal);
+            "zoo.cfg:3: unknown key clientport; it has no effect (did you mean clientPort?).", notes[0].Text, StringComparison.Ordinal);
         Assert.EndsWith("zoo.cfg:4: unknown key foo.bar; it has no effect.", notes[1].Text, StringComparison.Ordinal);
     }
 
@@ -337,7 +337,7 @@ public class ZooConfigTests
     public void A_line_that_a_later_one_overrides_gets_a_warning()
     {
         var notes = Read(Least + "audit.enable=true\naudit.enable=false\naudit.enable=false\n").Notes;
-        Assert.Matches("zoo.cfg:3: audit.enable has no effect, because .*zoo.cfg:5 sets it again",
+        Assert.Matches("zoo.cfg:3: audit.enable has no effect, because .*zoo.cfg:5 overrides it",
             Assert.Single(notes, static note => note.Level == LogLevel.Warning).Text);
     }
 
@@ -365,7 +365,7 @@ public class ZooConfigTests
         Assert.Equal(TimeSpan.FromSeconds(4), options.Settings.MinSessionTimeout);
         Assert.Equal(TimeSpan.FromSeconds(40), options.Settings.MaxSessionTimeout);
         Assert.Null(options.Clients!.Host);
-        Assert.Contains(options.Notes, note => note.Text.Contains("every address of this machine", StringComparison.Ordinal));
+        Assert.Contains(options.Notes, note => note.Text.Contains("listening for clients on all addresses", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -386,7 +386,7 @@ public class ZooConfigTests
 
     [Theory]
     [InlineData("admin.enableServer=false\nadmin.serverPort=8080", null)]
-    [InlineData("admin.enableServer=true\nadmin.forceHttps=true", "the port admin.serverPort stays closed, because it has no TLS")]
+    [InlineData("admin.enableServer=true\nadmin.forceHttps=true", "admin.serverPort stays closed, because it does not support TLS")]
     [InlineData("metricsProvider.className=com.example.Mine", "Java classes are not supported")]
     [InlineData("metricsProvider.httpPort=7000", "no effect without metricsProvider.className")]
     public void An_HTTP_port_stays_closed_and_the_log_says_why(string text, string? why)
@@ -493,7 +493,7 @@ public class ZooConfigTests
     public void An_array_is_refused_unless_its_key_takes_a_number(string key, bool isRefused = true)
     {
         var section = new ConfigurationBuilder().AddInMemoryCollection([new($"Quorate:{key}:0", "a")]).Build().GetSection("Quorate");
-        Assert.Equal(isRefused ? $"Quorate:{key} is an array. Write one string, with commas between its values." : null,
+        Assert.Equal(isRefused ? $"Quorate:{key} is an array. Use a single comma-separated string." : null,
             Record.Exception(() => new ZooConfig().AddSection(section))?.Message);
     }
 

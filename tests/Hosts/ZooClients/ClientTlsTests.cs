@@ -54,7 +54,7 @@ public abstract class ClientTlsTests : IClassFixture<TlsAuthority>
         var unknown = await Assert.ThrowsAsync<ConnectionLossException>(() => ZooClient.ConnectAsync(
             briefly with { Tls = ClientTls.FromPem(Authority["authority.pem"], Authority["stranger.crt"], Authority["stranger.key"]) },
             Cancel).AsTask());
-        Assert.Contains("The last attempt:", unknown.Message, StringComparison.Ordinal);
+        Assert.Contains("Last attempt:", unknown.Message, StringComparison.Ordinal);
     }
 
     private protected abstract Task<SecureServer> Start(CancellationToken cancel);

@@ -64,6 +64,6 @@ public sealed class CloseSessionTests : IDisposable
         server.Answer = static (_, _) => null;
         var lost = await Assert.ThrowsAsync<ConnectionLossException>(async () => await ZooClient.CloseSessionAsync(
             options with { ConnectTimeout = TimeSpan.FromMilliseconds(50) }, session, new byte[16], null, cancel));
-        Assert.Contains("ends by its timeout", lost.Message, StringComparison.Ordinal);
+        Assert.Contains("is left to expire", lost.Message, StringComparison.Ordinal);
     }
 }

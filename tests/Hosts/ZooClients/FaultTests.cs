@@ -77,7 +77,7 @@ public class FaultTests
         Assert.Contains("played:7, other:8", loss.Message, StringComparison.Ordinal);
         Assert.Contains("Send throws", loss.Message, StringComparison.Ordinal);
         Assert.Contains("ConnectTimeout", loss.Message, StringComparison.Ordinal);
-        Assert.Contains("check the name servers", loss.Message, StringComparison.Ordinal);
+        Assert.Contains("check DNS", loss.Message, StringComparison.Ordinal);
     }
 
     [Fact]

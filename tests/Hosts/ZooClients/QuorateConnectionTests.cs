@@ -100,9 +100,9 @@ public class QuorateConnectionTests
     }
 
     [Theory]
-    [InlineData("printer", "'printer' is not a valid path: it does not begin with a slash. Write '/printer'.")]
-    [InlineData("/a//b/", "'/a//b/' is not a valid path: it ends with a slash. Write '/a/b'.")]
-    [InlineData("/a/..", "'/a/..' is not a valid path: it has a relative part (. or ..). Write a path such as '/jobs/nightly'.")]
+    [InlineData("printer", "'printer' is not a valid path: it does not begin with a slash. Did you mean '/printer'?")]
+    [InlineData("/a//b/", "'/a//b/' is not a valid path: it ends with a slash. Did you mean '/a/b'?")]
+    [InlineData("/a/..", "'/a/..' is not a valid path: it contains a relative segment (. or ..). Use a path such as '/jobs/nightly'.")]
     public async Task A_wrong_path_is_refused_with_advice_wherever_it_is_given(string path, string message)
     {
         using var ensemble = MemoryEnsemble.Start();

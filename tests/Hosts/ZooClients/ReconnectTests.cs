@@ -83,7 +83,7 @@ public class ReconnectTests
         var options = At(ensemble, "member-1:2181,member-7:2182") with { ConnectTimeout = TimeSpan.FromSeconds(3) };
         var loss = await Assert.ThrowsAsync<ConnectionLossException>(() => ZooClient.ConnectAsync(options, Cancel).AsTask());
         Assert.Contains("member-1:2181, member-7:2182", loss.Message, StringComparison.Ordinal);
-        Assert.Contains("The last attempt:", loss.Message, StringComparison.Ordinal);
+        Assert.Contains("Last attempt:", loss.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -163,8 +163,8 @@ public sealed class SessionWitnessTests : IAsyncLifetime
         await Start("chown", ["65533", .. many]).WaitForExitAsync(cancel);
         Watch();
         await AssertClosed(allowed);
-        await _log.Has("belongs to user 65534, and names none of", cancel);
-        await _log.Has("user 65533 has 1000 sessions", cancel);
+        await _log.Has("belongs to user 65534 and lists none of", cancel);
+        await _log.Has("user 65533 already has 1000 sessions", cancel);
         await AssertUntouched(astray);
     }
 
@@ -222,7 +222,7 @@ public sealed class SessionWitnessTests : IAsyncLifetime
         var file = await Open(Dead()) with { Servers = [new("127.0.0.1", cable.Port)] };
         var path = file.WriteTo(_folder.Path);
         Watch(Options with { ConnectTimeout = TimeSpan.FromMilliseconds(100) });
-        Assert.Contains("ends by its timeout", await _log.Has($"{file.Session} is not closed", cancel), StringComparison.Ordinal);
+        Assert.Contains("is left to expire", await _log.Has($"{file.Session} could not be closed", cancel), StringComparison.Ordinal);
         Assert.True(File.Exists(path));
     }
 
@@ -251,7 +251,7 @@ public sealed class SessionWitnessTests : IAsyncLifetime
     {
         var folder = Write("file", "") + "/below";
         var error = await Assert.ThrowsAsync<ArgumentException>(() => Connect(Options with { SessionFolder = folder }));
-        Assert.Contains($"No session file can be written to {folder}", error.Message, StringComparison.Ordinal);
+        Assert.Contains($"Cannot write a session file to {folder}", error.Message, StringComparison.Ordinal);
     }
 
     [Fact(Timeout = 120_000)]
@@ -292,7 +292,7 @@ public sealed class SessionWitnessTests : IAsyncLifetime
         var unseen = await Hold(new(scope, int.Parse(words[0], CultureInfo.InvariantCulture), StartTime: 1));
         var dead = await Hold(new(scope, int.MaxValue, StartTime: 1));
         Assert.StartsWith("Watching", await witness.StandardOutput.ReadLineAsync(cancel), StringComparison.Ordinal);
-        Assert.EndsWith($"{dead.Session} is closed.", await witness.StandardOutput.ReadLineAsync(cancel), StringComparison.Ordinal);
+        Assert.EndsWith($"{dead.Session} was closed.", await witness.StandardOutput.ReadLineAsync(cancel), StringComparison.Ordinal);
         Assert.True(await IsOpen(unseen));
     }
 
@@ -359,7 +359,7 @@ public sealed class SessionWitnessTests : IAsyncLifetime
 
     private async Task AssertClosed(SessionFile file)
     {
-        await _log.Has($"{file.Session} is closed", Cancel);
+        await _log.Has($"{file.Session} was closed", Cancel);
         Assert.False(await IsOpen(file));
     }
 

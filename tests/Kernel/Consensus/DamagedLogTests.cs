@@ -237,7 +237,7 @@ public class DamagedLogTests
         world.Start(3);
         world[1].Propose("b");
         world.Run(world.Settings.HeartbeatInterval * 3);
-        Assert.Contains("differs from a majority", world[3].Raft.Failure, StringComparison.Ordinal);
+        Assert.Contains("differs from the majority", world[3].Raft.Failure, StringComparison.Ordinal);
         Assert.Null(world[1].Raft.Failure);
         Assert.Contains("b", world[1].Applied);
         Assert.DoesNotContain("b", world[3].LogText(), StringComparison.Ordinal);
@@ -315,7 +315,7 @@ public class DamagedLogTests
         world[1].Propose("b");
         world.Run(world.Settings.HeartbeatInterval * 2);
         Assert.DoesNotContain("b", world[1].Applied);
-        Assert.Single(world[1].LogLines, note => note.Contains("another data folder", StringComparison.Ordinal));
+        Assert.Single(world[1].LogLines, note => note.Contains("a different data directory", StringComparison.Ordinal));
         world.Run(world.ElectionTimeout * 4);
         Assert.False(world.HasLeader);
     }
@@ -334,7 +334,7 @@ public class DamagedLogTests
             world[1].Receive(new(2), effects.Arena[frame].ToArray());
         }
         Assert.Equal(Role.Leader, world[1].Raft.Role);
-        Assert.Single(world[1].LogLines, note => note.Contains("another ensemble", StringComparison.Ordinal));
+        Assert.Single(world[1].LogLines, note => note.Contains("a different cluster", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -107,7 +107,7 @@ public class OutdatedTests
         Tell(world[2], Proved(world[3], end.Index, end.Term));
         Tell(world[2], Proved(world[2], end.Index.Previous, end.Term) with { Index = end.Index });
         Assert.Null(world[2].Raft.Failure);
-        Assert.Single(world[2].LogLines, static note => note.Contains("has no proof", StringComparison.Ordinal));
+        Assert.Single(world[2].LogLines, static note => note.Contains("offers no proof", StringComparison.Ordinal));
         world.Run(world.ElectionTimeout);
         Assert.Contains("a", world[2].Applied);
     }

@@ -64,7 +64,7 @@ public sealed class GapTests
     {
         (string, byte[])[] older = hasOlderLog ? [("log.1", Log(1, 5))] : [];
         var import = Import([("snapshot.0", Snapshot()), .. older, (name, [1]), ("log.100000001", Log(NextEpoch + 1, NextEpoch + 3))]);
-        Vectors.Says("it continues a damaged snapshot", import.Error);
+        Vectors.Says("it continues a corrupt snapshot", import.Error);
     }
 
     [Fact]
@@ -122,7 +122,7 @@ public sealed class GapTests
             static note => Vectors.Says("8 znodes, but Quorate would allow 6. Set quorate.maxZnodes", note),
             static note => Vectors.Says("quorate.maxDataBytes", note),
             static note => Vectors.Says("quorate.maxStateBytes", note),
-            static note => Vectors.Says("bytes in the list of /, but", note),
+            static note => Vectors.Says("bytes in the child list of /, but", note),
             static note => Vectors.Says("quorate.maxPathLevels", note),
             static note => Vectors.Says("quorate.maxEphemeralsPerSession", note));
     }

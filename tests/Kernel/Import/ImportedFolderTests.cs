@@ -54,7 +54,7 @@ public class ImportedFolderTests
         snapshot.Node("/lost", "secret", czxid: 1, acl: 7);
         snapshot.Node("/unwanted", czxid: 2, acl: 8);
         var import = Import(new() { ["snapshot.2"] = snapshot.Bytes() });
-        Vectors.Says("none of the files: /lost, /unwanted.", Assert.Single(import.Summary!.Notes));
+        Vectors.Says("missing from all files: /lost, /unwanted.", Assert.Single(import.Summary!.Notes));
 
         var time = new ManualTime(DateTimeOffset.UnixEpoch + TimeSpan.FromDays(20_000));
         using var server = MemoryEnsemble.Start(
@@ -198,7 +198,7 @@ public class ImportedFolderTests
             var import = Import(Recorded);
             Perform(import, disk, int.MaxValue);
             Assert.False(import.IsDurable);
-            Vectors.Says("has no space left", import.Failure);
+            Vectors.Says("no space left", import.Failure);
         }
     }
 

@@ -81,7 +81,7 @@ public class ReplayTests
         var files = new Dictionary<string, byte[]> { ["snapshot.0"] = Vectors.Bytes("snapshot.0"), ["log.1"] = log };
         var flaw = Vectors.Import(files).Error;
         Assert.Equal("log.1", flaw!.File);
-        Vectors.Says("transaction 0x2: the tree's digest", flaw.ToString());
+        Vectors.Says("transaction 0x2: the tree digest", flaw.ToString());
         Assert.Null(Vectors.Import(files, new() { IgnoreDigests = true }).Error);
     }
 
@@ -254,7 +254,7 @@ public class ReplayTests
         snapshot.Node("/child", owner: 5);
         var import = Vectors.Import(new() { ["snapshot.9"] = snapshot.Bytes() });
         Assert.Equal(5, import.Tree!.Count);
-        Vectors.Says("1 ephemerals of unknown sessions are not imported, among them /orphan of session 0x6", Assert.Single(import.Notes));
+        Vectors.Says("1 ephemerals from unknown sessions are not imported, including /orphan of session 0x6", Assert.Single(import.Notes));
         Assert.Equal(new Zxid(9), import.Tree.Find(default)!.Pzxid);
     }
 

@@ -31,7 +31,7 @@ public class TailTests
     public void Writes_snapshots_and_elections_need_no_second_import() =>
         Steps(Step.Restart).Sample(static steps => Assert.Equal(0, Follow(steps)), iter: 60);
 
-    [Theory, InlineData(true, "truncated"), InlineData(false, "in place of its log")]
+    [Theory, InlineData(true, "truncated"), InlineData(false, "to replace its log")]
     public void A_replaced_tail_starts_the_import_again(bool truncates, string reason)
     {
         var member = new ZooKeeperMember();

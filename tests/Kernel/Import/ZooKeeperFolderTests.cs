@@ -72,7 +72,7 @@ public class ZooKeeperFolderTests
     public void An_empty_folder_is_refused()
     {
         var import = new ZooKeeperImport(new(["myid"], []), new());
-        Vectors.Says("neither a snapshot nor a log", import.Error);
+        Vectors.Says("no ZooKeeper snapshot or log", import.Error);
         Assert.Null(import.Tree);
     }
 
@@ -145,7 +145,7 @@ public class ZooKeeperFolderTests
         snapshot.SystemNodes(rootCversion: 1, rootPzxid: 9);
         snapshot.Node("/a", czxid: 9);
         var error = Vectors.Import(new() { ["snapshot.8"] = snapshot.Bytes() }, new() { TrustSnapshot = true }).Error;
-        Vectors.Says("Copy the files log.*", error);
+        Vectors.Says("Copy the log.* files", error);
         Vectors.Says("rename the file to snapshot.a and add --trust-snapshot --ignore-digests", error);
         var accepted = Vectors.Import(new() { ["snapshot.a"] = snapshot.Bytes() }, new() { TrustSnapshot = true, IgnoreDigests = true });
         Assert.NotNull(accepted.Tree.Find("/a"u8));

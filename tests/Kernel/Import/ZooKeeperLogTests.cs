@@ -135,7 +135,7 @@ public class ZooKeeperLogTests
         bytes.AsSpan(ends[4], ends[5] - ends[4]).Clear();
         var (read, flaw, _) = Read(bytes);
         Assert.Equal(5, read.Length);
-        Vectors.Says($"log.1, byte {ends[4]}: Record 6 is damaged", flaw);
+        Vectors.Says($"log.1, byte {ends[4]}: Record 6 is corrupt", flaw);
     }
 
     [Theory, InlineData(0), InlineData(4096)]
@@ -144,7 +144,7 @@ public class ZooKeeperLogTests
         var whole = new LogFile().Create(1, "/a", 1).SetData(2, "/a", new('d', 300), 1).Delete(3, "/a").Bytes();
         var ends = Ends(whole);
         for (var cut = ends[0] + 1; cut < ends[1]; cut++)
-            Vectors.Says($"byte {ends[0]}: Record 2 is damaged", Read([.. whole[..cut], .. new byte[zeros], .. whole[ends[1]..]]).Flaw);
+            Vectors.Says($"byte {ends[0]}: Record 2 is corrupt", Read([.. whole[..cut], .. new byte[zeros], .. whole[ends[1]..]]).Flaw);
     }
 
     [Fact]
@@ -167,12 +167,12 @@ public class ZooKeeperLogTests
         var bytes = Vectors.Bytes("log.1");
         var ends = Ends(bytes);
         bytes[ends[^1] - 5] ^= 1;
-        Vectors.Says($"cut to {ends[^2]} bytes", Read(bytes).Flaw);
+        Vectors.Says($"truncated to {ends[^2]} bytes", Read(bytes).Flaw);
         bytes = Vectors.Bytes("log.1");
         bytes[ends[3] - 5] ^= 1;
-        Assert.DoesNotContain("cut to", Read(bytes).Flaw, StringComparison.Ordinal);
+        Assert.DoesNotContain("truncated to", Read(bytes).Flaw, StringComparison.Ordinal);
         bytes[ends[1] + sizeof(long)] ^= 0x40;   // a length beyond the end of the file
-        Assert.DoesNotContain("cut to", Read(bytes).Flaw, StringComparison.Ordinal);
+        Assert.DoesNotContain("truncated to", Read(bytes).Flaw, StringComparison.Ordinal);
     }
 
     /// <summary>Returns the end of each record.</summary>

@@ -29,7 +29,7 @@ public sealed class ClockTests
         Assert.Equal(
             ["was set forward by 365 days", "was set back by 730 days"],
             world.Log.Where(IsAboutTheClock)
-                .Select(note => note["Warning: The computer's clock ".Length..note.IndexOf('.', StringComparison.Ordinal)]));
+                .Select(note => note["Warning: The system clock ".Length..note.IndexOf('.', StringComparison.Ordinal)]));
 
         var (own, forward, back) = (CreatedAt(world, "/mine"), CreatedAt(world, "/forward"), CreatedAt(world, "/back"));
         Assert.Equal(Year.TotalMilliseconds, forward - own);

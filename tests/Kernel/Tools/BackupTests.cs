@@ -187,7 +187,7 @@ public class BackupTests
         Assert.True(_notes.Contains("hold or expect different initial states"), _notes.ToString());
         // The empty member has recorded that it waits for one of the states, so it does not start without it, even alone.
         var refused = Assert.Throws<InvalidOperationException>(() => MemoryEnsemble.Start(Options() with { Disk = disks[1] }));
-        Assert.Contains("waits for the initial state", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("is waiting for the initial state", refused.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -202,7 +202,7 @@ public class BackupTests
         var old = Disks(3);
         MemoryEnsemble.Start(Options() with { Disk = old[0], Disks = old, Seed = 100 }, old.Length).Dispose();   // with other disk ids
         Assert.Throws<InvalidOperationException>(() => Start([old[0], disks[1], new()]));
-        Assert.True(_notes.Contains("this member waits for a state for a new ensemble"), _notes.ToString());
+        Assert.True(_notes.Contains("this member is waiting for a state for a new cluster"), _notes.ToString());
     }
 
     [Fact]
@@ -213,8 +213,9 @@ public class BackupTests
         using (var ensemble = Start(old))
             backup = Backups.Take(ensemble, 0, old[0]);
         Assert.Throws<InvalidOperationException>(() => Start([Backups.Restore(backup), new(), old[2]]));
-        Assert.True(_notes.Contains("To replace the ensemble, and lose its data, do that with member 3."), _notes.ToString());
-        Assert.True(_notes.Contains("stop and empty all before you start one. Give all the server lines"), _notes.ToString());
+        Assert.True(_notes.Contains("To replace the cluster and lose its data, do that on member 3."), _notes.ToString());
+        Assert.True(
+            _notes.Contains("stop and empty them all before you start any. Give them all this member's server lines"), _notes.ToString());
     }
 
     [Theory]
@@ -307,7 +308,7 @@ public class BackupTests
                 Assert.StartsWith("offset ", reading.Refusal, StringComparison.Ordinal);
             Assert.True(at < BackupReader.HeaderBytes || reading.Summary is null, $"byte {at} is not noticed");
         });
-        Assert.Contains("there is more data after the end", Backups.Read([.. backup, 0]).Refusal, StringComparison.Ordinal);
+        Assert.Contains("there is trailing data after the end", Backups.Read([.. backup, 0]).Refusal, StringComparison.Ordinal);
     }
 
     private void HoldsTheState(MemoryDisk[] disks, byte[] backup)

@@ -26,19 +26,19 @@ public class InvalidContentTests
         ["the tag 2 has only 3 bytes"] = static records => records.Add([2, 0, 0]),
         ["the tag 3 has only 3 bytes"] = static records => records.Add([3, 0, 0]),
         ["the tag 4 has only 3 bytes"] = static records => records.Add([4, 0, 0]),
-        ["the state is that of another entry"] = static records => records[0][IndexAt] ^= 1,
-        ["is that of another entry"] = static records => records[0][TermAt] ^= 1,
+        ["the state belongs to a different entry"] = static records => records[0][IndexAt] ^= 1,
+        ["belongs to a different entry"] = static records => records[0][TermAt] ^= 1,
         ["the membership is malformed"] = static records => records.Add([MembershipTag, .. new byte[20]]),
         ["a session has the id 0"] = static records => records.Add([SessionTag, .. new byte[48]]),
         ["two sessions have the same id"] = static records => records.Add(records.Single(static record => record[0] == SessionTag)),
-        ["the record of an ACL is malformed"] = static records => records.Add([ZnodeRecord.AclTag, 0, 0, 0, 1]),
-        ["the record of a znode is malformed"] = static records => records.Add(Znode(records, "/second")[..^1]),
-        ["the ACL of a znode is missing"] = static records => Znode(records, "/second")[AclAt] = 1,
+        ["an ACL record is malformed"] = static records => records.Add([ZnodeRecord.AclTag, 0, 0, 0, 1]),
+        ["a znode record is malformed"] = static records => records.Add(Znode(records, "/second")[..^1]),
+        ["a znode's ACL is missing"] = static records => Znode(records, "/second")[AclAt] = 1,
         ["the root is missing"] = static records => records.RemoveAll(static record => record[0] == ZnodeRecord.Tag),
         ["there are two roots"] = static records => records.Add(records.Find(static record => record[0] == ZnodeRecord.Tag)!),
         ["two znodes have the same path"] = static records => records.Add(Znode(records, "/second")),
-        ["the path of a znode is malformed"] = static records => Rename(records, "/second", "//econd"),
-        ["the parent of a znode is missing"] = static records => Rename(records, "/second", "/se/ond"),
+        ["a znode's path is malformed"] = static records => Rename(records, "/second", "//econd"),
+        ["a znode's parent is missing"] = static records => Rename(records, "/second", "/se/ond"),
         ["an ephemeral znode has children"] = static records => Znode(records, "/first")[OwnerAt] = 1,
         ["a system znode is missing"] = static records => records.Remove(Znode(records, "/zookeeper/quota")),
         ["is not persistent"] = static records => Znode(records, "/zookeeper/config")[OwnerAt] = 1,
@@ -59,7 +59,7 @@ public class InvalidContentTests
     [Theory]
     [InlineData(1, 0, "znode.Ordinal > ordinal")]
     [InlineData(long.MaxValue, 0, "no room for further siblings")]
-    [InlineData(100, 0x1234, "has ephemerals, but is not open")]
+    [InlineData(100, 0x1234, "has ephemerals but is not open")]
     public void A_backup_whose_state_fails_the_audit_is_refused(long ordinal, long owner, string flaw)
     {
         var world = Populated();

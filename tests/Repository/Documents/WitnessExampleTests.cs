@@ -33,9 +33,9 @@ public sealed class WitnessExampleTests(QuorateFixture quorate, ZooKeeperFixture
             await SnippetProcess.Run(program + """Console.WriteLine("Application started"); await Task.Delay(-1);""", server.Port, cancel);
         else
             await KillHolder(language == "java" ? Java(program, folder) : Python(program), folder);
-        while (!witness.Output.Contains("has ended.", StringComparison.Ordinal))
+        while (!witness.Output.Contains("has exited.", StringComparison.Ordinal))
             await Task.Delay(20, cancel);
-        Assert.Contains("is closed.", witness.Output, StringComparison.Ordinal);
+        Assert.Contains("was closed.", witness.Output, StringComparison.Ordinal);
         await using var next = await ZooClient.ConnectAsync(server.Endpoint, cancel);
         await using var lease = await next.Lock(Queue).TryAcquireAsync(cancellationToken: cancel);
         Assert.NotNull(lease);

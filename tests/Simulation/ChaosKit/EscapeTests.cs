@@ -77,7 +77,7 @@ public class EscapeTests
             TimeSpan.FromSeconds(6)));
         never.Set();
         Assert.Equal("Blocked", found.Verdict);
-        Assert.StartsWith("a blocks the simulation", found.Message, StringComparison.Ordinal);
+        Assert.StartsWith("a is blocking the simulation", found.Message, StringComparison.Ordinal);
     }
 
 #pragma warning disable xUnit1051, CA2007, CA2008, CA1031   // What is done here is what must not be done.

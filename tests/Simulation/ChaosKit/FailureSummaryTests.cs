@@ -18,10 +18,10 @@ public class FailureSummaryTests
     [
         "billing-1 took the lock /billing with token 1",
         "billing-1 was paused for 15.000 s",
-        "the lease of billing-1 ended at its deadline",
+        "billing-1's lease expired at its deadline",
         "billing-2 took the lock /billing with token 2",
-        "billing-2 did \"charge <Ann>\" on bank with token 2",
-        "billing-1 did \"charge <Ann>\" on bank with token 1, after its lease had ended",
+        "billing-2 performed \"charge <Ann>\" on bank with token 2",
+        "billing-1 performed \"charge <Ann>\" on bank with token 1, after its lease had ended",
     ];
 
     [Fact]

@@ -32,7 +32,7 @@ public class FencedReceiverTests
             () => Chaos.Check(seeds: 20, world => Invoices(world, isHttp: true, cancels: true, comparesTokens: false)));
         Assert.Equal("Unique", found.Verdict);
         Assert.Contains($"QUORATE_SEED={found.Seed}<", File.ReadAllText(found.Page!), StringComparison.Ordinal);
-        Assert.Matches("receiver accepted \"POST /invoices\" of billing-. with token .\n.*twice", found.Story);
+        Assert.Matches("receiver accepted \"POST /invoices\" from billing-. with token .\n.*twice", found.Story);
     }
 
     [Fact]

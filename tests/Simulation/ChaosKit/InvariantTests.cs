@@ -49,7 +49,7 @@ public class InvariantTests
         }));
         int[] told = [2, 5, 6, 7, 2];
         Assert.Equal(
-            [.. told.Select(static number => $"shop/payments accepted \"pay {number}\" of a with no token"), "Paid 2 twice."],
+            [.. told.Select(static number => $"shop/payments accepted \"pay {number}\" from a with no token"), "Paid 2 twice."],
             found.Story!.Split('\n').Select(static line => line.Split(" s  ")[1]));
     }
 

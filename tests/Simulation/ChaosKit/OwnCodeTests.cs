@@ -180,20 +180,20 @@ public class OwnCodeTests
             world.Require(ledger.KeepsAdvancing);
         }));
         Assert.Equal("KeepsAdvancing", idle.Verdict);
-        Assert.Contains("in the calm from", idle.Message, StringComparison.Ordinal);
+        Assert.Contains("during the calm period from", idle.Message, StringComparison.Ordinal);
     }
 
     [Fact]
     public void An_invalid_world_is_refused_with_what_to_do()
     {
         Assert.Contains("Give a computer a program", Refusal(static _ => Task.CompletedTask), StringComparison.Ordinal);
-        Assert.Contains("one ensemble", Refusal(static world =>
+        Assert.Contains("one cluster", Refusal(static world =>
         {
             world.Ensemble();
             world.Ensemble();
             return Task.CompletedTask;
         }), StringComparison.Ordinal);
-        Assert.Contains("cannot be the name of a computer", Refusal(static world =>
+        Assert.Contains("is not a valid computer name", Refusal(static world =>
         {
             world.Computer("job 1");
             return Task.CompletedTask;
@@ -210,7 +210,7 @@ public class OwnCodeTests
             world.Computer("a").Run(static _ => Task.CompletedTask);
             await new TaskCompletionSource().Task;
         }));
-        Assert.Contains("time passes only in them", stuck.Message, StringComparison.Ordinal);
+        Assert.Contains("time passes only during those", stuck.Message, StringComparison.Ordinal);
 
 #pragma warning disable CA2012   // Not to await is what the compiler warns of, and what the kit finds if the warning is ignored.
         Assert.Contains("world.StormAsync is not awaited", Refusal(static world =>

@@ -20,7 +20,7 @@ public class StaleMasterTests
         Assert.True(File.Exists(found.Page));
         var again = Assert.Throws<ChaosException>(
             () => Chaos.Replay(found.Seed, world => BatchJobs.World(world, BatchJobs.Naive, Faults.All, Storm)));
-        Assert.Equal(found.Message.Split("To repeat it")[0], again.Message.Split("To repeat it")[0]);
+        Assert.Equal(found.Message.Split("To reproduce it")[0], again.Message.Split("To reproduce it")[0]);
         var small = Assert.Throws<ChaosException>(
             () => Chaos.Replay(found.Scenario!, world => BatchJobs.World(world, BatchJobs.Naive, Faults.All, Storm)));
         Assert.Equal("StaleMaster", small.Verdict);

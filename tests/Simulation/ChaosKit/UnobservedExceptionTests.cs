@@ -17,7 +17,7 @@ public class UnobservedExceptionTests
         Assert.Contains(
             "a failed in a task that it does not await: System.InvalidOperationException: The books do not balance.; at", first.Message,
             StringComparison.Ordinal);
-        Assert.Equal(first.Message.Split("To repeat it")[0], Find().Message.Split("To repeat it")[0]);
+        Assert.Equal(first.Message.Split("To reproduce it")[0], Find().Message.Split("To reproduce it")[0]);
 
         ChaosException Find() => Assert.Throws<ChaosException>(() => Chaos.Check(seeds: 3, async world =>
         {

@@ -62,12 +62,12 @@ internal sealed class CacheFile : IDisposable
             if (CacheStore.Read(_file) is not { } saved)
                 return null;
             if (saved.Children.Any(child => child.Value is null || !isName(child.Key)))
-                throw new JsonException("It contains null, or a name that no znode can have.");
+                throw new JsonException("It contains null or an invalid znode name.");
             return (_store.Time.GetUtcNow() - saved.CurrentAt).Duration() <= _store.MaxAge ? saved.Children : null;
         }
         catch (Exception problem) when (problem is IOException or UnauthorizedAccessException or JsonException)
         {
-            Report($"Cannot read the saved list {_file}. {problem.Message} It is replaced when a server answers.");
+            Report($"Cannot read the saved list {_file}. {problem.Message} It will be replaced when a server responds.");
             return null;
         }
     }
@@ -129,7 +129,7 @@ internal sealed class CacheFile : IDisposable
         catch (Exception problem) when (problem is IOException or UnauthorizedAccessException or ArgumentException)
         {
             if (!Interlocked.Exchange(ref _hasFailed, true))
-                Report($"Cannot save a list to {_file}. {problem.Message} Check that the cache directory is writable and has space.");
+                Report($"Cannot save a list to {_file}. {problem.Message} Check that the cache directory is writable and has free space.");
             try
             {
                 File.Delete(temporary);

@@ -3,14 +3,14 @@ using System.Collections.Immutable;
 namespace Quorate;
 
 /// <summary>
-/// A local copy of a subtree. It is read once, then updated by a persistent recursive watch, across lost connections and sessions. Needs
-/// ZooKeeper 3.6 or newer, or Quorate.
+/// Represents a local copy of a subtree. It is loaded once and then kept up to date by a persistent recursive watch, across connection and
+/// session loss. Requires Quorate, or ZooKeeper 3.6 or later.
 /// </summary>
 /// <remarks>
-/// After each event the changed znode is read again. A snapshot is made when no events and no reads are pending. Since a server sends an
-/// event before any reply that includes the change, the snapshot is the exact state at the time of the last of these replies. After a
-/// reconnect everything is read again under the watch (S-55), since some servers do not report what was missed. The view of a service
-/// reads only what has changed.
+/// The cache rereads the affected znode after each event, and takes a snapshot when no events or reads are pending. Because a server sends
+/// an event before any reply that reflects the change, the snapshot is the exact state as of the last reply. After reconnecting, the cache
+/// rereads everything with the watch in place (S-55), because some servers do not report missed events. A service view rereads only what
+/// has changed.
 /// </remarks>
 public sealed class TreeCache : IAsyncDisposable
 {
@@ -72,13 +72,13 @@ public sealed class TreeCache : IAsyncDisposable
         _loop = RunLoop();
     }
 
-    /// <summary>Opens a cache of a subtree, which need not exist. Returns when the first snapshot is available.</summary>
+    /// <summary>Opens a cache for a subtree, which does not have to exist. Completes when the first snapshot is available.</summary>
     /// <param name="connection">The connection to use.</param>
     /// <param name="path">The root of the subtree.</param>
-    /// <param name="depth">The number of levels below the root: 0 for the root alone, 1 for its children.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <param name="depth">The number of levels to cache below the root: 0 for the root only, 1 to include its children.</param>
+    /// <param name="cancellationToken">A token to cancel the operation.</param>
     /// <exception cref="ArgumentException">The path is invalid.</exception>
-    /// <exception cref="ZooException">A server refused a request; the message says why.</exception>
+    /// <exception cref="ZooException">A server rejected a request.</exception>
     public static async ValueTask<TreeCache> OpenAsync(
         QuorateConnection connection, string path, int depth = int.MaxValue, CancellationToken cancellationToken = default)
     {
@@ -97,17 +97,21 @@ public sealed class TreeCache : IAsyncDisposable
         }
     }
 
-    /// <summary>The root of the subtree.</summary>
+    /// <summary>Gets the root of the subtree.</summary>
     public string Path { get; }
 
-    /// <summary>The latest snapshot.</summary>
+    /// <summary>Gets the latest snapshot.</summary>
     public TreeSnapshot Snapshot => Volatile.Read(ref _latest).Snapshot;
 
-    /// <summary>Whether the cache is connected and follows changes. If not, <see cref="Snapshot"/> is the last known state.</summary>
+    /// <summary>
+    /// Gets a value indicating whether the cache is connected and tracking changes. If not, <see cref="Snapshot"/> is the last known state.
+    /// </summary>
     public bool IsCurrent => Volatile.Read(ref _followed) is { State: SessionState.Connected };
 
-    /// <summary>Returns the latest snapshot, then each new one. A slow reader may miss some, but always gets the latest.</summary>
-    /// <exception cref="ZooException">The cache can no longer follow the subtree; the message says why.</exception>
+    /// <summary>
+    /// Yields the latest snapshot, followed by each new one. A slow consumer may skip snapshots but always receives the latest.
+    /// </summary>
+    /// <exception cref="ZooException">The cache can no longer track the subtree.</exception>
     public async IAsyncEnumerable<TreeSnapshot> ReadSnapshotsAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         SnapshotNode? page = Volatile.Read(ref _latest);
@@ -118,8 +122,8 @@ public sealed class TreeCache : IAsyncDisposable
         }
     }
 
-    /// <summary>Returns the changes from now on, as differences between the snapshots that the reader gets.</summary>
-    /// <exception cref="ZooException">The cache can no longer follow the subtree; the message says why.</exception>
+    /// <summary>Yields future changes, computed as the differences between the snapshots that the consumer observes.</summary>
+    /// <exception cref="ZooException">The cache can no longer track the subtree.</exception>
     public async IAsyncEnumerable<TreeChange> ReadChangesAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         var page = Volatile.Read(ref _latest);
@@ -131,7 +135,7 @@ public sealed class TreeCache : IAsyncDisposable
         }
     }
 
-    /// <summary>Ends the cache. Loops that read snapshots or changes end.</summary>
+    /// <summary>Closes the cache and completes all snapshot and change enumerations.</summary>
     public async ValueTask DisposeAsync()
     {
         _disposing.Cancel();

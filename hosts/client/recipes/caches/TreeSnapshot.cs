@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Quorate;
 
-/// <summary>An immutable snapshot of a subtree.</summary>
+/// <summary>Represents an immutable snapshot of a subtree.</summary>
 public sealed class TreeSnapshot
 {
     private readonly ImmutableSortedDictionary<string, ZnodeData> _nodes;
@@ -14,21 +14,21 @@ public sealed class TreeSnapshot
         isConsistent: false);
 
     /// <summary>
-    /// Whether the snapshot is the exact state at one point in time. It is not if znodes changed faster than they could be read; then they
-    /// may be from slightly different times.
+    /// Gets a value indicating whether the snapshot reflects a single point in time. If znodes changed faster than they could be read, the
+    /// value is <see langword="false"/> and they may have been read at slightly different times.
     /// </summary>
     public bool IsConsistent { get; }
 
-    /// <summary>The paths, in ordinal order.</summary>
+    /// <summary>Gets the paths, in ordinal order.</summary>
     public IEnumerable<string> Paths => _nodes.Keys;
 
-    /// <summary>The number of znodes.</summary>
+    /// <summary>Gets the number of znodes.</summary>
     public int Count => _nodes.Count;
 
-    /// <summary>Gets a znode. Returns false if it does not exist.</summary>
+    /// <summary>Gets the znode at the specified path. Returns <see langword="false"/> if it does not exist.</summary>
     public bool TryGet(string path, out ZnodeData node) => _nodes.TryGetValue(path, out node);
 
-    /// <summary>The data of a znode; null if it does not exist.</summary>
+    /// <summary>Gets a znode's data, or <see langword="null"/> if the znode does not exist.</summary>
     public byte[]? this[string path] => _nodes.TryGetValue(path, out var node) ? node.Data : null;
 
     /// <summary>Returns the names of a znode's children, in ordinal order. Takes time proportional to the size of the snapshot.</summary>
@@ -64,19 +64,19 @@ public sealed class TreeSnapshot
     }
 }
 
-/// <summary>The kind of a change in a subtree.</summary>
+/// <summary>Specifies the kind of change in a subtree.</summary>
 public enum TreeChangeKind
 {
     /// <summary>The znode was created.</summary>
     Added,
-    /// <summary>The data of the znode were set, or it was deleted and created again.</summary>
+    /// <summary>The znode's data was set, or the znode was deleted and recreated.</summary>
     Changed,
     /// <summary>The znode was deleted.</summary>
     Removed,
 }
 
-/// <summary>A difference between two snapshots.</summary>
+/// <summary>Represents a difference between two snapshots.</summary>
 /// <param name="Kind">The kind of change.</param>
 /// <param name="Path">The path of the znode.</param>
-/// <param name="Node">The new znode; for a deleted one, the last known state.</param>
+/// <param name="Node">The znode's new state, or its last known state if it was deleted.</param>
 public readonly record struct TreeChange(TreeChangeKind Kind, string Path, ZnodeData Node);

@@ -67,7 +67,7 @@ internal static class CuratorEntries
             "ssl-port" => Field("sslPort"),
             "registration-time-utc" => Field("registrationTimeUTC"),
             "service-type" => Field("serviceType").ToLowerInvariant(),
-            _ => throw new JsonException($"The variable {{{part.Text}}} of its uriSpec is unknown."),
+            _ => throw new JsonException($"Its uriSpec uses the unknown variable {{{part.Text}}}."),
         });
         var endpoint = new StringBuilder();
         foreach (var text in texts)

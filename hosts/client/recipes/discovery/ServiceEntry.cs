@@ -47,7 +47,7 @@ internal readonly record struct ServiceEntry(string Endpoint, Dictionary<string,
         catch (Exception invalid) when (invalid is JsonException or InvalidOperationException or KeyNotFoundException)
         {
             // The message of the parser quotes the data, which must not reach the log of the application.
-            return (null, invalid is JsonException ? "Its JSON is malformed." : $"Its JSON is not that of an instance: {invalid.Message}");
+            return (null, invalid is JsonException ? "Its JSON is malformed." : $"Its JSON is not a valid instance: {invalid.Message}");
         }
     }
 

@@ -2,49 +2,55 @@ using System.Text.Json.Nodes;
 
 namespace Quorate;
 
-/// <summary>An endpoint of an instance, with a name such as <c>admin</c>.</summary>
-/// <param name="Name">The name; empty for an endpoint that serves the same as the main one, for example with TLS.</param>
+/// <summary>Represents a named endpoint of a service instance, such as <c>admin</c>.</summary>
+/// <param name="Name">The endpoint name. Empty for an alternative to the main endpoint, such as its TLS equivalent.</param>
 /// <param name="Uri">The absolute URI.</param>
 public sealed record NamedEndpoint(string Name, Uri Uri);
 
-/// <summary>A registered instance of a service: its endpoint and metadata.</summary>
+/// <summary>Represents a registered service instance, including its endpoint and metadata.</summary>
 /// <remarks>
-/// The data of its znode are JSON, <c>{"endpoint":"http://10.0.0.7:8080","zone":"a"}</c>. The endpoint is an absolute URI, all other
-/// members are optional, and unknown ones are ignored. Plain text from other programs is read as well: <c>http://10.0.0.7:8080</c>, or
-/// <c>10.0.0.7:8080</c>, which gets the scheme tcp. <see cref="ServiceLayout"/> has the formats of Curator and Dubbo.
+/// The znode data is JSON, such as <c>{"endpoint":"http://10.0.0.7:8080","zone":"a"}</c>. The endpoint is an absolute URI; all other
+/// properties are optional, and unknown properties are ignored. Plain text written by other applications is also accepted:
+/// <c>http://10.0.0.7:8080</c>, or <c>10.0.0.7:8080</c>, which implies the tcp scheme. For the Curator and Dubbo formats, see
+/// <see cref="ServiceLayout"/>.
 /// </remarks>
 public sealed record ServiceInstance
 {
     internal const int WeightMax = ushort.MaxValue;
 
-    /// <summary>The name of the service, without slashes.</summary>
+    /// <summary>Gets or initializes the service name, which must not contain slashes.</summary>
     public required string Service { get; init; }
 
-    /// <summary>The URI of the instance, such as <c>http://10.0.0.7:8080</c>.</summary>
+    /// <summary>Gets or initializes the URI of the instance, such as <c>http://10.0.0.7:8080</c>.</summary>
     public required Uri Endpoint { get; init; }
 
     /// <summary>
-    /// The id of the instance, which is the name of its znode. If empty, each registration generates an id. If the id is taken, the
-    /// registration waits until it is free.
+    /// Gets or initializes the instance ID, which is also its znode name. If it is empty, an ID is generated for each registration. If the
+    /// ID is in use, registration waits until it becomes available.
     /// </summary>
     public string Id { get; init; } = "";
 
-    /// <summary>The endpoints besides <see cref="Endpoint"/>. A name may occur with several schemes.</summary>
+    /// <summary>
+    /// Gets or initializes the endpoints other than <see cref="Endpoint"/>. The same name can be used with multiple schemes.
+    /// </summary>
     public IReadOnlyList<NamedEndpoint> OtherEndpoints { get; init; } = [];
 
-    /// <summary><see cref="Endpoint"/> with an empty name, then <see cref="OtherEndpoints"/>.</summary>
+    /// <summary>Gets all endpoints: <see cref="Endpoint"/> with an empty name, followed by <see cref="OtherEndpoints"/>.</summary>
     public IEnumerable<NamedEndpoint> AllEndpoints => OtherEndpoints.Prepend(new("", Endpoint));
 
-    /// <summary>Whether the instance wants calls.</summary>
+    /// <summary>Gets or initializes the status, which indicates whether the instance is accepting calls.</summary>
     public ServiceStatus Status { get; init; }
 
-    /// <summary>The share of calls relative to the other instances, from 1 to 65,535.</summary>
+    /// <summary>Gets or initializes the load-balancing weight relative to other instances, from 1 to 65,535.</summary>
     public int Weight { get; init; } = 1;
 
-    /// <summary>The zone, such as a data center; null for none. Callers prefer their <see cref="ServiceRegistry.Zone"/>.</summary>
+    /// <summary>
+    /// Gets or initializes the zone, such as a data center, or <see langword="null"/> for none. Callers prefer instances in their own
+    /// <see cref="ServiceRegistry.Zone"/>.
+    /// </summary>
     public string? Zone { get; init; }
 
-    /// <summary>Further data for callers, such as a version.</summary>
+    /// <summary>Gets or initializes additional information for callers, such as a version.</summary>
     public IReadOnlyDictionary<string, string> Metadata { get; init; } = new Dictionary<string, string>();
 
     /// <inheritdoc/>

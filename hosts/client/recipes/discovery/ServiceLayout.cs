@@ -1,12 +1,12 @@
 namespace Quorate;
 
-/// <summary>The paths and data of the instances in a <see cref="ServiceRegistry"/>.</summary>
+/// <summary>Specifies the path layout and data format of instances in a <see cref="ServiceRegistry"/>.</summary>
 public enum ServiceLayout
 {
-    /// <summary><c>ROOT/NAME/ID</c> with the JSON of <see cref="ServiceInstance"/>. Instances of Curator are found too.</summary>
+    /// <summary><c>ROOT/NAME/ID</c>, containing <see cref="ServiceInstance"/> JSON. Curator instances are also discovered.</summary>
     Quorate,
-    /// <summary><c>ROOT/NAME/ID</c> with the JSON of Curator's x-discovery. Instances of the default layout are found too.</summary>
+    /// <summary><c>ROOT/NAME/ID</c>, containing Curator x-discovery JSON. Instances in the default layout are also discovered.</summary>
     Curator,
-    /// <summary><c>ROOT/INTERFACE/providers/URL</c>, usually with the root <c>/dubbo</c>. Only for discovery.</summary>
+    /// <summary><c>ROOT/INTERFACE/providers/URL</c>, usually rooted at <c>/dubbo</c>. Supports discovery only.</summary>
     Dubbo,
 }

@@ -1,6 +1,6 @@
 namespace Quorate;
 
-/// <summary>A registered instance. It stays registered across lost connections and sessions until this is disposed.</summary>
+/// <summary>Represents a service registration, which is maintained across connection and session loss until it is disposed.</summary>
 public sealed class ServiceRegistration : IAsyncDisposable
 {
     private readonly ServiceRegistry _registry;
@@ -16,38 +16,38 @@ public sealed class ServiceRegistration : IAsyncDisposable
         node.StateChanged = state => StateChanged?.Invoke(state);
     }
 
-    /// <summary>The instance, with its id, as it was registered or last updated.</summary>
+    /// <summary>Gets the instance as registered or last updated, including its ID.</summary>
     public ServiceInstance Instance { get; private set; }
 
-    /// <summary>The znode of the instance.</summary>
+    /// <summary>Gets the instance's znode path.</summary>
     public string Path => _node.Path;
 
     /// <summary>
-    /// The registration state. While the connection is lost, it is the last known state: after the session has ended, the instance is not
-    /// registered until a new session is open.
+    /// Gets the registration state, or the last known state while disconnected. If the session is lost, the instance is unregistered until
+    /// a new session is opened.
     /// </summary>
     public RegistrationState State => _node.State;
 
     /// <summary>
-    /// Raised when the state has changed. Handlers must return quickly; their exceptions go to
+    /// Occurs when the registration state changes. Handlers must return quickly. Any exceptions they throw are passed to
     /// <see cref="ZooClientOptions.CallbackFailed"/>.
     /// </summary>
     public event Action<RegistrationState>? StateChanged;
 
     /// <summary>
-    /// Changes the status or other data of the instance. Returns when the znode has these data or newer ones, so it waits while no server
-    /// answers. Cancelling ends only the wait.
+    /// Updates the instance's status or other data. Completes when the znode contains this update or a later one, so it keeps waiting while
+    /// the servers are unreachable. Cancellation stops the wait but not the update.
     /// </summary>
-    /// <param name="instance">The new data. The service must be the same, and the id the same or empty.</param>
-    /// <param name="cancellationToken">Ends the wait.</param>
-    /// <exception cref="ArgumentException">The service or the id differs, or the instance could not be registered.</exception>
-    /// <exception cref="ZooException">A server refused the data; the message says why.</exception>
-    /// <exception cref="ObjectDisposedException">The registration or its connection is disposed.</exception>
+    /// <param name="instance">The updated instance. The service name must be unchanged, and the ID must be unchanged or empty.</param>
+    /// <param name="cancellationToken">A token to cancel the wait.</param>
+    /// <exception cref="ArgumentException">The service name or ID differs, or the instance is not valid for registration.</exception>
+    /// <exception cref="ZooException">A server rejected the data.</exception>
+    /// <exception cref="ObjectDisposedException">The registration or its connection has been disposed.</exception>
     public async ValueTask UpdateAsync(ServiceInstance instance, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(instance);
         if (instance.Service != Instance.Service || (instance.Id.Length > 0 && instance.Id != Instance.Id))
-            throw new ArgumentException($"{Path} cannot become {instance}. Register that as another instance.", nameof(instance));
+            throw new ArgumentException($"{Path} cannot be changed to {instance}. Register it as a separate instance.", nameof(instance));
         _registry.Check(instance);
         Task written;
         lock (_gate)
@@ -60,8 +60,9 @@ public sealed class ServiceRegistration : IAsyncDisposable
     }
 
     /// <summary>
-    /// Marks the instance as draining, so that no caller keeps it as a suspect, and removes it. Returns when it is removed, or after two
-    /// seconds without a server. Then it is removed after the reconnect, or when the session ends.
+    /// Marks the instance as draining, so that callers do not retain it as a suspect, and deregisters it. Completes when the instance is
+    /// removed, or after two seconds if no server is reachable. In that case, it is removed when the client reconnects or the session
+    /// expires or is closed.
     /// </summary>
     public ValueTask DisposeAsync()
     {

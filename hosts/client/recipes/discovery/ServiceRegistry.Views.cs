@@ -12,29 +12,37 @@ public sealed partial class ServiceRegistry
     private ReadOnlyMembers? _readOnlyMembers;
     private CacheStore? _cacheStore;
 
-    /// <summary>The zone of this caller. <see cref="ServiceView.BeginCall"/> prefers its instances. Null for no preference.</summary>
+    /// <summary>
+    /// Gets or initializes the caller's zone, or <see langword="null"/> for no preference. <see cref="ServiceView.BeginCall"/> prefers
+    /// instances in this zone.
+    /// </summary>
     public string? Zone { get; init; }
 
-    /// <summary>The longest time for which a view keeps one of its <see cref="ServiceView.Suspects"/>; zero for none.</summary>
+    /// <summary>
+    /// Gets or initializes the maximum time that an instance stays in <see cref="ServiceView.Suspects"/>, or zero to disable suspects.
+    /// </summary>
     public TimeSpan SuspectTimeout
     {
         get;
         init => field = value >= TimeSpan.Zero && value.TotalDays <= 30 ? value
-            : throw new ArgumentOutOfRangeException(nameof(SuspectTimeout), value, "Use a time from zero to 30 days.");
+            : throw new ArgumentOutOfRangeException(nameof(SuspectTimeout), value, "Use a duration between zero and 30 days.");
     } = new DiscoverySettings().SuspectTimeout;
 
     /// <summary>
-    /// The directory for the last lists of instances and services, which the next start uses if no majority answers; null for none. A list
-    /// counts only for a connection string with the same servers and chroot. A user who can write to the directory can redirect calls.
+    /// Gets or initializes the directory that caches instance and service lists, or <see langword="null"/> for none. The cache is used at
+    /// the next startup if no majority responds, and only if the connection string has the same servers and chroot. Anyone with write
+    /// access to the directory can redirect calls.
     /// </summary>
     public string? CacheDirectory { get; init; }
 
-    /// <summary>How long a list in <see cref="CacheDirectory"/> is used and kept, from when it was last known to be current.</summary>
+    /// <summary>
+    /// Gets or initializes how long a list in <see cref="CacheDirectory"/> is used and retained after it was last known to be current.
+    /// </summary>
     public TimeSpan CacheMaxAge { get; init; } = TimeSpan.FromDays(1);
 
     /// <summary>
-    /// The callback for a known list that a server refuses to update, or a file in <see cref="CacheDirectory"/> that cannot be read or
-    /// written. It gets the message, and must be quick and thread-safe. The default writes to the standard error stream.
+    /// Gets or initializes the callback invoked when a server rejects a refresh of a known list, or a file in <see cref="CacheDirectory"/>
+    /// cannot be read or written. It receives the error message and must be fast and thread-safe. The default writes to standard error.
     /// </summary>
     public Action<string> CacheFailed { get; init; } = static message => Console.Error.WriteLine($"Quorate: {message}");
 
@@ -47,11 +55,11 @@ public sealed partial class ServiceRegistry
     internal ReadOnlyMembers ReadOnlyMembers => LazyInitializer.EnsureInitialized(ref _readOnlyMembers, () => new(connection));
 
     /// <summary>
-    /// Follows the instances of a service. There may be none yet. Returns when the view <see cref="ServiceView.IsKnown"/>: at once if the
-    /// registry follows the service already.
+    /// Starts tracking a service's instances, even if it has none yet. Completes when <see cref="ServiceView.IsKnown"/> becomes
+    /// <see langword="true"/>, or immediately if the registry is already tracking the service.
     /// </summary>
-    /// <exception cref="ArgumentException">The service name cannot be the name of a znode.</exception>
-    /// <exception cref="ZooException">A server refused a request; the message says why.</exception>
+    /// <exception cref="ArgumentException">The service name is not a valid znode name.</exception>
+    /// <exception cref="ZooException">A server rejected a request.</exception>
     public async ValueTask<ServiceView> DiscoverAsync(string service, CancellationToken cancellationToken = default)
     {
         var view = GetView(service);
@@ -68,8 +76,8 @@ public sealed partial class ServiceRegistry
         }
     }
 
-    /// <summary>Follows the instances of a service, and does not wait for the first list.</summary>
-    /// <exception cref="ArgumentException">The service name cannot be the name of a znode.</exception>
+    /// <summary>Starts tracking a service's instances without waiting for the initial list.</summary>
+    /// <exception cref="ArgumentException">The service name is not a valid znode name.</exception>
     public ServiceView GetView(string service)
     {
         var path = Layout == ServiceLayout.Dubbo ? ZnodePath.Child(PathOf(service), "providers") : PathOf(service);
@@ -85,9 +93,10 @@ public sealed partial class ServiceRegistry
     }
 
     /// <summary>
-    /// Returns the names of the services in ordinal order, and a task that completes when they change. Does not wait: the names are null
-    /// until the first list is known. They stay known while no server answers. They include the services that have only suspects, and may
-    /// include one whose last instance has just ended. The task fails if a server refuses the first list, or the connection is disposed.
+    /// Returns the service names in ordinal order, and a task that completes when they change. This method does not block; the names are
+    /// <see langword="null"/> until the initial list is loaded, and then remain available while the servers are unreachable. They include
+    /// services that have only suspects, and may include a service whose last instance has just gone away. The task faults if a server
+    /// rejects the initial read or the connection is disposed.
     /// </summary>
     public (IReadOnlyList<string>? Names, Task Changed) WatchServices()
     {

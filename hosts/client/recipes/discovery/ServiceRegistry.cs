@@ -1,47 +1,50 @@
 namespace Quorate;
 
 /// <summary>
-/// A service registry: programs register their instances, and clients find the instances that are alive. An instance is an ephemeral znode
-/// <c>/services/NAME/ID</c>. Its ancestors are containers, which the servers delete some time after the last instance.
+/// Represents a service registry in which applications register instances and clients discover the live ones. Each instance is an ephemeral
+/// znode at <c>/services/NAME/ID</c>. Its ancestors are containers, which the servers delete some time after the last instance is removed.
 /// </summary>
-/// <remarks>Keep one registry for as long as the connection: it has one view of each service, which all its users share.</remarks>
-/// <param name="connection">The connection to use. It is not disposed with the registry, and can have other uses.</param>
-/// <param name="root">The znode below which services are registered; <c>/</c> for the root.</param>
+/// <remarks>Reuse one registry for the lifetime of the connection. It maintains a single shared view of each service.</remarks>
+/// <param name="connection">The connection to use. It can be shared, and the registry does not dispose it.</param>
+/// <param name="root">The znode under which services are registered, or <c>/</c> for the root.</param>
 public sealed partial class ServiceRegistry(QuorateConnection connection, string root = ServiceRegistry.DefaultRoot)
 {
-    /// <summary>The default znode below which services are registered.</summary>
+    /// <summary>The default znode under which services are registered.</summary>
     public const string DefaultRoot = "/services";
 
     private readonly string _root = ZnodePath.Checked(root);
 
-    /// <summary>The paths and data of the instances. Choose the layout of the programs that must find your instances.</summary>
+    /// <summary>
+    /// Gets or initializes the path layout and data format of instances. Choose the layout used by the applications that need to discover
+    /// yours.
+    /// </summary>
     public ServiceLayout Layout { get; init; }
 
     /// <summary>
-    /// The callback for a znode that a view ignores because it cannot read it. It gets the path and the reason at each read.
-    /// It must be quick and thread-safe. The default writes to the standard error stream; the generic host logs a warning.
+    /// Gets or initializes the callback invoked when a view skips an unreadable znode. It receives the path and the reason on every read,
+    /// and must be fast and thread-safe. The default writes to standard error; under the generic host, a warning is logged.
     /// </summary>
     public Action<string, string> EntryUnreadable { get; init; } = static (path, reason) =>
-        Console.Error.WriteLine($"Quorate: Ignoring the instance {path}. {reason} Check its program and the layout of the registry.");
+        Console.Error.WriteLine($"Quorate: Ignoring the instance {path}. {reason} Check its application and the registry layout.");
 
     /// <summary>
-    /// Registers an instance, and keeps it registered until it is disposed: across lost connections and sessions, and if another client
-    /// deletes it. When the call returns, clients can find the instance.
+    /// Registers an instance and keeps it registered until the registration is disposed, even if the connection or session is lost or
+    /// another client deletes the znode. The instance is discoverable once the call completes.
     /// </summary>
     /// <param name="instance">The instance to register.</param>
-    /// <param name="cancellationToken">Cancels the registration.</param>
+    /// <param name="cancellationToken">A token to cancel the registration.</param>
     /// <exception cref="ArgumentException">
-    /// The service name or the id cannot be the name of a znode, the weight is out of range, or clients cannot use an endpoint: it is
-    /// relative, or it has an unspecified address (0.0.0.0), or a loopback address (localhost) while the servers are on other computers.
+    /// The service name or ID is not a valid znode name, the weight is out of range, or an endpoint is unusable. An endpoint is unusable if
+    /// it is relative, has an unspecified address (0.0.0.0), or has a loopback address (localhost) when the servers are remote.
     /// </exception>
-    /// <exception cref="ZooException">A server refused a request; the message says why.</exception>
+    /// <exception cref="ZooException">A server rejected a request.</exception>
     /// <exception cref="NotSupportedException">The layout is <see cref="ServiceLayout.Dubbo"/>.</exception>
     public async ValueTask<ServiceRegistration> RegisterAsync(ServiceInstance instance, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(instance);
         if (Layout == ServiceLayout.Dubbo)
             throw new NotSupportedException(
-                $"Cannot register {instance.Service} below {_root}: the layout Dubbo is only for discovery. Use another layout.");
+                $"Cannot register {instance.Service} under {_root}: the Dubbo layout supports discovery only. Use another layout.");
         if (instance.AllEndpoints.Any(static endpoint => endpoint.Uri is { IsAbsoluteUri: true, IsLoopback: true }))
             await foreach (var _ in connection.GetSessionsAsync(cancellationToken).ConfigureAwait(IsSimulated))
                 break;   // only a session shows whether the servers run on this computer
@@ -65,20 +68,22 @@ public sealed partial class ServiceRegistry(QuorateConnection connection, string
     internal byte[] Encode(ServiceInstance instance) =>
         Layout == ServiceLayout.Curator ? CuratorEntries.Encode(instance) : instance.Encode();
 
-    /// <summary>Checks an instance without registering it. A loopback address passes while the connection has no session.</summary>
-    /// <param name="instance">The instance.</param>
-    /// <exception cref="ArgumentException">Its service name, weight or endpoints are invalid: see <see cref="RegisterAsync"/>.</exception>
+    /// <summary>
+    /// Validates an instance without registering it. Loopback addresses are accepted while the connection has no session.
+    /// </summary>
+    /// <param name="instance">The instance to validate.</param>
+    /// <exception cref="ArgumentException">The service name, weight or endpoints are invalid. See <see cref="RegisterAsync"/>.</exception>
     public void Check(ServiceInstance instance)
     {
         ArgumentNullException.ThrowIfNull(instance);
         _ = Named(instance.Service);
         if (instance.Weight is < 1 or > ServiceInstance.WeightMax)
             throw new ArgumentException(
-                $"{instance.Service} cannot have the weight {instance.Weight}. Use 1 to {ServiceInstance.WeightMax}.", nameof(instance));
+                $"Invalid weight {instance.Weight} for {instance.Service}. Use 1 to {ServiceInstance.WeightMax}.", nameof(instance));
         foreach (var (_, endpoint) in instance.AllEndpoints)
             if (FaultOf(endpoint) is { } fault)
                 throw new ArgumentException(
-                    $"Callers cannot reach '{endpoint.OriginalString}': {fault}. Name an address of this computer, such as "
+                    $"Callers cannot reach '{endpoint.OriginalString}': {fault}. Specify an address of this machine, such as "
                     + "http://10.0.0.7:8080.",
                     nameof(instance));
     }
@@ -89,9 +94,9 @@ public sealed partial class ServiceRegistry(QuorateConnection connection, string
         if (!endpoint.IsAbsoluteUri)
             return "it is relative";
         if (IPAddress.TryParse(endpoint.DnsSafeHost, out var address) && IsUnspecified(address))
-            return $"{address} stands for all addresses of a computer";
+            return $"{address} is a wildcard address";
         return endpoint.IsLoopback && connection.Current?.LocalAddress is { } local && !IPAddress.IsLoopback(local)
-            ? $"{endpoint.Host} is a loopback address, and the servers run on another computer (they see this one as {local})"
+            ? $"{endpoint.Host} is a loopback address, but the servers run on another machine (they see this one as {local})"
             : null;
     }
 
@@ -107,6 +112,6 @@ public sealed partial class ServiceRegistry(QuorateConnection connection, string
         return ZnodePath.NameFault(name) is not { } fault
             ? name
             : throw new ArgumentException(
-                $"'{name}' cannot be the name of a znode: it {fault}. Expected: one name, such as orderService.", nameof(name));
+                $"'{name}' is not a valid znode name: it {fault}. Expected: a single name, such as orderService.", nameof(name));
     }
 }

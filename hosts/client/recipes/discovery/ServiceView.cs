@@ -1,7 +1,12 @@
 namespace Quorate;
 
-/// <summary>The instances of a service, updated by watches. While no server answers, it has the last known instances.</summary>
-/// <remarks>All views of a service from one registry share their lists, suspects, ejections and counts of outstanding calls.</remarks>
+/// <summary>
+/// Provides a view of a service's instances that is kept up to date by watches. While the servers are unreachable, it retains the last
+/// known instances.
+/// </summary>
+/// <remarks>
+/// All views of a service from the same registry share their instance lists, suspects, ejections and outstanding call counts.
+/// </remarks>
 public sealed class ServiceView : IAsyncDisposable
 {
     private readonly ServiceRegistry _registry;
@@ -13,51 +18,62 @@ public sealed class ServiceView : IAsyncDisposable
     internal ServiceView(ServiceRegistry registry, SharedView shared) =>
         (_registry, _shared, _nextIndex) = (registry, shared, (ulong)shared.Draw(1 << 16));
 
-    /// <summary>The name of the service.</summary>
+    /// <summary>Gets the name of the service.</summary>
     public string Service => _shared.Service;
 
-    /// <summary>Whether the view has a list: from a majority, from a read-only member, or from the disk.</summary>
+    /// <summary>
+    /// Gets a value indicating whether the view has loaded a list from a majority, a read-only member, or the disk cache.
+    /// </summary>
     public bool IsKnown => Lists.IsKnown;
 
-    /// <summary>Whether the list is from a majority, is up to date, and follows changes.</summary>
+    /// <summary>Gets a value indicating whether the list came from a majority, is up to date, and is tracking changes.</summary>
     public bool IsCurrent => _shared.IsCurrent;
 
-    /// <summary>The registered instances that do not drain, sorted by id.</summary>
+    /// <summary>Gets the registered instances that are not draining, sorted by ID.</summary>
     public IReadOnlyList<ServiceInstance> Instances => Lists.Instances;
 
     /// <summary>
-    /// The instances that may have lost only the ensemble: more than a third have vanished within a minute, without draining. A suspect
-    /// goes when it is ejected, when another instance registers its address, or after <see cref="ServiceRegistry.SuspectTimeout"/>.
+    /// Gets the instances that may merely have lost contact with the cluster. Instances become suspects when more than a third disappear
+    /// within a minute without draining. A suspect is dropped when it is ejected, when another instance registers its address, or after
+    /// <see cref="ServiceRegistry.SuspectTimeout"/>.
     /// </summary>
     public IReadOnlyList<ServiceInstance> Suspects => Lists.Suspects;
 
     private ServiceLists Lists => _shared.Latest.Value;
 
-    /// <summary>Returns the instances that are ready; if none is, those that are not.</summary>
+    /// <summary>Returns the ready instances, falling back to those that are not ready if there are none.</summary>
     public IReadOnlyList<ServiceInstance> GetUsable(bool includeSuspects = false)
     {
         var lists = Lists;
         return includeSuspects ? ServiceLists.UsableOf([.. lists.Instances, .. lists.Suspects]) : lists.Usable;
     }
 
-    /// <summary>Returns the next usable instance, round robin; null if there is none. It ignores suspects and ejections.</summary>
+    /// <summary>
+    /// Returns the next usable instance in round-robin order, or <see langword="null"/> if there is none. Suspects and ejections are
+    /// ignored.
+    /// </summary>
     public ServiceInstance? Pick() =>
         Lists.Usable is [_, ..] usable ? usable[(int)(Interlocked.Increment(ref _nextIndex) % (ulong)usable.Length)] : null;
 
     /// <summary>
-    /// Chooses the instance for a call: by ejection, status and zone, then the less loaded of two that are drawn by weight. Returns null
-    /// only if no instance passes the filters. Report the outcome to the call, and dispose it. The filters run under a lock.
+    /// Selects an instance for a call. Narrows the candidates by ejection, status and zone, then picks the less loaded of two weighted
+    /// random choices. Returns <see langword="null"/> only if no instance passes the filters, which run under a lock. Report the outcome on
+    /// the returned call, then dispose it.
     /// </summary>
-    /// <param name="filter">Which instances can take the call, for example those not tried yet; null for all.</param>
-    /// <param name="suspectFilter">Which suspects may take it; null for none. See <see cref="ServiceCall.IsSuspect"/>.</param>
+    /// <param name="filter">
+    /// A predicate that selects eligible instances, such as those not yet tried, or <see langword="null"/> to allow all.
+    /// </param>
+    /// <param name="suspectFilter">
+    /// A predicate that selects eligible suspects, or <see langword="null"/> to allow none. See <see cref="ServiceCall.IsSuspect"/>.
+    /// </param>
     public ServiceCall? BeginCall(Func<ServiceInstance, bool>? filter = null, Func<ServiceInstance, bool>? suspectFilter = null) =>
         _shared.Begin(filter, suspectFilter);
 
     /// <summary>
-    /// Returns the current instances, then the list after each change, also of the suspects. A slow reader may miss intermediate lists, but
-    /// always gets the latest.
+    /// Yields the current instances, followed by the updated list whenever the instances or suspects change. A slow consumer may skip
+    /// intermediate lists but always receives the latest.
     /// </summary>
-    /// <exception cref="ZooException">A server has refused the first list; the message says why.</exception>
+    /// <exception cref="ZooException">A server rejected the initial read.</exception>
     public async IAsyncEnumerable<IReadOnlyList<ServiceInstance>> ReadChangesAsync(
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
@@ -80,8 +96,8 @@ public sealed class ServiceView : IAsyncDisposable
     }
 
     /// <summary>
-    /// Returns the current instances, and a task that completes when they or the suspects may have changed. The task fails if the
-    /// connection is disposed, or a server refuses the first list; then ask the registry for a new view.
+    /// Returns the current instances, and a task that completes when the instances or suspects may have changed. The task faults if the
+    /// connection is disposed or a server rejects the initial read; in that case, get a new view from the registry.
     /// </summary>
     public (IReadOnlyList<ServiceInstance> Instances, Task Changed) Watch()
     {
@@ -89,7 +105,7 @@ public sealed class ServiceView : IAsyncDisposable
         return (latest.Value.Instances, latest.Changed);
     }
 
-    /// <summary>Ends the loops that read changes. The registry follows the service for as long as it has instances.</summary>
+    /// <summary>Completes all change enumerations. The registry keeps tracking the service as long as it has instances.</summary>
     public ValueTask DisposeAsync()
     {
         if (!Interlocked.Exchange(ref _isDisposed, true))

@@ -1,8 +1,8 @@
 namespace Quorate;
 
 /// <summary>
-/// Membership in a group, and the list of its members. Each member is an ephemeral znode below the group's path, created again in each new
-/// session.
+/// Represents membership in a group and provides its member list. Each member is an ephemeral znode under the group's path, and is
+/// recreated in each new session.
 /// </summary>
 public sealed class GroupMembership : IAsyncDisposable
 {
@@ -11,21 +11,21 @@ public sealed class GroupMembership : IAsyncDisposable
 
     private GroupMembership(TreeCache cache, PersistentEphemeral own) => (_cache, _own) = (cache, own);
 
-    /// <summary>Joins a group. Returns when this member is registered and the list of members is known.</summary>
+    /// <summary>Joins a group. Completes when this member is registered and the member list has been loaded.</summary>
     /// <param name="connection">The connection to use.</param>
-    /// <param name="path">The znode of the group. It is created if necessary.</param>
-    /// <param name="name">The name of this member. If it is taken, the call waits until it is free.</param>
-    /// <param name="data">Data for the other members.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
-    /// <exception cref="ArgumentException">The path is invalid, or the name cannot be the name of a znode.</exception>
-    /// <exception cref="ZooException">A server refused a request; the message says why.</exception>
+    /// <param name="path">The path of the group znode, which is created if necessary.</param>
+    /// <param name="name">This member's name. If the name is in use, the call waits until it becomes available.</param>
+    /// <param name="data">The data to share with other members.</param>
+    /// <param name="cancellationToken">A token to cancel the operation.</param>
+    /// <exception cref="ArgumentException">The path is invalid, or the name is not a valid znode name.</exception>
+    /// <exception cref="ZooException">A server rejected a request.</exception>
     public static async ValueTask<GroupMembership> JoinAsync(
         QuorateConnection connection, string path, string name, ReadOnlyMemory<byte> data = default,
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(name);
         if (ZnodePath.NameFault(name) is { } fault)
-            throw new ArgumentException($"'{name}' cannot be a member's name: it {fault}.", nameof(name));
+            throw new ArgumentException($"'{name}' is not a valid member name: it {fault}.", nameof(name));
         var cache = await TreeCache.OpenAsync(connection, path, depth: 1, cancellationToken).ConfigureAwait(IsSimulated);
         var own = new PersistentEphemeral(connection, ZnodePath.Child(path, name), data.ToArray());
         var membership = new GroupMembership(cache, own);
@@ -41,16 +41,19 @@ public sealed class GroupMembership : IAsyncDisposable
         }
     }
 
-    /// <summary>The znode of this member.</summary>
+    /// <summary>Gets this member's znode path.</summary>
     public string Path => _own.Path;
 
-    /// <summary>The registration state of this member. While the connection is lost, it is the last known state.</summary>
+    /// <summary>Gets this member's registration state, or the last known state while disconnected.</summary>
     public RegistrationState State => _own.State;
 
-    /// <summary>The last known members of the group with their data, sorted by name.</summary>
+    /// <summary>Gets the last known group members and their data, sorted by name.</summary>
     public IReadOnlyList<GroupMember> Members => Read(_cache.Snapshot);
 
-    /// <summary>Returns the current members, then the new list after each change. A slow reader may miss lists, except the last.</summary>
+    /// <summary>
+    /// Yields the current members, followed by the updated list after each change. A slow consumer may skip intermediate lists but always
+    /// receives the latest.
+    /// </summary>
     public async IAsyncEnumerable<IReadOnlyList<GroupMember>> ReadChangesAsync(
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
@@ -58,7 +61,7 @@ public sealed class GroupMembership : IAsyncDisposable
             yield return Read(snapshot);
     }
 
-    /// <summary>Leaves the group. Returns when this member is removed, or after two seconds without a server.</summary>
+    /// <summary>Leaves the group. Completes when this member is removed, or after two seconds if no server is reachable.</summary>
     public async ValueTask DisposeAsync()
     {
         await _own.DisposeAsync().ConfigureAwait(IsSimulated);
@@ -69,7 +72,7 @@ public sealed class GroupMembership : IAsyncDisposable
         [.. snapshot.Paths.Where(path => path != _cache.Path).Select(path => new GroupMember(ZnodePath.Name(path), snapshot[path]!))];
 }
 
-/// <summary>A member of a group.</summary>
+/// <summary>Represents a member of a group.</summary>
 /// <param name="Name">The name of the member.</param>
-/// <param name="Data">The data that the member gave when it joined.</param>
+/// <param name="Data">The data that the member supplied when it joined.</param>
 public readonly record struct GroupMember(string Name, byte[] Data);

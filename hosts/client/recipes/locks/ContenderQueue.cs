@@ -6,7 +6,7 @@ internal sealed class ContenderQueue(SessionSource sessions, string path, LeaseO
     private readonly LeaseOptions _options = options ?? new();
 
     public string Path { get; } = ZnodePath.Checked(path) != "/" ? path : throw new ArgumentException(
-        "'/' cannot be the path of a lock or election: the root holds other znodes. Write a path such as '/printer'.", nameof(path));
+        "'/' cannot be a lock or election path: the root contains other znodes. Use a path such as '/printer'.", nameof(path));
 
     public SessionSource Sessions => sessions;
 

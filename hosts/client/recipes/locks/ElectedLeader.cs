@@ -1,14 +1,14 @@
 namespace Quorate;
 
-/// <summary>The candidate that leads an election, as others see it.</summary>
-/// <param name="Path">The znode of its leadership.</param>
-/// <param name="FencingToken">The <see cref="Lease.FencingToken"/> of its leadership.</param>
-/// <param name="Data">The <see cref="LeaseOptions.Data"/> of the candidate, such as its address.</param>
+/// <summary>Represents the elected leader as seen by other clients.</summary>
+/// <param name="Path">The leader's znode path.</param>
+/// <param name="FencingToken">The leader's <see cref="Lease.FencingToken"/>.</param>
+/// <param name="Data">The leader's <see cref="LeaseOptions.Data"/>, such as its address.</param>
 public sealed record ElectedLeader(string Path, long FencingToken, ReadOnlyMemory<byte> Data);
 
-/// <summary>What a watch knows about the leader of an election.</summary>
-/// <param name="Leader">The leader; null if no candidate leads.</param>
+/// <summary>Represents an election's leader status as observed by a watch.</summary>
+/// <param name="Leader">The leader, or <see langword="null"/> if there is none.</param>
 /// <param name="IsConfirmed">
-/// Whether a majority has confirmed this answer, and the client has been connected since. If not, it is only the last known answer.
+/// Whether a majority confirmed this status and the client has stayed connected since. If not, it is only the last known status.
 /// </param>
 public readonly record struct LeaderStatus(ElectedLeader? Leader, bool IsConfirmed);

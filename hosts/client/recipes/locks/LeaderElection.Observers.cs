@@ -6,11 +6,13 @@ public sealed partial class LeaderElection
     private static readonly TimeSpan RefusalPause = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Returns the leader; null if there is none. A majority confirms the answer, so it was true at some moment during the call. A leader
-    /// that has crashed is the answer until its session ends.
+    /// Returns the leader, or <see langword="null"/> if there is none. The result is confirmed by a majority, so it was correct at some
+    /// point during the call. A crashed leader is still reported until its session expires or is closed.
     /// </summary>
-    /// <exception cref="ConnectionLossException">No majority answered within a third of the session timeout.</exception>
-    /// <exception cref="ZooException">The session of a <see cref="ZooClient"/> has ended, or the service refused a request.</exception>
+    /// <exception cref="ConnectionLossException">No majority responded within one third of the session timeout.</exception>
+    /// <exception cref="ZooException">
+    /// The <see cref="ZooClient"/> session has expired or been closed, or the service rejected a request.
+    /// </exception>
     public async ValueTask<ElectedLeader?> GetLeaderAsync(CancellationToken cancellationToken = default)
     {
         using var late = new CancellationTokenSource(_queue.Sessions.SessionTimeout / 3, _queue.Sessions.Time);
@@ -23,15 +25,17 @@ public sealed partial class LeaderElection
         catch (OperationCanceledException) when (late.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
             throw new ConnectionLossException(OpCode.Sync, Path,
-                $"Cannot tell who leads {Path}: no majority of the servers answered in time. Check that they run, and ask again.");
+                $"Cannot determine the leader of {Path}: no majority responded in time. Check that the servers are running, then retry.");
         }
     }
 
     /// <summary>
-    /// Returns the leader as soon as a majority confirms it, and then each change. A slow reader may miss leaders in between. The status
-    /// is unconfirmed from when the client notices a lost connection, which can take two thirds of the session timeout.
+    /// Yields the leader as soon as a majority confirms it, followed by each change. A slow consumer may skip intermediate leaders. The
+    /// status becomes unconfirmed when the client detects connection loss, which can take two thirds of the session timeout.
     /// </summary>
-    /// <exception cref="ZooException">The session of a <see cref="ZooClient"/> has ended, or the service refused a request.</exception>
+    /// <exception cref="ZooException">
+    /// The <see cref="ZooClient"/> session has expired or been closed, or the service rejected a request.
+    /// </exception>
     public async IAsyncEnumerable<LeaderStatus> WatchLeaderAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         while (true)

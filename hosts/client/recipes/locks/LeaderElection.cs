@@ -1,9 +1,9 @@
 namespace Quorate;
 
-/// <summary>A leader election: one candidate leads at a time, in request order.</summary>
+/// <summary>Represents a leader election in which candidates lead one at a time, in request order.</summary>
 /// <remarks>
-/// An election from <see cref="QuorateConnection.Election"/> continues in new sessions. An election from <see cref="ZooClient.Election"/>
-/// ends with the session of its client.
+/// An election created by <see cref="QuorateConnection.Election"/> continues across sessions. One created by
+/// <see cref="ZooClient.Election"/> is bound to that client's session.
 /// </remarks>
 public sealed partial class LeaderElection : IAsyncDisposable
 {
@@ -16,42 +16,47 @@ public sealed partial class LeaderElection : IAsyncDisposable
 
     internal LeaderElection(ContenderQueue queue) => _queue = queue;
 
-    /// <summary>The znode below which the candidates queue.</summary>
+    /// <summary>Gets the path of the znode under which candidates queue.</summary>
     public string Path => _queue.Path;
 
     /// <summary>
-    /// Waits until this candidate is the leader. While it leads, further calls return the same leadership. When the leadership has ended,
-    /// call again to become a candidate again.
+    /// Waits until this candidate becomes the leader. While it remains the leader, subsequent calls return the same leadership. After the
+    /// leadership ends, call this method again to rejoin the election.
     /// </summary>
-    /// <exception cref="InvalidOperationException">Another call waits already.</exception>
-    /// <exception cref="OperationCanceledException">The caller cancelled, or the election was disposed.</exception>
-    /// <exception cref="ZooException">The session of a <see cref="ZooClient"/> has ended, or the service refused a request.</exception>
+    /// <exception cref="InvalidOperationException">Another call is already waiting.</exception>
+    /// <exception cref="OperationCanceledException">The operation was cancelled, or the election was disposed.</exception>
+    /// <exception cref="ZooException">
+    /// The <see cref="ZooClient"/> session has expired or been closed, or the service rejected a request.
+    /// </exception>
     public async ValueTask<Leadership> AcquireLeadershipAsync(CancellationToken cancellationToken = default) =>
         (await Campaign(timeout: null, cancellationToken).ConfigureAwait(IsSimulated))!;
 
-    /// <summary>Waits up to <paramref name="timeout"/> to become the leader. Returns null if another candidate still leads then.</summary>
-    /// <param name="timeout">How long to wait; zero to lead only if there is no leader.</param>
-    /// <param name="cancellationToken">Cancels the wait and withdraws the candidate.</param>
+    /// <summary>
+    /// Waits up to <paramref name="timeout"/> to become the leader. Returns <see langword="null"/> if another candidate is still the leader
+    /// when the timeout elapses.
+    /// </summary>
+    /// <param name="timeout">How long to wait. Specify zero to acquire leadership only if there is no leader.</param>
+    /// <param name="cancellationToken">A token to cancel the wait and withdraw the candidate.</param>
     /// <inheritdoc cref="AcquireLeadershipAsync"/>
     public ValueTask<Leadership?> TryAcquireLeadershipAsync(TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
         new(Campaign(timeout, cancellationToken));
 
     /// <summary>
-    /// Runs <paramref name="lead"/> each time this candidate becomes the leader, until you cancel. The leadership is released only after
-    /// the function has ended, unless the leader resigns (<see cref="Leadership.Resign"/>). The calls of the function never overlap.
+    /// Runs <paramref name="lead"/> each time this candidate becomes the leader, until cancelled. Leadership is released only after the
+    /// callback completes, unless the leader resigns (<see cref="Leadership.Resign"/>). Invocations never overlap.
     /// </summary>
     /// <param name="lead">
-    /// The work of the leader. Its token is cancelled a tenth of the session timeout before the deadline of the lease, when the lease ends
-    /// early, and when you cancel. If it returns before that, this candidate remains the leader. If it fails, the leadership is released,
-    /// and this method throws its exception.
+    /// The callback to run as leader. Its token is cancelled one tenth of the session timeout before the lease deadline, when the lease
+    /// ends early, or when you cancel. If the callback returns before then, this candidate remains the leader. If it throws, leadership is
+    /// released and this method rethrows the exception.
     /// </param>
-    /// <param name="cancellationToken">Stops the work and withdraws the candidate.</param>
+    /// <param name="cancellationToken">A token to stop the work and withdraw the candidate.</param>
     /// <inheritdoc cref="AcquireLeadershipAsync"/>
     public async ValueTask RunAsync(Func<Leadership, CancellationToken, ValueTask> lead, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(lead);
         if (Interlocked.Exchange(ref _isRunning, true))
-            throw new InvalidOperationException($"This LeaderElection already runs for {Path}. Create another for a second candidate.");
+            throw new InvalidOperationException($"This LeaderElection is already running for {Path}. Create one per candidate.");
         try
         {
             while (true)
@@ -67,8 +72,8 @@ public sealed partial class LeaderElection : IAsyncDisposable
     }
 
     /// <summary>
-    /// Withdraws the candidate. A pending wait ends with <see cref="OperationCanceledException"/>. A leadership is released, as by
-    /// <see cref="Lease.DisposeAsync"/>.
+    /// Withdraws the candidate. A pending wait throws <see cref="OperationCanceledException"/>. If the candidate is the leader, leadership
+    /// is released as if by <see cref="Lease.DisposeAsync"/>.
     /// </summary>
     public async ValueTask DisposeAsync()
     {
@@ -94,7 +99,7 @@ public sealed partial class LeaderElection : IAsyncDisposable
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
             if (_isWaiting)
-                throw new InvalidOperationException($"This LeaderElection already waits for {Path}. Create another one for a second wait.");
+                throw new InvalidOperationException($"This LeaderElection is already waiting for {Path}. Create one per wait.");
             if (_leadership is { MayAct: true } current)
                 return current;
             _isWaiting = true;

@@ -1,6 +1,6 @@
 namespace Quorate;
 
-/// <summary>A leadership won in a <see cref="LeaderElection"/>.</summary>
+/// <summary>Represents leadership acquired in a <see cref="LeaderElection"/>.</summary>
 public sealed class Leadership : Lease
 {
     private readonly Lock _gate = new();
@@ -11,12 +11,12 @@ public sealed class Leadership : Lease
     internal Leadership(ContenderHandle handle)
         : base(handle) { }
 
-    /// <summary>Why this leader has resigned; null if it has not.</summary>
+    /// <summary>Gets the reason this leader resigned, or <see langword="null"/> if it has not resigned.</summary>
     public Exception? Resignation => Volatile.Read(ref _resignation);
 
     /// <summary>
-    /// Sets a deadline for progress: the leader resigns with a <see cref="TimeoutException"/> unless you call this again within
-    /// <paramref name="timeout"/>. Call it before each step of the work. <see cref="Timeout.InfiniteTimeSpan"/> removes the deadline.
+    /// Sets a progress deadline. The leader resigns with a <see cref="TimeoutException"/> unless you call this method again within
+    /// <paramref name="timeout"/>. Call it before each unit of work. Pass <see cref="Timeout.InfiniteTimeSpan"/> to clear the deadline.
     /// </summary>
     public void ResignAfter(TimeSpan timeout)
     {
@@ -31,8 +31,9 @@ public sealed class Leadership : Lease
     }
 
     /// <summary>
-    /// Gives up the leadership although its work may hang. <see cref="LeaderElection.RunAsync"/> cancels the work, and throws
-    /// <paramref name="reason"/> when it has ended. After a tenth of the session timeout the lease is released, even if the work goes on.
+    /// Gives up leadership, even if the leader's work is hung. <see cref="LeaderElection.RunAsync"/> cancels the work and throws
+    /// <paramref name="reason"/> once it stops. The lease is released after one tenth of the session timeout, even if the work is still
+    /// running.
     /// </summary>
     public void Resign(Exception reason)
     {
@@ -45,7 +46,7 @@ public sealed class Leadership : Lease
 
     private void Overdue() => Resign(new TimeoutException(
         $"The leader of {ZnodePath.Parent(Path)} made no progress for {_progressTimeout.TotalSeconds:0.###} s. " +
-        "Find out what its work waits for, or pass a longer time to ResignAfter."));
+        "Find out what it is blocked on, or pass a longer timeout to ResignAfter."));
 
     private void ReleaseIfHeld()
     {

@@ -1,13 +1,13 @@
 namespace Quorate;
 
-/// <summary>A lock or leadership that this client holds while its session is known to be alive.</summary>
+/// <summary>Represents a lock or leadership that this client holds while its session is known to be alive.</summary>
 /// <remarks>
-/// The lease ends by itself at <see cref="Deadline"/>, by the local clock, before the service can grant the lock to another client. This
-/// needs no connection. A lost connection alone does not end the lease.
+/// The lease expires automatically at <see cref="Deadline"/>, as measured by the local clock, before the service can grant the lock to
+/// another client. Expiry does not require a connection, and connection loss alone does not end the lease.
 /// <para>
-/// The process can still pause between the check of <see cref="MayAct"/> and the action. To be safe, pass <see cref="FencingToken"/> to the
-/// resource that you change, and let the resource reject any token lower than the highest it has seen. For data in the service itself, use
-/// <see cref="Transaction"/>.
+/// The process can still pause between checking <see cref="MayAct"/> and acting. To be safe, pass <see cref="FencingToken"/> to the
+/// resource that you modify, and have the resource reject any token lower than the highest it has seen. For data stored in the service
+/// itself, use <see cref="Transaction"/>.
 /// </para>
 /// </remarks>
 public abstract class Lease : IAsyncDisposable
@@ -17,49 +17,50 @@ public abstract class Lease : IAsyncDisposable
     internal ContenderHandle Handle { get; }
 
     /// <summary>
-    /// The fencing token, which is higher than the token of every earlier holder: the zxid that created <see cref="Path"/>. It may exceed
-    /// the precision of a <see cref="double"/>, so pass it as text to programs that read numbers as doubles, such as JavaScript.
+    /// Gets the fencing token, which is the zxid that created <see cref="Path"/> and is higher than any previous holder's token. It may
+    /// exceed the precision of a <see cref="double"/>, so pass it as a string to languages that parse numbers as doubles, such as
+    /// JavaScript.
     /// </summary>
     public long FencingToken => Handle.Token.Value;
 
-    /// <summary>The znode of this lease.</summary>
+    /// <summary>Gets the lease's znode path.</summary>
     public string Path => Handle.Path;
 
-    /// <summary>How long the lease lasts unless the service confirms the session again; zero once it has ended.</summary>
+    /// <summary>Gets the time remaining on the lease unless the service renews the session, or zero if the lease has ended.</summary>
     public TimeSpan TimeLeft => MayAct && Handle.Deadline - Handle.Client.Now is { Ticks: > 0 } left ? left : TimeSpan.Zero;
 
     /// <summary>
-    /// When the lease ends unless the service confirms the session before, or when it has ended. It advances while the client is connected.
-    /// It follows the wall clock, which can jump: use it for logs, and <see cref="TimeLeft"/> for decisions.
+    /// Gets the time at which the lease ended, or will expire unless the service renews the session first. The deadline advances while the
+    /// client is connected. It is a wall-clock time and can jump, so use it for logging and use <see cref="TimeLeft"/> for decisions.
     /// </summary>
     public DateTimeOffset Deadline => Handle.Client.Time.GetUtcNow() + (Handle.Deadline - Handle.Client.Now);
 
-    /// <summary>Whether the lease is valid now.</summary>
+    /// <summary>Gets a value indicating whether the lease is currently valid.</summary>
     public bool MayAct => Handle.MayAct;
 
-    /// <summary>Why the lease has ended; <see cref="LeaseEndReason.None"/> while it is valid.</summary>
+    /// <summary>Gets the reason the lease ended, or <see cref="LeaseEndReason.None"/> if it is still valid.</summary>
     public LeaseEndReason EndReason => Handle.EndReason;
 
     /// <summary>
-    /// Fires when the lease ends: at <see cref="Deadline"/> at the latest, earlier if the lease is released, its znode is deleted, or the
-    /// session ends. If the computer is suspended at the deadline, the token fires within a second after it resumes; <see cref="MayAct"/>
-    /// is false immediately.
+    /// Gets a token that is cancelled when the lease ends: at <see cref="Deadline"/>, or earlier if the lease is released, its znode is
+    /// deleted, or the session expires or is closed. If the machine is suspended at the deadline, the token is cancelled within a second of
+    /// resuming; <see cref="MayAct"/> returns <see langword="false"/> immediately.
     /// </summary>
     /// <remarks>
-    /// Neither a starved thread pool nor a callback delays the token. Its callbacks, and so linked tokens, run on threads of the client, or
-    /// on the thread that releases the lease. A callback that blocks can delay other callbacks.
+    /// Neither thread pool starvation nor a callback delays cancellation. The token's callbacks, including those that cancel linked tokens,
+    /// run on the client's threads or on the thread that releases the lease. A blocking callback can delay other callbacks.
     /// </remarks>
     public CancellationToken CancellationToken => Handle.Ended;
 
     /// <summary>
-    /// Creates a transaction that fails, and changes nothing, if the lease has ended when the service carries it out. It waits for a reply
-    /// until <see cref="Deadline"/> at the latest.
+    /// Creates a transaction that fails with no effect if the lease has ended by the time the service executes it. The transaction does not
+    /// wait for a reply past <see cref="Deadline"/>.
     /// </summary>
     public ZooTransaction Transaction() => Handle.Transaction();
 
     /// <summary>
-    /// Releases the lease. Waits up to <see cref="ZooClientOptions.CloseTimeout"/> for the service to confirm. After that the client
-    /// retries in the background. The next contender waits until the release has succeeded or the session has ended.
+    /// Releases the lease. Waits up to <see cref="ZooClientOptions.CloseTimeout"/> for the service to confirm, then retries in the
+    /// background. The next contender waits until the release succeeds or the session expires or is closed.
     /// </summary>
     public ValueTask DisposeAsync()
     {
@@ -68,7 +69,7 @@ public abstract class Lease : IAsyncDisposable
     }
 }
 
-/// <summary>A lock or a permit of a semaphore that this client holds.</summary>
+/// <summary>Represents a lock or semaphore permit held by this client.</summary>
 public sealed class LockLease : Lease
 {
     private LockLease(ContenderHandle handle)

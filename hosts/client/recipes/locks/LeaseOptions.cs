@@ -1,19 +1,19 @@
 namespace Quorate;
 
-/// <summary>Options of a lock or election: the names, data and permissions of the znodes in its queue.</summary>
+/// <summary>Provides options for a lock or election: the names, data and permissions of its queue znodes.</summary>
 public sealed record LeaseOptions
 {
     private readonly ReadOnlyMemory<byte>? _data;
 
     /// <summary>
-    /// The names of the znodes. Select the layout of Curator or kazoo to share a queue with programs that use them. Those programs wait
-    /// only for znodes of their own layout and recipe.
+    /// Gets or initializes the znode naming scheme. Select the Curator or kazoo layout to share a queue with applications that use that
+    /// library. Those applications wait only for znodes that match their own layout and recipe.
     /// </summary>
     public LeaseLayout Layout { get; init; } = LeaseLayout.Curator;
 
     /// <summary>
-    /// The data of this contender's znode, for others to read. Unless you set them, the znode names the computer and the process in UTF-8,
-    /// as in <c>web-1, process 4711</c>.
+    /// Gets or initializes the data stored in this contender's znode for other clients to read. The default is UTF-8 text that identifies
+    /// the host and process, such as <c>web-1, process 4711</c>.
     /// </summary>
     public ReadOnlyMemory<byte> Data
     {
@@ -22,8 +22,8 @@ public sealed record LeaseOptions
     }
 
     /// <summary>
-    /// The access control list of the znodes; <see cref="AclRule.Open"/> by default. All contenders must be able to read all znodes of the
-    /// queue.
+    /// Gets or initializes the access control list for the znodes. The default is <see cref="AclRule.Open"/>. Every contender must be able
+    /// to read every znode in the queue.
     /// </summary>
     public IReadOnlyList<AclRule>? Acl { get; init; }
 

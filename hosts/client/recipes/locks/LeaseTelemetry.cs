@@ -13,16 +13,16 @@ internal static class LeaseTelemetry
     };
 
     private static readonly Histogram<double> Waits = ClientTelemetry.Meter.CreateHistogram(
-        "quorate.client.lease.wait.duration", "s", "How long callers wait for a lock or leadership.", advice: Buckets);
+        "quorate.client.lease.wait.duration", "s", "Time spent waiting for a lock or leadership.", advice: Buckets);
 
     private static readonly Histogram<double> Holds = ClientTelemetry.Meter.CreateHistogram(
         "quorate.client.lease.hold.duration", "s", "How long locks and leaderships are held.", advice: Buckets);
 
     private static readonly UpDownCounter<long> Held = ClientTelemetry.Meter.CreateUpDownCounter<long>(
-        "quorate.client.lease.held", "{lease}", "Locks and leaderships that are held now.");
+        "quorate.client.lease.held", "{lease}", "Locks and leaderships currently held.");
 
     private static readonly Counter<long> Losses = ClientTelemetry.Meter.CreateCounter<long>(
-        "quorate.client.lease.losses", "{lease}", "Locks and leaderships that ended before their holder had finished.");
+        "quorate.client.lease.losses", "{lease}", "Locks and leaderships lost before their holder had finished.");
 
     /// <summary>Measures a wait. A lock that others hold and a cancelled wait are not errors.</summary>
     public static async Task<ContenderHandle?> ObserveWait(

@@ -61,7 +61,7 @@ What the cluster has before this Helm command, as JSON:
 {{- define "quorate.refuse" -}}
 {{- $ := first . }}
 {{- if ne (int $.Values.force) $.Release.Revision }}
-  {{- fail (printf "%s To go on regardless, add: --set force=%d" (last .) $.Release.Revision) }}
+  {{- fail (printf "%s To proceed anyway, add: --set force=%d" (last .) $.Release.Revision) }}
 {{- end }}
 {{- end }}
 
@@ -84,7 +84,7 @@ What the cluster has before this Helm command, as JSON:
   {{- end }}
 {{- end }}
 {{- $hasMajority := ge (sub $staying (len $unready)) $majority }}
-{{- $advice := printf "Not ready: %s. Try again when that has changed. This shows why: kubectl exec -n %s %s-%v -- quorate status."
+{{- $advice := printf "Not ready: %s. Try again once they are ready. For details, run: kubectl exec -n %s %s-%v -- quorate status."
   (join ", " $unready) $.Release.Namespace $name (first $cluster.ready | default 0) }}
 
 {{- if and (lt $staying (int $cluster.replicas)) (not $hasMajority) }}
@@ -92,7 +92,7 @@ What the cluster has before this Helm command, as JSON:
 {{- end }}
 {{- $restartCostsMajority := and $hasMajority $overlooked (le (sub $staying $overlooked) $majority) }}
 {{- if and $cluster.restarts $restartCostsMajority }}
-  {{- include "quorate.refuse" (list $ (print "This upgrade restarts the members, and a restart would now cost the majority. " $advice)) }}
+  {{- include "quorate.refuse" (list $ (print "This upgrade restarts the members, and a restart now would lose the majority. " $advice)) }}
 {{- end }}
 {{- end }}
 
@@ -104,7 +104,7 @@ What the cluster has before this Helm command, as JSON:
   {{- if ge (int .) (int $.Values.members) }}{{ $leftOut = append $leftOut (print "data-" (include "quorate.name" $) "-" .) }}{{ end }}
 {{- end }}
 {{- if $leftOut }}
-  {{- include "quorate.refuse" (list $ (print "A second ensemble could start beside the volumes " (join ", " $leftOut)
+  {{- include "quorate.refuse" (list $ (print "A second cluster could form (split brain) without the volumes " (join ", " $leftOut)
     ". Raise members to include them, or delete these claims if their members were removed.")) }}
 {{- end }}
 {{- end }}

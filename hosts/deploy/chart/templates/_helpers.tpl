@@ -47,7 +47,7 @@ namespace such as "dev" would make them names on the Internet.
 
 {{- define "quorate.clientPorts" -}}
 {{- if and .Values.clientTls.only (not .Values.clientTls.existingSecret) }}
-{{- fail "clientTls.only needs clientTls.existingSecret, or no client could connect." }}
+{{- fail "clientTls.only requires clientTls.existingSecret; otherwise no client could connect." }}
 {{- end }}
 {{- if or (include "quorate.setting" (list . "clientport")) (include "quorate.setting" (list . "secureclientport")) }}
 {{- fail "The chart sets clientPort and secureClientPort. Remove them from config, and use clientTls.existingSecret and clientTls.only." }}
@@ -109,7 +109,7 @@ resources:
 
 {{- define "quorate.backupMember" -}}
 {{- if ge (int .Values.backup.member) (int .Values.members) }}
-{{- fail "backup.member is the number of a pod, so it must be lower than members." }}
+{{- fail "backup.member is a pod ordinal, so it must be less than members." }}
 {{- end }}
 {{- .Values.backup.member }}
 {{- end }}

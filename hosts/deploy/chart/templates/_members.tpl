@@ -103,7 +103,7 @@ spec:
         {{- $fixed := list "dataDir" "autopilot" "dynamicConfigFile" "founders" "quorumListenOnAllIPs" "sslQuorum" }}
         {{- range concat $fixed (list "metricsProvider.className" "metricsProvider.httpPort" "metricsProvider.httpHost") }}
           {{- if include "quorate.setting" (list $ (. | lower | replace "." "")) }}
-            {{- fail (printf "The chart depends on its own value of %s. Remove that key from config." .) }}
+            {{- fail (printf "The chart manages %s. Remove that key from config." .) }}
           {{- end }}
         {{- end }}
         {{- /* These are only defaults. The server would refuse one beside another value from config. */}}

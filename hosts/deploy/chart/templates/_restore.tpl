@@ -11,11 +11,11 @@ this is in the pods of the members, so no pod can ever restore. The arguments ar
 {{- $events := "pre-install,pre-upgrade" }}
 {{- $file := print "/backups/" $.Values.restore }}
 {{- if not (hasKey $claims (include "quorate.backupClaim" $)) }}
-  {{- fail (printf "There is no volume claim %s. Set backup.existingClaim to that of the backups." (include "quorate.backupClaim" $)) }}
+  {{- fail (printf "Volume claim %s not found. Set backup.existingClaim to your backup claim." (include "quorate.backupClaim" $)) }}
 {{- end }}
 {{- if and $cluster.isNew $cluster.volumes }}
-  {{- include "quorate.refuse" (list $ (print "The value restore would replace the data on the kept volumes. "
-    "Clear it if they have the data that you want. Keep it if you are repeating a restore that has failed.")) }}
+  {{- include "quorate.refuse" (list $ (print "Setting restore would replace the data on the retained volumes. "
+    "Clear it if they contain the data you want. Keep it if you are retrying a failed restore.")) }}
 {{- end }}
 {{- $former := lookup "v1" "ConfigMap" $.Release.Namespace (print $name "-members") }}
 {{- $seconds := dig "metadata" "annotations" "quorate/max-session-seconds" 0 $former | max (include "quorate.maxSessionSeconds" $) }}

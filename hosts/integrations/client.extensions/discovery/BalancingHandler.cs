@@ -185,11 +185,11 @@ internal sealed partial class BalancingHandler(
     private static HttpRequestException NoInstance(ServiceRoute route, int tried, Exception? last) => new(
         (last as HttpRequestException)?.HttpRequestError ?? HttpRequestError.ConnectionError,
         $"Cannot reach the service {route.View.Service}. " + (last is null
-            ? "Its instances are no longer registered, and no connection to them is open. Check that they run and reach Quorate."
-            : $"Instances tried: {tried}. The last one: {last.Message}"),
+            ? "Its instances are no longer registered, and no connection to them is open. Check that they are up and can reach Quorate."
+            : $"Instances tried: {tried}. Last error: {last.Message}"),
         last?.InnerException);
 
     [LoggerMessage(52, LogLevel.Warning,
-        "No answer from {Instance} after {Seconds:0.###} s: {Reason} Unless it answers later calls, other instances get its calls.")]
+        "No response from {Instance} after {Seconds:0.###} s: {Reason} Calls go to other instances unless it responds to later ones.")]
     private partial void Unreachable(ServiceInstance instance, double seconds, string reason);
 }

@@ -72,7 +72,7 @@ internal sealed class OpenConnections(Func<SocketsHttpConnectionContext, Cancell
         if (rules.IsForbidden(address))
         {
             await Task.Delay(BusyWait, cancellationToken).ConfigureAwait(false);   // the pool hands over a connection that becomes free
-            throw new UnauthorizedAccessException($"No new connection is opened to the suspect at {address}.");
+            throw new UnauthorizedAccessException($"Not opening a new connection to the suspect instance at {address}.");
         }
         foreach (var (closed, _) in _streams.Where(static open => !open.Key.CanRead))
             _streams.TryRemove(closed, out _);

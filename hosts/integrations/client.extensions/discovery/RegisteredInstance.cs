@@ -116,24 +116,24 @@ internal sealed partial class RegisteredInstance(
             Unregistered(_registration!.Path);
     }
 
-    [LoggerMessage(11, LogLevel.Information, "Registered as {Path}: callers find {Endpoint}.")]
+    [LoggerMessage(11, LogLevel.Information, "Registered as {Path} with endpoint {Endpoint}.")]
     private partial void Registered(string path, Uri endpoint);
 
     [LoggerMessage(12, LogLevel.Warning,
-        "{Path} is not registered at present: its session ended, or another client deleted or replaced the znode. " +
-        "It is registered again as soon as possible.")]
+        "{Path} is not currently registered: its session ended, or another client deleted or replaced the znode. " +
+        "It will be registered again as soon as possible.")]
     private partial void Unregistered(string path);
 
     [LoggerMessage(
-        13, LogLevel.Error, "This application is not registered as an instance of a service, so callers cannot find it: {Reason}")]
+        13, LogLevel.Error, "This application is not registered as a service instance, so callers cannot find it: {Reason}")]
     private partial void NotRegistered(string reason);
 
-    [LoggerMessage(14, LogLevel.Information, "This application listens on no port, so it is not registered as an instance of a service.")]
+    [LoggerMessage(14, LogLevel.Information, "This application is not listening on any port, so it is not registered as a service.")]
     private partial void NothingToRegister();
 
     [LoggerMessage(18, LogLevel.Warning,
-        "The name of the service {Service} has a dot, so an HttpClient takes it for an ordinary host. Rename the service, or list it " +
-        "in QuorateClient:Services of each caller.")]
+        "The service name {Service} contains a dot, so HttpClient treats it as an ordinary host. Rename the service, or list it " +
+        "in each caller's QuorateClient:Services.")]
     private partial void HasDot(string service);
 
     [LoggerMessage(16, LogLevel.Warning, "This instance of {Service} is not ready for calls. {Reason}")]

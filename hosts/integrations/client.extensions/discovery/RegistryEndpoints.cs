@@ -100,7 +100,7 @@ internal sealed partial class RegistryEndpoints(
         }
     }
 
-    [LoggerMessage(51, LogLevel.Warning, "Cannot read the registry, so calls go to DNS: {Reason}")]
+    [LoggerMessage(51, LogLevel.Warning, "Cannot read the registry, so calls fall back to DNS: {Reason}")]
     private partial void Refused(string reason);
 
     private sealed record ServiceHost(string HostName) : IHostNameFeature;

@@ -1,24 +1,24 @@
 namespace Quorate;
 
-/// <summary>Work that runs on a schedule, on one instance of an application. Add it with <c>services.AddScheduledJob</c>.</summary>
+/// <summary>Defines work that runs on a schedule, on one application instance. Register it with <c>services.AddScheduledJob</c>.</summary>
 public interface IScheduledJob
 {
     /// <summary>
-    /// Does the work of one run. The run is complete if this method returns before its token is cancelled. Otherwise the run is repeated,
-    /// possibly on another instance, so the work must be idempotent.
+    /// Executes one run. The run is complete if this method returns before its token is cancelled. Otherwise, the run is retried, possibly
+    /// on another instance, so the work must be idempotent.
     /// </summary>
     /// <param name="run">The due time and the leadership.</param>
     /// <param name="cancellationToken">
-    /// Cancelled before the leadership ends, at the timeout of the job, and when the host stops. After a process pause it can be late.
+    /// A token that is cancelled before leadership ends, when the job times out, or when the host shuts down. A process pause can delay
+    /// cancellation.
     /// </param>
     ValueTask RunAsync(ScheduledRun run, CancellationToken cancellationToken);
 }
 
-/// <summary>A run of an <see cref="IScheduledJob"/>.</summary>
+/// <summary>Represents a run of an <see cref="IScheduledJob"/>.</summary>
 /// <param name="DueTime">
-/// When the run was due, with the offset of the job's time zone. All attempts of a run have the same value, so use it as the key for
-/// idempotence.
+/// The scheduled time, in the job's time zone. It is the same for every attempt of a run, so use it as the idempotency key.
 /// </param>
-/// <param name="Leadership">The lease. Send its fencing token with each change that an earlier attempt must not make.</param>
-/// <param name="Attempt">The number of this attempt, from 1. Earlier attempts have failed or were interrupted.</param>
+/// <param name="Leadership">The lease. Include its fencing token with every change that an earlier attempt must not make.</param>
+/// <param name="Attempt">The attempt number, starting at 1. Any earlier attempts failed or were interrupted.</param>
 public sealed record ScheduledRun(DateTimeOffset DueTime, Leadership Leadership, int Attempt = 1);

@@ -7,9 +7,9 @@ internal sealed class JobDefinition
     public JobDefinition(Type service, string path, string schedule, ScheduledJobOptions options)
     {
         if (ZnodePath.Checked(path) == "/")
-            throw new ArgumentException($"{service.Name} needs a path of its own, such as '/jobs/nightly'.", nameof(path));
+            throw new ArgumentException($"{service.Name} needs its own path, such as '/jobs/nightly'.", nameof(path));
         if (options.FindFault() is { } fault)
-            throw new ArgumentException($"An option of {service.Name} is invalid. {fault}");
+            throw new ArgumentException($"{service.Name} has an invalid option. {fault}");
         Service = service;
         Path = path;
         Options = options;
@@ -20,8 +20,8 @@ internal sealed class JobDefinition
         catch (FormatException problem)
         {
             throw new ArgumentException(
-                $"The schedule '{schedule}' of {service.Name} is invalid. {problem.Message} " +
-                "Write minute, hour, day of the month, month and day of the week, as in '0 2 * * *'.", nameof(schedule), problem);
+                $"The schedule '{schedule}' for {service.Name} is invalid. {problem.Message} " +
+                "Specify minute, hour, day of month, month and day of week, such as '0 2 * * *'.", nameof(schedule), problem);
         }
     }
 

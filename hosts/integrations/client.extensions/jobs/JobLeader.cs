@@ -100,7 +100,7 @@ internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IS
                 return;
             }
             if (late.IsCancellationRequested)
-                problem = new TimeoutException($"The attempt took longer than its timeout of {job.Options.Timeout}.", problem);
+                problem = new TimeoutException($"The attempt exceeded its timeout of {job.Options.Timeout}.", problem);
             measured.Fail(problem);
             Failed(job.Name, run.DueTime, run.Attempt, problem);
             await store.TrySave(job.Rules.Fail(step.Record, now), leadership.CancellationToken).ConfigureAwait(false);
@@ -151,7 +151,7 @@ internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IS
     {
         await running.WaitAsync(GracePeriod, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!running.IsCompleted)
-            leadership.Resign(new TimeoutException($"{job.Name} still runs {GracePeriod.TotalSeconds} s after its timeout."));
+            leadership.Resign(new TimeoutException($"{job.Name} is still running {GracePeriod.TotalSeconds} s after its timeout."));
         await running.ConfigureAwait(false);
     }
 
@@ -177,40 +177,40 @@ internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IS
         GivesUp(job.Name, run.Due, run.Failures);
     }
 
-    [LoggerMessage(61, LogLevel.Information, "{Job} follows the schedule {Schedule} from {Time:u} on.")]
+    [LoggerMessage(61, LogLevel.Information, "{Job} follows the schedule {Schedule} starting at {Time:u}.")]
     private partial void ScheduleStarts(string job, ScheduleText schedule, DateTimeOffset time);
 
-    [LoggerMessage(62, LogLevel.Information, "{Job} has a new schedule. It first makes up what it has missed of {Schedule}.")]
+    [LoggerMessage(62, LogLevel.Information, "{Job} has a new schedule. It first catches up on the runs missed under {Schedule}.")]
     private partial void ScheduleEnds(string job, ScheduleText schedule);
 
-    [LoggerMessage(63, LogLevel.Information, "{Job} waits until {Time:u}.")]
+    [LoggerMessage(63, LogLevel.Information, "{Job} is waiting until {Time:u}.")]
     private partial void Waits(string job, DateTimeOffset time);
 
     [LoggerMessage(64, LogLevel.Warning,
-        "{Job} waits until both clocks show {Time:u}. This computer has {InstanceTime:u}, and the ensemble has {EnsembleTime:u}. " +
-        "Correct the clock that is wrong.")]
+        "{Job} is waiting for both clocks to reach {Time:u}. This machine reads {InstanceTime:u}, the cluster {EnsembleTime:u}. " +
+        "Correct whichever clock is wrong.")]
     private partial void ClocksDisagree(string job, DateTimeOffset time, DateTimeOffset instanceTime, DateTimeOffset ensembleTime);
 
-    [LoggerMessage(65, LogLevel.Information, "{Job} begins the run of {DueTime:u}, attempt {Attempt}.")]
+    [LoggerMessage(65, LogLevel.Information, "{Job} is starting the run due at {DueTime:u}, attempt {Attempt}.")]
     private partial void Begins(string job, DateTimeOffset dueTime, int attempt);
 
-    [LoggerMessage(66, LogLevel.Information, "{Job} has completed the run of {DueTime:u} in {Seconds:0.###} s.")]
+    [LoggerMessage(66, LogLevel.Information, "{Job} completed the run due at {DueTime:u} in {Seconds:0.###} s.")]
     private partial void Completed(string job, DateTimeOffset dueTime, double seconds);
 
-    [LoggerMessage(67, LogLevel.Warning, "{Job} was interrupted in the run of {DueTime:u}. The next leader repeats the run.")]
+    [LoggerMessage(67, LogLevel.Warning, "{Job} was interrupted during the run due at {DueTime:u}. The next leader will repeat it.")]
     private partial void Interrupted(string job, DateTimeOffset dueTime, Exception? problem);
 
-    [LoggerMessage(68, LogLevel.Error, "{Job} has failed in the run of {DueTime:u}, attempt {Attempt}.")]
+    [LoggerMessage(68, LogLevel.Error, "{Job} failed during the run due at {DueTime:u}, attempt {Attempt}.")]
     private partial void Failed(string job, DateTimeOffset dueTime, int attempt, Exception problem);
 
-    [LoggerMessage(69, LogLevel.Error, "{Job} gives up the run of {DueTime:u}, which has failed ({Failures} in a row).")]
+    [LoggerMessage(69, LogLevel.Error, "{Job} is abandoning the run due at {DueTime:u}, which failed ({Failures} in a row).")]
     private partial void GivesUp(string job, DateTimeOffset dueTime, int failures);
 
-    [LoggerMessage(70, LogLevel.Warning, "{Job} skips the missed runs from {First:u} to {Last:u}, because its CatchUpLimit is {Limit}.")]
+    [LoggerMessage(70, LogLevel.Warning, "{Job} is skipping the missed runs from {First:u} to {Last:u}: its CatchUpLimit is {Limit}.")]
     private partial void Skips(string job, DateTimeOffset first, DateTimeOffset last, int limit);
 
     [LoggerMessage(71, LogLevel.Error,
-        "{Job} keeps ending without an outcome in the run of {DueTime:u}, so attempt {Attempt} counts as a failure. " +
+        "{Job} keeps stopping without a result during the run due at {DueTime:u}, so attempt {Attempt} counts as a failure. " +
         "Check whether the job crashes its process, for example by running out of memory.")]
     private partial void PresumedFailed(string job, DateTimeOffset dueTime, int attempt);
 }

@@ -18,8 +18,8 @@ internal sealed class JobMonitor(JobDefinition job, QuorateConnection connection
         var (record, unreadable) = _last;
         var problem = unreadable is null ? FindProblem(record) : $"Its record cannot be read. {unreadable.Message}";
         var success = record?.LastSuccess is { } last
-            ? $"{job.Name} last succeeded at {last.Completed:u}, in the run of {last.Due:u}."
-            : $"No success of {job.Name} is known.";
+            ? $"{job.Name} last succeeded at {last.Completed:u}, in the run due at {last.Due:u}."
+            : $"No successful run of {job.Name} is on record.";
         return Task.FromResult(problem is null
             ? HealthCheckResult.Healthy(success, DataOf(record))
             : HealthCheckResult.Degraded($"{success} {problem}", unreadable, DataOf(record)));

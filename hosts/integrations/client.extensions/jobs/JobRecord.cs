@@ -32,8 +32,8 @@ internal sealed record JobRecord(ScheduleText Schedule, DateTimeOffset Through)
         catch (JsonException problem)
         {
             throw new InvalidDataException(
-                $"{path} is not the record of a scheduled job. {problem.Message} " +
-                "Correct it, give the job a path of its own, or delete this znode to start anew.", problem);
+                $"{path} is not a scheduled job record. {problem.Message} " +
+                "Correct it, give the job its own path, or delete this znode to start over.", problem);
         }
     }
 

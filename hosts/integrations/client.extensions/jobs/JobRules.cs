@@ -63,15 +63,15 @@ internal sealed class JobRules(JobSchedule schedule, ScheduledJobOptions options
     public string? FindProblem(JobRecord record, DateTimeOffset now)
     {
         if (record.Pending is { Failures: > 0 } failing)
-            return $"The run of {failing.Due:u} has failed ({failing.Failures} in a row).";
+            return $"The run due at {failing.Due:u} has failed ({failing.Failures} in a row).";
         if (record.Pending is { Attempts: >= AttemptsOfALoop } repeated)
-            return $"The run of {repeated.Due:u} was interrupted {repeated.Attempts - 1} times.";
+            return $"The run due at {repeated.Due:u} was interrupted {repeated.Attempts - 1} times.";
         if (record.GivenUp is { } givenUp)
-            return $"The run of {givenUp:u} was given up.";
+            return $"The run due at {givenUp:u} was abandoned.";
         if (NextDue(record) is { } next && now - next > ToleratedDelay)
-            return $"The run of {next:u} has not begun.";
+            return $"The run due at {next:u} has not started.";
         if (record.Through - now > ToleratedDelay)
-            return $"No run up to {record.Through:u} will begin. A clock is or was wrong.";
+            return $"No run up to {record.Through:u} will start. A clock is or was wrong.";
         return null;
     }
 

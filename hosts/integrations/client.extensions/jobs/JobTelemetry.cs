@@ -9,11 +9,11 @@ internal static class JobTelemetry
     private const string OutcomeTag = "quorate.job.outcome";
 
     private static readonly Histogram<double> Durations = ClientTelemetry.Meter.CreateHistogram<double>(
-        "quorate.client.job.duration", "s", "How long the attempts of scheduled jobs take.",
+        "quorate.client.job.duration", "s", "Duration of scheduled job attempts.",
         advice: new() { HistogramBucketBoundaries = [0.01, 0.1, 1, 5, 10, 30, 60, 300, 900, 3600, 14_400, 86_400] });
 
     private static readonly Counter<long> Dropped = ClientTelemetry.Meter.CreateCounter<long>(
-        "quorate.client.job.dropped", "{run}", "Runs of scheduled jobs that were skipped or given up.");
+        "quorate.client.job.dropped", "{run}", "Scheduled job runs that were skipped or abandoned.");
 
     private static readonly Gauge<long> LastSuccess = ClientTelemetry.Meter.CreateGauge<long>(
         "quorate.client.job.last_success", "s", "When a scheduled job last completed a run on any instance, as Unix time.");

@@ -111,6 +111,6 @@ internal sealed class ContextSwap(DbContextOptions empty, ChaosSqlDatabase datab
             return;
         var reasons = string.Join(' ', open.Select(static omission => $"{omission.Name} {omission.Reason}."));
         var names = string.Join(", ", open.Select(static omission => $"\"{omission.Name}\""));
-        throw Process.Refuse($"cannot carry all of {Name} over to SQLite. {reasons} To test it anyway, pass without: [{names}]");
+        throw Process.Refuse($"cannot fully translate {Name} to SQLite. {reasons} To test it anyway, pass without: [{names}]");
     }
 }

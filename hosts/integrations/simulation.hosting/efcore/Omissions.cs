@@ -39,15 +39,15 @@ internal static class Omissions
         if (options.FindExtension<CoreOptionsExtension>()?.Model is not null)
             yield return new("UseModel", "sets a model that was built for another provider");
         foreach (var plugin in options.Extensions.Where(extension => IsPlugin(extension, provider)))
-            yield return new(plugin.GetType().Name, "is a plugin of the provider");
+            yield return new(plugin.GetType().Name, "is a provider plugin");
         foreach (var option in provider is RelationalOptionsExtension ? ChangedOptions(provider) : [])
-            yield return new(option, "is an option that only the original provider has");
+            yield return new(option, "is an option that only the original provider supports");
     }
 
     public static IEnumerable<Omission> OfRetries(DbContext context)
     {
         if (context.Database.CreateExecutionStrategy() is ExecutionStrategy strategy && !RetryHooks.RetriesLostConnection(strategy))
-            yield return new(strategy.GetType().Name, "would not retry a simulated error. Let it retry a DbException that IsTransient");
+            yield return new(strategy.GetType().Name, "would not retry a simulated error. Make it retry a DbException that IsTransient");
     }
 
     public static IEnumerable<Omission> OfRowVersions(DbContext context, bool createsSchema)
@@ -73,7 +73,7 @@ internal static class Omissions
             static each => each.Key, each => assembly.CreateMigration(each.Value, provider).UpOperations);
         var dropped = migrations.Values.SelectMany(static steps => steps.OfType<DropIndexOperation>()).Select(static drop => drop.Name);
         return migrations.Where(each => each.Value.Any(IsOutsideModel))
-            .Select(static each => new Omission(each.Key, "is a migration with SQL, rows or a unique index that the model lacks"));
+            .Select(static each => new Omission(each.Key, "is a migration with SQL, rows or a unique index missing from the model"));
 
         bool IsOutsideModel(MigrationOperation step) => step switch
         {

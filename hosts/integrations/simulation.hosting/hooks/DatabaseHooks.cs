@@ -19,8 +19,8 @@ internal sealed class DatabaseHooks : HookGroup
 
     /// <summary>Fails the run if a simulated process is the caller.</summary>
     public static void RefuseDatabase(string library) => Refuse(
-        $"uses a database of {library} that is not simulated. No call of it waits, which hides races. Create a database with "
-        + "world.SqlDatabase, and give it to the application with UseDatabase, or open its ConnectionString with Microsoft.Data.Sqlite");
+        $"uses a database from {library} that is not simulated. Its calls never wait, which hides races. Create a database with "
+        + "world.SqlDatabase, and pass it to the application with UseDatabase, or open its ConnectionString with Microsoft.Data.Sqlite");
 
     public override void Install()
     {

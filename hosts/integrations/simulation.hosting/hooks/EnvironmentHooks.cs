@@ -65,6 +65,6 @@ internal sealed class EnvironmentHooks : HookGroup
         if (IProcess.Current is not { } process)
             return;
         process.Exit(__0);
-        throw new ThreadInterruptedException($"The simulated process of {process.Name} has exited.");
+        throw new ThreadInterruptedException($"The simulated process for {process.Name} has exited.");
     }
 }

@@ -63,7 +63,7 @@ internal sealed class NetworkHooks : HookGroup
     }
 
     private static void RefuseNetwork() =>
-        Refuse("uses the real network. Only HTTP and Quorate are simulated, so replace this service with a model");
+        Refuse("uses the real network. Only HTTP and Quorate are simulated, so replace this service with a fake");
 
     [UnsafeAccessor(UnsafeAccessorKind.Method)]
     private static extern Task<HttpResponseMessage> SendAsync(

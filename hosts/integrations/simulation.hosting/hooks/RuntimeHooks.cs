@@ -40,8 +40,8 @@ internal static class RuntimeHooks
         {
             return new(
                 $"Applications cannot be simulated on {RuntimeInformation.FrameworkDescription} ({RuntimeInformation.RuntimeIdentifier}): "
-                + $"{problem.GetBaseException().Message.TrimEnd('.')}. Chaos tests of applications need the runtime of .NET 10 for "
-                + "linux-x64 or win-x64. Install it, and let the test project target net10.0. "
+                + $"{problem.GetBaseException().Message.TrimEnd('.')}. Application chaos tests require the .NET 10 runtime for "
+                + "linux-x64 or win-x64. Install it, and target net10.0 in the test project. "
                 + "Or use ChaosComputer.Run, which needs no hooks.",
                 problem);
         }

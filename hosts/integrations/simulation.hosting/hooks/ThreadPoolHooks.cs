@@ -19,7 +19,7 @@ internal sealed class ThreadPoolHooks : HookGroup
         test.Expect(Queue, () => ThreadPool.QueueUserWorkItem(_ => { }));
         test.Expect(Queue, () => ThreadPool.UnsafeQueueUserWorkItem(_ => { }, 0, preferLocal: true));
         test.Expect(Queue, () => Task.Run(() => IProcess.Current?.Id));
-        test.Expect(nameof(IProcess.Id), () => test.Work?.Invoke(), "the function of Task.Run");
+        test.Expect(nameof(IProcess.Id), () => test.Work?.Invoke(), "the Task.Run delegate");
         test.Expect(nameof(IProcess.Refuse), () => new Thread(() => { }).Start());
         test.Expect(Queue, () => new Task(() => { }, TaskCreationOptions.LongRunning).Start(TaskScheduler.Default));
         test.Expect(nameof(IProcess.TaskFailed), () => _ = Task.FromException(new IOException()).Exception);

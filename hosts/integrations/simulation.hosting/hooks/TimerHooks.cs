@@ -27,7 +27,7 @@ internal sealed class TimerHooks : HookGroup
         test.Expect(StartTimer, () => new CancellationTokenSource().CancelAfter(1));
         test.Expect(StartTimer, () => new PeriodicTimer(TimeSpan.FromSeconds(1)).Dispose());
         test.Expect(StartTimer, () => timer.Change(1, 0));
-        test.Expect(nameof(IProcess.Id), () => test.Work?.Invoke(), "the callback of a timer");
+        test.Expect(nameof(IProcess.Id), () => test.Work?.Invoke(), "a timer callback");
         test.Expect(nameof(IProcess.Substitutes), () => timer.Dispose());
         test.Expect(nameof(IProcess.Substitutes), () => timer.DisposeAsync().AsTask());
         var heartbeat = RuntimeHelpers.GetUninitializedObject(PrivateType(HeartbeatType));

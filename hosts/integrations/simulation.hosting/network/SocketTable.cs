@@ -17,7 +17,7 @@ internal sealed class SocketTable(ApplicationProcess process) : IConnectionListe
     public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
     {
         if (endpoint is not IPEndPoint address)
-            throw process.Refuse($"listens on {endpoint}. Let it listen on a TCP port");
+            throw process.Refuse($"listens on {endpoint}. Make it listen on a TCP port");
         var port = address.Port == 0 ? NextDynamicPort() : address.Port;
         _listeners.Add(new(new(address.Address, port)));
         return new(_listeners[^1]);

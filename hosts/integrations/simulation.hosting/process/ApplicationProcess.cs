@@ -141,7 +141,7 @@ internal sealed class ApplicationProcess : ProgramRun, IProcess
         // A Main that ends without building a host is a tool. One that has caught the failure of its start is still starting.
         if (code == 0 && !Host.IsConfigured)
             _needsHost = false;
-        Exit($"Main has returned {code}", hasFailed: code != 0 || Host is { IsConfigured: true, HasStarted: false });
+        Exit($"Main returned {code}", hasFailed: code != 0 || Host is { IsConfigured: true, HasStarted: false });
     }
 
     public override void ResetConnections() => Sockets.ResetAll();
@@ -220,7 +220,7 @@ internal sealed class ApplicationProcess : ProgramRun, IProcess
         var isFailedStart = hasFailed && world.Phase != Phase.Storm && world.Now - _started < ShortLife;
         _application.FailedStarts = isFailedStart ? _application.FailedStarts + 1 : 0;
         if (_application.FailedStarts == FailedStartsMax)
-            world.Checkers.Report("CrashLoop", $"{Name} has failed at its start {FailedStartsMax} times without a fault: {reason}");
+            world.Checkers.Report("CrashLoop", $"{Name} failed to start {FailedStartsMax} times with no fault injected: {reason}");
     }
 
     private Coroutine IdleCoroutine()

@@ -50,7 +50,7 @@ internal sealed class Coroutine : IDisposable
         if (!_isDisposed || ++_interruptions > InterruptionsMax)
             Switch(_yielded, _resumed);
         if (_isDisposed)
-            throw new ThreadInterruptedException($"The simulated world of {_process.Name} has ended.");
+            throw new ThreadInterruptedException($"The simulated world for {_process.Name} has ended.");
     }
 
     /// <summary>Ends the thread. The finally blocks of a suspended step run now, when they can no longer change the run.</summary>

@@ -6,7 +6,7 @@ namespace Quorate.Simulation.Applications;
 /// <remarks>Kestrel and leader services only log an exception, a task only keeps it, and a retry would then hide it.</remarks>
 internal sealed class ErrorWatch(ApplicationProcess process, ChaosApplication application)
 {
-    private const string Advice = "\nIf this exception is no bug, declare it with ExpectException.";
+    private const string Advice = "\nIf this exception is not a bug, declare it with ExpectException.";
 
     /// <summary>How long a call of an instance that was not up can make calls fail, by retries and along a chain of services.</summary>
     private static readonly TimeSpan EarlyCallAftermath = TimeSpan.FromSeconds(30);
@@ -33,8 +33,8 @@ internal sealed class ErrorWatch(ApplicationProcess process, ChaosApplication ap
         logger.Log(LogLevel.Critical, default, probe.Message, probe, static (text, _) => text);
         if (!probe.IsSeen)
             throw process.Refuse(
-                $"logs to {logger.GetType().Name}, where the test cannot see its errors. Let its container keep the ILoggerFactory and "
-                + "the ILogger<T> of its service collection");
+                $"logs to {logger.GetType().Name}, where the test cannot see its errors. Its container must keep the ILoggerFactory and "
+                + "the ILogger<T> from its service collection");
     }
 
     /// <summary>Judges an exception that is logged as an error.</summary>
@@ -47,9 +47,9 @@ internal sealed class ErrorWatch(ApplicationProcess process, ChaosApplication ap
         if (IsProgrammingError(problem))
             process.Computer.Fail(problem, Advice);
         else if (!Run.HasHadFault)
-            process.Computer.Fail(problem, $"\nIt has logged this error before any fault.{Advice}");
+            process.Computer.Fail(problem, $"\nIt logged this error before any fault was injected.{Advice}");
         else if (Run.TimeSinceStorm >= StormAftermath && !Causes(problem).Any(IsFailedCall))
-            process.Computer.Fail(problem, $"\nIt has logged this error after a minute of calm.{Advice}");
+            process.Computer.Fail(problem, $"\nIt logged this error after a minute without faults.{Advice}");
     }
 
     public void TaskFailed(Task task)

@@ -14,6 +14,6 @@ internal sealed class ServerErrorFilter(ApplicationProcess process) : IStartupFi
     {
         var problem = await ThrownExceptions.LastOf(() => next(context));
         if (problem is not null && context.Response.StatusCode == StatusCodes.Status500InternalServerError)
-            process.Logged(LogLevel.Error, problem, () => $"{context.Request.Method} {context.Request.Path} has ended with status 500.");
+            process.Logged(LogLevel.Error, problem, () => $"{context.Request.Method} {context.Request.Path} returned status 500.");
     }
 }

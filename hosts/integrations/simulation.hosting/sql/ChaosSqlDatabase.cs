@@ -6,13 +6,13 @@ using Microsoft.Data.Sqlite;
 namespace Quorate.Simulation;
 
 /// <summary>
-/// A real SQLite database behind a simulated network. It is empty when the world begins, and outlives the crashes of computers. An
-/// application uses it with Microsoft.Data.Sqlite, directly or through EF Core or Dapper. During a storm its statements can be late, be
-/// lost, or lose their answer.
+/// Represents a real SQLite database behind a simulated network. It starts out empty and survives machine crashes. Applications access it
+/// with Microsoft.Data.Sqlite, either directly or through EF Core or Dapper. During a storm, statements can be delayed or lost, and their
+/// responses can be lost.
 /// </summary>
 /// <remarks>
-/// The requirements of a resource cover the transactions that a <see cref="SqlFence"/> guards. Such a transaction counts for
-/// <see cref="ChaosResource.NeverTwoActors"/> when its guard is sent, and for the others when it commits.
+/// Resource requirements apply to transactions guarded by a <see cref="SqlFence"/>. <see cref="ChaosResource.NeverTwoActors"/> counts a
+/// transaction when its guard is sent; the other requirements count it when it commits.
 /// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "The end of the world releases the database.")]
 public sealed class ChaosSqlDatabase : ChaosResource
@@ -41,8 +41,9 @@ public sealed class ChaosSqlDatabase : ChaosResource
     }
 
     /// <summary>
-    /// The connection string for Microsoft.Data.Sqlite. The test can use it too: its own statements run at once, and see committed data
-    /// only. It can write until the first storm or calm begins. Later, an application may hold the only write lock.
+    /// Gets the connection string for Microsoft.Data.Sqlite. The test can also use it; the test's statements run immediately and see only
+    /// committed data. The test can write until the first storm or calm period begins. After that, an application may be holding the only
+    /// write lock.
     /// </summary>
     public string ConnectionString { get; }
 
@@ -65,8 +66,8 @@ public sealed class ChaosSqlDatabase : ChaosResource
 
     private string FilePath => Path.Combine(_folder.FullName, "database.db");
 
-    /// <summary>Returns the guarded transactions of one resource of the fence, such as an order or a partition.</summary>
-    /// <param name="key">The name that your code passes to <see cref="SqlFence.GuardAsync"/> as the resource.</param>
+    /// <summary>Returns the guarded transactions for a single fenced resource, such as an order or a partition.</summary>
+    /// <param name="key">The resource name that your code passes to <see cref="SqlFence.GuardAsync"/>.</param>
     public ChaosResource Key(string key)
     {
         ArgumentException.ThrowIfNullOrEmpty(key);
@@ -74,9 +75,9 @@ public sealed class ChaosSqlDatabase : ChaosResource
         return Run.ResourceOf(name, () => new ChaosResource(Run, name, comparesTokens: false, this));
     }
 
-    /// <summary>Runs a statement of the test on the committed data, and returns the first column of its rows.</summary>
+    /// <summary>Runs a statement against the committed data on behalf of the test, and returns the first column of each row.</summary>
     /// <typeparam name="T">The type of the column, such as <see cref="string"/> or <see cref="long"/>.</typeparam>
-    /// <exception cref="SqliteException">The statement has failed.</exception>
+    /// <exception cref="SqliteException">The statement failed.</exception>
     public IReadOnlyList<T> Query<T>(string sql)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(sql);
@@ -90,15 +91,15 @@ public sealed class ChaosSqlDatabase : ChaosResource
         return values;
     }
 
-    /// <summary>Creates the requirement that a query of the committed data finds no rows.</summary>
+    /// <summary>Creates a requirement that a query against the committed data returns no rows.</summary>
     /// <param name="name">The name of the requirement in reports.</param>
-    /// <param name="sql">The query. Its first column says what is wrong.</param>
+    /// <param name="sql">The query. Its first column describes the violation.</param>
     public Requirement NoRows(string name, string sql)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(sql);
         return Requirement.That(name, () => Query<object?>(sql) is [var first, ..] ? Describe(first) : null);
 
-        static string Describe(object? value) => string.Create(CultureInfo.InvariantCulture, $"{value ?? "The query has found a row."}");
+        static string Describe(object? value) => string.Create(CultureInfo.InvariantCulture, $"{value ?? "The query returned a row."}");
     }
 
     /// <summary>Returns the simulated database of a connection, or null if the connection leads to another one.</summary>

@@ -39,7 +39,7 @@ internal sealed class TransientSqlException(string message, int code) : SqliteEx
         new($"The connection to the database {database} was lost. The statement may have run.", raw.SQLITE_IOERR);
 
     public static TransientSqlException RolledBack(string database) =>
-        new($"The database {database} has rolled back this transaction after an error.", raw.SQLITE_ABORT);
+        new($"The database {database} rolled back this transaction after an error.", raw.SQLITE_ABORT);
 
     public static TransientSqlException Locked(string database) =>
         new($"The database {database} is locked: another transaction was open for the whole command timeout.", raw.SQLITE_BUSY);

@@ -163,7 +163,7 @@ internal sealed class SqlSession : IDisposable
         if (answer.Error is { } error)
             act.Remark = $": {error.Message}";
         else if (request.Loss == Loss.Answer)
-            act.Remark = ", but the answer was lost";
+            act.Remark = ", but the response was lost";
         if (guard is not null && act.IsAccepted)
             _guards[_database.Key(guard.Value.Resource)] = act;
         _database.Run.Acted(act.Who, act.Token ?? 0, act.What, $"{act.Who} sends {act.What} to {act.Resource}{act.Remark}");

@@ -25,7 +25,7 @@ internal static unsafe partial class SqliteClock
         *copy = *Find(name: 0);
         copy->Name = Marshal.StringToCoTaskMemUTF8(name);
         copy->CurrentTimeInt64 = &Read;
-        return Register(copy, isDefault: 0) == 0 ? name : throw new NotSupportedException("SQLite refuses a virtual file system.");
+        return Register(copy, isDefault: 0) == 0 ? name : throw new NotSupportedException("SQLite rejected a virtual file system.");
     }
 
     [UnmanagedCallersOnly]

@@ -57,7 +57,7 @@ internal sealed class SqliteHooks : HookGroup
         var database = ChaosSqlDatabase.Of(__instance);
         if (database is { IsDeleted: true })
         {
-            const string Advice = "Each run begins with an empty database, so leave out EnsureDeleted";
+            const string Advice = "Each run begins with an empty database, so remove EnsureDeleted";
             Refuse($"has deleted {database.Name}. {Advice}");
             throw new InvalidOperationException($"{database.Name} was deleted. {Advice}.");
         }
@@ -157,7 +157,7 @@ internal sealed class SqliteHooks : HookGroup
             return null;
         }
         if (process.IsOver)
-            throw new InvalidOperationException($"The process that uses {database.Name} has ended.");
+            throw new InvalidOperationException($"The process that uses {database.Name} has exited.");
         if (!process.Substitutes.TryGetValue(connection, out var client))
             client = process.Substitutes[connection] = new SqlClient(process, database, connection);
         return (SqlClient)client;

@@ -37,7 +37,7 @@ internal sealed record ChaosReport(int ExitCode, int Runs, List<string> Expected
         foreach (var finding in findings)
             yield return $"{finding.Title}. {finding.Detail}";
         yield return Format(first.Story);
-        yield return $"Seen in {first.Seen} of {first.Runs} runs. Repeat it with: --only {Quote(first.Plan)}";
+        yield return $"Seen in {first.Seen} of {first.Runs} runs. Reproduce with: --only {Quote(first.Plan)}";
         foreach (var plan in findings.SelectMany(static finding => finding.OtherPlans).Distinct())
             yield return $"Also seen with: {Quote(plan)}";
         if (first.WaitedSeconds is { } seconds)
@@ -45,7 +45,7 @@ internal sealed record ChaosReport(int ExitCode, int Runs, List<string> Expected
         foreach (var finding in findings)
             yield return $"Usual cause: {finding.UsualCause}";
         foreach (var output in first.Output)
-            yield return $"Last output of instance {output.Instance}:\n  {string.Join("\n  ", output.Lines)}";
+            yield return $"Last output from instance {output.Instance}:\n  {string.Join("\n  ", output.Lines)}";
         yield return "";
     }
 
@@ -57,14 +57,14 @@ internal sealed record ChaosReport(int ExitCode, int Runs, List<string> Expected
             yield return $"{plan.Outcome}: {Quote(plan.Plan)}. {plan.Reason}";
         if (SessionTimeout is var (asked, granted))
         {
-            yield return $"The program asked for a session timeout of {asked} s, and got {granted} s.";
+            yield return $"The program requested a session timeout of {asked} s and was granted {granted} s.";
             if (asked > granted && Findings.Count > 0)
-                yield return $"If it computes deadlines from its own value, repeat the plan with --session-timeout {asked}.";
+                yield return $"If it derives deadlines from the requested value, rerun the plan with --session-timeout {asked}.";
         }
         if (Expected.Count > 0)
             yield return $"Expected after each fault: {string.Join("; ", Expected)}.";
         else if (ExitCode == ChaosExit.Passed)
-            yield return "The program keeps no ephemeral and no watch for long, so little was checked. Give --acts.";
+            yield return "The program has no long-lived ephemerals or watches, so little was checked. Use --acts.";
         var outcomes = Plans.CountBy(static plan => plan.Outcome).OrderBy(static count => count.Key)
             .Select(static count => $"{count.Value} {$"{count.Key}".ToLowerInvariant()}");
         yield return $"{Count(Plans.Count, "plan")} in {Count(Runs, "run")}: {string.Join(", ", outcomes)}. {Conclusion()}";
@@ -76,9 +76,9 @@ internal sealed record ChaosReport(int ExitCode, int Runs, List<string> Expected
 
     private static IEnumerable<string> Describe(Expectation expected) => expected.Least
         .Select(static least => least.Key.Describe(least.Value))
-        .Concat(expected.RecurringQueues.Keys.Select(static shape => $"a moving queue in {shape}"))
+        .Concat(expected.RecurringQueues.Keys.Select(static shape => $"an advancing queue in {shape}"))
         .Concat(expected.MovingQueues.Except(expected.RecurringQueues.Keys).Select(static shape => $"no orphan in {shape}"))
-        .Concat(expected.Acts ? ["one instance at a time that acts"] : []);
+        .Concat(expected.Acts ? ["one instance acting at a time"] : []);
 
     private static List<ReportedFinding> Summarize(List<Trial> trials) =>
         [.. trials.SelectMany(static trial => trial.Confirmed).Distinct().Order().Select(kind => Summarize(kind, trials))];
@@ -99,10 +99,10 @@ internal sealed record ChaosReport(int ExitCode, int Runs, List<string> Expected
 
     private string Conclusion() => ExitCode switch
     {
-        ChaosExit.Passed when Notes.Count > 0 => $"Nothing was found, but see {Count(Notes.Count, "note")} above.",
-        ChaosExit.Passed => "Nothing was found.",
+        ChaosExit.Passed when Notes.Count > 0 => $"No problems found, but see {Count(Notes.Count, "note")} above.",
+        ChaosExit.Passed => "No problems found.",
         ChaosExit.Found => $"{Count(Findings.Count, "finding")}.",
-        ChaosExit.Undecided => "That is not a pass. On a busy machine, try fewer --jobs or a longer --session-timeout.",
+        ChaosExit.Undecided => "The result is inconclusive. On a busy machine, try fewer --jobs or a longer --session-timeout.",
         _ => $"Interrupted, with {Count(Findings.Count, "finding")} so far.",
     };
 }

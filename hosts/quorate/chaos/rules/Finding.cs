@@ -18,22 +18,22 @@ internal sealed record Finding(FindingKind Kind, string Detail)
 {
     public string Title => Kind switch
     {
-        FindingKind.TwoActed => "Two instances acted at once",
-        FindingKind.NobodyActs => "Nobody acts after the fault",
-        FindingKind.Orphan => "An orphan blocks a queue",
-        FindingKind.QueueAbandoned => "Nobody enters a queue any more",
-        FindingKind.EphemeralMissing => "An ephemeral did not come back",
-        _ => "A watch did not come back",
+        FindingKind.TwoActed => "Two instances acted at the same time",
+        FindingKind.NobodyActs => "No instance acts after the fault",
+        FindingKind.Orphan => "An orphaned znode blocks a queue",
+        FindingKind.QueueAbandoned => "A queue was abandoned",
+        FindingKind.EphemeralMissing => "An ephemeral was not recreated",
+        _ => "A watch was not restored",
     };
 
     public string UsualCause => Kind switch
     {
-        FindingKind.TwoActed => "The holder does not stop when its connection is lost, or works although it did not get the lock.",
-        FindingKind.NobodyActs => "An error has ended the thread that takes part in the election.",
-        FindingKind.Orphan => "After a lost reply or a lost delete, the program queues again and forgets its first znode.",
-        FindingKind.QueueAbandoned => "An error has ended the thread that takes the lock.",
+        FindingKind.TwoActed => "The holder keeps working after losing its connection, or works without having acquired the lock.",
+        FindingKind.NobodyActs => "An error killed the thread that runs the election.",
+        FindingKind.Orphan => "After a lost reply or a lost delete, the program rejoins the queue and leaves its first znode behind.",
+        FindingKind.QueueAbandoned => "An error killed the thread that acquires the lock.",
         FindingKind.EphemeralMissing =>
-            "The program does not register in its new session, or takes the znode of its old session for its own.",
-        _ => "The program does not set the watch again in its new session, or after it has fired.",
+            "The program does not register again in its new session, or mistakes the old session's znode for its own.",
+        _ => "The program does not set the watch again in its new session, or after the watch fires.",
     };
 }

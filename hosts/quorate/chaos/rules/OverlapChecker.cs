@@ -51,7 +51,7 @@ internal sealed class OverlapChecker
             actor.EndTurn();
         actor.HoldLatestClaim();
         if (actor.Rival is { } rival && rival.At < act.NotBefore)
-            Finding ??= new(FindingKind.TwoActed, $"Instance {act.Instance} still acted after instance {rival.Instance} had taken over.");
+            Finding ??= new(FindingKind.TwoActed, $"Instance {act.Instance} kept acting after instance {rival.Instance} took over.");
         actor.FirstAct ??= act;
         foreach (var other in _contenders.Values.Where(other => other != actor && other.FirstAct?.At < act.NotBefore))
             other.Meet(act);

@@ -43,7 +43,7 @@ internal sealed class Recovery(Expectation expected, TimeSpan window, TimeSpan p
         var hasActed = lastAct >= since;
         List<Finding> stalls = [];
         if (expected.Acts && !hasActed)
-            stalls.Add(new(FindingKind.NobodyActs, "No instance prints the line of --acts any more."));
+            stalls.Add(new(FindingKind.NobodyActs, "No instance prints a line matching --acts anymore."));
         stalls.AddRange(Orphans(samples));
         // Either of those already explains why nobody enters a queue.
         if (stalls.Count == 0)
@@ -74,7 +74,7 @@ internal sealed class Recovery(Expectation expected, TimeSpan window, TimeSpan p
             if (most < least)
                 yield return new(
                     holding.Watch is null ? FindingKind.EphemeralMissing : FindingKind.WatchMissing,
-                    $"The run ends with {holding.Describe(most)}. Without a fault it has {least}.");
+                    $"The run ended with {holding.Describe(most)}, compared with {least} without a fault.");
         }
     }
 
@@ -90,11 +90,11 @@ internal sealed class Recovery(Expectation expected, TimeSpan window, TimeSpan p
             // An owner that waits with a timeout leaves the queue now and then.
             var surplus = samples.Count(sample =>
                 sample.Ephemerals.Count(each => each.Instance == first.Instance && Shapes.Parent(each.Path) == parent) > usual);
-            var orphan = $"{first.Path} of instance {first.Instance}";
+            var orphan = $"{first.Path} (owned by instance {first.Instance})";
             if (Shapes.IsSequential(first.Path) && surplus * 3 > samples.Count)
-                yield return new(FindingKind.Orphan, $"{orphan} stays first, and its owner waits behind it.");
+                yield return new(FindingKind.Orphan, $"{orphan} is stuck at the head of the queue, and its owner is waiting behind it.");
             else if (expected.MovingQueues.Contains(Shapes.Of(parent)))
-                yield return new(FindingKind.Orphan, $"{orphan} stays. Without a fault, none stays there.");
+                yield return new(FindingKind.Orphan, $"{orphan} was left behind. Without a fault, no znode remains there.");
         }
     }
 }

@@ -94,7 +94,7 @@ internal readonly record struct Holding(WatcherType? Watch, string Shape)
     {
         if (Watch is null)
             return $"{count} {(count == 1 ? "ephemeral" : "ephemerals")} in {Shape}";
-        var watchers = count == 1 ? "1 instance that watches" : $"{count} instances that watch";
+        var watchers = count == 1 ? "1 instance watching" : $"{count} instances watching";
         return $"{watchers} {Target}";
     }
 }

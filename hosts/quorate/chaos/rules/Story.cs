@@ -28,7 +28,7 @@ internal static partial class Story
         if (lines.Count <= LinesMax)
             return lines;
         const int half = LinesMax / 2;
-        return [.. lines[..half], new(lines[half].Seconds, 0, $"({lines.Count - LinesMax + 1} lines left out)"), .. lines[^(half - 1)..]];
+        return [.. lines[..half], new(lines[half].Seconds, 0, $"({lines.Count - LinesMax + 1} lines omitted)"), .. lines[^(half - 1)..]];
     }
 
     /// <summary>Shortens the random parts of a path, which would fill the line.</summary>
@@ -76,22 +76,22 @@ internal static partial class Story
     private static string? TextOf(RunEvent happened) => happened switch
     {
         RunEvent.Started => "starts",
-        RunEvent.Exited exit => $"exits with {exit.Code}: {exit.LastLine}".TrimEnd(':', ' '),
-        RunEvent.Killed { IsForGood: true } => "is stopped for good, and its sessions are closed",
-        RunEvent.Killed => "FAULT: is killed, and its sessions live on",
+        RunEvent.Exited exit => $"exits with code {exit.Code}: {exit.LastLine}".TrimEnd(':', ' '),
+        RunEvent.Killed { IsForGood: true } => "is stopped permanently, and its sessions are closed",
+        RunEvent.Killed => "FAULT: is killed, but its sessions stay open",
         RunEvent.Acted act => $"acts: {Abridge(act.Line)}",
         RunEvent.Connected { IsResumed: true } => "resumes its session",
         RunEvent.Connected => "opens a new session",
         RunEvent.Refused => "learns that its session has expired",
-        RunEvent.RequestLost { Request: var request } => $"FAULT: {request.Name} {request.Path} is lost, and the connection breaks",
-        RunEvent.Answered { IsLost: true } answer => $"FAULT: {TextOf(answer)}, but the connection breaks before the reply",
+        RunEvent.RequestLost { Request: var request } => $"FAULT: {request.Name} {request.Path} is lost, and the connection drops",
+        RunEvent.Answered { IsLost: true } answer => $"FAULT: {TextOf(answer)}, but the connection drops before the reply",
         RunEvent.Answered { Request.Path: ['/', ..] path } answer when IsNotable(answer) && !Shapes.IsSystem(path) => TextOf(answer),
         RunEvent.Notified notified => $"is notified: {notified.Change} {notified.Path}",
         RunEvent.Vanished vanished => $"loses {vanished.Path} with its session",
-        RunEvent.FaultBegan { Fault: FaultType.Outage } => "FAULT: no server answers",
+        RunEvent.FaultBegan { Fault: FaultType.Outage } => "FAULT: all servers stop responding",
         RunEvent.FaultBegan { Fault: FaultType.Rewrite } => "FAULT: the watched znodes are rewritten with the same data",
         RunEvent.FaultBegan => "FAULT: its network goes silent",
-        RunEvent.FaultEnded { Fault: FaultType.Outage } => "the servers are back, and give each session a new timeout",
+        RunEvent.FaultEnded { Fault: FaultType.Outage } => "the servers are back and reset all session timeouts",
         RunEvent.FaultEnded => "its network is back",
         _ => null,
     };

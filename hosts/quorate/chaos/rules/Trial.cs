@@ -63,8 +63,8 @@ internal sealed class Trial(Plan plan, bool isExcluded = false)
     public string? Reason => Outcome switch
     {
         TrialOutcome.Passed or TrialOutcome.Failed => null,
-        TrialOutcome.Skipped when isExcluded => "It is excluded by --skip.",
-        TrialOutcome.Skipped when plan == Plan.Rewrite => "No watched znode exists and can be written.",
+        TrialOutcome.Skipped when isExcluded => "Excluded by --skip.",
+        TrialOutcome.Skipped when plan == Plan.Rewrite => "None of the watched znodes exists and is writable.",
         TrialOutcome.Skipped => "The program did not send that request.",
         _ when Counted is [{ Findings: [var finding, ..] }, ..] =>
             $"In 1 of {Counted.Count} undisturbed runs: {finding.Title}. {finding.Detail}",

@@ -134,7 +134,7 @@ internal sealed class Chroot(string root)
                 or OpCode.GetAllChildrenNumber:
                 break;
             default:
-                throw new InvalidDataException(op == OpCode.Reconfig ? "a reconfig" : $"a request of the unknown type {(int)op}");
+                throw new InvalidDataException(op == OpCode.Reconfig ? "a reconfig" : $"a request of unknown type {(int)op}");
         }
         return new(op, path);
     }

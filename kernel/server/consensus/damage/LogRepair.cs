@@ -3,7 +3,7 @@ using Quorate.Kernel.Storage;
 namespace Quorate.Kernel.Consensus;
 
 /// <summary>
-/// What this member may have lost of its log, and which members it helps with their repair (docs/design.md#damaged-members).
+/// What this member may have lost of its log, and which members it helps with their repair (docs/design.md#corrupt-members).
 /// </summary>
 internal sealed class LogRepair(EntryLog log, SeededRandom random)
 {

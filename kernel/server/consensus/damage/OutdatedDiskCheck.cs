@@ -61,8 +61,8 @@ internal sealed class OutdatedDiskCheck(Settings settings, EntryLog log, ITrace 
             return false;
         trace.Log(LogSeverity.Warning, 0,
             $"Member {peer.Id} had acknowledged entry {peer.Acknowledged.LastCommitted.Index}, but its log ends at entry {end}: "
-            + "its disk was reset to an older copy. Its votes and acknowledgements are ignored. "
-            + $"Start it on an empty data folder, then accept it: quorate members replace {peer.Id}");
+            + "its disk was rolled back to an older copy. Its votes and acknowledgements are ignored. "
+            + $"Start it with an empty data directory, then readmit it: quorate members replace {peer.Id}");
         return true;
     }
 
@@ -91,7 +91,7 @@ internal sealed class OutdatedDiskCheck(Settings settings, EntryLog log, ITrace 
         if (now < _nextUnprovedWarningAt)
             return;
         _nextUnprovedWarningAt = now + UnprovedWarningInterval;
-        trace.Log(LogSeverity.Warning, 0, $"Member {from} claims that this member had acknowledged entry {index}, which its log lacks, "
-            + $"but has no proof. This member continues. Check member {from}: it is faulty, or another program uses its id.");
+        trace.Log(LogSeverity.Warning, 0, $"Member {from} claims that this member had acknowledged entry {index}, which is not in its log, "
+            + $"but offers no proof. Continuing. Check member {from}: it is faulty, or another process is using its id.");
     }
 }

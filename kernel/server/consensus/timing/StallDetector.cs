@@ -62,7 +62,7 @@ internal sealed class StallDetector(PeerTracker peers, AdaptiveTimeout timeout, 
         if (MayMajorityFlush(peers.Membership.VoterSpan) && MayMajorityFlush(peers.Membership.OutgoingSpan))
             return;
         if (_disksStalledAt <= _uncommittedSince)
-            trace.Log(LogSeverity.Warning, 0, "Writes wait for slow disks, which another leader would need too. Check the storage.");
+            trace.Log(LogSeverity.Warning, 0, "Writes are waiting for slow disks; a leader change would not help. Check the storage.");
         _disksStalledAt = through;
 
         bool MayMajorityFlush(ReadOnlySpan<Member> voters)

@@ -89,10 +89,10 @@ internal sealed class PeerTracker(ServerId self, Limits limits, ITrace trace)
         if (Links.HasWarned(from))
             return null;
         if (peer is null)
-            Links.Warn(from, $"Server {from} is not a member of the ensemble. Its votes and acknowledgements are ignored.");
+            Links.Warn(from, $"Server {from} is not a member of the cluster. Its votes and acknowledgements are ignored.");
         else
-            Links.Warn(from, $"Member {from} has another data folder than when it joined. Its votes and acknowledgements are ignored. "
-                + $"If its disk was lost, accept the new one: quorate members replace {from}");
+            Links.Warn(from, $"Member {from} has a different data directory than it joined with. Its votes and acknowledgements "
+                + $"are ignored. If its disk was lost, accept the new one: quorate members replace {from}");
         return null;
     }
 

@@ -17,34 +17,34 @@ internal static class Metrics
     [
         Gauge("ephemerals_count", "quorate.znodes.ephemeral", "Ephemeral znodes.", view => view.EphemeralCount),
         // The host counts connections itself, from the moment when it accepts them.
-        Gauge("num_alive_connections", null, "Open connections of clients.", view => view.ConnectionCount),
-        Gauge("outstanding_requests", "quorate.requests.outstanding", "Requests without a reply.", view => view.OutstandingRequests),
+        Gauge("num_alive_connections", null, "Open client connections.", view => view.ConnectionCount),
+        Gauge("outstanding_requests", "quorate.requests.outstanding", "Requests awaiting a reply.", view => view.OutstandingRequests),
         Gauge("znode_count", "quorate.znodes", "Znodes; the root counts twice.", view => view.ZnodeCount + FourLetterWords.RootAliases),
         Gauge("global_sessions", "quorate.sessions", "Open sessions.", view => view.SessionCount),
-        Gauge("local_sessions", null, "Sessions that only one member knows. There are none.", _ => 0),
+        Gauge("local_sessions", null, "Sessions known to only one member. Always zero.", _ => 0),
         Gauge("watch_count", "quorate.watches", "Data watches and child watches.", view => view.WatchCount),
         Gauge("approximate_data_size", "quorate.znodes.size", "Size of all paths and data.", view => view.ApproximateDataSize, "By"),
-        Gauge("client_memory_bytes", "quorate.clients.memory.used", "Memory of connections, watches, requests and replies.",
+        Gauge("client_memory_bytes", "quorate.clients.memory.used", "Memory used by connections, watches, requests and replies.",
             view => view.ClientMemory.Used, "By", isOwn: true),
-        Gauge("client_memory_lasting_bytes", "quorate.clients.memory.lasting", "Memory of connections and watches.",
+        Gauge("client_memory_lasting_bytes", "quorate.clients.memory.lasting", "Memory used by connections and watches.",
             view => view.ClientMemory.Lasting, "By", isOwn: true),
-        Gauge("client_memory_limit_bytes", "quorate.clients.memory.limit", "Memory of connections and watches at which more are refused.",
+        Gauge("client_memory_limit_bytes", "quorate.clients.memory.limit", "Memory limit for admitting connections and watches.",
             view => view.ClientMemory.Limit, "By", isOwn: true),
         Gauge("uptime", "quorate.uptime", "Time since the server started.", view => Milliseconds(view.Uptime), "ms"),
-        new(MetricKind.Ratio, "connection_drop_probability", null, "Share of connections refused at random. It is zero.", null, _ => new()),
+        new(MetricKind.Ratio, "connection_drop_probability", null, "Share of connections dropped at random. Always 0.", null, _ => new()),
 
         // A server with such an error stops.
         new(
-            MetricKind.Counter, "unrecoverable_error_count", null, "Errors after which a server cannot continue. There are none.", null,
+            MetricKind.Counter, "unrecoverable_error_count", null, "Unrecoverable errors. Always zero.", null,
             _ => new()),
 
-        Member("quorum_size", "quorate.voters", "Members that elect and commit.", ensemble => ensemble.Voters),
-        Member("term", "quorate.term", "The newest term that the member knows.", ensemble => ensemble.Term.Value, isOwn: true),
+        Member("quorum_size", "quorate.voters", "Voting members.", ensemble => ensemble.Voters),
+        Member("term", "quorate.term", "The latest term known to the member.", ensemble => ensemble.Term.Value, isOwn: true),
         Member(
-            "log_lag", "quorate.log.lag", "Entries that the member or its slowest follower lacks.", ensemble => (long)ensemble.Lag,
+            "log_lag", "quorate.log.lag", "Lag of the member or its slowest follower, in entries.", ensemble => (long)ensemble.Lag,
             isOwn: true),
         new(
-            MetricKind.Counter, "confirmation_rounds", "quorate.confirmations", "Confirmations of the leader for clients of the member.",
+            MetricKind.Counter, "confirmation_rounds", "quorate.confirmations", "Leadership confirmations for this member's clients.",
             null, view => view.Ensemble is { } ensemble ? new((long)ensemble.Rounds) : null)
         {
             IsOwn = true,
@@ -53,23 +53,23 @@ internal static class Metrics
             "election_timeout_ms", "quorate.election.timeout", "The current election timeout.",
             ensemble => Milliseconds(ensemble.ElectionTimeout), "ms", isOwn: true),
         Autopilot(
-            "autopilot_replaced_disks", "quorate.autopilot.replaced", "New disks that the autopilot has accepted for the present members.",
+            "autopilot_replaced_disks", "quorate.autopilot.replaced", "New disks that autopilot has accepted for the current members.",
             view => view.ReplacedDisks),
         Autopilot(
-            "autopilot_pending_members", "quorate.autopilot.pending", "Differences between the members and the file of this member.",
+            "autopilot_pending_members", "quorate.autopilot.pending", "Differences between the membership and this member's file.",
             view => view.PendingMembers),
         Member("learners", "quorate.followers", "The leader's followers and observers.", ensemble => ensemble.Followers, onlyLeader: true),
         Member(
-            "synced_followers", "quorate.followers.synced", "Other voters that keep up with the commits.",
+            "synced_followers", "quorate.followers.synced", "Other voters that are in sync.",
             ensemble => ensemble.SyncedFollowers, onlyLeader: true),
         Member(
-            "synced_observers", "quorate.observers.synced", "Observers that keep up with the commits.",
+            "synced_observers", "quorate.observers.synced", "Observers that are in sync.",
             ensemble => ensemble.SyncedObservers, onlyLeader: true),
         Member(
-            "synced_non_voting_followers", "quorate.non_members.synced", "Servers that keep up with the commits and are not members.",
+            "synced_non_voting_followers", "quorate.non_members.synced", "Servers that are in sync but are not members.",
             ensemble => ensemble.SyncedNonMembers, onlyLeader: true),
         Member(
-            "pending_syncs", "quorate.syncs.pending", "Confirmations of the leader for which syncs and pings of clients wait.",
+            "pending_syncs", "quorate.syncs.pending", "Leadership confirmations that client syncs and pings are waiting for.",
             ensemble => ensemble.PendingSyncs, onlyLeader: true),
         Member(
             "leader_uptime", "quorate.leader.uptime", "Time since the leader was elected.",
@@ -81,57 +81,57 @@ internal static class Metrics
         Counter(
             "bytes_received_count", "quorate.packets.received.size", "Bytes received from clients.", all => ref all.BytesReceived, "By"),
         Counter("response_bytes", "quorate.packets.sent.size", "Bytes sent to clients.", all => ref all.BytesSent, "By"),
-        Sizes("client_response_size", "quorate.replies.size", "Size of a reply's body.", all => ref all.ResponseSize),
+        Sizes("client_response_size", "quorate.replies.size", "Reply body size.", all => ref all.ResponseSize),
         Counter("connection_request_count", "quorate.handshakes", "ConnectRequests received.", all => ref all.ConnectRequests),
         Counter(
             "connection_rejected", "quorate.connections.rejected", "Connections rejected because of a limit.",
             all => ref all.ConnectionsRejected),
         Counter(
-            "connection_drop_count", "quorate.connections.lost", "Connections that ended while their session was open.",
+            "connection_drop_count", "quorate.connections.lost", "Connections lost while their session was open.",
             all => ref all.ConnectionsLost),
         Counter(
             "sessionless_connections_expired", "quorate.handshakes.expired", "Connections closed because their handshake timed out.",
             all => ref all.HandshakesExpired),
         Gauge(
-            "admission_queue_delay_ms", "quorate.admission.delay", "The longest present wait of a new connection.",
+            "admission_queue_delay_ms", "quorate.admission.delay", "Longest current wait among new connections.",
             view => Milliseconds(view.Statistics.Admission.QueueDelay), "ms", isOwn: true),
         Gauge(
-            "admission_waiting_connections", "quorate.admission.waiting", "New connections that wait for their turn.",
+            "admission_waiting_connections", "quorate.admission.waiting", "New connections waiting for admission.",
             view => view.Statistics.Admission.Waiting, isOwn: true),
         Counter(
             "admission_abandoned_connections", "quorate.admission.abandoned", "New connections whose clients gave up waiting.",
             all => ref all.ConnectionsAbandoned, isOwn: true),
         Gauge(
-            "state_used_bytes", "quorate.state.used", "What the tree counts against its budget.",
+            "state_used_bytes", "quorate.state.used", "Tree memory counted against the budget.",
             view => view.StateSize.StateBytes, "By", isOwn: true),
         Limit("state_limit_bytes", "quorate.state.limit", "quorate.maxStateBytes", limits => limits.StateBytes, "By"),
         Limit("data_limit_bytes", "quorate.data.limit", "quorate.maxDataBytes", limits => limits.DataBytes, "By"),
         Limit("znodes_limit", "quorate.znodes.limit", "quorate.maxZnodes", limits => limits.Znodes),
         Limit("sessions_limit", "quorate.sessions.limit", "quorate.maxSessions", limits => limits.Sessions),
         Counter("stale_sessions_expired", "quorate.sessions.expired", "Sessions expired by this leader.", all => ref all.SessionsExpired),
-        Counter("auth_failed_count", "quorate.auth.failures", "Auth packets that failed.", all => ref all.AuthFailures),
-        Gauge("throttled_ops", null, "Requests delayed by ZooKeeper's throttling. There are none.", _ => 0),
+        Counter("auth_failed_count", "quorate.auth.failures", "Failed auth packets.", all => ref all.AuthFailures),
+        Gauge("throttled_ops", null, "Requests delayed by ZooKeeper's throttling. Always zero.", _ => 0),
         Counter("outstanding_changes_queued", null, "The same as proposal_count.", all => ref all.Proposals),
         Counter("proposal_count", "quorate.log.proposals", "Entries proposed by this member.", all => ref all.Proposals),
         Counter("commit_count", "quorate.log.commits", "Entries applied by this member.", all => ref all.Commits),
         new(
-            MetricKind.Counter, "diff_count", "quorate.syncs.diff", "Followers that caught up with this member by entries alone.", null,
+            MetricKind.Counter, "diff_count", "quorate.syncs.diff", "Followers that caught up using only this member's log.", null,
             view => new(view.Ensemble?.Syncs.Diff ?? 0)),
         new(
-            MetricKind.Counter, "snap_count", "quorate.syncs.snapshot", "Followers that caught up with this member by a snapshot.", null,
+            MetricKind.Counter, "snap_count", "quorate.syncs.snapshot", "Followers that caught up from this member's snapshot.", null,
             view => new(view.Ensemble?.Syncs.Snapshot ?? 0)),
         Counter("looking_count", "quorate.elections.begun", "Times that the member was left without a leader.", all => ref all.LeadersLost),
         Counter(
             "connection_revalidate_count", "quorate.handshakes.resumed", "ConnectRequests for an existing session.",
             all => ref all.ResumeRequests),
         Counter(
-            "revalidate_count", "quorate.handshakes.forwarded", "ConnectRequests for an existing session that followers passed on.",
+            "revalidate_count", "quorate.handshakes.forwarded", "ConnectRequests for an existing session forwarded by followers.",
             all => ref all.ForwardedResumes),
         Sizes("proposal_size", "quorate.log.proposals.size", "Size of a proposed entry.", all => ref all.ProposalSize, onlyLeader: true),
 
         Summary("readlatency", "quorate.reads", "Reads, from arrival to reply; 0 if a read does not have to wait.", all => all.Reads),
         Summary("updatelatency", "quorate.updates", "Writes, from arrival to reply.", all => all.Updates),
-        Summary("fsynctime", "quorate.flushes", "Flushes of the journal, from request to completion.", all => all.Flushes),
+        Summary("fsynctime", "quorate.flushes", "Journal flushes (fsync), from request to completion.", all => all.Flushes),
         Summary("snapshottime", "quorate.snapshots", "Snapshots, from first to last byte.", all => all.SnapshotTimes),
         Summary("election_time", "quorate.elections", "Elections, from the loss of the leader to the next one.", all => all.Elections),
     ];
@@ -159,7 +159,7 @@ internal static class Metrics
     /// <summary>Creates the row of a limit on the state. It has no value until a leader has set the limits.</summary>
     private static Metric Limit(string name, string instrument, string key, Func<StateSize, long> read, string? unit = null) =>
         new(
-            MetricKind.Gauge, name, instrument, $"The value of {key} that the leader has set.", unit,
+            MetricKind.Gauge, name, instrument, $"The value of {key} set by the leader.", unit,
             view => view.StateLimits == default ? null : new(read(view.StateLimits)))
         {
             IsOwn = true,

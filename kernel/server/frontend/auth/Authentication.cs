@@ -35,7 +35,7 @@ internal sealed class Authentication(
         var request = AuthRequest.Read(ref reader);
         if (reader.Failed)
         {
-            connections.Refuse(connection, "an auth packet that cannot be read", effects);
+            connections.Refuse(connection, "malformed auth packet", effects);
             return;
         }
         if (request.Scheme.SequenceEqual(Schemes.Ensemble) && _ensembleNames is not null)
@@ -46,7 +46,7 @@ internal sealed class Authentication(
             else
             {
                 audit.Authenticated(connection, connection.Identities, request.Scheme, ErrorCode.AuthFailed);
-                connections.Refuse(connection, "it asked for another ensemble", effects);
+                connections.Refuse(connection, "it requested a different cluster", effects);
             }
             return;
         }
@@ -55,7 +55,7 @@ internal sealed class Authentication(
         var succeeded = _providers.TryAuthenticate(request.Scheme, request.Credentials, connection.Identities, new(_proven), isHashed);
         var isListed = isHashed && AuthPackets.IsListed(record);
         var isUnlistedDigest = request.Scheme.SequenceEqual(Schemes.Digest) && !isListed;
-        var fault = succeeded ? FaultOfProvenIdentities(connection, isUnlistedDigest) : "its auth packet failed";
+        var fault = succeeded ? FaultOfProvenIdentities(connection, isUnlistedDigest) : "its auth packet was rejected";
         if (fault is not null)
         {
             statistics.AuthFailures++;
@@ -79,9 +79,9 @@ internal sealed class Authentication(
         var reader = new JuteReader(record);
         reader.Buffer(out _);
         if (reader.Failed)
-            connections.Refuse(connection, "a sasl packet that cannot be read", effects);
+            connections.Refuse(connection, "malformed SASL packet", effects);
         else if (connection.Login.IsSaslOver)
-            RefuseSasl(connection, xid, "it insists on SASL, which is not configured (java.security.auth.login.config)", effects);
+            RefuseSasl(connection, xid, "it requires SASL, which is not configured (java.security.auth.login.config)", effects);
         else
             ReplyToken(connection, xid, ErrorCode.Ok, default, effects);
     }
@@ -106,7 +106,7 @@ internal sealed class Authentication(
     {
         audit.Refused(connection, header.Op, record, ErrorCode.SessionClosedRequireSaslAuth);
         var key = settings.RequiresVerifiedIdentity ? "quorate.closed" : "enforce.auth.schemes";
-        var fault = $"a request before authentication ({key})";
+        var fault = $"it sent a request before authentication ({key})";
         Refuse(connection, header.Xid, ErrorCode.SessionClosedRequireSaslAuth, fault, effects);
     }
 
@@ -116,7 +116,7 @@ internal sealed class Authentication(
         if (_proven.Length > limits.IdentityBytes)
             return TooManyIdentities;
         if (isUnlistedDigest && LacksVerifiedIdentity(connection, new(_proven.Written)))
-            return "its digest has a wrong password, or a user that is not in quorate.digestFile (quorate.closed)";
+            return "its digest has the wrong password or a user that is not in quorate.digestFile (quorate.closed)";
         return null;
     }
 
@@ -145,7 +145,7 @@ internal sealed class Authentication(
         return false;
     }
 
-    private string TooManyIdentities => $"its identities take more than {limits.IdentityBytes} bytes (quorate.maxIdentityBytes)";
+    private string TooManyIdentities => $"its identities exceed {limits.IdentityBytes} bytes (quorate.maxIdentityBytes)";
 
     private bool IsThisEnsemble(ReadOnlySpan<byte> name)
     {
@@ -177,7 +177,7 @@ internal sealed class Authentication(
             return;
         connection.Login.CountPacket();
         if (connection.Login.Packets > LoginPacketsMax)
-            connections.Refuse(connection, $"it has not authenticated after {LoginPacketsMax} auth and sasl packets", effects);
+            connections.Refuse(connection, $"it has not authenticated after {LoginPacketsMax} auth and SASL packets", effects);
     }
 
     private bool TryAddSasl(Connection connection, ReadOnlySpan<byte> identity)
@@ -195,7 +195,7 @@ internal sealed class Authentication(
     private void SaslFailed(Connection connection, in SaslStep step, Effects effects)
     {
         statistics.AuthFailures++;
-        var fault = step.Fault.IsEmpty ? "the client has begun another exchange" : Encoding.UTF8.GetString(step.Fault);
+        var fault = step.Fault.IsEmpty ? "the client started another exchange" : Encoding.UTF8.GetString(step.Fault);
         if (!_toleratesFailedSasl || connection.Login.IsSaslOver)   // a second failure is not tolerated: kazoo would go on without end
         {
             RefuseSasl(connection, step.Xid, $"SASL failed: {fault}", effects, step.Identity);
@@ -203,7 +203,7 @@ internal sealed class Authentication(
         }
         audit.SaslFailed(connection, step.Identity);
         var client = Encoding.UTF8.GetString(connection.Endpoint);
-        connections.Log(connection, $"SASL failed for {client}, which is served all the same (allowSaslFailedClients): {fault}.");
+        connections.Log(connection, $"SASL failed for {client}, which is served anyway (allowSaslFailedClients): {fault}.");
         ReplyToken(connection, step.Xid, ErrorCode.Ok, default, effects);
     }
 

@@ -116,5 +116,5 @@ internal sealed class AuthenticationProviders
 
     private static string Algorithm(string name) => name is "SHA1" or "SHA256" or "SHA512"
         ? name
-        : throw new ArgumentException($"DigestAlgorithm is '{name}'; allowed are SHA1, SHA256 and SHA512.");
+        : throw new ArgumentException($"DigestAlgorithm is '{name}'; expected SHA1, SHA256 or SHA512.");
 }

@@ -1,9 +1,11 @@
 namespace Quorate.Kernel;
 
-/// <summary>A connection's origin and the identities that the host verified: the content of <see cref="InputKind.ClientOpened"/>.</summary>
+/// <summary>
+/// Represents a connection's origin and the identities that the host verified: the content of <see cref="InputKind.ClientOpened"/>.
+/// </summary>
 /// <remarks>
-/// Encoded as two ustrings and the identities: the address with port for display (127.0.0.1:45446), the address alone for the ip scheme,
-/// then what TLS proved (x509). The kernel adds the ip identity itself.
+/// Encoded as two ustrings followed by the identities: the address and port for display (127.0.0.1:45446), the bare address for the ip
+/// scheme, and then any identities verified by TLS (x509). The kernel adds the ip identity itself.
 /// </remarks>
 public readonly ref struct ClientOrigin
 {

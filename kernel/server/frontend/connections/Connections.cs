@@ -70,7 +70,7 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
         if (Count == limits.Connections)
         {
             statistics.ConnectionsRejected++;
-            trace.Log(LogSeverity.Warning, id.Value, $"Refused a connection: the limit of {Count} connections is reached (maxCnxns).");
+            trace.Log(LogSeverity.Warning, id.Value, $"Rejected a connection: reached the limit of {Count} connections (maxCnxns).");
             return null;
         }
         if (_freeSlots.Count == 0)
@@ -103,7 +103,7 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
         {
             if (_slots[slot]!.State == ConnectionState.ReadOnly)
             {
-                Refuse(_slots[slot]!, "it sent nothing for its session timeout", effects);
+                Refuse(_slots[slot]!, "it sent nothing within its session timeout", effects);
                 continue;
             }
             statistics.HandshakesExpired++;
@@ -133,7 +133,7 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
     {
         if (connection.IsGone)
             return;
-        Log(connection, $"Closed the connection of {Encoding.UTF8.GetString(connection.Endpoint)}: {fault}.");
+        Log(connection, $"Closed the connection from {Encoding.UTF8.GetString(connection.Endpoint)}: {fault}.");
         Close(connection, effects);
     }
 
@@ -146,7 +146,7 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
         if (limit == default || !connection.TryMarkLogged(limit))
             return;
         trace.Log(LogSeverity.Warning, connection.Id.Value,
-            $"A request of {Encoding.UTF8.GetString(connection.Endpoint)} exceeds {limit.Name} ({limit.Value}), and is refused "
+            $"A request from {Encoding.UTF8.GetString(connection.Endpoint)} exceeds {limit.Name} ({limit.Value}) and was rejected "
             + "in whole or in part (hosts/docs/reference/limits.md).");
     }
 
@@ -316,8 +316,8 @@ internal sealed class Connections(Settings settings, Limits limits, WatchTable w
         for (var least = largest; BufferBytes > wanted; least /= 2)
             for (var slot = 0; slot < _slots.Count && BufferBytes > wanted; slot++)
                 if (_slots[slot] is { } connection && connection.Traffic.BufferBytes >= least)
-                    Refuse(connection, $"the unanswered requests of all clients take more than {wanted} bytes, "
-                        + "and it has the most (quorate.maxClientBytes)", effects);
+                    Refuse(connection, $"pending requests from all clients exceed {wanted} bytes, "
+                        + "and this client has the most (quorate.maxClientBytes)", effects);
     }
 
     /// <summary>Names the address of a session again, because the log may have omitted or rotated away the first line.</summary>

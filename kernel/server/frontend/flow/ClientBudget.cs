@@ -97,7 +97,7 @@ internal sealed class ClientBudget(
             claim = Claim.ClosedSession;
         if (TryMakeRoom(connection, claim, needed, effects))
             return true;
-        connections.Refuse(connection, $"the memory for clients is full ({Key})", effects);
+        connections.Refuse(connection, $"client memory is full ({Key})", effects);
         return false;
     }
 
@@ -126,7 +126,7 @@ internal sealed class ClientBudget(
             return true;
         var added = Math.Min(bytes, connection.Watches.AddedBytes + WatchTable.BytesFor(path.Length));
         RememberClosed(connection.Session, needed: added + added / 4);   // with the rounding of the blocks for paths
-        connections.Refuse(connection, $"the memory for clients has no room for its watches ({Key})", effects);
+        connections.Refuse(connection, $"there is not enough client memory for its watches ({Key})", effects);
         return false;
     }
 
@@ -152,7 +152,7 @@ internal sealed class ClientBudget(
             if (FindLargestWatcher(above: DisplacesAbove(asking, bytes)) is not { } largest)
                 return false;
             RememberClosed(largest.Session, needed: 0);
-            connections.Refuse(largest, $"the memory for clients is full, and it has the most watches ({Key})", effects);
+            connections.Refuse(largest, $"client memory is full, and this client has the most watches ({Key})", effects);
         }
         while (watches.CanShrink && !Fits(Claim.Overhead, bytes + watches.FreeBytes))
             watches.Shrink();

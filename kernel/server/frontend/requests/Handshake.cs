@@ -33,7 +33,7 @@ internal sealed class Handshake(
             context.Proposer.ClientIsAhead(request.LastZxidSeen);
             // No reply: the client tries another server, or this server again.
             connections.Refuse(
-                connection, $"it has seen zxid {request.LastZxidSeen}, this server has only {context.Machine.Zxid}", effects);
+                connection, $"it has seen zxid {request.LastZxidSeen}, but this server is only at {context.Machine.Zxid}", effects);
             return;
         }
         context.Statistics.ConnectRequests++;

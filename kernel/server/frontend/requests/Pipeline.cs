@@ -457,7 +457,7 @@ internal sealed class Pipeline(
         if (connection.IsReadOnly)
             connections.Renew(connection);   // its next request may wait unread for this answer
         if (isUnknown)
-            connections.Refuse(connection, $"a request of the unknown type {(int)request.Op}", effects);
+            connections.Refuse(connection, $"unknown request type {(int)request.Op}", effects);
         else if (connection.IsReadOnly && request.Op == OpCode.CloseSession)
             connections.Close(connection, effects);
         else if (connection.Requests.Ready == 0)

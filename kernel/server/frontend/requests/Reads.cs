@@ -22,7 +22,7 @@ internal sealed class Reads(
     private ExceededLimit ListLimit => new("quorate.maxListBytes", limits.ListBytes);
 
     private ExceededLimit ShortListLimit =>
-        limits.ShortListBytes == limits.ListBytes ? ListLimit : new("the limit of a list outside of getChildren", limits.ShortListBytes);
+        limits.ShortListBytes == limits.ListBytes ? ListLimit : new("the list size limit outside getChildren", limits.ShortListBytes);
 
     /// <summary>The work of all answers so far, in bytes touched.</summary>
     public long Work => _access.Work.Bytes;

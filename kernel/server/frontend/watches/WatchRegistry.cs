@@ -27,7 +27,7 @@ internal sealed class WatchRegistry(WatchTable table, Connections connections, M
         if (table.CountOf(connection.Slot) >= limits.WatchesPerConnection && table.KindsOf(connection.Slot, path) == WatchKinds.None)
         {
             connections.Refuse(
-                connection, $"it has {limits.WatchesPerConnection} watches, the limit (quorate.maxWatchesPerConnection)", effects);
+                connection, $"it reached the limit of {limits.WatchesPerConnection} watches (quorate.maxWatchesPerConnection)", effects);
             return;
         }
         var bytesBefore = table.Bytes;

@@ -152,7 +152,7 @@ internal sealed class WatchTrigger(WatchTable table, Connections connections, Ma
                 table.RemoveKinds(watch, WatchKinds.All);
                 if (connection is not null)
                     connections.Refuse(
-                        connection, "one transaction met too many watches; use smaller multis or fewer persistent watches", effects);
+                        connection, "one transaction matched too many watches; use smaller multis or fewer persistent watches", effects);
                 continue;
             }
             var matching = table[watch].Kinds & kinds;

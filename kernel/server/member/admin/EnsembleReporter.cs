@@ -167,7 +167,7 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
     {
         var obstacles = new List<string>();
         if (_raft.Membership.Find(context.Settings.Id) is null)
-            obstacles.Add($"Server {context.Settings.Id} is not a member of an ensemble. Use the machine of a member.");
+            obstacles.Add($"Server {context.Settings.Id} is not a member of a cluster. Run this on a member's host.");
         foreach (var member in members)
             if (UpgradeObstacle(member, format) is { } obstacle)
                 obstacles.Add($"Member {member.Member.Id} {obstacle}");
@@ -176,12 +176,12 @@ internal sealed class EnsembleReporter(ServerContext context, AdminView admin, N
 
     private string? UpgradeObstacle(MemberReport member, uint format) =>
         !member.IsConnected ? "is not connected. Start it, or remove it."
-        : member.HasOtherDisk ? $"has another data folder. Accept it: quorate members replace {member.Member.Id}"
-        : member.State is not { } state ? "did not answer. See its log."
+        : member.HasOtherDisk ? $"has a different data directory. Readmit it: quorate members replace {member.Member.Id}"
+        : member.State is not { } state ? "did not respond. Check its log."
         : state.NewestFormat < format ? $"supports only format version {state.NewestFormat}. Restart it with the new release."
-        : state.Mode is "" or "read-only" ? "has no leader, or has to catch up. Wait until it serves clients."
+        : state.Mode is "" or "read-only" ? "has no leader or is catching up. Wait until it is serving clients."
         // This member may be behind, and not know a member that was added.
-        : state.MembersHash != BootstrapAgreement.IdOf(_raft.Membership) ? "has another member list. Wait until the change is complete."
+        : state.MembersHash != BootstrapAgreement.IdOf(_raft.Membership) ? "has a different member list. Wait for the change to complete."
         : null;
 
     public MemberState? StateOf(ServerId id) => id == context.Settings.Id ? OwnState : _responses[id.Value];

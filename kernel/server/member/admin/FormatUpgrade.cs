@@ -35,6 +35,6 @@ internal sealed class FormatUpgrade(Raft raft, HardState hardState, ITrace trace
         hardState.WriteFormat(format, effects);
         raft.UseFormat(format);
         trace.Log(LogSeverity.Information, 0,
-            $"An operator has committed the upgrade to format version {format}. Releases without it cannot use this data folder any more.");
+            $"An operator committed the upgrade to format version {format}. Releases without it can no longer use this data directory.");
     }
 }

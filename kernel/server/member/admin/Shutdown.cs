@@ -35,7 +35,7 @@ internal sealed class Shutdown(ServerContext context, Lifecycle lifecycle, Check
         _raft.IsStopping = true;
         if (_raft.IsEstablishedLeader && !_raft.IsAlone)
             _raft.Transfer(context.Now);   // elects a successor before the other members miss this leader
-        context.Trace.Log(LogSeverity.Detail, 0, "Stopping: finishing running requests.");
+        context.Trace.Log(LogSeverity.Detail, 0, "Stopping: finishing in-flight requests.");
     }
 
     /// <summary>Stops when everything outstanding is complete.</summary>

@@ -49,7 +49,7 @@ internal sealed class Applier(
             var command = CommandCodec.Read(entry.Body);
             if (context.Machine.IsRejectedBy(command))
             {
-                _raft.RejectImport("The state that this member has imported from ZooKeeper differs from the ensemble's.", context.Now);
+                _raft.RejectImport("The state that this member imported from ZooKeeper differs from the cluster's.", context.Now);
                 return;
             }
             incarnation.RestartIfForgotten(command, effects);
@@ -81,7 +81,7 @@ internal sealed class Applier(
             nonMembers.Recheck();
         if (command.Kind == CommandKind.StopWrites)
         {
-            context.Trace.Log(LogSeverity.Warning, 0, "An operator has stopped all writes for an export. No client is served any more.");
+            context.Trace.Log(LogSeverity.Warning, 0, "An operator stopped all writes for an export. No longer serving clients.");
             front.CloseAll(effects);
         }
         front.Statistics.Commits++;

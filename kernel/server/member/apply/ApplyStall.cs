@@ -32,6 +32,6 @@ internal sealed class ApplyStall(ServerContext context)
             return;
         _raft.CannotApply = true;
         context.Trace.Log(LogSeverity.Warning, 0,
-            "Committed writes wait for a snapshot that has made no progress for two election timeouts. Check the disk of dataDir.");
+            "Committed writes are blocked by a snapshot that has made no progress for two election timeouts. Check the dataDir disk.");
     }
 }

@@ -55,15 +55,15 @@ internal sealed class DivergenceCheck(ServerContext context, Lifecycle lifecycle
         {
             context.Trace.Log(LogSeverity.Error, 0,
                 $"The state of member {peer} differs from this leader's after entry {index}. "
-                + "The one that contradicts a majority will stop.");
+                + "The member that disagrees with the majority will stop.");
             switch (_divergence.FindDiverged(peer, context.Settings.Id, context.Raft.Membership))
             {
                 case DivergedSide.Member:
                     context.Raft.ReportContradiction(peer, index, effects);
                     break;
                 case DivergedSide.Leader:
-                    lifecycle.Fail($"The state of this member differs from a majority's after entry {index}: "
-                        + "its disk or its memory is damaged. " + RecoveryText.Replace, effects);
+                    lifecycle.Fail($"This member's state differs from the majority's after entry {index}: "
+                        + "its disk or memory is corrupt. " + RecoveryText.Replace, effects);
                     break;
             }
         }

@@ -42,8 +42,8 @@ internal sealed class ForeignAuditLines(ServerId self, Raft raft, LinkTable link
             if (raft.Membership.Includes(id, links.SenderOf(id).DiskId))
                 continue;
             var (count, first, last) = _linesDue[id.Value];
-            trace.Log(LogSeverity.Warning, 0, $"Member {id} is absent. Its audit log must have {count} successful writes from zxid "
-                + $"{first} to {last}. If it lacks the last ones, they follow when the member returns with its disk.");
+            trace.Log(LogSeverity.Warning, 0, $"Member {id} is absent. Its audit log should contain {count} successful writes from zxid "
+                + $"{first} to {last}. If the last ones are missing, they are added when the member returns with its disk.");
             _linesDue[id.Value] = default;
             _members.RemoveAt(i);
         }

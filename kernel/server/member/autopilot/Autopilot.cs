@@ -93,8 +93,8 @@ internal sealed class Autopilot(
         var moved = new MembershipDifference(_raft.Membership, wanted).Moved;
         foreach (var member in moved.FindAll(member => !Moved.Exists(reported => reported.Id == member.Id)))
             context.Trace.Log(LogSeverity.Warning, 0,
-                $"{context.Settings.MembersFile} has other addresses for member {member.Id} than the member list, and is not followed: "
-                + "the autopilot changes no addresses. Take the change back, or move the member and run: quorate members add");
+                $"Ignoring {context.Settings.MembersFile}: its addresses for member {member.Id} differ from the member list, and "
+                + "autopilot does not change addresses. Revert the change, or move the member and run: quorate members add");
         Moved = moved;
     }
 
@@ -106,8 +106,8 @@ internal sealed class Autopilot(
         if (isRefused && !_isRefusalLogged[member.Id.Value])
             context.Trace.Log(LogSeverity.Warning, 0,
                 $"Member {member.Id} has lost its data again within {(int)context.Settings.ReplacementInterval.TotalMinutes} minutes, "
-                + "so the autopilot waits for the rest of that time. Check that its data folder is on a volume that lasts. "
-                + $"To accept it now: quorate members replace {member.Id}");
+                + "so autopilot is waiting out that interval. Check that its data directory is on a persistent volume. "
+                + $"To readmit it now: quorate members replace {member.Id}");
         _isRefusalLogged[member.Id.Value] = isRefused;
     }
 
@@ -119,10 +119,10 @@ internal sealed class Autopilot(
         _planned = null;
         _hasBegunChange = true;
         if (change.Replaced == default)
-            context.Trace.Log(LogSeverity.Information, 0, $"The autopilot changes the ensemble from {present} to {change.Next}.");
+            context.Trace.Log(LogSeverity.Information, 0, $"Autopilot is changing the cluster from {present} to {change.Next}.");
         else
             context.Trace.Log(LogSeverity.Warning, 0,
-                $"Member {change.Replaced} has lost its data. The autopilot accepts its new disk. Find out what became of the former one.");
+                $"Member {change.Replaced} lost its data. Autopilot is accepting its new disk. Find out what happened to the old one.");
     }
 
     private bool KeepsUp(Member server) =>

@@ -28,8 +28,8 @@ internal static class EntryChecks
     public static void Require(in JournalEntry entry, ReadOnlySpan<byte> body, Term previousTerm)
     {
         InvalidContentException.ThrowUnless(CanApply(body), "its command is unknown or malformed");
-        InvalidContentException.ThrowUnless(IsInPlace(entry.Index, entry.Term, body), "its transaction of ZooKeeper is out of place");
-        InvalidContentException.ThrowUnless(entry.Term >= previousTerm, "its term is older than that of the entry before it");
+        InvalidContentException.ThrowUnless(IsInPlace(entry.Index, entry.Term, body), "its ZooKeeper transaction is out of place");
+        InvalidContentException.ThrowUnless(entry.Term >= previousTerm, "its term is older than the previous entry's");
     }
 
     /// <summary>Returns false for a transaction of ZooKeeper whose zxid belongs to another position. Zxids would then go back.</summary>

@@ -23,7 +23,7 @@ internal sealed class LoadingMachine(ulong hashKey) : ISnapshotContent
     {
         machine.FinishLoad();
         var isAtPosition = machine.AppliedIndex == position.Index && machine.AppliedTerm == position.Term;
-        InvalidContentException.ThrowUnless(isAtPosition, "the state is that of another entry");
+        InvalidContentException.ThrowUnless(isAtPosition, "the state belongs to a different entry");
         InvalidContentException.ThrowUnless(position.Index.Value <= long.MaxValue, "the index leaves no room for further entries");
         var membership = machine.MembershipIn(machine.Ensemble);
         InvalidContentException.ThrowUnless(membership.IsEmpty || Membership.TryDecode(membership, out _), "the membership is malformed");

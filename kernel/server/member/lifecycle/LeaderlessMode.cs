@@ -71,7 +71,7 @@ internal sealed class LeaderlessMode(ServerContext context, Lifecycle lifecycle)
             return;
         context.Trace.Log(LogSeverity.Information, 0, isReadOnly
             ? $"There is no leader. Serving reads as of zxid {context.Machine.Zxid} to clients that accept a read-only server."
-            : "Read-only mode has ended. Closing the connections of read-only clients, so that they reconnect.");
+            : "Read-only mode has ended. Disconnecting read-only clients so that they reconnect.");
         lifecycle.SetReadOnly(isReadOnly, effects);
     }
 

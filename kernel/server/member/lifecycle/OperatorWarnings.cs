@@ -48,9 +48,9 @@ internal sealed class OperatorWarnings(ServerContext context, Lifecycle lifecycl
             return;
         _missingFor *= 2;
         context.Trace.Log(LogSeverity.Warning, 0,
-            $"A majority is missing: {MissingMembers()} Writes and elections are impossible until enough of them are back. "
-            + "Run quorate status: the members may have changed while this one was down. If they have not, and those disks are lost for "
-            + "good: hosts/docs/operating/recovery.md, Lost majority.");
+            $"A majority is missing: {MissingMembers()} Writes and elections are impossible until enough members are back. "
+            + "Run quorate status: the members may have changed while this one was down. If they have not, and those disks are permanently "
+            + "lost, see hosts/docs/operating/recovery.md, Lost majority.");
     }
 
     private string MissingMembers()
@@ -61,7 +61,7 @@ internal sealed class OperatorWarnings(ServerContext context, Lifecycle lifecycl
             if (_raft.Membership.IsVoter(member.Id) && !IsLinked(member))
                 unlinked += (unlinked.Length > 0 ? ", " : " is not connected to ") + member.Id;
             else if (_raft.Membership.IsVoter(member.Id) && HasOtherData(member))
-                others += (others.Length > 0 ? ", " : " finds other data folders at ") + member.Id;
+                others += (others.Length > 0 ? ", " : " sees a different data directory on ") + member.Id;
         return $"member {context.Settings.Id} of {_raft.Membership}{unlinked}{(unlinked == "" || others == "" ? "" : " and")}{others}.";
     }
 
@@ -78,12 +78,12 @@ internal sealed class OperatorWarnings(ServerContext context, Lifecycle lifecycl
         var step = TimeSpan.FromMilliseconds(next.Wall.Milliseconds - last.Wall.Milliseconds) - (next.Instant - last.Instant);
         if (step >= SmallestClockStep)
             context.Trace.Log(LogSeverity.Warning, 0,
-                $"The computer's clock was set forward by {InWords(step)}. Sessions and elections do not depend on it; "
-                + "while this member leads, the times of znodes follow the clock, and TTL znodes may expire early or late.");
+                $"The system clock was set forward by {InWords(step)}. Sessions and elections do not depend on it; "
+                + "while this member leads, znode timestamps follow the clock, and TTL znodes may expire early or late.");
         else if (step <= -SmallestClockStep)
             context.Trace.Log(LogSeverity.Warning, 0,
-                $"The computer's clock was set back by {InWords(-step)}. Sessions and elections do not depend on it; "
-                + "while this member leads, the times of znodes stop or go back, and existing TTL znodes expire later.");
+                $"The system clock was set back by {InWords(-step)}. Sessions and elections do not depend on it; "
+                + "while this member leads, znode timestamps stall or go backward, and existing TTL znodes expire later.");
     }
 
     private static string InWords(TimeSpan span) =>
@@ -92,12 +92,12 @@ internal sealed class OperatorWarnings(ServerContext context, Lifecycle lifecycl
 
     /// <summary>Logs that this leader has refused a request forwarded by another member because of its size.</summary>
     public void ForwardedRequestTooLarge(ServerId from, int length) => Refusal(
-        $"Refused a request of {length} bytes from member {from}: jute.maxbuffer is {context.Limits.FrameBytes} on this member. "
+        $"Rejected a request of {length} bytes from member {from}: jute.maxbuffer is {context.Limits.FrameBytes} on this member. "
             + "Set the same value on all members.");
 
     /// <summary>Logs that the leader has refused a request of this member's client because of its size.</summary>
     public void RequestTooLarge(SessionId session) => Refusal(
-        $"The leader refused a request of session {session} as too large: its jute.maxbuffer is smaller than {context.Limits.FrameBytes}. "
+        $"The leader rejected a request from session {session} as too large: its jute.maxbuffer is below {context.Limits.FrameBytes}. "
             + "Set the same value on all members.");
 
     private void Refusal(string text)
@@ -114,7 +114,7 @@ internal sealed class OperatorWarnings(ServerContext context, Lifecycle lifecycl
         if (!_hasSentUnreadable[from.Value])
             context.Trace.Log(LogSeverity.Warning, 0,
                 $"Member {from} sent a frame that this version cannot read. Run the same version on all members. "
-                + "After quorate upgrade commit, an older version cannot take part.");
+                + "After quorate upgrade commit, an older version cannot participate.");
         _hasSentUnreadable[from.Value] = true;
     }
 }

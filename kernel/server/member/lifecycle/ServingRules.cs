@@ -25,7 +25,7 @@ internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle)
             return;
         lifecycle.BeginServing();
         context.Trace.Log(LogSeverity.Information, 0,
-            $"Serving: leads term {_raft.Term} with {context.Machine.Tree.Count} znodes and {context.Machine.Sessions.Count} sessions.");
+            $"Serving: leading term {_raft.Term} with {context.Machine.Tree.Count} znodes and {context.Machine.Sessions.Count} sessions.");
     }
 
     /// <summary>Begins or ceases to serve, after the membership, the leader or the applied entries may have changed.</summary>
@@ -45,7 +45,7 @@ internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle)
     {
         lifecycle.BeginServing();
         context.Trace.Log(LogSeverity.Information, 0,
-            $"Serving: follows member {_raft.Leader} in term {_raft.Term} with {context.Machine.Tree.Count} znodes and "
+            $"Serving: following member {_raft.Leader} in term {_raft.Term} with {context.Machine.Tree.Count} znodes and "
             + $"{context.Machine.Sessions.Count} sessions.");
     }
 
@@ -57,12 +57,12 @@ internal sealed class ServingRules(ServerContext context, Lifecycle lifecycle)
         if (isNonMember)
         {
             context.Trace.Log(LogSeverity.Warning, 0,
-                $"This server is not a member of the ensemble of {_raft.AppliedMembership}. It serves no clients until a reconfig adds it. "
-                + "If it was removed for good, stop this server.");
+                $"This server is not a member of the cluster (members: {_raft.AppliedMembership}). It will not serve clients until "
+                + "a reconfig adds it. If it was removed permanently, stop this server.");
             lifecycle.BecomeNonMember(effects);
             return;
         }
-        context.Trace.Log(LogSeverity.Information, 0, $"This server is now a member of the ensemble of {_raft.AppliedMembership}.");
+        context.Trace.Log(LogSeverity.Information, 0, $"This server is now a member of the cluster (members: {_raft.AppliedMembership}).");
         lifecycle.BecomeMember();
     }
 }

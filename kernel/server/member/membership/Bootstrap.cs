@@ -12,8 +12,8 @@ namespace Quorate.Kernel.Members;
 internal sealed class Bootstrap(
     ServerContext context, Lifecycle lifecycle, Contacts contacts, AddressExchange addresses, NonMembers nonMembers, Relocation relocation)
 {
-    private const string OnlyJoins = "This server waits until an ensemble accepts it. It starts no new one, because quorate.founders does "
-        + "not name exactly the ids of its server lines. Only if there is no ensemble yet, set that key on all servers, and restart them.";
+    private const string OnlyJoins = "Waiting for a cluster to accept this server. It will not bootstrap one: quorate.founders does "
+        + "not exactly match the ids in its server lines. Only if no cluster exists yet, set that key on all servers and restart them.";
 
     private readonly Raft _raft = context.Raft;
     private readonly Settings _settings = context.Settings;
@@ -54,13 +54,13 @@ internal sealed class Bootstrap(
         {
             OwnStatus = image != LogPosition.Start ? new(image, HoldsImage: true) : new(promised, HoldsImage: false),
         };
-        var what = _agreement.OwnStatus.HoldsImage ? "The data folder holds an initial state"
-            : promised != LogPosition.Start ? "The data folder is empty, and another member holds the initial state"
-            : "The data folder is empty";
+        var what = _agreement.OwnStatus.HoldsImage ? "The data directory holds an initial state"
+            : promised != LogPosition.Start ? "The data directory is empty, and another member holds the initial state"
+            : "The data directory is empty";
         if (_settings.MayFoundEnsemble)
             _trace.Log(LogSeverity.Information, 0,
-                $"{what}. Waiting until members {_agreement.Missing} report empty data folders"
-                + $"{(_agreement.OwnStatus.HoldsImage ? "" : ", too")}, or an ensemble accepts this member.");
+                $"{what}. Waiting until members {_agreement.Missing} report empty data directories"
+                + $"{(_agreement.OwnStatus.HoldsImage ? "" : " too")}, or a cluster accepts this member.");
         else
             _trace.Log(LogSeverity.Information, 0, $"{what}. {OnlyJoins}");
         SendHello(effects);
@@ -187,7 +187,7 @@ internal sealed class Bootstrap(
         }
         // The member takes the sender's term: only the members that started the ensemble have their first term from the clock.
         var term = new Term(Math.Max(context.HardState.State.Term.Value, message.Term.Value));
-        JoinEnsemble(message.Sender.Ensemble, membership, term, message.Sender.Format, $"Joined the ensemble of member {from}:", effects);
+        JoinEnsemble(message.Sender.Ensemble, membership, term, message.Sender.Format, $"Joined member {from}'s cluster:", effects);
     }
 
     /// <summary>Processes the hello message of a server that belongs to an ensemble, as this one does.</summary>
@@ -245,9 +245,9 @@ internal sealed class Bootstrap(
                 BootstrapAgreement.IdOf(membership), membership,
                 BootstrapTerm.Choose(context.Now.Wall, context.HardState.State.Term, _agreement.OwnStatus != BootstrapStatus.Empty),
                 _agreement.CommonFormat(_settings.NewestFormat),
-                _agreement.OwnStatus.Image == LogPosition.Start ? "All members are empty. Started a new ensemble of"
-                    : $"All members are empty or hold the same initial state, of term {_agreement.OwnStatus.Image.Term}. "
-                        + "Started a new ensemble of",
+                _agreement.OwnStatus.Image == LogPosition.Start ? "All members are empty. Started a new cluster with members"
+                    : $"All members are empty or hold the same initial state from term {_agreement.OwnStatus.Image.Term}. "
+                        + "Started a new cluster with members",
                 effects);
     }
 
@@ -256,7 +256,7 @@ internal sealed class Bootstrap(
     {
         if (context.HardState.IsWritten(HardStateChange.AwaitedState))
             return;
-        _trace.Log(LogSeverity.Information, 0, $"Member {from} holds or expects an initial state. This member waits for it, too.");
+        _trace.Log(LogSeverity.Information, 0, $"Member {from} holds or expects an initial state. This member is now waiting for it too.");
         context.HardState.Write(
             HardStateChange.AwaitedState, context.HardState.State with { RepairTarget = RepairTarget.Until(image) }, effects);
     }
@@ -278,18 +278,18 @@ internal sealed class Bootstrap(
     /// ensemble. A server that joins later lists itself as well, and is a common cause.
     /// </summary>
     private void ReportOtherMembers(ServerId from) => ReportObstacle(from, ref _hasLoggedOtherMembers, LogSeverity.Warning,
-        $"Cannot start a new ensemble with member {from}, because its server lines differ. Use the same server lines on all members.");
+        $"Cannot start a new cluster with member {from}, because its server lines differ. Use the same server lines on all members.");
 
     private void ReportTwoStates(ServerId from) => ReportObstacle(from, ref _hasLoggedTwoStates, LogSeverity.Error,
-        $"Cannot start a new ensemble: member {from} and this member hold or expect different initial states. "
+        $"Cannot start a new cluster: member {from} and this member hold or expect different initial states. "
         + $"Connected members that hold one: {(_agreement!.Holders is { Length: > 0 } ids ? ids : "none; start the others")}. "
         + "Decide which state to keep. Stop all members but one that holds it, move everything but myid "
-        + "out of their data folders, and only then start them again.");
+        + "out of their data directories, and only then start them again.");
 
     private void ReportAbandoned(ServerId from) => ReportObstacle(from, ref _hasLoggedAbandoned, LogSeverity.Error,
-        "Cannot start a new ensemble: the members wait for a restored or imported state that none of them holds any more. "
-        + "If its folder is not mounted, mount it and restart that member. Otherwise stop all members, and move everything but myid out "
-        + "of their data folders. Restore or import again on one, unless you want an empty ensemble. Only then start them.");
+        "Cannot start a new cluster: the members are waiting for a restored or imported state that none of them holds anymore. "
+        + "If its directory is not mounted, mount it and restart that member. Otherwise stop all members and move everything but myid out "
+        + "of their data directories. Restore or import again on one member, unless you want an empty cluster. Only then start them.");
 
     private void Decline(ServerId from, Membership membership)
     {
@@ -298,18 +298,18 @@ internal sealed class Bootstrap(
         if (membership.Find(_settings.Id)?.DiskId == 0)
             return;   // the leader is about to append the disk id
         var howToAdd = _settings.MembersFile is { } file
-            ? $"The autopilot adds it when {file} has its line on a majority of the voters."
-            : $"Add this member on the machine of member {from}: quorate members add";
+            ? $"Autopilot will add it once its line is in {file} on a majority of the voters."
+            : $"To add it, run this on member {from}'s host: quorate members add";
         ReportObstacle(from, ref _hasLoggedDecline, LogSeverity.Warning, _agreement!.OwnStatus != BootstrapStatus.Empty
-            ? $"Member {from} already belongs to an ensemble of {membership}, but this member "
-                + $"{(_agreement.OwnStatus.HoldsImage ? "holds" : "waits for")} a state for a new ensemble. "
-                + "To keep that ensemble and its data, stop this member, move everything but myid out of its data folder, and start it. "
-                + $"To replace the ensemble, and lose its data, do that with member {from}. If more of its members run, stop and empty "
-                + "all before you start one. Give all the server lines of this member."
+            ? $"Member {from} already belongs to a cluster with members {membership}, but this member "
+                + $"{(_agreement.OwnStatus.HoldsImage ? "holds" : "is waiting for")} a state for a new cluster. "
+                + "To keep that cluster and its data, stop this member, move everything but myid out of its data directory, and start it. "
+                + $"To replace the cluster and lose its data, do that on member {from}. If more of its members are up, stop and empty "
+                + "them all before you start any. Give them all this member's server lines."
             : membership.Find(_settings.Id) is null
-            ? $"Member {from} belongs to an ensemble of {membership}, which does not include this member. {howToAdd}"
-            : $"Member {from} belongs to an ensemble where member {_settings.Id} has another data folder. "
-                + $"Only a majority can accept this one. Run quorate status on the machine of member {from}: it says what to do.");
+            ? $"Member {from} belongs to a cluster with members {membership}, which does not include this member. {howToAdd}"
+            : $"Member {from} belongs to a cluster where member {_settings.Id} has a different data directory. "
+                + $"Only a majority can accept this one. Run quorate status on member {from}'s host for the next steps.");
     }
 
     /// <summary>Keeps an obstacle for reports, and logs the first one of its kind.</summary>
@@ -349,7 +349,7 @@ internal sealed class Bootstrap(
             && Membership.TryDecode(message.Body[sizeof(ulong)..], out var membership) && _agreement!.OwnStatus == BootstrapStatus.Empty)
             JoinEnsemble(
                 message.Sender.Ensemble, membership, context.HardState.State.Term, message.Sender.Format,
-                $"Following member {from} until a reconfig adds this server to the ensemble:", effects);
+                $"Following member {from} until a reconfig adds this server to the cluster:", effects);
     }
 
     /// <summary>Continues after a write of the superblock is durable: announces a promise, or takes part in the ensemble.</summary>

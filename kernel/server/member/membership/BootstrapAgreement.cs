@@ -46,7 +46,7 @@ internal readonly ref struct BootstrapHello
 /// <para>
 /// A member may hold an initial state, restored from a backup. If the others only reported empty disks, two of them could elect a leader
 /// among themselves, and the initial state would be lost silently. So each of them first promises, durably, to wait for this very state,
-/// and is then under repair (docs/design.md#damaged-members): it votes as if the initial state were its log, and starts no election before
+/// and is then under repair (docs/design.md#corrupt-members): it votes as if the initial state were its log, and starts no election before
 /// it has it. The ensemble is formed when all have promised. A promise is never taken back, since another member may have relied on it.
 /// Several members may hold the same initial state. Different ones are refused.
 /// </para>

@@ -105,7 +105,7 @@ internal sealed class Reconfiguration
                 return error;
             if (HostName.IsUnspecified(HostName.Of(server.Member.PeerAddress)))
             {
-                Refusal = $"{text} has an address for listening, at which no other member can reach the server. "
+                Refusal = $"{text} has a wildcard address, which other members cannot connect to. "
                     + $"Use the address at which the other members reach server.{server.Member.Id}";
                 return ErrorCode.BadArguments;
             }
@@ -125,7 +125,7 @@ internal sealed class Reconfiguration
             return error;
         if (now.Find(id) is not { } member)
         {
-            Refusal = $"server.{id} has no addresses, and is no member that has some";
+            Refusal = $"server.{id} has no addresses, and is not an existing member with known addresses";
             return ErrorCode.BadArguments;
         }
         _servers[id.Value] = new(member, now.IsObserver(id));
@@ -156,7 +156,7 @@ internal sealed class Reconfiguration
             clients.Add(client);
         }
         if (clients.Find(places.Contains) is { } both)
-            conflict = $"{both} is used both for clients and for members. Choose another port for the clients";
+            conflict = $"{both} is used for both client and peer traffic. Choose a different client port";
         return conflict;
     }
 

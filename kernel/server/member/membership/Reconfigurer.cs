@@ -190,7 +190,7 @@ internal sealed class Reconfigurer(
         }
         pending.End();
         if (_refusal is not null)
-            _trace.Log(LogSeverity.Warning, 0, $"Refused a reconfig: {_refusal}.");
+            _trace.Log(LogSeverity.Warning, 0, $"Rejected a reconfig: {_refusal}.");
         if (next is not null && error == ErrorCode.Ok)
             Begin(bytes, next);
         else
@@ -206,11 +206,11 @@ internal sealed class Reconfigurer(
             proposer.Append(bytes, new ReconfigDecision { Error = ErrorCode.BadArguments }.Encode());
             return;
         }
-        _trace.Log(LogSeverity.Information, 0, $"Changing the ensemble from {_raft.Membership} to {next}.");
+        _trace.Log(LogSeverity.Information, 0, $"Changing the cluster from {_raft.Membership} to {next}.");
         if (UnreachableFromElsewhere(next) is { } near)
             _trace.Log(LogSeverity.Warning, 0,
                 $"The reconfig puts server.{near.Id} at {near.PeerAddress}, where only members on the same machine can reach it. "
-                + "Use its address in the network.");
+                + "Use its network address.");
         foreach (var voter in next.Voters)
             if (voter.DiskId == 0 && _raft.Membership.Find(voter.Id) is null)
                 _trace.Log(LogSeverity.Warning, 0,
@@ -251,7 +251,7 @@ internal sealed class Reconfigurer(
         }
         if (_settings.MembersFile is { } file && wanted.ChangesMembersOrRoles(_raft.Membership))
         {
-            _refusal = $"the autopilot takes the members from {file}. Change that file on all members";
+            _refusal = $"autopilot reads the membership from {file}. Change that file on all members";
             return ErrorCode.ReconfigDisabled;
         }
         return AwaitServers(wanted, new Identities(command.Identities).IsLocalOperator, out next);
@@ -279,7 +279,7 @@ internal sealed class Reconfigurer(
         if (hasQuorum && withoutAddress is not null)
         {
             _refusal = $"the address of server.{withoutAddress.Id} is neither in the list nor known to another member. "
-                + $"Add server.{withoutAddress.Id}=host:peerPort:electionPort;clientPort to the reconfig, with a host that they can reach";
+                + $"Add server.{withoutAddress.Id}=host:peerPort:electionPort;clientPort to the reconfig, with a host they can reach";
             return ErrorCode.BadArguments;
         }
         return hasQuorum ? AwaitRound(wanted, next) : ErrorCode.NewConfigNoQuorum;
@@ -309,7 +309,7 @@ internal sealed class Reconfigurer(
             return ErrorCode.Ok;
         if (!IsRoundOverdue)
             return null;
-        _refusal = $"no majority of the voters of {joint} has answered in time. Check the members: quorate status";
+        _refusal = $"no majority of the voters in {joint} responded in time. Check the members: quorate status";
         return ErrorCode.NewConfigNoQuorum;
     }
 

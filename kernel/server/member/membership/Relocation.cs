@@ -8,9 +8,9 @@ namespace Quorate.Kernel.Members;
 /// </summary>
 internal sealed class Relocation(ServerContext context, Lifecycle lifecycle)
 {
-    private const string Warning = "The server lines name other addresses than the member list in the data directory, so this server may "
+    private const string Warning = "The server lines do not match the member addresses in the data directory, so this server may "
         + "be a copy. It connects only to the addresses in its lines, until they include those of all listed members. If the lines are "
-        + "out of date, correct them and restart the server. If the cluster has moved, quorate status says what is left to do.";
+        + "out of date, correct them and restart the server. If the cluster has moved, quorate status shows the remaining steps.";
 
     private readonly Raft _raft = context.Raft;
     private readonly Settings _settings = context.Settings;

@@ -18,9 +18,9 @@ internal sealed class IncarnationCheck(ServerContext context, Lifecycle lifecycl
             return;
         var other = command.Incarnation;
         context.Trace.Log(LogSeverity.Warning, 0,
-            $"The log has requests from start {other.Starts} of this member, which its data folder does not know: "
-            + "the folder went back to an older copy. This member continues with the data of the others. "
-            + "If more than one folder went back, check the newest writes: they may be lost.");
+            $"The log has requests from start {other.Starts} of this member, which its data directory has no record of: "
+            + "the directory was rolled back to an older copy. This member continues with the other members' data. "
+            + "If more than one directory was rolled back, check the latest writes: they may be lost.");
         var state = context.HardState.State.After(other.Starts);
         context.HardState.Write(HardStateChange.Start, state with { Starts = state.Starts + 1 }, effects);
         lifecycle.BeginIncarnation(proposer, effects);

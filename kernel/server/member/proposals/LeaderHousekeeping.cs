@@ -52,7 +52,7 @@ internal sealed class LeaderHousekeeping(ServerContext context, Lifecycle lifecy
         if (row < 0 || context.Front.Expiry.IsClosing(row))
             return;
         context.Front.Expiry.ExpireByOperator(row, context.Now);
-        context.Trace.Log(LogSeverity.Information, 0, $"An operator closes session {session}.");
+        context.Trace.Log(LogSeverity.Information, 0, $"Closing session {session} at an operator's request.");
     }
 
     private void ProposeExpired()

@@ -155,7 +155,7 @@ internal sealed class ServerRecovery : IRecoverySink
     /// <summary>Bootstraps an ensemble of one. No other member can have data.</summary>
     private void FoundEnsemble(Effects effects)
     {
-        _trace.Log(LogSeverity.Information, 0, "The data folder is empty. Starting a new ensemble of one member.");
+        _trace.Log(LogSeverity.Information, 0, "The data directory is empty. Starting a new single-member cluster.");
         var ensemble = _random.Next();
         var newDisk = SuperblockState.ForNewDisk(_random);
         var state = newDisk with
@@ -176,14 +176,14 @@ internal sealed class ServerRecovery : IRecoverySink
     {
         if (!state.RepairTarget.IsNone)
         {
-            _lifecycle.Fail("This data folder was started with other members and waits for the initial state of one of them. "
-                + "Start that member instead, or start this one on an empty folder.", effects);
+            _lifecycle.Fail("This data directory was initialized with other members and is waiting for the initial state from one of them. "
+                + "Start that member instead, or start this one with an empty directory.", effects);
             return false;
         }
         _trace.Log(LogSeverity.Information, 0, state.Snapshot.Number == 0
-            ? "The data folder is empty. Starting a new ensemble of one member."
-            : $"The data folder holds an initial state, of term {_context.Machine.AppliedTerm}. "
-                + "Starting a new ensemble of one member with it.");
+            ? "The data directory is empty. Starting a new single-member cluster."
+            : $"The data directory holds an initial state from term {_context.Machine.AppliedTerm}. "
+                + "Starting a new single-member cluster from it.");
         _lifecycle.BecomeFounder();
         state = state with
         {
@@ -267,7 +267,7 @@ internal sealed class ServerRecovery : IRecoverySink
         _lifecycle.EndRecovery(new(state.DiskId, state.Starts), _proposer, isTakingOver: EnsembleId.IsProvisional(state.Ensemble));
         if (!_settings.FlushBeforeReply)
             _trace.Log(LogSeverity.Warning, 0,
-                "Writes are acknowledged before they are on the disk (forceSync=no): "
+                "Writes are acknowledged before they reach the disk (forceSync=no): "
                 + "a crash of the server or its machine loses the latest writes.");
         if (ElectsItself && state.RepairTarget.IsNone && !_raft.IsImporting)
             _context.HardState.DeferUntilTerm(state);

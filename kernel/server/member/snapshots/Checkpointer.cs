@@ -188,8 +188,8 @@ internal sealed class Checkpointer(ServerContext context, Lifecycle lifecycle, O
             return true;
         // A failed snapshot loses nothing: the journal still has all entries.
         var failure = _writer.Failure?.Replace(
-            RecoveryText.ThenStart, ". Do not restart the server for this, unless quorate status asks for it.", StringComparison.Ordinal);
-        context.Trace.Log(LogSeverity.Error, 0, $"Writing a snapshot failed, so the journal grows until the next one: {failure}");
+            RecoveryText.ThenStart, ". Do not restart the server for this unless quorate status says to.", StringComparison.Ordinal);
+        context.Trace.Log(LogSeverity.Error, 0, $"Writing a snapshot failed, so the journal will grow until the next one: {failure}");
         context.Machine.Tree.AbandonSnapshot();
         backup.SnapshotFailed(failure);
         return false;

@@ -6,7 +6,7 @@ namespace Quorate.Kernel.Members;
 /// <summary>
 /// Catch-up of members that need entries the leader no longer has in memory: entries from the journal, or a snapshot in portions
 /// (docs/design/snapshots.md#catching-up). It does not delay writes: each member has at most one read outstanding. A member that does not
-/// lead sends entries and snapshots in the same way, for a repair (docs/design.md#damaged-members).
+/// lead sends entries and snapshots in the same way, for a repair (docs/design.md#corrupt-members).
 /// </summary>
 internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkpointer)
 {

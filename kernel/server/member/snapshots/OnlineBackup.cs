@@ -41,7 +41,7 @@ internal sealed class OnlineBackup(ServerContext context, Lifecycle lifecycle, R
         Begun++;
         if (!lifecycle.IsInEnsemble || lifecycle.State is ServerState.Recovering)
         {
-            Fail("This member does not belong to an ensemble yet, so it has no data to back up.");
+            Fail("This member does not belong to a cluster yet, so it has no data to back up.");
             return;
         }
         Stage = BackupStage.Confirming;

@@ -108,7 +108,7 @@ internal sealed class SnapshotInstaller(
         if (_receiver is null || _receiver.Pointer.Position.Index > _raft.Committed)
             return;
         if (_receiver.Progress == SnapshotProgress.Writing)
-            _receiver.Abandon("the log has reached it", effects);
+            _receiver.Abandon("the log has caught up with it", effects);
         if (_receiver is { Progress: SnapshotProgress.Abandoned, Idle: true })
             EndTransfer();
     }
@@ -151,7 +151,7 @@ internal sealed class SnapshotInstaller(
     private void ReleaseStateAndLoad(SnapshotSpan snapshot, Effects effects)
     {
         context.Trace.Log(LogSeverity.Information, 0,
-            "The received snapshot does not fit into memory beside the present state. Pausing to load it from the disk.");
+            "The received snapshot does not fit in memory alongside the current state. Pausing to load it from disk.");
         lifecycle.ReleaseState(proposer, effects);
         _loading = new(context.Random.Next());
         _loader = new(snapshot, _loading, context.Tickets);
@@ -165,7 +165,7 @@ internal sealed class SnapshotInstaller(
         _loader.Completed(ticket, outcome, bytes, effects);
         if (_loader.Failure is { } failure)
             lifecycle.Fail($"Loading the snapshot received from member {_source.From} failed: {failure} "
-                + "The data folder still has the former state. Check the disk, and start the server again.", effects);
+                + "The data directory still has the previous state. Check the disk, then start the server again.", effects);
         else if (_loader.IsComplete)
             NameInSuperblock(_receiver!.Pointer, effects);
     }
@@ -211,12 +211,12 @@ internal sealed class SnapshotInstaller(
     {
         if (context.Trace.SeesRequests && (forwarder.Count > 0 || context.Incarnation.Starts > 1))
             context.Trace.Log(LogSeverity.Error, 0,
-                $"The audit log lacks up to {MissingAuditLinesMax} requests, which this member has not answered "
-                + "since or before its start: a snapshot of another member has replaced their entries.");
+                $"The audit log is missing up to {MissingAuditLinesMax} requests that this member left unanswered "
+                + "before or after it started: a snapshot from another member replaced their entries.");
         // Only the entry that sets the ensemble's final id has the digest of the import, and a snapshot skips that entry.
         if (_raft.IsProvisional && _raft.Applied != LogIndex.Zero)
             context.Trace.Log(LogSeverity.Warning, 0,
-                $"A snapshot of member {_source.From} replaces the data that this member has imported from ZooKeeper, "
+                $"A snapshot from member {_source.From} replaces the data that this member imported from ZooKeeper, "
                 + "and the two cannot be compared. Keep ZooKeeper's files until you have checked the data.");
     }
 

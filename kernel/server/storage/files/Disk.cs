@@ -1,29 +1,29 @@
 namespace Quorate.Kernel;
 
-/// <summary>The kinds of files in a data folder. Hosts map them to names; the kernel defines the contents.</summary>
+/// <summary>Specifies the kind of file in a data directory. Hosts map kinds to file names; the kernel defines the contents.</summary>
 public enum DiskFileKind : byte
 {
-    /// <summary>Term, vote, identity and snapshot pointers, in one file of two slots.</summary>
+    /// <summary>A two-slot file that stores the term, vote, identity and snapshot pointers.</summary>
     Superblock = 1,
     /// <summary>A small file that records how far the log was flushed.</summary>
     TailMark = 2,
-    /// <summary>A segment of the log. The numbers begin at 1.</summary>
+    /// <summary>A log segment. Segments are numbered from 1.</summary>
     Journal = 3,
     /// <summary>A snapshot. Its number is never reused.</summary>
     Snapshot = 4,
-    /// <summary>The superblock of a damaged folder, as recovery found it.</summary>
+    /// <summary>The superblock from a corrupt data directory, as found during recovery.</summary>
     SetAsideSuperblock = 5,
-    /// <summary>The tail mark of a damaged folder, as recovery found it.</summary>
+    /// <summary>The tail mark from a corrupt data directory, as found during recovery.</summary>
     SetAsideTailMark = 6,
-    /// <summary>A journal segment of a damaged folder.</summary>
+    /// <summary>A journal segment from a corrupt data directory.</summary>
     SetAsideJournal = 7,
-    /// <summary>A snapshot of a damaged folder.</summary>
+    /// <summary>A snapshot from a corrupt data directory.</summary>
     SetAsideSnapshot = 8,
-    /// <summary>A small file that names the last entry of the files that were set aside.</summary>
+    /// <summary>A small file that identifies the last entry in the files that were set aside.</summary>
     SetAsideManifest = 9,
 }
 
-/// <summary>A file in the data folder. The number is 0 for kinds with a single file.</summary>
+/// <summary>Represents a file in the data directory. The number is 0 for kinds that have only one file.</summary>
 public readonly record struct DiskFile(DiskFileKind Kind, ulong Number)
 {
     private const int KindsToCopy = DiskFileKind.SetAsideSuperblock - DiskFileKind.Superblock;
@@ -38,23 +38,25 @@ public readonly record struct DiskFile(DiskFileKind Kind, ulong Number)
     internal DiskFile ToOriginal() => IsSetAside && Kind != DiskFileKind.SetAsideManifest ? new(Kind - KindsToCopy, Number) : this;
 }
 
-/// <summary>A range of bytes in a file.</summary>
+/// <summary>Represents a range of bytes in a file.</summary>
 public readonly record struct DiskPlace(DiskFile File, long Offset, int Length);
 
-/// <summary>The id of a disk request, which its completion repeats. It is never reused while a server runs.</summary>
+/// <summary>Identifies a disk request and its completion. Tickets are never reused while the server is running.</summary>
 public readonly record struct DiskTicket(ulong Value);
 
-/// <summary>The outcome of a disk request.</summary>
+/// <summary>Specifies the outcome of a disk request.</summary>
 public enum DiskOutcome : byte
 {
     /// <summary>The request succeeded. A read beyond the end of the file returns fewer bytes.</summary>
     Done,
-    /// <summary>The file does not exist. Only reads and deletions end with this.</summary>
+    /// <summary>The file does not exist. Reported only for reads and deletions.</summary>
     Missing,
-    /// <summary>The device has no space left.</summary>
+    /// <summary>The disk is full.</summary>
     Full,
-    /// <summary>Any other error. After a write or flush the state of the file is unknown. After a read it may be intact.</summary>
+    /// <summary>
+    /// Any other error. After a failed write or flush, the file's state is unknown. After a failed read, it may be intact.
+    /// </summary>
     Failed,
-    /// <summary>The user of the server has no permission for the file or its folder.</summary>
+    /// <summary>The server's user account does not have permission to access the file or its directory.</summary>
     Denied,
 }

@@ -73,12 +73,12 @@ internal sealed class DiskRequests(DiskTickets tickets, DiskFileKind owner)
             _ => $"deleting {name}",
         };
         return outcome == DiskOutcome.Full
-            ? $"{request} failed: the device, the disk quota or the limit on file sizes has no space left. "
+            ? $"{request} failed: no space left (disk full, or a disk quota or file size limit was reached). "
                 + (place is { File.Kind: DiskFileKind.Journal, Offset: 0 } ? "If the device is small, lower preAllocSize. " : "")
                 + $"Free some space{RecoveryText.ThenStart}"
             : outcome == DiskOutcome.Denied
-            ? $"{request} failed: permission denied. Give the data folder to the user of the server (chown -R){RecoveryText.ThenStart}"
-            : $"{request} failed with an I/O error. If the log names no other cause, check the device and the system log"
+            ? $"{request} failed: permission denied. Make the server's user own the data directory (chown -R){RecoveryText.ThenStart}"
+            : $"{request} failed with an I/O error. If the log shows no other cause, check the device and the system log"
                 + RecoveryText.ThenStart;
     }
 

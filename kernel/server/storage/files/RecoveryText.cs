@@ -5,12 +5,12 @@ namespace Quorate.Kernel.Storage;
 internal static class RecoveryText
 {
     private const string Restore =
-        "Keep this folder: quorate inspect shows which parts are readable. Restore a backup into a new one: quorate restore.";
+        "Keep this directory: quorate inspect shows which parts are readable. Restore a backup into a new one: quorate restore.";
 
     // An older copy of the superblock would bring back an old vote.
-    private const string Rejoin = "For a single server, keep this folder, and restore a backup into a new one: quorate restore. "
-        + "A member of an ensemble must rejoin as a new one, but only while a majority of the others serves. Its steps follow. "
-        + $"A dataLogDir counts as a part of its data folder. {Replace}";
+    private const string Rejoin = "For a single server, keep this directory and restore a backup into a new one: quorate restore. "
+        + "A cluster member must rejoin as a new member, but only while a majority of the others is serving. The steps follow. "
+        + $"A dataLogDir counts as part of its data directory. {Replace}";
 
     private const string CheckDevice = "Check the device and the system log.";
 
@@ -18,29 +18,29 @@ internal static class RecoveryText
 
     public const string ThenStart = ", then start the server again.";
 
-    public const string SetAsideFolder = "the folder set-aside";
+    public const string SetAsideFolder = "the set-aside directory";
 
-    public const string SetAsideDeleted = $"This member holds all entries of {SetAsideFolder} again, and deletes it.";
+    public const string SetAsideDeleted = $"Deleting {SetAsideFolder}: this member has recovered all of its entries.";
 
     public const string NoRoomForRepair = $"A received snapshot does not fit on the device. Free some space, or move {SetAsideFolder} "
         + "to another device. Then start the server again.";
 
-    public const string SuperblockMissing = "The superblock is missing in dataDir, but there is a journal or a snapshot. If dataDir names "
-        + "another folder than before, or its volume is not mounted, correct that. Otherwise the votes of this member are lost. " + Rejoin;
+    public const string SuperblockMissing = "The superblock is missing from dataDir, but there is a journal or a snapshot. If dataDir "
+        + "has changed or its volume is not mounted, correct that. Otherwise this member's votes are lost. " + Rejoin;
 
-    public const string SuperblockLost = "Both slots of the superblock are damaged: the votes of this member are lost. " + Rejoin;
+    public const string SuperblockLost = "Both superblock slots are corrupt: this member's votes are lost. " + Rejoin;
 
-    public const string Outdated = "This data folder is an older copy of itself: it lacks entries that this member had acknowledged, "
-        + "and perhaps votes. If the member has moved to another machine, leave this server stopped. Otherwise move everything but myid "
-        + "out of the folder and start the server again. Then accept it on the machine of another member: quorate members replace ID.";
+    public const string Outdated = "This data directory is an older copy: it is missing entries that this member had acknowledged, "
+        + "and possibly votes. If the member has moved to another machine, leave this server stopped. Otherwise move everything but myid "
+        + "out of the directory and start the server again. Then readmit it from another member's host: quorate members replace ID.";
 
-    public const string Replace = "Move everything but myid out of its data folder and start it again. "
-        + "Then accept it on the machine of another member: quorate members replace ID.";
+    public const string Replace = "Move everything but myid out of its data directory and start it again. "
+        + "Then readmit it from another member's host: quorate members replace ID.";
 
-    public const string TailMarkReplaced = "The tail mark is missing or corrupt, so a new one is written. The journal ends cleanly, "
+    public const string TailMarkReplaced = "The tail mark is missing or corrupt, and is being recreated. The journal ends cleanly, "
         + "but if its newest segment was lost too, acknowledged writes are missing.";
 
-    public const string TailMarkSlotCorrupt = $"One slot of the tail mark is corrupt. The other slot is used. {CheckDevice}";
+    public const string TailMarkSlotCorrupt = $"One slot of the tail mark is corrupt. Using the other slot. {CheckDevice}";
 
     public const string NoJournal = "This server has run before, but has neither a journal nor a tail mark. "
         + "If these files were deleted, all writes since its last snapshot are lost.";
@@ -49,37 +49,38 @@ internal static class RecoveryText
         "If the file stays unreadable, move it out of the directory: the snapshot contains all its entries.";
 
     public static string OtherId(ServerId owner, ServerId id) =>
-        $"This data folder belongs to member {owner}, but this server has the id {id} (without server lines, it is always 1). If it is "
-        + $"to be member {owner}, write {owner} into the file myid, and check that the configuration has the server lines of its ensemble. "
-        + $"If no other server has these data, as after it has served alone, it must stay member {owner}: give its machine the line "
+        $"This data directory belongs to member {owner}, but this server has id {id} (without server lines, it is always 1). If it "
+        + $"should be member {owner}, write {owner} to the myid file, and check that the configuration has its cluster's server lines. "
+        + $"If no other server has this data (for example, it ran standalone), it must stay member {owner}: give its machine the line "
         + $"server.{owner} on all servers. "
-        + "If two servers have each other's data, empty no folder: stop both, and exchange their data folders. Each myid must then "
-        + "have the id of its machine's server line. Otherwise move everything but myid out of the folder. Then start the server again.";
+        + "If two servers have each other's data, delete nothing: stop both and swap their data directories. Each myid must then "
+        + "match its machine's server line. Otherwise move everything but myid out of the directory. Then start the server again.";
 
     public static string Newer(string what, uint version) =>
-        $"{what} has format version {version}; this program reads up to {FormatVersion.Newest}. Use a newer version.";
+        $"{what} has format version {version}; this binary reads up to {FormatVersion.Newest}. Use a newer version.";
 
     public static string Older(string what, uint version) =>
-        $"{what} has format version {version}, which this program no longer reads. "
-        + "Start the version that wrote it, make a backup with quorate snapshot, and restore it with quorate restore of this version.";
+        $"{what} has format version {version}, which this binary no longer reads. "
+        + "Start the version that wrote it, take a backup with quorate snapshot, and restore it with this version's quorate restore.";
 
-    public static string SlotRepaired(int slot) => $"Slot {slot} of the superblock was damaged. It is restored from the other slot.";
+    public static string SlotRepaired(int slot) => $"Superblock slot {slot} was corrupt. Restoring it from the other slot.";
 
     public static string Unreadable(string what, long offset) =>
-        $"{what} could not be read{(offset > 0 ? $" at offset {offset}" : "")}. It may be intact, and nothing was changed. Let this user "
-        + "read and write it (ls -l, lsattr), or check the device and the system log. Then start the server again.";
+        $"{what} could not be read{(offset > 0 ? $" at offset {offset}" : "")}. It may be intact, and nothing was changed. Give this user "
+        + "read and write access (ls -l, lsattr), or check the device and the system log. Then start the server again.";
 
-    public static string SetAside(LogPosition? end) => $"A copy of the damaged files is in {SetAsideFolder}. " + (end is { } last
-        ? $"The member deletes it when it can prove that it holds the same entries up to {last.Index} again. If it stays after the repair, "
-        : "The member cannot tell what it contains. When the ensemble has your data, ") + "check it with quorate inspect and delete it.";
+    public static string SetAside(LogPosition? end) => $"A copy of the corrupt files is in {SetAsideFolder}. " + (end is { } last
+        ? $"The member deletes it once it can prove that it holds the same entries up to {last.Index} again. "
+            + "If it remains after the repair, "
+        : "The member cannot tell what it contains. Once the cluster has your data, ") + "check it with quorate inspect and delete it.";
 
-    public static string NoRoomAside(string damage) => $"{damage} A repair first sets the damaged files aside, but {SetAsideFolder} still "
-        + "holds files of an earlier repair. Nothing was changed. Move that folder out of dataDir and dataLogDir, or delete it if you "
+    public static string NoRoomAside(string damage) => $"{damage} Repair first sets corrupt files aside, but {SetAsideFolder} still "
+        + "holds files from an earlier repair. Nothing was changed. Move that directory out of dataDir and dataLogDir, or delete it if you "
         + "do not need it, then start the server again.";
 
     public static string OtherMember(ulong segment, ulong diskId, ulong expected) =>
         $"journal segment {segment} was written by another member (disk id {diskId:x16}, the superblock says {expected:x16}). "
-        + $"Put the files of one member into this folder. {AfterRestore}";
+        + $"This directory needs the files of a single member. {AfterRestore}";
 
     public static string OlderSegment(ulong segment, uint version) =>
         $"journal segment {segment} has format version {version}, so it does not belong to this superblock. {AfterRestore}";
@@ -93,17 +94,17 @@ internal static class RecoveryText
         $"journal segment {segment}, offset {offset}: the log ends with an incomplete write. "
         + "The tail mark is missing or corrupt, so it is unknown whether that write was acknowledged.";
 
-    public static string NeedsRepair(LogIndex last, RepairTarget repairTarget) => $"Entries up to {last} are intact and kept. "
-        + "The other members supply the rest. Until this member holds "
+    public static string NeedsRepair(LogIndex last, RepairTarget repairTarget) => $"Entries up to {last} are intact and were kept. "
+        + "The other members will supply the rest. Until this member holds "
         + (repairTarget.IsUnknown
             ? "everything that a confirmed leader has, it does not vote"
             : $"entry {repairTarget.Position.Index} again, it votes only for members that have this entry")
-        + ", and it starts no election.";
+        + ", and it does not start elections.";
 
     public static string RingTooSmall(LogIndex commit, LogIndex last) =>
         $"The journal ends at entry {last}, but only entries up to {commit} are known to be committed. "
-        + "The others do not fit into the memory for recent entries, which was larger when they were written. "
-        + "Start the server with the former value of jute.maxbuffer and the former memory, which determine that size.";
+        + "The rest do not fit in the buffer for recent entries, which was larger when they were written. "
+        + "Start the server with the previous jute.maxbuffer and amount of memory, which determine that size.";
 
     public static string Torn(ulong segment, long offset, LogIndex last) =>
         $"journal segment {segment}, offset {offset}: the log ends with an incomplete write from a crash. "
@@ -115,10 +116,10 @@ internal static class RecoveryText
 
     public static string InvalidEntry(ulong segment, long offset, LogIndex entry, string flaw) =>
         $"journal segment {segment}, offset {offset}: entry {entry} is intact, but cannot be applied: {flaw}. Nothing was changed. "
-        + "Keep this folder: quorate inspect shows how to save the state before the entry.";
+        + "Keep this directory: quorate inspect shows how to save the state before the entry.";
 
     public static string HeaderCopyCorrupt(ulong segment, long offset) =>
-        $"journal segment {segment}, offset {offset}: one copy of the header is corrupt. The other copy is used. {CheckDevice}";
+        $"journal segment {segment}, offset {offset}: one copy of the header is corrupt. Using the other copy. {CheckDevice}";
 
     public static string HeaderLost(ulong segment) =>
         $"journal segment {segment}, offset 0: both copies of the header are corrupt, so the segment cannot be used. {CheckDevice}";
@@ -128,14 +129,14 @@ internal static class RecoveryText
         : $"journal segment {segment} is missing. This segment held the newest writes.";
 
     public static string CorruptBeforeSnapshot(ulong segment, long offset, LogIndex entry) =>
-        $"journal segment {segment}, offset {offset}: the record of entry {entry} is corrupt or missing. "
+        $"journal segment {segment}, offset {offset}: the record for entry {entry} is corrupt or missing. "
         + $"The snapshot contains that entry. {CheckDevice}";
 
     public static string SegmentMissing(LogIndex missing, LogIndex proven) =>
         $"the journal segment with entry {missing} is missing, although all entries up to {proven} had been flushed.";
 
     public static string RecordMissing(ulong segment, long offset, LogIndex missing, bool isDamaged, LogIndex proven) =>
-        $"journal segment {segment}, offset {offset}: the record of entry {missing} is {(isDamaged ? "damaged" : "missing")}, "
+        $"journal segment {segment}, offset {offset}: the record for entry {missing} is {(isDamaged ? "corrupt" : "missing")}, "
         + $"although all entries up to {proven} had been flushed.";
 
     public static string Contradicted(ulong segment, LogIndex entry) =>

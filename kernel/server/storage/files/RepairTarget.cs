@@ -2,7 +2,7 @@ namespace Quorate.Kernel.Storage;
 
 /// <summary>
 /// What a member of an ensemble has to hold again after its journal was damaged. It may have acknowledged entries that it has lost, so
-/// until then its votes and acknowledgements count only with restrictions (docs/design.md#damaged-members).
+/// until then its votes and acknowledgements count only with restrictions (docs/design.md#corrupt-members).
 /// </summary>
 /// <remarks>
 /// With a known repair target, the member votes as if the target were its last entry, and starts no election. It is repaired when its

@@ -19,7 +19,7 @@ namespace Quorate.Kernel.Storage;
 /// <see cref="MarkInterval"/> and under the same flush. And when the journal has been idle for <see cref="IdleMarkDelay"/>, the tail mark
 /// is written and flushed. The delay keeps that flush from slowing down a client that sends its next write when it has the last reply.
 /// Corruption can therefore look like a torn tail only in what was flushed within one of these intervals and two flushes before the crash
-/// (docs/design.md#torn-tail-or-damage).
+/// (docs/design.md#torn-tail-or-corruption).
 /// </para>
 /// </remarks>
 internal sealed class Journal

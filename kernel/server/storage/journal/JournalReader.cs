@@ -77,7 +77,7 @@ internal sealed class JournalReader(Journal journal, DiskTickets tickets)
         if (!journal.TryFind(_from, out var segment, out var ceiling) || segment.Number != _segment)
             return Lose(JournalReadResult.Gone);
         if (outcome != DiskOutcome.Done)
-            return Unusable("could not be read. Check the permissions of the file, the device and the system log");
+            return Unusable("could not be read. Check the file permissions, the device and the system log");
         _through = journal.FlushedIndex < ceiling ? journal.FlushedIndex : ceiling.Previous;
         var read = bytes.Length;
         var look = CheckRecord(bytes, out var entry);
@@ -132,13 +132,13 @@ internal sealed class JournalReader(Journal journal, DiskTickets tickets)
         effects.DiskRead(_ticket, new(DiskFileKind.Journal, _segment), _offset, _asked);
     }
 
-    private JournalReadResult Damage(string what) => Unusable($"is damaged, {what}");
+    private JournalReadResult Damage(string what) => Unusable($"is corrupt: {what}");
 
     private JournalReadResult Unusable(string why)
     {
         Problem = string.Create(
             CultureInfo.InvariantCulture,
-            $"journal segment {_segment}, offset {_offset}: the record of entry {_at.Index.Next} {why}.");
+            $"journal segment {_segment}, offset {_offset}: the record for entry {_at.Index.Next} {why}.");
         return Lose(JournalReadResult.Damaged);
     }
 

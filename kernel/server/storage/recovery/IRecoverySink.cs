@@ -12,7 +12,7 @@ internal interface IRecoverySink : ISnapshotContent
 
     /// <summary>
     /// Whether, according to the newest membership, no other member needs to hold what is missing here. Damage is then refused. Otherwise
-    /// the intact part is kept, and the member is under repair until it has the rest again (docs/design.md#damaged-members).
+    /// the intact part is kept, and the member is under repair until it has the rest again (docs/design.md#corrupt-members).
     /// </summary>
     bool IsAlone { get; }
 

@@ -2,7 +2,7 @@ namespace Quorate.Kernel.Storage;
 
 /// <summary>
 /// Reads the journal after a restart. Distinguishes a torn tail, which is removed, from corruption, which is reported
-/// (docs/design.md#torn-tail-or-damage).
+/// (docs/design.md#torn-tail-or-corruption).
 /// </summary>
 /// <remarks>
 /// A segment gets records only after all earlier entries, its header, and a tail mark that names it have been flushed, in this order

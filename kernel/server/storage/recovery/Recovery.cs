@@ -40,7 +40,7 @@ internal sealed record RecoveredFolder(
 /// In an ensemble of one, damage is refused, since the operator may have a copy of what is missing. In a larger ensemble, a copy of the
 /// folder is set aside (docs/design/storage.md#files-set-aside). Then the folder is reduced to its intact part and repaired from the other
 /// members. That destroys the evidence of what had been flushed. Both slots of the superblock therefore record the damage first, and the
-/// member is under repair until it is complete, however often it restarts (docs/design.md#damaged-members).
+/// member is under repair until it is complete, however often it restarts (docs/design.md#corrupt-members).
 /// </para>
 /// </remarks>
 internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, uint newestFormat = FormatVersion.Newest)
@@ -131,7 +131,7 @@ internal sealed partial class Recovery(DiskTickets tickets, IRecoverySink sink, 
 
     private string DescribeFailedRead()
     {
-        var text = RecoveryText.Unreadable(_step == Step.List ? "The data folder" : DiskRequests.NameOf(_file), _scan.ReadOffset);
+        var text = RecoveryText.Unreadable(_step == Step.List ? "The data directory" : DiskRequests.NameOf(_file), _scan.ReadOffset);
         var isDispensable = _step == Step.Journal && !_snapshotIsLost && _journal!.IsInSnapshot(_segment!);
         return isDispensable ? $"{text} {RecoveryText.SegmentNotNeeded}" : text;
     }

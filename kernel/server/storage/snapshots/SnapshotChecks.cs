@@ -24,7 +24,7 @@ internal sealed class SnapshotChecks(ulong snapshot, ISnapshotContent content)
     public string? Take(in SnapshotChunk chunk, ReadOnlySpan<byte> payload)
     {
         if (Crc32C.Of(payload) != chunk.PayloadChecksum)
-            return "is damaged: its content does not match its checksum";
+            return "is corrupt: its content does not match its checksum";
         try
         {
             if (!Deliver(chunk.Kind, payload))

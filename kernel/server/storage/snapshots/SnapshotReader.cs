@@ -41,12 +41,12 @@ internal sealed class SnapshotReader(ulong snapshot, ISnapshotContent content)
                     Version = SnapshotChunk.VersionOf(bytes);
                     return SnapshotReadResult.Newer;
                 case not BlockCondition.Valid:
-                    return Damage(scan, bytes.IsEmpty ? "is missing: the file ends there" : "is damaged: its header is not valid");
+                    return Damage(scan, bytes.IsEmpty ? "is missing: the file ends there" : "is corrupt: its header is invalid");
             }
             if (!_checks.IsNext(chunk))
                 return Damage(scan, SnapshotChecks.Unexpected);
             if (scan.Remaining < SnapshotChunk.HeaderBytes + (long)chunk.PayloadBytes)
-                return Damage(scan, "is incomplete: the file ends within it");
+                return Damage(scan, "is incomplete: the file ends inside it");
             if (bytes.Length < SnapshotChunk.HeaderBytes + chunk.PayloadBytes)
                 return SnapshotReadResult.NeedsMore;
             if (_checks.Take(chunk, bytes.Slice(SnapshotChunk.HeaderBytes, chunk.PayloadBytes)) is { } problem)

@@ -74,13 +74,13 @@ internal sealed class SnapshotReceiver(int bytesInFlightLimit, int chunkBytesLim
             return false;
         var condition = SnapshotChunk.Read(bytes, out var chunk);
         if (condition == BlockCondition.Newer)
-            (problem, isFinal) = ($"has format version {SnapshotChunk.VersionOf(bytes)}, which this program cannot read", true);
+            (problem, isFinal) = ($"has format version {SnapshotChunk.VersionOf(bytes)}, which this binary cannot read", true);
         else if (condition != BlockCondition.Valid)
-            problem = "is damaged: its header is not valid";
+            problem = "is corrupt: its header is invalid";
         else if (!_checks!.IsNext(chunk))
             problem = SnapshotChecks.Unexpected;
         else if (chunk.PayloadBytes > chunkBytesLimit)
-            (problem, isFinal) = ("exceeds the size limit of this member", true);
+            (problem, isFinal) = ("exceeds this member's size limit", true);
         if (problem is not null || bytes.Length < SnapshotChunk.HeaderBytes + chunk.PayloadBytes)
             return false;
         problem = Verify(chunk, bytes[..(SnapshotChunk.HeaderBytes + chunk.PayloadBytes)], out isFinal);
@@ -98,7 +98,7 @@ internal sealed class SnapshotReceiver(int bytesInFlightLimit, int chunkBytesLim
         if (_checks!.Take(chunk, payload) is { } problem)
             return problem;
         if (_checks.Position != Pointer.Position)
-            return "belongs to a snapshot of another position";
+            return "belongs to a snapshot at a different position";
         (chunk with { Snapshot = Pointer.Number }).Write(bytes);
         ChunkStart += bytes.Length;
         _corrupted = 0;

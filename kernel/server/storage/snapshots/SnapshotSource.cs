@@ -96,7 +96,7 @@ internal sealed class SnapshotSource(SnapshotPointer pointer, long bytes, DiskTi
                 if (!Enter(portion[Length..]))
                     return _at.IsResuming && !_at.HasChunk
                         ? SnapshotSourceResult.Misplaced
-                        : Damage("is damaged: no chunk starts there");
+                        : Damage("is corrupt: no chunk starts there");
                 Length += SnapshotChunk.HeaderBytes;
             }
             var part = portion.Slice(Length, (int)Math.Min(_at.Left, portion.Length - Length));
@@ -104,7 +104,7 @@ internal sealed class SnapshotSource(SnapshotPointer pointer, long bytes, DiskTi
             _at.Left -= part.Length;
             Length += part.Length;
             if (_at.Left == 0 && _at.Checksum != _at.Chunk.PayloadChecksum)
-                return Damage("is damaged: the content of a chunk does not match its checksum");
+                return Damage("is corrupt: a chunk does not match its checksum");
         }
         return Length > 0 ? SnapshotSourceResult.Ready : Damage("ends before its last chunk");
     }

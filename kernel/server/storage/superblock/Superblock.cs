@@ -48,7 +48,7 @@ internal sealed record SuperblockState
     /// </summary>
     public ulong FirstSegment { get; init; }
 
-    /// <summary>What the member has to hold again after its journal was damaged (docs/design.md#damaged-members).</summary>
+    /// <summary>What the member has to hold again after its journal was damaged (docs/design.md#corrupt-members).</summary>
     public RepairTarget RepairTarget { get; init; }
 
     /// <summary>Whether the disk is an older copy of the member's disk. No server starts on it any more.</summary>

@@ -59,7 +59,7 @@ try:
     assert run("ls", "/", "--server", f"{SECONDARY}:2181", "--wait", "100").returncode == 0
     for address in foreign + own:
         configure("1", 1, FIRST + address)
-        wait_for("problems  none" if address in own else f"This machine has no address {address}", "status", "1")
+        wait_for("problems  none" if address in own else f"This machine does not have the address {address}", "status", "1")
     configure("1", 1, f"{FIRST}both.test")
 
     shell(f"ip address del {SECONDARY}/24 dev wire")
@@ -72,7 +72,8 @@ try:
     assert added.returncode == 1, added
 
     # The data folder of member 2 on the machine of member 1.
-    for everywhere, words in (("false", f"This machine has no address {FOREIGN}"), ("true", f"this machine is {OWN} of server.1")):
+    for everywhere, words in (("false", f"This machine does not have the address {FOREIGN}"),
+                              ("true", f"this machine is {OWN} (server.1)")):
         lines = f"server.1={OWN}:2888:3888;2190\nserver.2={FOREIGN}:2888:3888;2190\nquorumListenOnAllIPs={everywhere}"
         assert words in (copy := run("serve", configure("copy", 2, lines))).stdout, copy
     print("VERDICT ok")

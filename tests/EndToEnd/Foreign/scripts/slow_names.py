@@ -99,8 +99,8 @@ servers = [start("1", "admin.serverAddress=one.test"), start("2", "quorumListenO
 try:
     # Member 2 cannot resolve member 1 yet. So this link comes from a slow answer whose first address is dead.
     wait_for("1", "the host one.test does not exist")
-    wait_for("1", "Linked with member 2")
-    wait_for("2", "Linked with member 1")
+    wait_for("1", "Connected to member 2")
+    wait_for("2", "Connected to member 1")
     deadline = time.monotonic() + 120
     while not reports(status := status_at("2"), "port-unavailable", "server.1: the host one.test does not exist"):
         assert time.monotonic() < deadline, status
@@ -151,16 +151,16 @@ try:
         asking.kill()
         asking.wait()
     # A new secret ends the link, while the names of both members do not exist.
-    known, links = {name: names.pop(name) for name in (b"one", b"two")}, log_of("1").count("Linked with member 2")
+    known, links = {name: names.pop(name) for name in (b"one", b"two")}, log_of("1").count("Connected to member 2")
     write_secret("the-second-of-two-secrets")
-    wait_for("1", "Linked with member 2", links + 1)
+    wait_for("1", "Connected to member 2", links + 1)
     names.update(known)
     add = [*QUORATE, "members", "add", "server.3=failing.test:2003:3003;2183", "--wait", "0", "--dir", "2"]
     deadline = time.monotonic() + 120
-    while "no name server answers for failing.test" not in (added := subprocess.run(add, capture_output=True, text=True)).stderr:
+    while "no name server responded for failing.test" not in (added := subprocess.run(add, capture_output=True, text=True)).stderr:
         assert time.monotonic() < deadline, added
     alone = subprocess.run([*QUORATE, "serve", "--clientPortAddress", "failing.test"], capture_output=True, text=True)
-    assert "no name server answers for failing.test" in alone.stderr, alone
+    assert "no name server responded for failing.test" in alone.stderr, alone
     # A check ends after 2 s, before the name server answers. The client asks for the names of servers that it does not need yet.
     delay, spares = 3, {f"spare{i}".encode() for i in range(8)}
     addresses = ",".join(["127.0.0.1:2182", *(f"{spare.decode()}.test" for spare in spares)])
@@ -212,7 +212,7 @@ try:
     with open("single.log", "w") as log:
         line = {"QUORATE_SERVER_1": "self.test:2009:3009;self.test:2189"}
         servers.append(subprocess.Popen([*QUORATE, "serve", "--dataDir", "single"], env=os.environ | line, stdout=log, stderr=log))
-    wait_for("single", "This machine has no address self.test")
+    wait_for("single", "This machine does not have the address self.test")
     names[b"self"] = [LOCAL]
     subprocess.run([*QUORATE, "ls", "/", "--server", f"{LOCAL}:2189", "--wait", "120"], check=True)
     # The socket does not notice a change of its name, but a restart would.
@@ -246,7 +246,7 @@ try:
                      "quorate.peerSecretFile=secret\nquorumListenOnAllIPs=true\n")
     with open("4.log", "w") as log:
         servers.append(subprocess.Popen([*QUORATE, "serve", "4.cfg"], stdout=log, stderr=log))
-    wait_for("4", "this machine is five.test of server.5")
+    wait_for("4", "this machine is five.test (server.5)")
     assert "still starting" in (status := status_at("4")).stderr, status
     delay, names[b"four"] = 0, None   # the name of a pod goes with it
     for _ in range(3):

@@ -61,7 +61,7 @@ try:
     for proxy in proxies:
         proxy.shutdown(socket.SHUT_RDWR)
     start("empty", 3, [FORMER])
-    wait_for("that name leads to 2 servers with this id")
+    wait_for("that name resolves to 2 servers with this id")
     # The empty server takes the link during a restart of the member.
     stop("three")
     wait_for("other-disk|member-misplaced")

@@ -31,8 +31,8 @@ public sealed class BaselineTests
     public void What_lasts_is_expected_in_each_stage()
     {
         var baseline = new Baseline([Record(Started(), [OfFirst, OfSecond], [OfSecond], (2, Setting))]);
-        Assert.Equal(["2 ephemerals in /members", "1 instance that watches /setting"], Expected(baseline, 1, 2));
-        Assert.Equal(["1 ephemeral in /members", "1 instance that watches /setting"], Expected(baseline, 2));
+        Assert.Equal(["2 ephemerals in /members", "1 instance watching /setting"], Expected(baseline, 1, 2));
+        Assert.Equal(["1 ephemeral in /members", "1 instance watching /setting"], Expected(baseline, 2));
     }
 
     [Fact]

@@ -23,7 +23,7 @@ public sealed class ChaosStoryTests
             run.Create(1, $"/{new string('x', length)}");
         var story = Story.Tell(run.Act(2).Events);
         Assert.Equal(Story.LinesMax, story.Count);
-        Assert.Equal("FAULT: no server answers", story[0].Text);
+        Assert.Equal("FAULT: all servers stop responding", story[0].Text);
         Assert.Equal("acts: work", story[^1].Text);
     }
 
@@ -70,21 +70,21 @@ public sealed class ChaosStoryTests
         var expected = new Expectation(new Dictionary<Holding, int>(), new HashSet<string> { "/q" }, new Dictionary<string, int>(), false);
         var report = ChaosReport.Of(trials, expected, runs: 5) with { ExitCode = 130, SessionTimeout = new(30, 3) };
         Assert.Equal($"""
-            Nobody acts after the fault. A.
-            An orphan blocks a queue. B.
+            No instance acts after the fault. A.
+            An orphaned znode blocks a queue. B.
                 1.00 s  instance 2  starts
-            Seen in 2 of 2 runs. Repeat it with: --only 'outage'
+            Seen in 2 of 2 runs. Reproduce with: --only 'outage'
             Also seen with: 'silence at handover'
             The run waited 15 s for the program to recover.
             Usual cause: {findings[0].UsualCause}
             Usual cause: {findings[1].UsualCause}
-            Last output of instance 2:
+            Last output from instance 2:
               ConnectionLoss
 
-            Open: 'silence at handover'. In 1 of 1 undisturbed runs: Nobody acts after the fault. A.
-            Skipped: 'rewrite'. It is excluded by --skip.
-            The program asked for a session timeout of 30 s, and got 3 s.
-            If it computes deadlines from its own value, repeat the plan with --session-timeout 30.
+            Open: 'silence at handover'. In 1 of 1 undisturbed runs: No instance acts after the fault. A.
+            Skipped: 'rewrite'. Excluded by --skip.
+            The program requested a session timeout of 30 s and was granted 3 s.
+            If it derives deadlines from the requested value, rerun the plan with --session-timeout 30.
             Expected after each fault: no orphan in /q.
             3 plans in 5 runs: 1 open, 1 failed, 1 skipped. Interrupted, with 2 findings so far.
             """.ReplaceLineEndings("\n"), report.Text());

@@ -10,7 +10,7 @@ public sealed class OverlapCheckerTests
 
     [Fact]
     public void A_stale_leader_is_found() => Assert.Equal(
-        "Instance 1 still acted after instance 2 had taken over.", Check(_run.Act(1).Disconnect(1).Act(2, 1))?.Detail);
+        "Instance 1 kept acting after instance 2 took over.", Check(_run.Act(1).Disconnect(1).Act(2, 1))?.Detail);
 
     [Fact]
     public void A_takeover_is_no_overlap() => Assert.Null(Check(_run.Act(1, 1).Disconnect(1).Act(2, 2)));

@@ -33,7 +33,7 @@ public sealed class ChainScreenTests : IDisposable
     {
         using var forged = new Certificates();
         Assert.Equal(
-            ("its certificate CN=other is not from a trusted authority (ssl.trustStore.location)", 0),
+            ("its certificate CN=other was not issued by a trusted CA (ssl.trustStore.location)", 0),
             await Meet(_root.Authority, forged.Issue("CN=other"), [], accepts));
         Assert.Equal((null, 2), await Meet(_root.Authority, _root.Issue("CN=other"), [], accepts));
     }

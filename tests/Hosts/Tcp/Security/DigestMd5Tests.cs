@@ -62,7 +62,7 @@ public class DigestMd5Tests
     {
         var answer = Answer(user, password);
         Assert.Equal((null, 0), (answer.Identity, answer.Token.Length));
-        Assert.Equal($"the user {user} does not exist or has another password", answer.Fault);
+        Assert.Equal($"the user {user} does not exist or the password is incorrect", answer.Fault);
     }
 
     [Theory]
@@ -72,14 +72,14 @@ public class DigestMd5Tests
     [InlineData("digest-uri=\"zookeeper", "digest-uri=\"imap", "not for the service")]
     [InlineData("realm=\"zk", "realm=\"other", "not for the service")]
     [InlineData("qop=auth", "qop=auth-conf", "a security layer")]
-    [InlineData("response=", "response=0", "does not exist or has another password")]
-    [InlineData("response=", "answer=", "does not exist or has another password")]
-    [InlineData("username=", "user=", "does not exist or has another password")]
-    [InlineData("maxbuf=65536", "qop=auth", "cannot be read")]
-    [InlineData("maxbuf=65536", "maxbuf", "cannot be read")]
-    [InlineData("qop=auth", "x=\"", "cannot be read")]
-    [InlineData("qop=auth", "x=\"\\", "cannot be read")]
-    [InlineData("charset=utf-8", "charset=\"utf-8\"x", "cannot be read")]
+    [InlineData("response=", "response=0", "does not exist or the password is incorrect")]
+    [InlineData("response=", "answer=", "does not exist or the password is incorrect")]
+    [InlineData("username=", "user=", "does not exist or the password is incorrect")]
+    [InlineData("maxbuf=65536", "qop=auth", "cannot be parsed")]
+    [InlineData("maxbuf=65536", "maxbuf", "cannot be parsed")]
+    [InlineData("qop=auth", "x=\"", "cannot be parsed")]
+    [InlineData("qop=auth", "x=\"\\", "cannot be parsed")]
+    [InlineData("charset=utf-8", "charset=\"utf-8\"x", "cannot be parsed")]
     public void A_response_with_an_error_fails(string right, string wrong, string fault)
     {
         var answer = Answer("chris", "secret", change: text => text.Replace(right, wrong, StringComparison.Ordinal));

@@ -27,7 +27,7 @@ public sealed class JvmOptionTests : IDisposable
     [InlineData("-Djava.security.manager -Djava.security.policy=/p"), InlineData("-Xmx1g '-Djava.security.manager'")]
     [InlineData("-Djava.security.manager=default")]
     public void A_security_manager_is_refused(string options) => Assert.Contains(
-        "Java's policy would not apply",
+        "the Java security policy would not apply",
         Assert.Throws<StartRefusedException>(() => Read("", new Dictionary<string, string> { ["JVMFLAGS"] = options })).Message);
 
     [Theory]
@@ -115,7 +115,7 @@ public sealed class JvmOptionTests : IDisposable
 
     [Fact]
     public void A_key_without_effect_is_checked_as_in_the_configuration() => Assert.Contains(
-        "the HTTP port has no TLS",
+        "the HTTP port does not support TLS",
         Assert.Throws<StartRefusedException>(
             () => Read("admin.enableServer=true", new() { ["JVMFLAGS"] = "-Dzookeeper.admin.needClientAuth=true" })).Message,
         StringComparison.Ordinal);
@@ -158,10 +158,10 @@ public sealed class JvmOptionTests : IDisposable
     }
 
     [Theory]
-    [InlineData("ZOO_SERVERS", "server.1=a:2888:3888;2181 server.2=b:2888:3888;2181", "would serve alone")]
+    [InlineData("ZOO_SERVERS", "server.1=a:2888:3888;2181 server.2=b:2888:3888;2181", "would run standalone")]
     [InlineData("ZOO_SERVERS", "a:2888:3888,b:2888:3888", "QUORATE_SERVER_1")]
-    [InlineData("ZOO_SERVERS", "a:2888:3888;b:2888:3888", "would serve alone")]
-    [InlineData("ZOOKEEPER_SERVERS", "[::1]:2888:3888,[::2]:2888:3888", "would serve alone")]
+    [InlineData("ZOO_SERVERS", "a:2888:3888;b:2888:3888", "would run standalone")]
+    [InlineData("ZOOKEEPER_SERVERS", "[::1]:2888:3888,[::2]:2888:3888", "would run standalone")]
     [InlineData("ZOO_CFG_EXTRA", "server.1=a:2888:3888\tserver.2=b:2888:3888", "server.1=a:2888:3888 is not allowed")]
     [InlineData("ZOOKEEPER_DYNAMIC_CONFIG_FILE", "/conf/members", "dynamicConfigFile=/conf/members is not allowed")]
     [InlineData("ZOO_DATADIR_AUTOCREATE_DISABLE", "1", "datadir.autocreate=false is not allowed")]
@@ -172,7 +172,7 @@ public sealed class JvmOptionTests : IDisposable
     [InlineData("PULSAR_EXTRA_OPTS", "-Dzookeeper.sessionRequireClientSASLAuth=true", "sessionRequireClientSASLAuth")]
     [InlineData("ZOO_TLS_CLIENT_ENABLE", "true", "secureClientPort")]
     [InlineData("ZOO_TLS_QUORUM_ENABLE", "true", "sslQuorum")]
-    [InlineData("ZOOKEEPER_SERVERS", "a:2888:3888;b:2888:3888", "would serve alone")]
+    [InlineData("ZOOKEEPER_SERVERS", "a:2888:3888;b:2888:3888", "would run standalone")]
     [InlineData("ZOOKEEPER_SECURE_CLIENT_PORT", "2182", "secureClientPort=2182")]
     [InlineData("ZOOKEEPER_SSL_QUORUM", "true", "sslQuorum=true")]
     [InlineData("ZOOKEEPER_SSL_TRUSTSTORE_LOCATION", "/t", "ssl.trustStore.location")]

@@ -47,7 +47,7 @@ public sealed class KeyFileTests : IDisposable
         await File.AppendAllTextAsync(store, "\r\n", cancel);
         Assert.True(TlsFiles.Identity(store, Password, Key).Own.HasPrivateKey);
         await Script.Run(new(Tools.Keytool!, ["-storepasswd", "-keystore", store, "-storepass", Password, "-new", "of-the-file"]), cancel);
-        Assert.Contains("the key has another password", Refusal(store, "of-the-file"), StringComparison.Ordinal);
+        Assert.Contains("the key and the JKS file have different passwords", Refusal(store, "of-the-file"), StringComparison.Ordinal);
     }
 
     [Slow]
@@ -138,14 +138,14 @@ public sealed class KeyFileTests : IDisposable
         // Version 2, one certificate "a" of the type X.509, and its length.
         var head = Convert.FromHexString("feedfeed" + "00000002" + "00000001" + "00000002000161" + "0000000000000000" + "0005582e353039");
         File.WriteAllBytes(_folder["store"], [.. head, 0x7f, 0xff, 0xff, 0xf0, .. new byte[40]]);
-        Assert.Contains("the file is damaged", Refusal(_folder["store"], null), StringComparison.Ordinal);
+        Assert.Contains("the file is corrupt", Refusal(_folder["store"], null), StringComparison.Ordinal);
     }
 
     [Fact]
     public void A_JKS_file_that_is_cut_off_is_reported_as_damaged()
     {
         File.WriteAllBytes(_folder["store"], Convert.FromHexString("feedfeed" + "00000002" + "7fffffff"));
-        Assert.Contains("the file is damaged", Refusal(_folder["store"], null), StringComparison.Ordinal);
+        Assert.Contains("the file is corrupt", Refusal(_folder["store"], null), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -202,10 +202,10 @@ public sealed class KeyFileTests : IDisposable
         {
             (key.ExportPkcs8PrivateKeyPem(), "the file has no certificate"),
             (key.ExportPkcs8PrivateKeyPem() + certificate + certificate[..100], "its last block has no END line"),
-            ("-----BEGIN CERTIFICATE-----\n" + certificate, "a BEGIN line and the next END line is not only Base64"),
-            (certificate + key.ExportPkcs8PrivateKeyPem(), ": the private key belongs to none of the certificates"),
+            ("-----BEGIN CERTIFICATE-----\n" + certificate, "a BEGIN line and the next END line is not valid Base64"),
+            (certificate + key.ExportPkcs8PrivateKeyPem(), ": the private key matches none of the certificates"),
             (certificate + key.ExportPkcs8PrivateKeyPem(), "or the key has a compressed point"),
-            (certificate + PemEncoding.WriteString("PRIVATE KEY", key.ExportPkcs8PrivateKey().AsSpan(..^9)), "the private key is damaged"),
+            (certificate + PemEncoding.WriteString("PRIVATE KEY", key.ExportPkcs8PrivateKey().AsSpan(..^9)), "the private key is corrupt"),
             (certificate + PemEncoding.WriteString("OPENSSH PRIVATE KEY", "openssh-key-v1"u8), "is not PKCS#8"),
             (certificate + "-----BEGIN EC PRIVATE KEY-----\nDEK-Info: AES-128-CBC,00\n\nAA==\n-----END EC PRIVATE KEY-----",
                 "openssl pkcs8"),
@@ -252,10 +252,10 @@ public sealed class KeyFileTests : IDisposable
         PbeParameters cipher = new(PbeEncryptionAlgorithm.TripleDes3KeyPkcs12, HashAlgorithmName.SHA1, 1);
         var secret = Replace(key.ExportEncryptedPkcs8PrivateKey(Password, cipher), TripleDes, Rc4);
         var file = _folder.Write("store", $"{own.ExportCertificatePem()}\n{PemEncoding.WriteString("ENCRYPTED PRIVATE KEY", secret)}");
-        Assert.Contains("key in the file by the output of: openssl pkcs8", Refusal(file, Password), StringComparison.Ordinal);
+        Assert.Contains("key in the file with the output of: openssl pkcs8", Refusal(file, Password), StringComparison.Ordinal);
         var store = own.ExportPkcs12(Pkcs12ExportPbeParameters.Pbes2Aes256Sha256, Password);
         File.WriteAllBytes(file, store);
-        Assert.EndsWith("password is wrong or missing, or the file is damaged.", Refusal(file, "wrong"), StringComparison.Ordinal);
+        Assert.EndsWith("password is wrong or missing, or the file is corrupt.", Refusal(file, "wrong"), StringComparison.Ordinal);
         File.WriteAllBytes(file, store[..^9]);
         Assert.EndsWith("the file is incomplete.", Refusal(file, Password), StringComparison.Ordinal);
         File.WriteAllBytes(file, Replace(store, Sha256, Sha224));

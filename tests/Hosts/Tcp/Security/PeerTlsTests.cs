@@ -77,7 +77,7 @@ public sealed class PeerTlsTests : IDisposable
         var (one, two) = (End(1, Options(stranger == 1 ? others : _authority)), End(2, Options(stranger == 2 ? others : _authority)));
         Start(one, two);
         var other = stranger == 1 ? two : one;
-        await other.Log.Has("is not from a trusted authority (ssl.quorum.trustStore.location)", Cancel);
+        await other.Log.Has("was not issued by a trusted CA (ssl.quorum.trustStore.location)", Cancel);
         Assert.Empty(one.Of(two));
         Assert.Empty(two.Of(one));
     }
@@ -104,7 +104,7 @@ public sealed class PeerTlsTests : IDisposable
             End(1, Options(_authority, wrong == 1 ? "elsewhere" : "localhost")),
             End(2, Options(_authority, wrong == 2 ? "elsewhere" : "localhost")));
         Start(one, two);
-        await (wrong == 1 ? two : one).Log.Has("not name the host of", Cancel);
+        await (wrong == 1 ? two : one).Log.Has("not match the host in", Cancel);
         Assert.Empty(one.Of(two));
         Assert.Empty(two.Of(one));
 
@@ -127,8 +127,8 @@ public sealed class PeerTlsTests : IDisposable
             using var stranger = others.Issue($"CN=stranger {i}, OU={new string('x', 2000)}");
             Assert.False(await TlsPort.Serves(one.Port, TlsPort.As(stranger)));
         }
-        await one.Log.Has("is not from a trusted authority", Cancel);
-        var lines = Array.FindAll(one.Log.All, static line => line.Contains("Refused a link", StringComparison.Ordinal));
+        await one.Log.Has("was not issued by a trusted CA", Cancel);
+        var lines = Array.FindAll(one.Log.All, static line => line.Contains("Rejected a peer connection", StringComparison.Ordinal));
         Assert.InRange(lines.LongLength, 1, 20 * (1 + ((Environment.TickCount64 - begun + 1000) / 10_000)));
         Assert.All(lines, static line => Assert.InRange(line.Length, 1, 500));
     }
@@ -142,11 +142,11 @@ public sealed class PeerTlsTests : IDisposable
     }
 
     [Theory]
-    [InlineData("authority", "is not from a trusted authority")]
-    [InlineData("name", "does not name localhost")]
+    [InlineData("authority", "was not issued by a trusted CA")]
+    [InlineData("name", "does not match localhost")]
     [InlineData("usage", "is not valid for this use")]
-    [InlineData("trust store", "is not from a trusted authority")]
-    [InlineData("both files", "change the authority at once")]
+    [InlineData("trust store", "was not issued by a trusted CA")]
+    [InlineData("both files", "switch CAs at the same time")]
     public async Task Changed_files_that_members_would_refuse_are_reported_and_not_used_until_they_are_corrected(string wrong, string fault)
     {
         using var others = new Certificates("CN=others");
@@ -174,7 +174,7 @@ public sealed class PeerTlsTests : IDisposable
     [Fact]
     public async Task The_steps_of_the_guide_change_the_authority_and_end_the_links_of_the_former_one()
     {
-        Assert.Matches(@"1\. Add the new authority.*\n2\. Replace the member's certificate.*\n3\. Remove the old authority", Guide);
+        Assert.Matches(@"1\. Add the new CA.*\n2\. Replace the member's certificate.*\n3\. Remove the old CA", Guide);
         using var root = new Certificates("CN=root");
         using var next = new Certificates("CN=next", root);
         PeerOptions[] options = [Options(_authority), Options(_authority)];

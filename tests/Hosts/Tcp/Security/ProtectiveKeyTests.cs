@@ -19,7 +19,7 @@ public sealed class ProtectiveKeyTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Theory]
-    [InlineData(Three + "group.1=1:2:3\nweight.3=0", "Make members that must not vote observers")]
+    [InlineData(Three + "group.1=1:2:3\nweight.3=0", "Configure non-voting members as observers")]
     [InlineData(Three + "group.1=1:2\ngroup.2=3", "Remove all group and weight lines")]
     [InlineData(Three + "weight.1=0\nweight.2=0\nweight.3=0", "the quorum would change")]
     [InlineData(Three + "Weight.1=0", "the quorum would change"), InlineData(Three + "weight_2=5", "the quorum would change")]
@@ -39,10 +39,10 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData("tickTime=5quorate.peerSecret=the-secret-of-all", "tickTime=5quorate.peerSecret=… is not allowed")]
     [InlineData("tickTime=5ssl.keyStore.password=changeit", "tickTime=5ssl.keyStore.password=… is not allowed")]
     [InlineData(Tls + "ssl.ciphersuites=", "ssl.ciphersuites= is not allowed"), InlineData("ensembleAuthName=", "at least one name")]
-    [InlineData("standaloneEnabled=false", "would serve alone"), InlineData("group.1=1:2:3", "would serve alone")]
+    [InlineData("standaloneEnabled=false", "would run standalone"), InlineData("group.1=1:2:3", "would run standalone")]
     [InlineData("quorate.otlpEndpoint=user:sesame@host:1", "=user:…@host:1 is not allowed")]
     [InlineData("quorate.otlpEndpoint=htps://user:secret@host", "=htps://…@host is not allowed")]
-    [InlineData("syncLimit=5sessionRequireClientSASLAuth=true", "sessionRequireClientSASLAuth is in its value")]
+    [InlineData("syncLimit=5sessionRequireClientSASLAuth=true", "sessionRequireClientSASLAuth is part of the value")]
     [InlineData("4lw.commands.whitelist=srvrquorate.closed=true", "own line"), InlineData("export audit.enable=true", "own line")]
     [InlineData("-Djava.net.preferIPv4Stack=true", "set clientPortAddress to one IPv4 address")]
     [InlineData("-Djava.net.preferIPv4Stack=true\nclientPortAddress=0.0.0.0", "set clientPortAddress to one IPv4 address")]
@@ -54,10 +54,10 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData("sasl.serverConfig=Other", "spelled sasl.serverconfig"), InlineData("maxclientcnxns=1", "spelled maxClientCnxns")]
     [InlineData("client.portunification=true", "spelled client.portUnification"), InlineData("ssl.crl.enabled=true", "spelled ssl.crl")]
     [InlineData("java.security.auth.login.Config=/j", "spelled java."), InlineData("4lw.commands.whiteList=", "spelled 4lw.")]
-    [InlineData("skipACL\uff1dyes", "a separator that is not ASCII")]
+    [InlineData("skipACL\uff1dyes", "a non-ASCII separator")]
     [InlineData("AuthProvider.1=com.example.Ldap", "spelled authProvider.1")]
     [InlineData("digestAuthenticationProvider.digestAlg=SHA256", "spelled DigestAuthenticationProvider.digestAlg")]
-    [InlineData(Three + "db.autocreate=false", "members that are all empty begin a new ensemble")]
+    [InlineData(Three + "db.autocreate=false", "bootstraps a new cluster if all members are empty")]
     [InlineData(Three + "oraclePath=/o", "add a third participant")]
     [InlineData(Three + "quorum.auth.serverRequireSasl=true", "quorate.peerSecretFile")]
     [InlineData(MemberTls + "portUnification=true\nquorum.auth.learnerRequireSasl=true", "quorate.peerSecretFile")]
@@ -72,15 +72,15 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData("secureClientPort=1\nssl.keyStore.location=/k\nssl.clientAuth=want", "ssl.trustStore.location is not set")]
     [InlineData("secureClientPort=1\nssl.keyStore.location=/k\njavax.net.ssl.trustStore=/t", "ssl.trustStore.location is not set")]
     [InlineData(Tls + "ssl.enabledProtocols=TLSv1.1,TLSv1", "TLSv1.2, TLSv1.3 or TLS")]
-    [InlineData(Tls + "ssl.authProvider=mine", "Java classes cannot check certificates")]
+    [InlineData(Tls + "ssl.authProvider=mine", "cannot run Java classes to verify certificates")]
     [InlineData(Tls + "ssl.revocationEnabled=true", "set ssl.crl=true"), InlineData(MemberTls + "ocsp.enable=true", "set ssl.crl=true")]
-    [InlineData(Tls + "ssl.ocsp=true\nocsp.responderURL=http://ca", "this limit of Java's TLS")]
-    [InlineData(Tls + "jdk.tls.disabledAlgorithms=TLSv1, TLSv1.2", "this limit of Java's TLS")]
-    [InlineData(MemberTls + "-Djdk.certpath.disabledAlgorithms=SHA1", "this limit of Java's TLS")]
+    [InlineData(Tls + "ssl.ocsp=true\nocsp.responderURL=http://ca", "this Java TLS restriction")]
+    [InlineData(Tls + "jdk.tls.disabledAlgorithms=TLSv1, TLSv1.2", "this Java TLS restriction")]
+    [InlineData(MemberTls + "-Djdk.certpath.disabledAlgorithms=SHA1", "this Java TLS restriction")]
     [InlineData(Tls + "-Djdk.tls.server.cipherSuites=TLS_AES_256_GCM_SHA384", "set ssl.ciphersuites")]
-    [InlineData(Tls + "-Djdk.tls.allowLegacyMasterSecret=false", "=false is not allowed: this limit of Java's TLS")]
-    [InlineData(Tls + "-Dsun.security.ssl.allowLegacyHelloMessages=false", "this limit of Java's TLS")]
-    [InlineData(MemberTls + "jdk.tls.maxCertificateChainLength=1", "this limit of Java's TLS")]
+    [InlineData(Tls + "-Djdk.tls.allowLegacyMasterSecret=false", "=false is not allowed: this Java TLS restriction")]
+    [InlineData(Tls + "-Dsun.security.ssl.allowLegacyHelloMessages=false", "this Java TLS restriction")]
+    [InlineData(MemberTls + "jdk.tls.maxCertificateChainLength=1", "this Java TLS restriction")]
     [InlineData(Tls + "-Djdk.tls.namedGroups=secp384r1", "Set Groups")]
     [InlineData(MemberTls + "jdk.tls.server.SignatureSchemes=ed25519", "Set SignatureAlgorithms")]
     [InlineData("java.security.auth.login.config=/j\njava.security.krb5.conf=/strict", "KRB5_CONFIG")]
@@ -119,13 +119,13 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData("kerberos.removeHostFromPrincipal=True", "ZooKeeper reads that as false")]
     [InlineData("kerberos.removeRealmFromPrincipal=TRUE", "ZooKeeper reads that as false")]
     [InlineData("allowSaslFailedClients=true\u00a0", "an invisible space"), InlineData("skipACL=\u2003yes", "an invisible space")]
-    [InlineData("audit.enable=true\nzookeeper.audit.enable=false", "the prefix zookeeper.")]
-    [InlineData("-Dzookeeper.audit.enable=true\nzookeeper.audit.enable=false", "the prefix zookeeper.")]
-    [InlineData(MemberTls + "zookeeper.sslQuorum=false", "the prefix zookeeper.")]
+    [InlineData("audit.enable=true\nzookeeper.audit.enable=false", "the zookeeper. prefix")]
+    [InlineData("-Dzookeeper.audit.enable=true\nzookeeper.audit.enable=false", "the zookeeper. prefix")]
+    [InlineData(MemberTls + "zookeeper.sslQuorum=false", "the zookeeper. prefix")]
     [InlineData(MemberTls + "-Djdk.tls.client.protocols=TLSv1.3", "set ssl.quorum.protocol=TLSv1.3")]
     [InlineData(MemberTls + "-Djdk.tls.client.SignatureSchemes=ed25519", "Set SignatureAlgorithms")]
-    [InlineData("serverCnxnFactory=com.example.Filter", "may refuse clients")]
-    [InlineData("audit.enable=true\naudit.impl.class=com.example.Trail", "would get no audit events")]
+    [InlineData("serverCnxnFactory=com.example.Filter", "may reject clients")]
+    [InlineData("audit.enable=true\naudit.impl.class=com.example.Trail", "would receive no audit events")]
     [InlineData("secureclientport=2281", "spelled secureClientPort.")]
     [InlineData("admin.serverPort=8080\nadmin.enableserver=false", "spelled admin.enableServer")]
     [InlineData("dataDir.autocreate=false", "spelled datadir.autocreate")]
@@ -156,7 +156,7 @@ public sealed class ProtectiveKeyTests : IDisposable
     [InlineData(Tls + "ssl.protocol=TLSv1.2\nssl.ciphersuites=TLS_AES_256_GCM_SHA384")]
     public void A_list_without_a_usable_cipher_suite_is_refused(string settings)
     {
-        var advice = OperatingSystem.IsWindows() ? "the policy of the system chooses" : "at least one suite";
+        var advice = OperatingSystem.IsWindows() ? "system policy determines" : "at least one suite";
         Assert.Contains(advice, Assert.Throws<StartRefusedException>(() => Config(settings).Build()).Message, StringComparison.Ordinal);
     }
 
@@ -240,7 +240,7 @@ public sealed class ProtectiveKeyTests : IDisposable
     public void A_line_that_ZooKeeper_ignores_for_its_prefix_lifts_no_protection(string line)
     {
         var refusal = Assert.Throws<StartRefusedException>(() => Config($"{Tls}zookeeper.{line}").Build());
-        Assert.Contains("the prefix zookeeper.", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("the zookeeper. prefix", refusal.Message, StringComparison.Ordinal);
         Assert.NotNull(Config(Tls + line).Build());
     }
 
@@ -275,7 +275,7 @@ public sealed class ProtectiveKeyTests : IDisposable
     }
 
     [Theory]
-    [InlineData("", "would serve alone"), InlineData("{{ servers }}", "has only server lines")]
+    [InlineData("", "would run standalone"), InlineData("{{ servers }}", "may contain only server lines")]
     [InlineData("bob:secret", "…=… is not allowed")]
     [InlineData(Three + "quorate.closed=false", "quorate.closed=false is not allowed")]
     public void A_dynamic_file_has_server_lines_and_no_other_keys(string content, string words)
@@ -303,7 +303,7 @@ public sealed class ProtectiveKeyTests : IDisposable
         var options = Config($"server.1=127.0.0.1:11:12{clientsOfLine}\nclientPort=2181\nclientPortAddress=127.0.0.1").Build();
         Assert.Equal("127.0.0.1:2182", $"{Listed("0.0.0.0:2182")}");
         var refusal = Assert.Throws<StartRefusedException>(() => Listed("192.0.2.1:2182").Bind(backlog: 1));
-        Assert.StartsWith("clientPortAddress=127.0.0.1 forbids 192.0.2.1.", refusal.Message, StringComparison.Ordinal);
+        Assert.StartsWith("clientPortAddress=127.0.0.1 does not allow 192.0.2.1.", refusal.Message, StringComparison.Ordinal);
 
         ListenAddress Listed(string clients) =>
             MemberListPorts.Clients(options, new([new(options.Settings.Id, "127.0.0.1:11:12", clients)], IsReconfigured: true))!;

@@ -50,7 +50,7 @@ public sealed class ReloadTests : IDisposable
 
         await File.WriteAllTextAsync(file, "nonsense", Cancel);
         server.Server.ReloadFiles();
-        await _log.Has($"ssl.keyStore.location={file}: the files have changed, and cannot be used", Cancel);
+        await _log.Has($"ssl.keyStore.location={file}: the files have changed but cannot be used", Cancel);
         Assert.Equal("CN=second", await SubjectAt(server.SecurePort));
     }
 
@@ -103,7 +103,7 @@ public sealed class ReloadTests : IDisposable
         Assert.Equal(_authority.Authority.NotAfter, server.Server.Files!.FirstExpiry);
         Assert.Contains(
             (await server.Server.Operators!.Status()).Problems,
-            static problem => problem.Text.Contains("its authority CN=Test Authority expires on ", StringComparison.Ordinal));
+            static problem => problem.Text.Contains("its CA certificate CN=Test Authority expires on ", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -118,7 +118,7 @@ public sealed class ReloadTests : IDisposable
 
     [Fact]
     public void A_secret_that_cannot_be_read_names_the_user_who_must_read_it() => Assert.Contains(
-        $"the user {Environment.UserName} may read", Assert.Throws<StartRefusedException>(() => PeerSecrets.Read(_folder.Path)).Message,
+        $"the user {Environment.UserName} can read", Assert.Throws<StartRefusedException>(() => PeerSecrets.Read(_folder.Path)).Message,
         StringComparison.Ordinal);
 
     [Fact]
@@ -179,7 +179,7 @@ public sealed class ReloadTests : IDisposable
         port.Server.Server.ReloadFiles();
         Assert.Contains(
             (await port.Server.Server.Operators!.Status()).Problems,
-            problem => problem.Text.Contains("CN=next does not name localhost", StringComparison.Ordinal));
+            problem => problem.Text.Contains("CN=next does not match localhost", StringComparison.Ordinal));
     }
 
     [Theory]
@@ -267,7 +267,7 @@ public sealed class ReloadTests : IDisposable
         _folder.Write("key", PemOf(next));
         files.Reload();
         Assert.Equal(isUsed, certificates.Refusal is null);
-        Assert.Equal(!isUsed, files.Warnings().Any(static it => Regex.IsMatch($"{it}", "former content.* kill -HUP PID")));
+        Assert.Equal(!isUsed, files.Warnings().Any(static it => Regex.IsMatch($"{it}", "previous contents.* kill -HUP PID")));
 
         string PemOf(string hosts) => hosts.StartsWith("CN=", StringComparison.Ordinal)
             ? Certificates.SelfSignedPem(days: 365, hosts)
@@ -289,15 +289,15 @@ public sealed class ReloadTests : IDisposable
         Assert.Equal(isWrong || hosts is "other own", certificates.Refusal is null);
         Assert.False(IsReported());
 
-        bool IsReported() => files.Warnings().Any(static it => it.What.Contains("names only other members", StringComparison.Ordinal));
+        bool IsReported() => files.Warnings().Any(static it => it.What.Contains("matches only other members", StringComparison.Ordinal));
     }
 
     /// <summary>The trust store has the authority of the clients. The server's certificate is from another one, below a root.</summary>
     [Theory]
     [InlineData("same", null), InlineData("sibling", null), InlineData("both trusted", null)]
-    [InlineData("other", "has another authority"), InlineData("clients", "has another authority")]
-    [InlineData("both files", "has another authority"), InlineData("former intermediate", "has another authority")]
-    [InlineData("self-signed", "has another authority"), InlineData("no intermediate", "without the intermediate certificate CN=issuing")]
+    [InlineData("other", "has a different CA"), InlineData("clients", "has a different CA")]
+    [InlineData("both files", "has a different CA"), InlineData("former intermediate", "has a different CA")]
+    [InlineData("self-signed", "has a different CA"), InlineData("no intermediate", "without the intermediate certificate CN=issuing")]
     public void A_certificate_for_clients_must_keep_the_authority_of_the_former_one(string next, string? fault)
     {
         using Certificates root = new("CN=root"), issuing = new("CN=issuing", root), sibling = new("CN=sibling", root);
@@ -343,7 +343,7 @@ public sealed class ReloadTests : IDisposable
         Assert.True(certificates.Reload());
         _folder.Write("key", Certificates.Pem(namesake.Issue("CN=server")));
         var refusal = Assert.Throws<StartRefusedException>(() => certificates.Reload());
-        Assert.Contains("has another authority", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("has a different CA", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -383,7 +383,7 @@ public sealed class ReloadTests : IDisposable
         port.Server.Server.ReloadFiles();
         Assert.Contains(
             (await port.Server.Server.Operators!.Status()).Problems,
-            problem => problem.Text.Contains("no TLS handshake succeeds with CN=localhost", StringComparison.Ordinal)
+            problem => problem.Text.Contains("cannot complete a TLS handshake with CN=localhost", StringComparison.Ordinal)
                 && problem.Text.Contains(advice, StringComparison.Ordinal));
         Assert.True(await port.Serves(TlsPort.As(port.Authority.Issue("CN=client"))));
     }
@@ -391,7 +391,7 @@ public sealed class ReloadTests : IDisposable
     /// <summary>.NET has no TLS with the first key, and cannot read the names of the second certificate.</summary>
     [Theory]
     [InlineData("dsa:parameters", "Use RSA or ECDSA")]
-    [InlineData("ec -pkeyopt ec_paramgen_curve:P-256 -addext 2.5.29.17=DER:3003870101", "the content cannot be used")]
+    [InlineData("ec -pkeyopt ec_paramgen_curve:P-256 -addext 2.5.29.17=DER:3003870101", "the contents cannot be used")]
     public async Task An_odd_certificate_is_reported_and_the_other_files_are_still_read(string key, string words)
     {
         Tools.NeedOpenSsl();
@@ -531,7 +531,7 @@ public sealed class ReloadTests : IDisposable
         var certificates = new PeerTls(new() { KeyStore = key, TrustStore = trust }, verifyHosts: false).Certificates;
         _folder.Write("ca.pem", _authority.Renew(fromDay).ExportCertificatePem());
         Assert.Matches(
-            "CN=own depends on an authority that .*ssl.quorum.trustStore.location",
+            "CN=own depends on a CA certificate that .*ssl.quorum.trustStore.location",
             Assert.Throws<StartRefusedException>(() => certificates.Reload()).Message);
     }
 

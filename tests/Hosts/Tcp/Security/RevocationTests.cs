@@ -119,7 +119,7 @@ public sealed class RevocationTests : IAsyncDisposable
         X509Certificate2[] chain = [good, _port.Authority.Authority];
         _ = Answer(_ => ++asked == 1 ? Task.FromResult(List(_port.Authority)) : silence.Task);
         Assert.Null(await FaultOf(good, _port.Authority.Authority));
-        Assert.Equal("may be revoked: its authority does not answer",
+        Assert.Equal("may be revoked: its CA is not responding",
             await Revocation.FindFault(chain, 1, TimeSpan.Zero, TimeSpan.FromMinutes(1), isDoubtEnough: true, new(canceled: true)));
         Assert.Null(await Revocation.FindFault(chain, 1, TimeSpan.Zero, TimeSpan.FromMilliseconds(1), isDoubtEnough: true, Cancel));
         silence.SetResult([]);
@@ -127,10 +127,10 @@ public sealed class RevocationTests : IAsyncDisposable
 
     [Theory]
     [InlineData("good revoked", "has been revoked"), InlineData("revoked good", "has been revoked")]
-    [InlineData("good unknown", "does not know it"), InlineData("good, unknown", "does not know it")]
+    [InlineData("good unknown", "does not recognize it"), InlineData("good, unknown", "does not recognize it")]
     [InlineData("revoked, unknown, unknown", "has been revoked"), InlineData("revoked, expired", "has been revoked")]
-    [InlineData("unknown, older", "has been revoked"), InlineData("revoked, good, unknown", "does not know it")]
-    [InlineData("critical", "critical extension"), InlineData("itself", "has not signed it")]
+    [InlineData("unknown, older", "has been revoked"), InlineData("revoked, good, unknown", "does not recognize it")]
+    [InlineData("critical", "critical extension"), InlineData("itself", "not signed by the CA")]
     public async Task The_worst_OCSP_entry_counts_until_a_valid_answer_replaces_it(string answers, string expected)
     {
         var authority = _port.Authority.Authority;
@@ -166,7 +166,7 @@ public sealed class RevocationTests : IAsyncDisposable
     [InlineData("has been revoked", Ec, Rsa, "ocsp -rsigner ca.pem -rsigopt rsa_padding_mode:pss -rsigopt rsa_pss_saltlen:max")]
     [InlineData("has been revoked", Ec, Ec, "ocsp -rsigner ca.pem -sha256")]
     [InlineData("has been revoked", Ec, Ec, "ocsp -rsigner ca.pem -sha384")]
-    [InlineData("about other certificates", Ec, Ec, "ocsp -rsigner ca.pem -sha256 -issuer root.pem")]
+    [InlineData("covers other certificates", Ec, Ec, "ocsp -rsigner ca.pem -sha256 -issuer root.pem")]
     [InlineData("MD5", Ec, Rsa, "list -md md5"), InlineData("MD5", Ec, Rsa, "ocsp -rsigner ca.pem -rmd md5")]
     [InlineData("MD5", Ec, Rsa, "ocsp -rsigner responder.pem", $"{Ec} -md5")]
     [InlineData("below 1024 bits", Ec, Ec, "ocsp -rsigner responder.pem", "rsa:512")]
@@ -211,13 +211,13 @@ public sealed class RevocationTests : IAsyncDisposable
         server.Variables["DOTNET_GCHeapHardLimit"] = "6000000";   // 96 MiB, in hexadecimal
         await server.Start(Cancel);
         while (!await TlsPort.Serves(secure, TlsPort.As(Listed("CN=good"))))   // a busy machine may need longer than a handshake
-            Assert.DoesNotContain("no valid answer", server.Output, StringComparison.Ordinal);
+            Assert.DoesNotContain("did not return a valid response", server.Output, StringComparison.Ordinal);
         _port.Authority.Extensions.Add(new X509AuthorityInformationAccessExtension([_url], null));
         foreach (var refused in new[] { _port.Authority.Issue("CN=ocsp"), revoked, Listed("CN=a", "nested"), Listed("CN=b", "longer") })
             Assert.False(await TlsPort.Serves(secure, TlsPort.As(refused)));
         Assert.Equal(0, await server.Terminate(Cancel));
         Assert.Contains("CN=revoked has been revoked", server.Output, StringComparison.Ordinal);
-        Assert.Contains("that limit grows with the server's memory", server.Output, StringComparison.Ordinal);
+        Assert.Contains("This limit scales with the server's memory", server.Output, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -227,7 +227,8 @@ public sealed class RevocationTests : IAsyncDisposable
         var points = new CrlDistPoint([new DistributionPoint(name, new(ReasonFlags.Superseded), null)]);
         _port.Authority.Extensions.Add(new(X509Extensions.CrlDistributionPoints.Id, points.GetEncoded(), critical: false));
         _ = Answer(_ => Task.FromResult(List(_port.Authority)));
-        Assert.Contains("all reasons", await FaultOf(_port.Authority.Issue("CN=a"), _port.Authority.Authority), StringComparison.Ordinal);
+        Assert.Contains(
+            "all revocation reasons", await FaultOf(_port.Authority.Issue("CN=a"), _port.Authority.Authority), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -244,11 +245,11 @@ public sealed class RevocationTests : IAsyncDisposable
         await _port.Start("ssl.crl=true");
         foreach (var (certificate, reason) in new[]
         {
-            (_port.Authority.Issue("CN=bare"), "it names no revocation list"),
-            (Listed("CN=forged", "forged"), $"{_url}forged gives no valid answer"),
-            (Listed("CN=expired", "expired"), "the last answer of its authority has expired"),
-            (Listed("CN=early", "early"), $"{_url}early gives no valid answer (its date is in the future"),
-            (Listed("CN=endless", "endless"), $"{_url}endless gives no valid answer (it has no nextUpdate"),
+            (_port.Authority.Issue("CN=bare"), "it has no HTTP URL for an OCSP responder or for a CRL"),
+            (Listed("CN=forged", "forged"), $"{_url}forged did not return a valid response"),
+            (Listed("CN=expired", "expired"), "the last response from its CA has expired"),
+            (Listed("CN=early", "early"), $"{_url}early did not return a valid response (it is dated in the future"),
+            (Listed("CN=endless", "endless"), $"{_url}endless did not return a valid response (it has no nextUpdate"),
         })
         {
             Assert.False(await _port.Serves(TlsPort.As(certificate)));
@@ -256,7 +257,7 @@ public sealed class RevocationTests : IAsyncDisposable
         }
         _port.Authority.Extensions.Add(new("1.3.6.1.5.5.7.1.1", [0x30, 0x02, 0x05, 0x00], critical: false));
         Assert.False(await _port.Serves(TlsPort.As(_port.Authority.Issue("CN=odd"))));
-        await _port.Log.Has("the addresses of the authority in CN=odd are malformed", Cancel);
+        await _port.Log.Has("the CA URLs in CN=odd are malformed", Cancel);
     }
 
     [Fact]
@@ -275,7 +276,7 @@ public sealed class RevocationTests : IAsyncDisposable
         foreach (var (certificate, reason) in new[]
         {
             (revoked, "CN=revoked has been revoked"),
-            (_port.Authority.Issue("CN=bare"), "CN=bare may be revoked: it names no revocation list"),
+            (_port.Authority.Issue("CN=bare"), "CN=bare may be revoked: it has no HTTP URL for an OCSP responder or for a CRL"),
             (Listed("CN=lost", "lost"), "CN=lost may be revoked"),
         })
         {
@@ -306,7 +307,7 @@ public sealed class RevocationTests : IAsyncDisposable
 
         list = new byte[1];   // the members keep the former list, which is valid for a week
 
-        while (!Regex.IsMatch(await Status(), @"certificate-unfit: \D*3\b.*gives no valid answer"))
+        while (!Regex.IsMatch(await Status(), @"certificate-unfit: \D*3\b.*did not return a valid response"))
             await Task.Delay(3000, cancel);
 
         async Task<string> Status() => (await QuorateProcess.Run(cancel, "status", "--dir", trio.Members[0].Data)).Output;
@@ -339,7 +340,7 @@ public sealed class RevocationTests : IAsyncDisposable
             Assert.True(exit == 0, output);
             Assert.Equal(name == "own", await _port.Serves(TlsPort.As(Listed($"CN={name}", name))));
             if (name != "own")
-                await _port.Log.Has($"{_url}{name} gives no valid answer (it is not the complete list", Cancel);
+                await _port.Log.Has($"{_url}{name} did not return a valid response (it is not the complete list", Cancel);
         }
     }
 
@@ -367,7 +368,7 @@ public sealed class RevocationTests : IAsyncDisposable
         });
         await _port.Start("ssl.ocsp=true");
         Assert.False(await _port.Serves(TlsPort.As(forged)));
-        await _port.Log.Has("the authority has not signed it", Cancel);
+        await _port.Log.Has("not signed by the CA", Cancel);
         signer = root;
         Assert.True(await _port.Serves(TlsPort.As(good)), string.Join('\n', _port.Log.All));
         Assert.False(await _port.Serves(TlsPort.As(revoked)));

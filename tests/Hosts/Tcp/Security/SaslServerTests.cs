@@ -47,7 +47,7 @@ public sealed class SaslServerTests : IDisposable
         var reply = await Attempt(client, user, password);
         Assert.Equal(((int)ErrorCode.AuthFailed, 0L, "FFFFFFFF"), (reply.Error, reply.Zxid, Convert.ToHexString(reply.Frame[20..])));
         await Assert.ThrowsAsync<IOException>(async () => await client.Exists("/", Cancel));
-        await _log.Has($": SASL failed: the user {user} does not exist or has another password.", Cancel);
+        await _log.Has($": SASL failed: the user {user} does not exist or the password is incorrect.", Cancel);
         Assert.DoesNotContain(
             _log.All, static line => line.Contains("pw", StringComparison.Ordinal) || line.Contains("wrong", StringComparison.Ordinal));
     }
@@ -123,7 +123,7 @@ public sealed class SaslServerTests : IDisposable
 
         _folder.Write("jaas", "nonsense");
         server.Server.ReloadFiles();
-        await _log.Has($"java.security.auth.login.config={_folder["jaas"]}: the files have changed, and cannot be used", Cancel);
+        await _log.Has($"java.security.auth.login.config={_folder["jaas"]}: the files have changed but cannot be used", Cancel);
         using var other = await RawClient.Connect(server.Port, 40_000, Cancel);
         await LogIn(other, "bob", "new");
     }

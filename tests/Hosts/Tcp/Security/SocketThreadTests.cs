@@ -37,9 +37,9 @@ public sealed class SocketThreadTests
 
             using var others = new Certificates("CN=others");
             Assert.False(await port.Serves(TlsPort.As(others.Issue("CN=stranger"))));
-            var refusal = await port.Log.Has("CN=stranger is not from a trusted authority", Cancel);
+            var refusal = await port.Log.Has("CN=stranger was not issued by a trusted CA", Cancel);
             await control.SendAsync("backup\n"u8.ToArray(), Cancel);   // only now, so that the server has had to wait for it
-            var backup = await port.Log.Has("Creating a backup for an operator", Cancel);
+            var backup = await port.Log.Has("Creating a backup at an operator's request", Cancel);
 
             Assert.Empty(elsewhere.Intersect([refusal, backup]));
         });
@@ -76,7 +76,7 @@ public sealed class SocketThreadTests
     {
         Assert.SkipWhen(OperatingSystem.IsWindows(), "all sockets continue on the thread pool there");
         await OwnProcess.Run(static () => AnswersAreReadOnPool(
-            static url => CertificateRevocationListBuilder.BuildCrlDistributionPointExtension([url]), [], "it is no revocation list"));
+            static url => CertificateRevocationListBuilder.BuildCrlDistributionPointExtension([url]), [], "it is not a revocation list"));
     }
 
     [Fact]
@@ -84,7 +84,7 @@ public sealed class SocketThreadTests
     {
         Assert.SkipWhen(OperatingSystem.IsWindows(), "all sockets continue on the thread pool there");
         await OwnProcess.Run(static () => AnswersAreReadOnPool(
-            static url => new X509AuthorityInformationAccessExtension([url], null), TryLater, "it refuses the request"));
+            static url => new X509AuthorityInformationAccessExtension([url], null), TryLater, "it rejected the request"));
     }
 
     /// <summary>The status first tries the addresses of the other members, and then reads files.</summary>

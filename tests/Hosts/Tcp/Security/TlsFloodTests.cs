@@ -59,7 +59,7 @@ public sealed class TlsFloodTests : IDisposable
         Assert.True(tls.IsAuthenticated);
         if (!saysHello)
             return;
-        await _log.Has($"the limit of {Handshakes} TLS handshakes is reached (quorate.maxTlsHandshakes)", Cancel);
+        await _log.Has($"the limit of {Handshakes} TLS handshakes has been reached (quorate.maxTlsHandshakes)", Cancel);
         Assert.InRange(await RejectedConnections.Ask(server.Port, Cancel) ?? 0, 1, Handshakes + 1);
     }
 
@@ -164,7 +164,7 @@ public sealed class TlsFloodTests : IDisposable
         port.Authority.Extensions.Add(new("1.2.3.4", new byte[kibibytes << 10], critical: false));
         Assert.Equal(isServed, await port.Serves(TlsPort.As(port.Authority.Issue("CN=client"))));
         if (!isServed)
-            await port.Log.Has("the TLS handshake failed: it has more than 40 KiB", Cancel);
+            await port.Log.Has("the TLS handshake failed: it exceeds 40 KiB", Cancel);
     }
 
     /// <summary>Returns the first TLS message of a client.</summary>

@@ -97,7 +97,7 @@ public sealed class TrustTests : IAsyncDisposable
         await using var leaving = await _port.Connect(TlsPort.As(former.Issue("CN=leaving")));
         _port.Trust(_port.Authority.Authority);
         _port.Server.Server.ReloadFiles();
-        await _port.Log.Has("CN=leaving is no longer from a trusted authority", TestContext.Current.CancellationToken);
+        await _port.Log.Has("CN=leaving was issued by a CA that is no longer trusted", TestContext.Current.CancellationToken);
     }
 
     [Theory]
@@ -119,7 +119,7 @@ public sealed class TrustTests : IAsyncDisposable
         {
             _port.Server.Server.ReloadFiles();
             var status = await _port.Server.Server.Operators!.Status();
-            return status.Problems.Any(static problem => problem.Text.Contains("refuses the last client", StringComparison.Ordinal));
+            return status.Problems.Any(static problem => problem.Text.Contains("rejects the most recent client", StringComparison.Ordinal));
         }
     }
 

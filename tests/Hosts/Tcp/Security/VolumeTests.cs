@@ -67,7 +67,7 @@ public sealed class VolumeTests : IDisposable
     {
         var output = await Shell("install -d -o 1234 -m 755 data data/version-2; touch data/version-2/snapshot.0; "
             + $"! setpriv --bounding-set -all --inh-caps -all '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' serve --dataDir data 2>&1");
-        Assert.Contains("run this command as the user of ZooKeeper. Otherwise, run as root: chown", output, StringComparison.Ordinal);
+        Assert.Contains("run this command as the ZooKeeper user. Otherwise, run as root: chown", output, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -229,7 +229,7 @@ public sealed class VolumeTests : IDisposable
         File.WriteAllLines(_folder["zoo.cfg"], ["dataDir=above/data", lines]);
         var output = await Shell("install -d -o 1234 -m 700 above; mkdir above/data; ! setpriv --bounding-set -all --inh-caps -all "
             + $"'{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' serve zoo.cfg 2>&1");
-        Assert.Contains("may not enter a folder above it", output, StringComparison.Ordinal);
+        Assert.Contains("cannot enter one of its parent directories", output, StringComparison.Ordinal);
         Assert.Matches("drwx------ .* above", await Shell(output.Split("run as root: ")[1].Split('\n')[0]));
     }
 
@@ -238,8 +238,8 @@ public sealed class VolumeTests : IDisposable
     {
         var output = await WhileServing("--dataDir above/data", "[ -e above/data/quorate.sock ] && grep -q 'for clients on' log",
             $"chown 1234 above; chmod 700 above; ! '{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' status above/data");
-        Assert.Contains("may not enter a folder above it", output, StringComparison.Ordinal);
-        Assert.DoesNotMatch("Make room|unmounted", output);
+        Assert.Contains("cannot enter one of its parent directories", output, StringComparison.Ordinal);
+        Assert.DoesNotMatch("Free up disk space|unmounted", output);
     }
 
     [Fact]
@@ -252,10 +252,10 @@ public sealed class VolumeTests : IDisposable
 
     [Theory]
     [InlineData("mkdir -m 600 data", "chmod -R u+rwX"), InlineData("install -d -o 1234 data data/postgresql", "/data/quorate, and run")]
-    [InlineData("chmod 555 .", "may write to, or run as root: mkdir -p")]
-    [InlineData("install -d -o 1234 data", "not mounted, mount that. If the folder is right")]
-    [InlineData("install -d -o 1234 data data/logs data/version-2", "run this command as the user of ZooKeeper")]
-    [InlineData("mkdir -p data/backups; touch data/superblock; chmod 644 data", "If the folder is right, run as root: chown -R")]
+    [InlineData("chmod 555 .", "can write to, or run as root: mkdir -p")]
+    [InlineData("install -d -o 1234 data", "unmounted volume, mount that volume. If this is the right directory")]
+    [InlineData("install -d -o 1234 data data/logs data/version-2", "run this command as the ZooKeeper user")]
+    [InlineData("mkdir -p data/backups; touch data/superblock; chmod 644 data", "If this is the right directory, run as root: chown -R")]
     [InlineData("mkdir data; install -o 1234 -m 600 /dev/null moved; ln -s ../moved data/superblock", "is a link")]
     public async Task The_refusal_of_a_folder_has_advice_that_removes_its_cause(string prepare, string words)
     {
@@ -306,7 +306,7 @@ public sealed class VolumeTests : IDisposable
         var output = await Shell("install -d -o 1234 -m 700 private; mkdir private/data locked; "
             + "install -o 1234 -m 600 /dev/null locked/quorate.lock; ! setpriv --bounding-set -all --inh-caps -all "
             + $"'{Tools.Dotnet}' '{QuorateProcess.CommandFile()}' {line} 2>&1");
-        Assert.Matches("cannot be read: .* or else as root", output);
+        Assert.Matches("cannot be read: .* or as root", output);
     }
 
     [Theory]
@@ -417,7 +417,7 @@ public sealed class VolumeTests : IDisposable
     [InlineData("serve planted/zoo.cfg", "planted is a link"), InlineData("serve --dataDir planted/data", "planted is a link")]
     [InlineData("export planted --to home/copy", "planted is a link"), InlineData("set /a --file planted/key", "planted is a link")]
     [InlineData("serve --secureClientPort 1 --ssl.clientAuth none --ssl.keyStore.location planted/key", "planted is a link")]
-    [InlineData("snapshot home --to home/copy", "zoo.cfg belongs to another user than its dataDir")]
+    [InlineData("snapshot home --to home/copy", "zoo.cfg and its dataDir")]
     public async Task A_command_follows_nothing_that_another_user_has_planted(string line, string refusal)
     {
         await Shell("mkdir private home; ln -s private planted; echo dataDir=private > home/zoo.cfg; chown -hR 1234 planted home");
@@ -447,7 +447,7 @@ public sealed class VolumeTests : IDisposable
     public async Task A_local_ensemble_starts_no_configuration_of_another_user()
     {
         await Shell("mkdir -p ensemble/member-1; echo tickTime=x > ensemble/member-1/zoo.cfg; chown -R 1234 ensemble");
-        Assert.Contains("zoo.cfg belongs to another user", await Refusal("ensemble"), StringComparison.Ordinal);
+        Assert.Contains("zoo.cfg is owned by another user", await Refusal("ensemble"), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -498,7 +498,7 @@ public sealed class VolumeTests : IDisposable
     public async Task A_server_takes_no_settings_that_another_user_has_put_into_its_working_folder()
     {
         await Shell("echo '{}' > appsettings.json; chown 1234 appsettings.json");
-        Assert.Contains("appsettings.json belongs to another user", await Refusal("serve --tickTime x"), StringComparison.Ordinal);
+        Assert.Contains("appsettings.json is owned by another user", await Refusal("serve --tickTime x"), StringComparison.Ordinal);
     }
 
     [DllImport("libc", EntryPoint = "renameat2")]

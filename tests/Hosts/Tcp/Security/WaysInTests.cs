@@ -51,7 +51,7 @@ public sealed class WaysInTests : IDisposable
         {
             ["health, counters"] = "Node count|node_count",
             ["settings"] = Regex.Escape(_folder.Path) + "|os\\.name",
-            ["addresses of clients"] = @":\d+\[\d\]|remote_socket_address|""client"":",
+            ["client addresses"] = @":\d+\[\d\]|remote_socket_address|""client"":",
             ["names of open znodes"] = "public-name",
             ["data of open znodes"] = "public-data",
             ["other znodes"] = "hidden-",
@@ -82,7 +82,7 @@ public sealed class WaysInTests : IDisposable
     {
         Assert.SkipWhen(OperatingSystem.IsWindows(), "the socket gets the permissions of its folder");
         var others = Table()[^2..];
-        Assert.Equal(["port for members", "socket in the data folder"], others.Select(static row => row[0]));
+        Assert.Equal(["peer port", "socket in the data directory"], others.Select(static row => row[0]));
         Assert.All(others.SelectMany(static row => row[1..]), static cell => Assert.Equal("no", cell));
 
         var port = ServerProcess.FreePort();
@@ -99,7 +99,7 @@ public sealed class WaysInTests : IDisposable
         using var stranger = new TestPeer(2, new() { Listen = TestPeer.Loopback(0) });
         stranger.StartAt((1, port));
         await log.Has("only one of the members has a quorate.peerSecret", Cancel);
-        Assert.DoesNotContain(log.All, static line => line.Contains("Linked with", StringComparison.Ordinal));
+        Assert.DoesNotContain(log.All, static line => line.Contains("Connected to member", StringComparison.Ordinal));
     }
 
     [Theory]
@@ -152,7 +152,7 @@ public sealed class WaysInTests : IDisposable
         kind == "tls" ? null : await RawClient.Connect(server.Port, 40_000, Cancel);
 
     private static List<string[]> Table() =>
-        [.. File.ReadLines(Path.Combine(DotnetCommand.Root, "SECURITY.md")).SkipWhile(static line => line != "## Ways in")
+        [.. File.ReadLines(Path.Combine(DotnetCommand.Root, "SECURITY.md")).SkipWhile(static line => line != "## Entry points")
             .SkipWhile(static line => line is not ['|', ..]).TakeWhile(static line => line is ['|', ..])
             .Select(static line => line.Trim('|').Split('|', StringSplitOptions.TrimEntries))];
 

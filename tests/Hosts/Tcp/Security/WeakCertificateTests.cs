@@ -8,7 +8,7 @@ namespace Quorate.Tests.Hosts;
 /// <summary>Chains that an attacker can forge or misuse. A client of .NET may not send them, so the tests ask the check itself.</summary>
 public sealed class WeakCertificateTests
 {
-    private const string Weak = "depends on MD5, on RSA or DSA below 1024 bits, or on a curve below 224 bits. Issue a new one";
+    private const string Weak = "relies on MD5, on RSA or DSA below 1024 bits, or on a curve below 224 bits. Issue a new one";
 
     [Theory]
     [InlineData(2048, 1024, "SHA256", false)]

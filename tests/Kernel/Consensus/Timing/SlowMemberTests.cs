@@ -15,7 +15,7 @@ public class SlowMemberTests
         world.Elect(1);
         PauseRepeatedly(world, seconds: 10, static member => member.Id.Value is 1 or 2);
         Assert.Equal(3, world.Leader.Id.Value);
-        Assert.Contains(world[1].LogLines, static note => note.StartsWith("This member pauses repeatedly", StringComparison.Ordinal));
+        Assert.Contains(world[1].LogLines, static note => note.StartsWith("This member keeps stalling", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -74,7 +74,7 @@ public class AbsentAuditorTests
     private void AssertNotice(int absent, int count, Zxid first, Zxid last)
     {
         _world.Run(5 * _world.Settings.ElectionTimeout);
-        Assert.Equal($"logs: Member {absent} is absent. Its audit log must have {count} successful writes from zxid {first} to {last}",
+        Assert.Equal($"logs: Member {absent} is absent. Its audit log should contain {count} successful writes from zxid {first} to {last}",
             Assert.Single(_notices).Split(". If")[0]);
     }
 }

@@ -54,14 +54,14 @@ public class FormatUpgradeTests
         AssertRefused(1, $"Member {id} has no leader");
         _world.Run(While);
         _world.Cut(id, 1);
-        AssertRefused(1, $"Member {id} did not answer.");
+        AssertRefused(1, $"Member {id} did not respond.");
         _world.Heal();
         _world.End(id, keeps: null);
         AssertRefused(1, $"Member {id} is not connected.");
         Wipe(id);
         Restart(id, New);
         _world.Run(While);
-        AssertRefused(1, $"Member {id} has another data folder.");
+        AssertRefused(1, $"Member {id} has a different data directory.");
         AssertRefused(id, $"Server {id} is not a member");
     }
 
@@ -72,7 +72,7 @@ public class FormatUpgradeTests
         _world.Cut(1, 3);
         _world.Client("operator").Reconfig(joining: null, leaving: $"{Observer}");
         _world.Settle();
-        AssertRefused(3, "Member 2 has another member list.");
+        AssertRefused(3, "Member 2 has a different member list.");
     }
 
     [Fact]

@@ -191,7 +191,7 @@ public sealed class AutopilotTests
         AssertMembers("1 2 3");
         Assert.Equal("member-3:2888", Leader.Membership.Find(new(3))!.PeerAddress);
         Assert.Equal(1, Leader.Admin.PendingMembers);
-        Assert.Single(_output, static line => line.Contains("/etc/members has other addresses for member 3", StringComparison.Ordinal));
+        Assert.Single(_output, static line => line.Contains("/etc/members: its addresses for member 3", StringComparison.Ordinal));
     }
 
     [Theory]

@@ -416,8 +416,8 @@ public class MembershipChangeTests
         world[3].Disk = new();
         world.Restart(3);
         world.Run(4 * world.Settings.ElectionTimeout);
-        Assert.Contains(notes, static note => note.Contains("member 3 has another data folder", StringComparison.Ordinal));
-        Assert.DoesNotContain(notes, static note => note.Contains("belongs to another ensemble", StringComparison.Ordinal));
+        Assert.Contains(notes, static note => note.Contains("member 3 has a different data directory", StringComparison.Ordinal));
+        Assert.DoesNotContain(notes, static note => note.Contains("belongs to a different cluster", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -20,7 +20,7 @@ public class ReconfigRoundTests
     public void A_removal_that_would_leave_no_majority_is_refused()
     {
         Reconfig(joining: null, leaving: "2", ErrorCode.NewConfigNoQuorum);
-        Assert.Contains(_notes, static note => note.Contains("no majority of the voters of 1 3 from 1 2 3", StringComparison.Ordinal));
+        Assert.Contains(_notes, static note => note.Contains("no majority of the voters in 1 3 from 1 2 3", StringComparison.Ordinal));
     }
 
     [Fact]

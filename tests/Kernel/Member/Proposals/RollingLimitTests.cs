@@ -57,8 +57,8 @@ public class RollingLimitTests
             AnswersTo("c").Select(line => string.Join(' ', line.Split(' ')[2..5])));
         Assert.Single(AnswersTo("d"), line => line.Contains("Ok", StringComparison.Ordinal));
         // Both members log what to do, but not for each request.
-        Assert.Single(_output, line => line.StartsWith("1 logs: Refused a request of", StringComparison.Ordinal));
-        Assert.Single(_output, line => line.StartsWith("2 logs: The leader refused a request", StringComparison.Ordinal));
+        Assert.Single(_output, line => line.StartsWith("1 logs: Rejected a request of", StringComparison.Ordinal));
+        Assert.Single(_output, line => line.StartsWith("2 logs: The leader rejected a request", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -158,7 +158,7 @@ public class SnapshotInstallTests
         if (isDamaged)
         {
             world[3].Step(InputKind.DiskDone, world[3].Disk.Next.Ticket.Value, new byte[100]);
-            Assert.Contains("still has the former state", world[3].Server.Failure, StringComparison.Ordinal);
+            Assert.Contains("still has the previous state", world[3].Server.Failure, StringComparison.Ordinal);
         }
         world.End(3, keeps: null);
         world.Isolate(3);

@@ -48,7 +48,7 @@ public class SnapshotRepairTests
         _world[3].SeesRequests = true;
         BeginTransfer();
         _world.Run(_world.Settings.ElectionTimeout * 4);
-        Assert.Contains(_notes, static note => note.Member.Value == 3 && Regex.IsMatch(note.Text, @"audit log lacks up to 4\d requests"));
+        Assert.Contains(_notes, static note => note.Member.Value == 3 && Regex.IsMatch(note.Text, @"log is missing up to 4\d requests"));
     }
 
     [Fact]

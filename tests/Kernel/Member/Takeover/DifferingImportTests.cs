@@ -26,7 +26,7 @@ public class DifferingImportTests
         Assert.True(world.StepUntil(() => HaveServedOnly(expected, members) && world.Agree()));
         foreach (var (member, state) in members.Zip(states))
         {
-            Assert.Equal(state == expected ? 0 : 1, member.Warnings.Count(static text => text.Contains("differs from the ensemble's")));
+            Assert.Equal(state == expected ? 0 : 1, member.Warnings.Count(static text => text.Contains("differs from the cluster's")));
             Assert.Equal(state != expected, HasFilesSetAside(member));
         }
     }

@@ -156,7 +156,7 @@ public class JournalReaderTests
         var follower = new Follower(folder).ReadAll();
         Assert.Equal(["a"], follower.Bodies);
         Assert.Equal(JournalReadResult.Damaged, follower.Reading);
-        Assert.Contains("journal segment 1, offset 8264: the record of entry 2", follower.Problem);
+        Assert.Contains("journal segment 1, offset 8264: the record for entry 2", follower.Problem);
     }
 
     [Theory]

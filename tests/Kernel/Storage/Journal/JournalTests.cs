@@ -66,7 +66,7 @@ public class JournalTests
     }
 
     [Theory]
-    [InlineData(EffectKind.DiskWrite, DiskOutcome.Full, "has no space left")]
+    [InlineData(EffectKind.DiskWrite, DiskOutcome.Full, "no space left")]
     [InlineData(EffectKind.DiskWrite, DiskOutcome.Failed, "failed with an I/O error")]
     [InlineData(EffectKind.DiskFlush, DiskOutcome.Failed, "flushing journal segment 1")]
     public void A_failed_write_or_flush_stops_the_journal(EffectKind kind, DiskOutcome outcome, string says)

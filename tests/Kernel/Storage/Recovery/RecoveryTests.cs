@@ -179,7 +179,7 @@ public class RecoveryTests
         folder.Disk[DiskFileKind.Journal, 1][SegmentHeader.RecordsAt + OneRecord + JournalRecord.HeaderBytes] ^= 1;
         var next = new StorageHarness(folder.Disk);
         Assert.Equal(RecoveryResult.Refused, next.Recover());
-        Assert.Contains("journal segment 1, offset 8264: the record of entry 2 is damaged", next.Recovery.Refusal);
+        Assert.Contains("journal segment 1, offset 8264: the record for entry 2 is corrupt", next.Recovery.Refusal);
         Assert.Contains("quorate inspect", next.Recovery.Refusal);
     }
 
@@ -305,7 +305,7 @@ public class RecoveryTests
         var next = folder.Restarted();
         Assert.Equal(["f"], next.Bodies);
         var note = Assert.Single(next.Recovery.Folder!.Notes);
-        Assert.StartsWith($"journal segment {segment}, offset {offset}: the record of entry {entry} is corrupt", note);
+        Assert.StartsWith($"journal segment {segment}, offset {offset}: the record for entry {entry} is corrupt", note);
     }
 
     [Fact]

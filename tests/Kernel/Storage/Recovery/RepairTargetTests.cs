@@ -5,7 +5,7 @@ namespace Quorate.Tests.Storage;
 
 /// <summary>
 /// A member of an ensemble with a damaged journal or snapshot: the data that it keeps, and the repair target that it records
-/// (kernel/docs/design.md#damaged-members).
+/// (kernel/docs/design.md#corrupt-members).
 /// </summary>
 public class RepairTargetTests
 {
@@ -49,7 +49,7 @@ public class RepairTargetTests
         Assert.Equal(RepairTarget.Until(folder.Last), Of(next));
         Assert.Equal(new(4), next.Journal.FlushedIndex);
         Assert.Equal(new(4), next.Recovery.Damage!.LastGood.Index);
-        Assert.Contains(next.Recovery.Folder!.Notes, note => note.Contains("the record of entry 5 is damaged", StringComparison.Ordinal));
+        Assert.Contains(next.Recovery.Folder!.Notes, note => note.Contains("the record for entry 5 is corrupt", StringComparison.Ordinal));
         Assert.Contains(next.Recovery.Folder!.Notes, note => note.Contains("holds entry 10 again", StringComparison.Ordinal));
     }
 
@@ -281,7 +281,7 @@ public class RepairTargetTests
         folder.Disk.Flip(DiskFileKind.Superblock, 0, 0);
         folder.Disk.Flip(DiskFileKind.Superblock, 0, 8);
         var next = Started(folder, RecoveryResult.Refused);
-        Assert.Contains("rejoin as a new one", next.Recovery.Refusal);
+        Assert.Contains("rejoin as a new member", next.Recovery.Refusal);
     }
 
     [Fact]

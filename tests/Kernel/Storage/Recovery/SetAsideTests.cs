@@ -140,7 +140,7 @@ public class SetAsideTests
         next.Superblock.Write(next.Superblock.State, next.Effects);
         Rot(next.Settle(), 1, segment: 2);
         var before = folder.Disk.Contents();
-        Assert.Contains("Move that folder out of", Started(folder, RecoveryResult.Refused).Recovery.Refusal);
+        Assert.Contains("Move that directory out of", Started(folder, RecoveryResult.Refused).Recovery.Refusal);
         Assert.Equal(before, folder.Disk.Contents());
         foreach (var (kind, number) in folder.Disk.Files.Where(static file => file.Kind >= DiskFileKind.SetAsideSuperblock))
             folder.Disk.Remove(kind, number);

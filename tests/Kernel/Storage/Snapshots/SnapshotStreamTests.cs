@@ -300,7 +300,7 @@ public class SnapshotStreamTests
         transfer.To.Disk.OutcomeOf = effect => effect.Kind == EffectKind.DiskWrite ? DiskOutcome.Full : DiskOutcome.Done;
         Assert.Equal(SnapshotReceiveResult.Taken, transfer.Take(0, portion!));
         Assert.Equal(SnapshotProgress.Abandoned, transfer.Receiver.Progress);
-        Assert.Contains("has no space left", transfer.Receiver.Failure);
+        Assert.Contains("no space left", transfer.Receiver.Failure);
         Assert.Equal(SnapshotReceiveResult.Abandoned, transfer.Take(transfer.Receiver.Wanted, portion!));
         Assert.False(transfer.To.Disk.Has(DiskFileKind.Snapshot, transfer.Receiver.Pointer.Number));
         Assert.True(transfer.Receiver.Idle);
@@ -329,13 +329,13 @@ public class SnapshotStreamTests
         transfer.Begin();
         transfer.Read(0, 1000, out var portion);
         Assert.Equal(SnapshotReceiveResult.Abandoned, transfer.Take(0, portion!));
-        Assert.Contains("exceeds the size limit of this member", transfer.Receiver.Failure);
+        Assert.Contains("exceeds this member's size limit", transfer.Receiver.Failure);
 
         transfer = new Transfer("one");
         transfer.Read(0, 1000, out portion);
         transfer.Receiver.Begin(new(2, new(new(99), new(3), 4)), transfer.Theirs.Number, new RecordingSink());
         Assert.Equal(SnapshotReceiveResult.Abandoned, transfer.Take(0, portion!));
-        Assert.Contains("another position", transfer.Receiver.Failure);
+        Assert.Contains("a different position", transfer.Receiver.Failure);
 
         var writer = new SnapshotWriter(1 << 20, new());
         var effects = new Effects();

@@ -83,7 +83,7 @@ public class SnapshotTests
             folder.Snapshots.End("sum"u8);
         folder.Settle();
         Assert.Equal(SnapshotProgress.Abandoned, folder.Snapshots.Progress);
-        Assert.Contains("has no space left", folder.Snapshots.Failure);
+        Assert.Contains("no space left", folder.Snapshots.Failure);
         Assert.False(folder.Disk.Has(DiskFileKind.Snapshot, number));
         Assert.True(folder.Snapshots.Idle);
         folder.Disk.OutcomeOf = _ => DiskOutcome.Done;

@@ -103,8 +103,8 @@ public class SuperblockTests
         var before = folder.Disk.Contents();
         var next = new StorageHarness(folder.Disk);
         Assert.Equal(RecoveryResult.Refused, next.Recover());
-        Assert.Contains("Both slots of the superblock", next.Recovery.Refusal);
-        Assert.Contains("rejoin as a new one", next.Recovery.Refusal);
+        Assert.Contains("Both superblock slots", next.Recovery.Refusal);
+        Assert.Contains("rejoin as a new member", next.Recovery.Refusal);
         Assert.Contains("quorate members replace", next.Recovery.Refusal);
         Assert.Equal(before, folder.Disk.Contents());
     }
@@ -153,7 +153,7 @@ public class SuperblockTests
         var before = folder.Disk.Contents();
         var next = new StorageHarness(folder.Disk);
         Assert.Equal(RecoveryResult.Refused, next.Recover());
-        Assert.Contains("format version 7, which this program no longer reads", next.Recovery.Refusal);
+        Assert.Contains("format version 7, which this binary no longer reads", next.Recovery.Refusal);
         Assert.Equal(before, folder.Disk.Contents());
     }
 
