@@ -24,9 +24,14 @@ internal interface IBlobOwners
 /// <summary>The storage for paths, data and ACL lists: slabs with size classes, and compaction (docs/design/limits.md#memory).</summary>
 /// <remarks>
 /// A chunk is divided into blocks of one size. Sizes are multiples of 8 bytes up to 256, then eight steps per doubling, so rounding wastes
-/// at most an eighth. Chunks grow with their size class up to 128 KiB, so that a small tree takes little memory. Values larger than 16 KiB
-/// have their own arrays. A place has 32 bits and counts units of 8 bytes, which reaches 32 GiB; the highest places are the numbers of the
-/// large arrays. Spans are valid until their blob is freed, or until <see cref="Compact"/>.
+/// at most an eighth. Chunks grow with their size class to about 128 KiB, so that a small tree takes little memory. A larger block is a
+/// chunk of its own. A place has 32 bits and counts units of 8 bytes, which reaches 32 GiB. Spans are valid until their blob is freed, or
+/// until <see cref="Compact"/>.
+/// <para>
+/// Large values use blocks too. With an array for each value, every write would leave garbage among long-lived arrays, and the garbage
+/// collector would pause the server to move all of them. Freed blocks are reused instead, and full-size chunks are on the large object
+/// heap, which the collector compacts only when memory runs short.
+/// </para>
 /// </remarks>
 internal sealed class Blobs
 {
@@ -34,12 +39,10 @@ internal sealed class Blobs
     public const int SpareBytes = 2 << 20;
 
     private const int UnitShift = 3, ChunkShift = 14, ChunkUnits = 1 << ChunkShift, UnitMask = ChunkUnits - 1;
-    private const int FineUnits = 32, LargestUnits = ChunkUnits / 8, LargestBytes = LargestUnits << UnitShift;
-    private const int Classes = FineUnits + 6 * 8;
-    private const int SmallestUnits = 256;
-    private const int LargeMax = 1 << 22;
-    private const uint FirstLarge = uint.MaxValue - LargeMax + 1;
-    private const int ChunksMax = (int)(FirstLarge >> ChunkShift);
+    private const int FineUnits = 32, SmallestUnits = 256, LargeBlockUnits = ChunkUnits / 8;
+    private const int LargeObjectUnits = 85_000 >> UnitShift;   // .NET puts arrays of at least this size on the large object heap
+    private const int Classes = FineUnits + 22 * 8;   // 22 doublings lead from 256 bytes to 1 GiB
+    private const int ChunksMax = 1 << (32 - ChunkShift);
 
     /// <summary>A slab. The chunks of a class with free blocks form a list, and so do the chunks without arrays.</summary>
     private struct Chunk
@@ -59,18 +62,10 @@ internal sealed class Blobs
         public int Live, Free;     // numbers of blocks
     }
 
-    private struct Large
-    {
-        public byte[]? Bytes;
-        public int NextFree;
-    }
-
     private readonly SizeClass[] _classes = new SizeClass[Classes];
     private Chunk[] _chunks = new Chunk[8];
-    private Large[] _large = [];
-    private int _chunkCount, _largeCount;
+    private int _chunkCount;
     private int _firstEmptyChunk;                      // first chunk + 1 without arrays
-    private int _freeLarge;                            // first free number + 1
     private long _usedBytes, _freeBytes;               // of the blocks in chunks, each with its owner
 
     /// <summary>The size of the stored bytes, without rounding.</summary>
@@ -94,8 +89,7 @@ internal sealed class Blobs
             return default;
         Bytes += bytes.Length;
         Count++;
-        var place = bytes.Length > LargestBytes ? TakeLarge(bytes.Length) : TakeBlock(ClassOf(bytes.Length), owner);
-        var blob = new Blob(place, bytes.Length);
+        var blob = new Blob(TakeBlock(ClassOf(bytes.Length), owner), bytes.Length);
         bytes.CopyTo(BlockOf(blob));
         return blob;
     }
@@ -107,10 +101,7 @@ internal sealed class Blobs
             return;
         Bytes -= blob.Length;
         Count--;
-        if (blob.Place >= FirstLarge)
-            FreeLarge((int)(blob.Place - FirstLarge));
-        else
-            FreeBlock((int)(blob.Place >> ChunkShift), (int)(blob.Place & UnitMask));
+        FreeBlock((int)(blob.Place >> ChunkShift), (int)(blob.Place & UnitMask));
     }
 
     /// <summary>Moves blobs into free blocks and releases their chunks, until few blocks are free.</summary>
@@ -124,9 +115,8 @@ internal sealed class Blobs
             Evacuate(_classes[MostWastefulClass()].Open - 1, owners);
     }
 
-    private Span<byte> BlockOf(Blob blob) => blob.Place >= FirstLarge
-        ? _large[blob.Place - FirstLarge].Bytes.AsSpan(0, blob.Length)
-        : _chunks[blob.Place >> ChunkShift].Bytes.AsSpan((int)(blob.Place & UnitMask) << UnitShift, blob.Length);
+    private Span<byte> BlockOf(Blob blob) =>
+        _chunks[blob.Place >> ChunkShift].Bytes.AsSpan((int)(blob.Place & UnitMask) << UnitShift, blob.Length);
 
     private static int ClassOf(int length)
     {
@@ -190,13 +180,18 @@ internal sealed class Blobs
     }
 
     /// <summary>
-    /// Returns the number of blocks for a new chunk. New chunks of all classes together are smaller than the free blocks that
+    /// Returns the number of blocks for a new chunk. The free blocks in a new chunk of every class together are smaller than those that
     /// <see cref="Compact"/> leaves, so it always finds a class that it can improve.
     /// </summary>
     private int NewChunkBlocks(int sizeClass)
     {
         var units = UnitsOf(sizeClass);
-        return Math.Clamp(_classes[sizeClass].Live / 32, Math.Max(SmallestUnits / units, 1), ChunkUnits / units);
+        var addressable = UnitMask / units + 1;   // a place only has to reach the start of the last block
+        var live = _classes[sizeClass].Live;
+
+        // Chunks of large blocks reach the large object heap early, or those of all classes would leave 50 MB for the collector to move.
+        var fewest = units > LargeBlockUnits ? Math.Min(live, LargeObjectUnits / units + 1) : SmallestUnits / units;
+        return Math.Clamp(live / 32, Math.Max(fewest, 1), addressable);
     }
 
     private int MostWastefulClass()
@@ -205,7 +200,10 @@ internal sealed class Blobs
         var most = 0L;
         for (var sizeClass = 0; sizeClass < Classes; sizeClass++)
         {
-            var waste = (long)(_classes[sizeClass].Free - NewChunkBlocks(sizeClass)) * BlockBytes(sizeClass);
+            if (_classes[sizeClass].Free == 0)
+                continue;
+            var unavoidable = NewChunkBlocks(sizeClass) - 1;   // an evacuation may open a chunk for a single blob
+            var waste = (long)(_classes[sizeClass].Free - unavoidable) * BlockBytes(sizeClass);
             if (waste > most)
             {
                 found = sizeClass;
@@ -282,32 +280,6 @@ internal sealed class Blobs
             _chunks[chunk.Next - 1].Previous = chunk.Previous;
     }
 
-    private uint TakeLarge(int length)
-    {
-        var number = _freeLarge - 1;
-        if (number >= 0)
-            _freeLarge = _large[number].NextFree;
-        else
-        {
-            Invariant.Holds(_largeCount < LargeMax);
-            if (_largeCount == _large.Length)
-                Array.Resize(ref _large, Math.Max(8, _largeCount * 2));
-            number = _largeCount++;
-        }
-        _large[number].Bytes = new byte[length];
-        RetainedBytes += length;
-        return FirstLarge + (uint)number;
-    }
-
-    private void FreeLarge(int number)
-    {
-        ref var large = ref _large[number];
-        RetainedBytes -= large.Bytes!.Length;
-        large.Bytes = null;
-        large.NextFree = _freeLarge;
-        _freeLarge = number + 1;
-    }
-
     /// <summary>Checks the slabs: every block is used, free or was never used, and the lists and sums are complete.</summary>
     public void CheckInvariants()
     {
@@ -326,12 +298,6 @@ internal sealed class Blobs
             live += chunk.Live;
             retained += chunk.Bytes!.Length + chunk.Owners.Length * sizeof(int);
         }
-        for (var number = 0; number < _largeCount; number++)
-            if (_large[number].Bytes is { } bytes)
-            {
-                live = live + 1;
-                retained = retained + bytes.Length;
-            }
         for (var sizeClass = 0; sizeClass < Classes; sizeClass++)
         {
             var free = 0;

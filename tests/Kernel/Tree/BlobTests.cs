@@ -6,6 +6,9 @@ namespace Quorate.Tests.Trees;
 
 public class BlobTests
 {
+    private static readonly Gen<int> Lengths =
+        Gen.OneOf(Gen.Int[64, 300], Gen.Int[300, 16_384], Gen.Int[16_384, 140_000], Gen.Int[140_000, 1 << 20]);
+
     [Fact]
     public void Stored_data_can_be_read_until_it_is_freed() =>
         Gen.Select(Gen.Int[0, 3], Gen.OneOf(Gen.Int[0, 300], Gen.Int[0, 20_000]), Gen.Int[0, 999]).Array[1, 400].Sample(steps =>
@@ -54,6 +57,9 @@ public class BlobTests
     [InlineData(1000)]
     [InlineData(5000)]
     [InlineData(16384)]
+    [InlineData(16385)]
+    [InlineData(65537)]
+    [InlineData(524289)]
     public void Rounding_wastes_little(int length)
     {
         var blobs = new Blobs();
@@ -64,7 +70,7 @@ public class BlobTests
 
     [Fact]
     public void Compaction_keeps_the_bytes_and_leaves_few_blocks_free() =>
-        Gen.Select(Gen.OneOf(Gen.Int[64, 300], Gen.Int[300, 16_384]), Gen.Int[2, 2000]).Array[2, 6].Sample(waves =>
+        Gen.Select(Lengths, Gen.Int[2, 2000]).Array[2, 6].Sample(waves =>
         {
             var (blobs, owners) = (new Blobs(), new Owners());
             foreach (var (length, keptEach) in waves)
@@ -87,20 +93,94 @@ public class BlobTests
             for (var owner = 0; owner < owners.Blobs.Count; owner++)
                 Assert.False(blobs[owners.Blobs[owner]].ContainsAnyExcept((byte)owner));
             blobs.CheckInvariants();
-        }, iter: 20);
+        }, iter: 40);
 
     [Fact]
-    public void A_value_of_many_megabytes_has_its_own_array()
+    public void Compaction_releases_a_freed_value_of_many_megabytes()
     {
         var blobs = new Blobs();
         var bytes = new byte[17 << 20];
         bytes[^1] = 7;
         var blob = blobs.Store(0, bytes);
         Assert.True(blobs[blob].SequenceEqual(bytes));
-        Assert.Equal(bytes.Length, blobs.RetainedBytes);
+        Assert.InRange(blobs.RetainedBytes, bytes.Length, bytes.Length * 9 / 8);
         blobs.Free(blob);
+        blobs.Compact(new Owners());
         Assert.Equal(0, blobs.RetainedBytes);
         Assert.Equal(blob, blobs.Store(0, bytes));   // its number is reused
+    }
+
+    [Fact]
+    public void A_value_that_grows_through_all_size_classes_leaves_only_the_spare_bytes()
+    {
+        var blobs = new Blobs();
+        var bytes = new byte[1 << 20];
+        for (var length = 1; length <= bytes.Length; length += length / 20 + 1)
+        {
+            blobs.Free(blobs.Store(0, bytes.AsSpan(0, length)));
+            blobs.Compact(new Owners());
+            Assert.InRange(blobs.RetainedBytes, 0, Blobs.SpareBytes);
+        }
+        blobs.CheckInvariants();
+    }
+
+    [Fact]
+    public void Compaction_succeeds_while_all_size_classes_have_partly_used_chunks()
+    {
+        var blobs = new Blobs();
+        var owners = new Owners();
+        var bytes = new byte[140_000];
+        for (var round = 0; round < 8; round++)
+            for (var length = 1; length <= bytes.Length; length += length / 12 + 1)
+            {
+                owners.Blobs.Add(blobs.Store(owners.Blobs.Count, bytes.AsSpan(0, length)));
+                blobs.Compact(owners);
+            }
+
+        for (var owner = 0; owner < owners.Blobs.Count; owner++)
+        {
+            blobs.Free(owners.Blobs[owner]);
+            blobs.Compact(owners);
+            Assert.InRange(blobs.RetainedBytes, blobs.Bytes, (blobs.Bytes + 11 * blobs.Count) * 6 / 5 + Blobs.SpareBytes);
+        }
+        blobs.CheckInvariants();
+    }
+
+    [Theory]
+    [InlineData(16_385, 16_385, 100)]
+    [InlineData(22_000, 38_000, 300)]
+    [InlineData(70_000, 90_000, 200)]
+    [InlineData(1_000_000, 1_040_000, 10)]
+    public void Rewriting_large_values_reuses_their_memory(int shortest, int longest, int count)
+    {
+        var blobs = new Blobs();
+        var owners = new Owners();
+        var random = new Random(1);
+        var bytes = new byte[longest];
+        for (var owner = 0; owner < count; owner++)
+            owners.Blobs.Add(Store(owner));
+
+        var allocatedBefore = GC.GetAllocatedBytesForCurrentThread();
+        var written = 0L;
+        for (var write = 0; write < 5 * count; write++)
+        {
+            var owner = random.Next(count);
+            var replacement = Store(owner);
+            blobs.Free(owners.Blobs[owner]);
+            owners.Blobs[owner] = replacement;
+            blobs.Compact(owners);
+            written += replacement.Length;
+        }
+
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - allocatedBefore, 0, written / 10);
+        for (var owner = 0; owner < count; owner++)
+            Assert.False(blobs[owners.Blobs[owner]].ContainsAnyExcept((byte)owner));
+
+        Blob Store(int owner)
+        {
+            Array.Fill(bytes, (byte)owner);
+            return blobs.Store(owner, bytes.AsSpan(0, random.Next(shortest, longest + 1)));
+        }
     }
 
     private sealed class Owners : IBlobOwners

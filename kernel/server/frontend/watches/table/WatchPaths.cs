@@ -41,7 +41,7 @@ internal sealed class WatchPaths : IBlobOwners
 
     public ref WatchedPath this[int path] => ref _paths[path];
 
-    /// <summary>Returns the bytes of a path, valid until the next <see cref="Free"/>.</summary>
+    /// <summary>Returns the bytes of a path, valid until the next <see cref="Free"/> or <see cref="Shrink"/>.</summary>
     public ReadOnlySpan<byte> Bytes(int path) => _blobs[_paths[path].Bytes];
 
     /// <summary>Finds the number of a path, or <see cref="None"/>.</summary>
@@ -94,6 +94,7 @@ internal sealed class WatchPaths : IBlobOwners
             renumbered(to);
         });
         _chains.Shrink(_paths.Slots.HighWater);
+        _blobs.Compact(this);
     }
 
     ref Blob IBlobOwners.ReferenceTo(uint place, int owner) => ref _paths[owner].Bytes;
