@@ -149,7 +149,10 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
         var server = new Server(settings, limits, SecureRandom.Next(), trace);
         Queries = new(_mailbox);
         var runner = new BatchRunner(
-            server, settings, limits, _disk, _meters, _backups, Queries, _links, _listeners.Follow, services, sasl, _connectionLimiter);
+            server, settings, limits, _disk, _meters, _backups, Queries, _links, _listeners.Follow, services, sasl, _connectionLimiter)
+        {
+            Sweeper = options.OwnsHeap ? new() : null,
+        };
         _kernel = new(runner, _mailbox, log, lastRead: () => files.PathOrFolder(_disk.LastRead));
         _disk.Start();
         _kernel.Start();

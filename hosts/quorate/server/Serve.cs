@@ -87,7 +87,7 @@ internal static class Serve
         using var limit = OperatingSystem.IsWindows()
             ? null
             : PosixSignalRegistration.Create(FileSizeExceeded, static signal => signal.Cancel = true);
-        var options = configure() with { ScreensCertificates = true };
+        var options = configure() with { ScreensCertificates = true, OwnsHeap = true };
         var builder = Host.CreateEmptyApplicationBuilder(new());
         log(builder.Logging);
         builder.Services.Configure<ConsoleLifetimeOptions>(static lifetime => lifetime.SuppressStatusMessages = true);

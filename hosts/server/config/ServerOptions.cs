@@ -29,6 +29,9 @@ public sealed record ServerOptions
     /// <summary>Reads the configuration as a restart would; null if that is impossible. It may block, and throw as a start does.</summary>
     internal Func<ServerOptions>? ReadAgain { get; init; }
 
+    /// <summary>Whether the process runs only this server, which may then trigger garbage collections.</summary>
+    internal bool OwnsHeap { get; init; }
+
     /// <summary>Gets or initializes the listen address for plaintext clients, or <see langword="null"/> for none.</summary>
     public ListenAddress? Clients { get; init; } = new("127.0.0.1", 2181, "clientPort");
 

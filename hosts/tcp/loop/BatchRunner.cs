@@ -58,6 +58,9 @@ internal sealed class BatchRunner : IBatchRunner
         _sasl = sasl;
     }
 
+    /// <summary>Collects garbage between batches; null if the heap belongs to an application that embeds the server.</summary>
+    public HeapSweeper? Sweeper { get; init; }
+
     /// <summary>Whether the data are those of an ensemble with other voters, although the configuration names no other member.</summary>
     public bool LacksLinks => _links is null && _server.MemberList?.Members.Any(it => !it.IsObserver && it.Id != _id) == true;
 
@@ -91,6 +94,7 @@ internal sealed class BatchRunner : IBatchRunner
         Flush();
         _memory.Enforce(_server, _scheduler.QueuedBytes, now.Instant);
         UpdateMembers();
+        Sweeper?.SweepIfDue();
         if (isServing)
             HostMeters.Batch(inputs.Length, SystemClock.Instant() - now.Instant);
         _meters.Served(_server, now.Instant, !inputs.IsEmpty);
