@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using BenchmarkDotNet.Columns;
 using BenchmarkDotNet.Configs;
 using BenchmarkDotNet.Diagnosers;
@@ -11,8 +12,7 @@ using Quorate.Bench.Soak;
 
 // dotnet run -c Release --project bench -- --filter '*Codec*' [--in-process]
 //
-// Allocated bytes are exact and must stay 0 where the tests require it. Compare times only within one run: on a busy machine, the error of
-// a short run can be several times its mean.
+// Allocated bytes are exact and must stay 0 where the tests require it. Compare times only within one run.
 switch (args.FirstOrDefault())
 {
     case "client":
@@ -47,8 +47,23 @@ switch (args.FirstOrDefault())
         return ChaosSpeed.Run(args[1..]);
 }
 
+// With tiered compilation, a short run measures code that the JIT has not optimized yet. The runtime reads this setting only at startup.
+// It is not in the project file, because the verbs above measure what an application gets by default.
+const string tieredCompilation = "DOTNET_TieredCompilation";
+if (Environment.GetEnvironmentVariable(tieredCompilation) is null)
+{
+    var start = new ProcessStartInfo("dotnet", [typeof(Program).Assembly.Location, .. args]);
+    start.Environment[tieredCompilation] = "0";
+    using var optimized = Process.Start(start)!;
+    await optimized.WaitForExitAsync();
+    return optimized.ExitCode;
+}
+
+// The reported error is a 99.9 % confidence interval: 18 standard deviations with 3 iterations, and about one with 15.
+var job = Job.Default.WithWarmupCount(3).WithIterationCount(15);
 const string inProcess = "--in-process";
-var job = args.Contains(inProcess) ? Job.ShortRun.WithToolchain(InProcessEmitToolchain.Instance) : Job.ShortRun;
+if (args.Contains(inProcess))
+    job = job.WithToolchain(InProcessEmitToolchain.Instance);
 var config = ManualConfig.CreateMinimumViable()
     .AddJob(job)
     .AddColumn(StatisticColumn.OperationsPerSecond)
