@@ -161,28 +161,38 @@ def slowdown_of_reads(loop, member, snapshot):
     return percentile(during, 50) / percentile(usual, 50)
 
 
+def median_trace(rounds):
+    """Returns the trace of the round with the median p99.9 of writes. A round is a result of pace_with_snapshot."""
+    ranked = sorted(rounds, key=lambda result: percentile(result[0].writes(), 99.9))
+    return trace_of(*ranked[len(ranked) // 2])
+
+
 def latency(comparison, ensembles, znodes):
-    seconds, panels = 50 * comparison.options.seconds, {}
+    """A round is long enough for the snapshot, and for the deletion of the files that it replaces."""
+    seconds, panels = 30 * comparison.options.seconds, {}
     for product, members in ensembles.items():  # The JIT compiler and the collector catch up after the filling.
         pace(members, keys=znodes, rate=MIXED_RATE, reads=50, seconds=comparison.options.seconds * product.warm_up_factor)
     for percent in READ_PERCENTS:
-        traces = panels[f'{MIXED_RATE:,} requests per second, {percent} % reads, three members with {znodes:,} znodes'] = {}
+        plotted = collections.defaultdict(list)
 
         def measure(product):
             members = leader_last(ensembles[product])
             loop, snapshot = pace_with_snapshot(members, seconds, keys=znodes, rate=MIXED_RATE, reads=percent)
             if product.name != report.BASELINE:
-                traces[product.name] = trace_of(loop, snapshot)
+                plotted[product.name].append((loop, snapshot))
             return [*(percentile(samples, rank) for samples in (loop.reads(), loop.writes()) for rank in PERCENTILES),
                     slowdown_of_reads(loop, len(members) - 1, snapshot), snapshot[1] - snapshot[0],
                     100 * loop.cpu_microseconds * MIXED_RATE / 1e6]
 
-        rows = [comparison.add(f'{percent} % reads: p{rank} of {kind}', 'ms') for kind in ('reads', 'writes') for rank in PERCENTILES]
+        rows = [comparison.add(f'{percent} % reads: p{rank} of {kind}', 'ms', shows_range=True)
+                for kind in ('reads', 'writes') for rank in PERCENTILES]
         rows += [comparison.add(f'{percent} % reads: median of reads at the leader during its snapshot', '× the usual'),
                  comparison.add(f'{percent} % reads: duration of the snapshot', 's'),
                  comparison.add(f'{percent} % reads: CPU time of the three members', '% of a core')]
-        comparison.alternate(rows, list(ensembles), 1, measure)
-        if traces:
+        comparison.alternate(rows, list(ensembles), min(ROUNDS_MAX, comparison.options.rounds), measure)
+        if plotted:
+            title = f'{MIXED_RATE:,} requests per second, {percent} % reads, three members with {znodes:,} znodes'
+            panels[title] = {name: median_trace(rounds) for name, rounds in plotted.items()}
             (comparison.options.out / 'latency.svg').write_text(report.latency_plot(panels, seconds), encoding='utf-8')
 
 

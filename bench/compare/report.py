@@ -14,6 +14,7 @@ class Row:
     unit: str = ''  # Rows with a unit are costs, so less is better. The others are rates.
     values: dict = field(default_factory=dict)  # by the name of the server, one value for each round
     settings: dict = field(default_factory=dict)  # by the name of the server, a setting that it got for this row alone
+    shows_range: bool = False  # whether the lowest and the highest round follow each median
 
     def printed(self, name):
         """Returns the median of a server, as the table has it."""
@@ -49,7 +50,9 @@ def table(title, names, rows):
         if name not in row.values:
             return '–'
         setting = f' with `{row.settings[name]}`' if name in row.settings else ''
-        return f'{row.printed(name)} {row.unit}'.strip() + setting
+        rounds = row.values[name]
+        spread = f' ({rounded(min(rounds), 3)}–{rounded(max(rounds), 3)})' if row.shows_range and len(rounds) > 1 else ''
+        return f'{row.printed(name)} {row.unit}'.strip() + spread + setting
 
     def advantage(row, rival):
         if not (quotient := row.quotient(ours, rival)):

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 import report
 from report import FLOOR, Row
-from servers import FAILURES, KEYS, Floor, load, load_command, load_until_served, say, started
+from servers import FAILURES, KEYS, Floor, load, load_command, load_until_served, say, started, sync_file_system
 
 SMALL = {'keys': KEYS}
 LIST_500 = {'first': KEYS, 'keys': 500}
@@ -55,8 +55,8 @@ class Comparison:
     def scaled(self, count):
         return max(1, round(count * self.options.scale))
 
-    def add(self, label, unit=''):
-        self.rows.append(Row(label, unit))
+    def add(self, label, unit='', shows_range=False):
+        self.rows.append(Row(label, unit, shows_range=shows_range))
         return self.rows[-1]
 
     def fail(self, what, problem):
@@ -94,6 +94,7 @@ class Comparison:
                 if (product := products[(turn + index) % len(products)]) in failed:
                     continue
                 try:
+                    sync_file_system(self.options.data)
                     for row, value in zip(rows, measure(product)):
                         row.values.setdefault(product.name, []).append(value)
                 except FAILURES as problem:

@@ -90,9 +90,15 @@ def load_until_served(scenario, members, **options):
         time.sleep(0.02)
 
 
+def sync_file_system(folder):
+    """Flushes what earlier work left in the page cache. Linux would write it back up to 30 s later, and stall another product's flushes."""
+    subprocess.run(['sync', '--file-system', folder], check=True)
+
+
 @contextlib.contextmanager
 def started(products, size, options, adjust=lambda members: None, **settings):
     """Starts an empty ensemble of each product. Yields the members by product."""
+    sync_file_system(options.data)
     with tempfile.TemporaryDirectory(dir=options.data) as folder, contextlib.ExitStack() as running:
         ensembles = {}
         for index, product in enumerate(products):
