@@ -84,6 +84,12 @@ internal sealed class MemberReport
     public MemberState? State { get; internal init; }
 }
 
+/// <summary>A link that has stayed much slower than its best.</summary>
+/// <param name="To">The id of the voter at the other end.</param>
+/// <param name="RoundTrip">The mean round trip of the last few seconds.</param>
+/// <param name="Best">The shortest round trip that this end remembers.</param>
+internal readonly record struct DegradedLink(int To, TimeSpan RoundTrip, TimeSpan Best);
+
 /// <summary>The state that a member reports about itself.</summary>
 /// <param name="Mode">The mode, as in srvr: standalone, leader, follower, observer or read-only; empty if it serves no clients.</param>
 /// <param name="Applied">The index of the last entry that it has applied.</param>

@@ -126,6 +126,9 @@ public sealed class Server : IReplica
     /// <summary>Returns what a server has said about its machine since it was asked; null without an answer.</summary>
     internal byte[]? HostReportOf(ServerId id) => _lifecycle.IsRecovered ? _admin.Reporter.StateOf(id)?.HostReport : null;
 
+    /// <summary>This member's links to other voters that have stayed much slower than their best.</summary>
+    internal IReadOnlyList<DegradedLink> DegradedLinks => _raft.FindDegradedLinks();
+
     /// <summary>The number of open client connections.</summary>
     internal int ConnectionCount => _context.Front?.Connections.Count ?? 0;
 
@@ -430,6 +433,7 @@ public sealed class Server : IReplica
         _serving.Readiness.Advance(effects);
         if (_context.Now.Instant >= _membership.Bootstrap.HelloAt)
             _membership.Bootstrap.SendHello(effects);
+        _raft.ProbeLinks(_context.Now, effects);
         _raft.EndBatch(_context.Now, effects);
         _snapshots.CatchUp.Advance(effects);
     }

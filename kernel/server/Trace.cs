@@ -60,6 +60,9 @@ public interface ITrace
     /// <summary>Reports that this leader hands over because of priorities.</summary>
     internal void HandsOver(ServerId successor) { }
 
+    /// <summary>Reports that this leader hands over because its links are degraded.</summary>
+    internal void HandsOverForLinks(ServerId successor) { }
+
     internal void Applied(in AppliedEntry entry) { }
 
     /// <summary>Whether <see cref="Requested"/> is called.</summary>

@@ -40,6 +40,9 @@ internal abstract class MemberChecker : Checker
     /// <summary>See <see cref="ITrace.HandsOver"/>.</summary>
     public virtual void HandsOver(ServerId member, ServerId to) { }
 
+    /// <summary>See <see cref="ITrace.HandsOverForLinks"/>.</summary>
+    public virtual void HandsOverForLinks(ServerId member, ServerId to) { }
+
     /// <summary>See <see cref="ITrace.SessionTimedOut"/>.</summary>
     public virtual void SessionTimedOut(MemberComputer leader, SessionId session) { }
 }

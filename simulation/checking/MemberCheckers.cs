@@ -76,6 +76,12 @@ internal sealed class MemberCheckers(MemberChecker[] checkers)
             checker.HandsOver(member, to);
     }
 
+    public void HandsOverForLinks(ServerId member, ServerId to)
+    {
+        foreach (var checker in checkers)
+            checker.HandsOverForLinks(member, to);
+    }
+
     public void SessionTimedOut(MemberComputer leader, SessionId session)
     {
         foreach (var checker in checkers)

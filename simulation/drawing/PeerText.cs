@@ -19,7 +19,7 @@ internal static class PeerText
     {
         PeerKind.PreVote or PeerKind.Vote or PeerKind.PreVoteResponse or PeerKind.VoteResponse or PeerKind.TimeoutNow => Layer.Elections,
         PeerKind.Append or PeerKind.AppendResponse => Layer.Replication,
-        PeerKind.Heartbeat or PeerKind.HeartbeatResponse => Layer.Heartbeats,
+        PeerKind.Heartbeat or PeerKind.HeartbeatResponse or PeerKind.LinkProbe => Layer.Heartbeats,
         PeerKind.SnapshotChunk or PeerKind.SnapshotResponse => Layer.Snapshots,
         PeerKind.Forward or PeerKind.Refused => Layer.Forwarding,
         PeerKind.TouchReport or PeerKind.Confirmed or PeerKind.ClientsWait => Layer.TouchReports,
@@ -62,6 +62,7 @@ internal static class PeerText
         PeerKind.ClientsWait => "clients are waiting: postpone expiry",
         PeerKind.SurveyQuery => "which members are wanted?",
         PeerKind.SurveyResponse => "wanted members and links",
+        PeerKind.LinkProbe => "link probe",
         PeerKind.DiskQuery => "do your disks work?",
         PeerKind.DiskResponse => "my disks work",
         _ => "greeting",

@@ -89,6 +89,10 @@ internal enum FaultKind
     /// Cuts the power of a computer, and starts it with the disk that was last taken out of it, if the autopilot keeps a majority.
     /// </summary>
     OldDisk,
+    /// <summary>Delays all traffic by one to two times an amount in milliseconds, as a congested link does.</summary>
+    Congest,
+    /// <summary>Loses packets at a rate per million. TCP retransmits them, so they and all later data arrive late.</summary>
+    Retransmit,
 }
 
 /// <summary>The flush that a crash or a kill waits for after its start time.</summary>
@@ -244,7 +248,9 @@ internal sealed record Fault
     public bool IsEffectKnown => Kind == FaultKind.Rot && FileKind is DiskFileKind.Journal or DiskFileKind.Snapshot;
 
     /// <summary>Whether the fault has senders and receivers.</summary>
-    public bool HasTwoSides => Kind is FaultKind.Cut or FaultKind.Clog or FaultKind.Stranger || AffectsFrames;
+    public bool HasTwoSides => Kind is FaultKind.Cut or FaultKind.Clog or FaultKind.Stranger || AffectsFrames || SlowsLinks;
+
+    public bool SlowsLinks => Kind is FaultKind.Congest or FaultKind.Retransmit;
 
     public bool AffectsFrames => Kind is FaultKind.Drop or FaultKind.Hold;
 

@@ -71,6 +71,8 @@ internal enum FaultClass
     Export,
     /// <summary>A member of another ensemble connected.</summary>
     Stranger,
+    /// <summary>Congestion or a retransmission delayed data.</summary>
+    SlowLink,
 }
 
 /// <summary>How often each class of fault had an effect. A class that never has an effect in a whole campaign tests nothing.</summary>

@@ -21,9 +21,10 @@ internal static class FaultText
         text.Append(fault.Kind switch
         {
             FaultKind.Slow => string.Create(CultureInfo.InvariantCulture, $" x{fault.Amount}"),
-            FaultKind.Rate or FaultKind.FailWrites or FaultKind.FailFlushes or FaultKind.FailReads =>
+            FaultKind.Rate or FaultKind.FailWrites or FaultKind.FailFlushes or FaultKind.FailReads or FaultKind.Retransmit =>
                 " " + ScenarioValueText.PerMillion(fault.Amount),
-            FaultKind.Jump or FaultKind.Lookup => " by " + ScenarioValueText.Span(TimeSpan.FromMilliseconds(fault.Amount)),
+            FaultKind.Jump or FaultKind.Lookup or FaultKind.Congest =>
+                " by " + ScenarioValueText.Span(TimeSpan.FromMilliseconds(fault.Amount)),
             FaultKind.Crash => " " + ScenarioValueText.Name(fault.Mode),
             FaultKind.Ask => string.Create(CultureInfo.InvariantCulture, $" {ScenarioValueText.Name(fault.Request)} {fault.Amount}"),
             FaultKind.Rot or FaultKind.Misdirect or FaultKind.Tamper or FaultKind.Hang =>
@@ -81,7 +82,7 @@ internal static class FaultText
                 return fault with { Duration = ScenarioValueText.ParseSpan(Next(words, ref at)) };
             case "every":
                 return fault with { Period = ScenarioValueText.ParseSpan(Next(words, ref at)) };
-            case "by" when fault.Kind is FaultKind.Jump or FaultKind.Lookup:
+            case "by" when fault.Kind is FaultKind.Jump or FaultKind.Lookup or FaultKind.Congest:
                 return ScenarioValueText.ParseSpan(Next(words, ref at), isSigned: true).TotalMilliseconds is var by
                     && Math.Abs(by) <= int.MaxValue ? fault with { Amount = (int)by }
                     : throw new FormatException("the duration after 'by' is too long: at most 24 days");
@@ -99,7 +100,7 @@ internal static class FaultText
         return fault.Kind switch
         {
             FaultKind.Slow when word[0] == 'x' => fault with { Amount = ScenarioValueText.ParseInt(word[1..]) },
-            FaultKind.Rate or FaultKind.FailWrites or FaultKind.FailFlushes or FaultKind.FailReads =>
+            FaultKind.Rate or FaultKind.FailWrites or FaultKind.FailFlushes or FaultKind.FailReads or FaultKind.Retransmit =>
                 fault with { Amount = ScenarioValueText.ParsePerMillion(word) },
             FaultKind.Crash => fault with { Mode = ScenarioValueText.ParseName<CrashMode>(word, "crash mode") },
             FaultKind.Reconfig => fault with { Change = ScenarioValueText.ParseName<MemberChange>(word, "membership change") },

@@ -154,6 +154,7 @@ internal sealed class Nemesis(World world) : IEventTarget
         FaultKind.Cut => world.Counts[FaultClass.Cut],
         FaultKind.Reset => world.Counts[FaultClass.Break],
         FaultKind.Clog => world.Counts[FaultClass.Clog],
+        FaultKind.Congest or FaultKind.Retransmit => world.Counts[FaultClass.SlowLink],
         FaultKind.Jump => world.Counts[FaultClass.ClockJump],
         FaultKind.Rate => world.Counts[FaultClass.ClockRate],
         FaultKind.Slow => world.Counts[FaultClass.SlowDisk],
@@ -190,6 +191,8 @@ internal sealed class Nemesis(World world) : IEventTarget
                 world.OtherEnsemble!.Misdirect(from, to, isOn: false);
             else if (lasting.Fault.AffectsFrames)
                 world.Network.Unfilter(from, to, lasting.Fault);
+            else if (lasting.Fault.SlowsLinks)
+                world.Network.EndSlowdown(from, to, lasting.Fault);
         CheckEffect(number);
         world.QuorumHealth.Update();
     }
@@ -402,6 +405,8 @@ internal sealed class Nemesis(World world) : IEventTarget
             world.OtherEnsemble!.Misdirect(from, to, isOn: true);
         else if (fault.AffectsFrames)
             world.Network.Filter(from, to, fault);
+        else if (fault.SlowsLinks)
+            world.Network.SlowDown(from, to, fault);
         else
             world.Network.Clog(from, to, world.Now + fault.Duration);
     }

@@ -170,9 +170,9 @@ internal sealed partial class SwarmFaults
 
     private FaultTarget AnyClient(ref RandomStream chance) => FaultTarget.Client(1 + chance.Below(scenario.Clients.Count));
 
-    /// <summary>The kinds of frames that members send without an autopilot and with working disks.</summary>
-    private static IEnumerable<PeerKind> CommonFrames =>
-        Enum.GetValues<PeerKind>().Except([PeerKind.SurveyQuery, PeerKind.SurveyResponse, PeerKind.DiskQuery, PeerKind.DiskResponse]);
+    /// <summary>The kinds of frames that members send without an autopilot and with working disks, other than link probes.</summary>
+    private static IEnumerable<PeerKind> CommonFrames => Enum.GetValues<PeerKind>().Except(
+        [PeerKind.SurveyQuery, PeerKind.SurveyResponse, PeerKind.DiskQuery, PeerKind.DiskResponse, PeerKind.LinkProbe]);
 
     private List<ServerId> OutsideCore() => [.. scenario.Ids.Where(id => !scenario.Core.Contains(id))];
 

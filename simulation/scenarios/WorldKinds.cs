@@ -51,6 +51,8 @@ internal static class WorldKinds
             "Forwarded writes and their retries are lost while later ones arrive.", MembersMin: 3),
         new("far-zone", Weight: 5, Deployments.FarZone,
             "A client that reaches only a distant member must keep its throughput.", MembersMin: 3),
+        new("bad-links", Weight: 12, static plain => BadLinks.Draw(Quiet(plain)),
+            "Links lose packets or are congested; the leadership must leave a sick member, and not flap.", MembersMin: 3),
 
         // Storage
         new("hung-disk", Weight: 29, static plain => HungDisks.Draw(Quiet(plain)),

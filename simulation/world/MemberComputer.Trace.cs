@@ -43,6 +43,8 @@ internal sealed partial class MemberComputer : ITrace
 
     void ITrace.HandsOver(ServerId successor) => World.MemberCheckers.HandsOver(Id, successor);
 
+    void ITrace.HandsOverForLinks(ServerId successor) => World.MemberCheckers.HandsOverForLinks(Id, successor);
+
     void ITrace.SessionTimedOut(SessionId session) => World.MemberCheckers.SessionTimedOut(this, session);
 
     void ITrace.Applied(in AppliedEntry entry)

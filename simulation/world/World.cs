@@ -493,7 +493,7 @@ internal sealed class World : IEventTarget
             new TouchReportRule(this, quorums), new RecoveryRule(this), new LastCopy(this, logs), new Rest(this), FormatRule,
             new RestoreOrder(), new PriorityRule(this), new HandoverRule(this), new TrialRecovery(this, trees), new LoadRecovery(this),
             .. HistoryCheckers.All, .. LockHistory.ActiveCheckers, _fleets, new Expectations(this), new FinalTree(this),
-            new EventDelay(this), new UnconfirmedSessions(this),
+            new EventDelay(this), new UnconfirmedSessions(this), new LinkRule(this),
         ];
     }
 

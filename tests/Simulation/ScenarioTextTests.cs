@@ -209,7 +209,7 @@ public class ScenarioTextTests
         Receivers = fault.HasTwoSides ? fault.Receivers : [],
         BothWays = fault.HasTwoSides && fault.BothWays,
         Amount = fault.Kind is FaultKind.Slow or FaultKind.Rate or FaultKind.FailWrites or FaultKind.FailFlushes or FaultKind.Jump
-            or FaultKind.FailReads or FaultKind.Lookup or FaultKind.Ask
+            or FaultKind.FailReads or FaultKind.Lookup or FaultKind.Ask or FaultKind.Congest or FaultKind.Retransmit
             ? fault.Amount
             : 0,
         Mode = fault.Kind == FaultKind.Crash ? fault.Mode : default,

@@ -517,6 +517,10 @@ internal enum Bug
     StalledMemberCampaigns,
     [Planted("Leaders that cannot apply", 3, "A follower tells a stalled leader that its disks work, without waiting for them.")]
     ProbeIgnoresDisk,
+    [Planted("Degraded links", 3, "A leader with packet loss or a congested link keeps the leadership.")]
+    SickLeaderStays,
+    [Planted("Degraded links", 3, "A priority pulls the leadership back to a member with bad links.")]
+    PriorityIgnoresLinks,
     [Planted("Work", 3, "Each step looks at all entries in memory, which is within the bound of a step.")]
     LogScannedInEachStep,
     [Planted("Confirmation rounds", 3, "A leader ignores the responses of a member that is several confirmed rounds behind.")]

@@ -209,11 +209,13 @@ internal sealed class HostReporter(
     {
         try
         {
-            var (foreign, load) = queries.Ask(static server => (ForeignOf(server), ClientLoadOf(server))).GetAwaiter().GetResult();
+            var facts = queries.Ask(static server => (ForeignOf(server), ClientLoadOf(server), server.DegradedLinks));
+            var (foreign, load, degraded) = facts.GetAwaiter().GetResult();
             return status with
             {
                 Foreign = foreign,
                 ClientLoad = load,
+                DegradedLinks = degraded,
                 Unlisted = [.. links!.UnlistedCalls().Select(static call => call.Id.Value)],
             };
         }

@@ -104,6 +104,7 @@ internal sealed class StatusCollector(
         await Refresh(report);
         var (own, used) = await ExamineMachine();
         own = own with { ClientLoad = await queries.Ask(HostReporter.ClientLoadOf) };
+        own = own with { DegradedLinks = await queries.Ask(static server => server.DegradedLinks) };
         var status = Read(report, own) with { Sessions = sessions, GuessableSessions = guessable, Znodes = znodes, UsedBytes = used };
         var explained = status.Members.Select(member => member with { LastAttempt = MemberRules.LastAttempt(member, status) });
         status = status with { Members = await Task.WhenAll(explained.Select(member => WithLink(member, list))) };

@@ -21,6 +21,7 @@ internal static class EnsembleRules
         problems.AddRange(members.Where(static member => member.Obstacle is null).Select(member => MemberRules.Check(member, status)));
         if (status.FailuresSurvived is null && problems.TrueForAll(static problem => problem is null))
             problems.Add(NoLeader());
+        problems.AddRange(LinkRules.Check(status.Members));
 
         foreach (var member in status.Members)
         {

@@ -28,6 +28,9 @@ internal sealed record HostStatus(
     /// <summary>The memory of its clients; null until it has recovered.</summary>
     public ClientLoad? ClientLoad { get; init; }
 
+    /// <summary>Its <see cref="Server.DegradedLinks"/>.</summary>
+    public IReadOnlyList<DegradedLink>? DegradedLinks { get; init; }
+
     /// <summary>Whether its port without TLS, if it has one, is open at the client address of its line in the member list.</summary>
     public bool ListensAt(string listed) =>
         Clients is null || ((AppliedClients ?? listed) == listed && MemberListPorts.IsBoundAt(Clients, listed));

@@ -12,7 +12,7 @@ internal static class PrivacyRules
         ProblemKinds.MemberUnreachable, ProblemKinds.MemberConnecting, ProblemKinds.OtherEnsemble, ProblemKinds.OtherDisk,
         ProblemKinds.CopiedFolder, ProblemKinds.OlderRelease, ProblemKinds.MemberSilent, ProblemKinds.NotServing,
         ProblemKinds.LinkMissing, ProblemKinds.MemberBehind, ProblemKinds.AddressUnreached, ProblemKinds.DiskSpaceLow,
-        ProblemKinds.DiskFails, ProblemKinds.NameUnknown, ProblemKinds.NameServerSilent,
+        ProblemKinds.DiskFails, ProblemKinds.NameUnknown, ProblemKinds.NameServerSilent, ProblemKinds.LinkDegraded,
     ];
 
     /// <summary>Removes all that can name folders, files or keys. Problems that tell of settings are only counted.</summary>

@@ -33,6 +33,7 @@ internal static class ProblemKinds
     public static readonly ProblemKind ReportMissing = new("report-missing", Severity.Error);
     public static readonly ProblemKind NotServing = new("not-serving", Severity.Error);
     public static readonly ProblemKind LinkMissing = new("link-missing", Severity.Error);
+    public static readonly ProblemKind LinkDegraded = new("link-degraded", Severity.Error);
     public static readonly ProblemKind MemberBehind = new("member-behind", Severity.Error);
     public static readonly ProblemKind AddressUnreached = new("address-unreached", Severity.Error);
 

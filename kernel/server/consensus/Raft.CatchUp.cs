@@ -15,6 +15,7 @@ internal sealed partial class Raft
     public void CaughtUp(ServerId to, CatchUpFrame frame, Effects effects)
     {
         Invariant.Holds(frame.Count > 0);
+        _links.Load.RecordCatchUp(frame.EntryBytes);
         if (_repair.AwaitsJournal(to))
         {
             _repair.SetAwaitsJournal(to, false);

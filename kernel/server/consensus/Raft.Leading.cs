@@ -79,7 +79,10 @@ internal sealed partial class Raft
         Invariant.Holds(Applied <= Committed && Committed <= Log.Last);
         _stalls.UpdateCommitWait(hasUncommitted: Committed != Log.Last, now.Instant);
         if (hasHeartbeats)
+        {
             TransferForPriority(now);
+            TransferForLinks(now);
+        }
         ContinueTransfer(effects);
         StepDownIfRemoved(now, effects);
     }
@@ -92,6 +95,7 @@ internal sealed partial class Raft
         NoOpIndex = Log.Last.Next;
         _rounds.BeginTerm();
         _stalls.BeginTerm();
+        _placement.PostponeLinkTransfer(now.Instant);
         _electionTimer.ElectionSucceeded();
         _checkAt = now.Instant + ElectionTimeout;
         _heartbeatAt = now.Instant;
@@ -187,6 +191,7 @@ internal sealed partial class Raft
             }
             var (last, bytes, frame) = GetOrWriteFrame(progress.Next, effects);
             effects.Send(peer.Id, frame);
+            _links.Load.RecordEntries(peer.Id, bytes);
             progress.AppendRound = _rounds.Current;
             progress.LastSent = (last < Committed ? last : Committed, _rounds.Current);
             if (progress.State == ProgressState.Probe)

@@ -44,7 +44,7 @@ internal sealed partial class Raft
     public bool Transfer(ClockReading now, Predicate<ServerId>? isEligible = null)
     {
         Invariant.Holds(Role == Role.Leader);
-        if (!IsTransferring && _placement.FindSuccessor(isEligible) is { } successor)
+        if (!IsTransferring && _placement.FindSuccessor(now.Instant, isEligible) is { } successor)
             BeginTransfer(successor, now);
         return IsTransferring;
     }
@@ -173,7 +173,7 @@ internal sealed partial class Raft
     {
         if (IsChanging || IsVoter)
             return;
-        if (_placement.FindSuccessor() is { } successor)
+        if (_placement.FindSuccessor(now.Instant) is { } successor)
             Send(successor.Id, PeerKind.TimeoutNow, [], effects);
         StepDown("it is no longer a voter", now);
     }

@@ -37,6 +37,7 @@ internal sealed partial class Raft
     private readonly ElectionTimer _electionTimer;
     private readonly StallDetector _stalls;
     private readonly ConfirmationRounds _rounds;
+    private readonly LinkMonitor _links;
     private readonly LeaderPlacement _placement;
     private readonly LogRepair _repair;
     private readonly OutdatedDiskCheck _outdatedDisks;
@@ -56,7 +57,8 @@ internal sealed partial class Raft
         _electionTimer = new(settings, random, _timeout, _pauses);
         _stalls = new(_peers, _timeout, trace);
         _rounds = new(settings, _peers);
-        _placement = new(settings, _peers);
+        _links = new(settings, _peers);
+        _placement = new(settings, _peers, _links);
         _repair = new(Log, random);
         _outdatedDisks = new(settings, Log, trace);
         _contradictions = new(_peers);
@@ -162,6 +164,7 @@ internal sealed partial class Raft
     public void RecordHostPause(TimeSpan lateness, Instant ranAt, ClockReading now)
     {
         _electionTimer.RecordDelay(lateness, ranAt, now.Instant);
+        _links.RecordHostPause(lateness);
         _pauses.RecordRun(ranAt, now.Instant);
     }
 

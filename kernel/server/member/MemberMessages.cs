@@ -99,6 +99,9 @@ internal sealed class MemberMessages(
             case PeerKind.DiskResponse when message.Term == raft.Term:
                 apply.StalledLeader.ResponseReceived(from, message);
                 break;
+            case PeerKind.LinkProbe:
+                raft.ProbeReceived(from, message, context.Now);
+                break;
             case PeerKind.StateQuery:
                 admin.Reporter.Respond(from, effects);
                 break;

@@ -11,7 +11,11 @@ internal sealed class Network
         public TrueTime DelayedUntil;   // of data that a clog or a lookup holds back; later data of its connection wait behind it
         public TrueTime LineFreeAt;
         public RandomStream Chance;
+        public int CongestionMilliseconds, PacketLoss;
     }
+
+    private static readonly TimeSpan RetransmissionTimeout = TimeSpan.FromMilliseconds(200);
+    private const int RetransmissionsMax = 3;
 
     private readonly World _world;
     private readonly Direction[] _directions;
@@ -54,7 +58,8 @@ internal sealed class Network
 
     /// <summary>Returns whether the network between two computers has no fault in either direction.</summary>
     public bool IsClear(int a, int b) =>
-        !IsCutEitherWay(a, b) && !IsFiltered(a, b) && !IsClogged(a, b) && !IsClogged(b, a) && !IsDiverted(a, b) && !IsDiverted(b, a);
+        !IsCutEitherWay(a, b) && !IsFiltered(a, b) && !IsClogged(a, b) && !IsClogged(b, a) && !IsDiverted(a, b) && !IsDiverted(b, a)
+        && !IsSlowed(a, b) && !IsSlowed(b, a);
 
     public bool IsDiverted(int from, int to) => from < _members && to < _members && _diversions[from * _members + to] is not null;
 
@@ -115,6 +120,8 @@ internal sealed class Network
         var work = from < _members ? _world.Members[from].Processor.Spent : TimeSpan.Zero;
         var at = sent + work + plan.Floor + direction.Chance.Exponential(plan.Tail);
         LongestTransit = new(Math.Max(LongestTransit.Ticks, (at - _world.Now).Ticks));
+        if (IsSlowed(from, to))
+            at = AddSlowdown(ref direction, at);
         if (at >= direction.ClogUntil)
             return at;
         direction.DelayedUntil = direction.ClogUntil;
@@ -153,6 +160,39 @@ internal sealed class Network
         ref var clog = ref _directions[from * _nodes + to].ClogUntil;
         clog = TrueTime.Later(clog, until);
         _world.Counts.Fired(FaultClass.Clog);
+    }
+
+    /// <summary>Adds congestion or packet loss to a direction.</summary>
+    public void SlowDown(int from, int to, Fault fault) => SlowdownOf(from, to, fault.Kind) += fault.Amount;
+
+    public void EndSlowdown(int from, int to, Fault fault) => SlowdownOf(from, to, fault.Kind) -= fault.Amount;
+
+    /// <summary>Returns whether congestion or packet loss slows a link so much that chance cannot hide it for long.</summary>
+    public bool IsClearlySlowed(int a, int b)
+    {
+        var congestion = SlowdownOf(a, b, FaultKind.Congest) + SlowdownOf(b, a, FaultKind.Congest);
+        var loss = SlowdownOf(a, b, FaultKind.Retransmit) + SlowdownOf(b, a, FaultKind.Retransmit);
+        return congestion >= 20 || loss >= 400_000;
+    }
+
+    private ref int SlowdownOf(int from, int to, FaultKind kind)
+    {
+        ref var direction = ref _directions[from * _nodes + to];
+        return ref kind == FaultKind.Congest ? ref direction.CongestionMilliseconds : ref direction.PacketLoss;
+    }
+
+    private bool IsSlowed(int from, int to) => _directions[from * _nodes + to] is { CongestionMilliseconds: > 0 } or { PacketLoss: > 0 };
+
+    private TrueTime AddSlowdown(ref Direction direction, TrueTime arrival)
+    {
+        var congestion = TimeSpan.FromMilliseconds(Math.Max(0, direction.CongestionMilliseconds));
+        var delay = direction.Chance.Between(congestion, 2 * congestion);
+        for (var losses = 0; losses < RetransmissionsMax && direction.Chance.Happens(direction.PacketLoss); losses++)
+            delay += RetransmissionTimeout;
+        if (delay > TimeSpan.Zero)
+            _world.Counts.Fired(FaultClass.SlowLink);
+        direction.DelayedUntil = TrueTime.Later(direction.DelayedUntil, arrival + delay);
+        return arrival + delay;
     }
 
     /// <summary>Adds a filter that drops or delays a kind of frame in a direction.</summary>

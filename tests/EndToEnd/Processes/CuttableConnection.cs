@@ -9,6 +9,10 @@ namespace Quorate.Tests.Processes;
 /// </summary>
 internal sealed class CuttableConnection : IDisposable
 {
+    private const int ReadsPerLoss = 8;
+
+    private static readonly TimeSpan RetransmissionTime = TimeSpan.FromSeconds(1);
+
     private readonly Socket _listener = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
     private readonly List<Socket> _sockets = [];
     private readonly object _gate = new();
@@ -31,6 +35,9 @@ internal sealed class CuttableConnection : IDisposable
 
     /// <summary>Selects the connection that carries an accepted socket; null if this one carries all.</summary>
     public Func<Socket, Task<CuttableConnection>>? Route { get; init; }
+
+    /// <summary>Whether some of the data is held back, as if TCP had to retransmit it.</summary>
+    public bool IsLossy { get; set; }
 
     /// <summary>Stops the traffic.</summary>
     public void Cut()
@@ -87,12 +94,15 @@ internal sealed class CuttableConnection : IDisposable
 
     private async Task Pump(Socket from, Socket to)
     {
+        var reads = 0;
         var buffer = new byte[64 << 10];
         try
         {
             while (await from.ReceiveAsync(buffer) is > 0 and var received)
             {
                 await _whole.Task;
+                if (IsLossy && ++reads % ReadsPerLoss == 0)
+                    await Task.Delay(RetransmissionTime);
                 for (var sent = 0; sent < received;)
                     sent += await to.SendAsync(buffer.AsMemory(sent, received - sent));
             }

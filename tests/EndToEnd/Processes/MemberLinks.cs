@@ -53,6 +53,8 @@ internal sealed class ProxyLinks : MemberLinks
         To(other, one).Heal();
     }
 
+    public void MakeLossy(int one, int other) => To(one, other).IsLossy = To(other, one).IsLossy = true;
+
     public override void Dispose()
     {
         foreach (var wire in _connections)

@@ -131,7 +131,7 @@ internal sealed class Trio : IAsyncDisposable
         _links?.Dispose();
     }
 
-    private static Trio On(Func<int[], MemberLinks> lay, params (string Key, string Value)[] more)
+    public static Trio On(Func<int[], MemberLinks> lay, params (string Key, string Value)[] more)
     {
         var ports = FreePorts();
         var links = lay(ports);

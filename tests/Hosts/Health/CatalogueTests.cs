@@ -48,6 +48,7 @@ public sealed class CatalogueTests
         ["report-missing"] = static () => Check(WithSecond(Follower with { Host = null }) with { Upgrade = new(4, 4, [], []) }),
         ["not-serving"] = static () => Check(Follower with { Mode = "" }),
         ["link-missing"] = static () => Check(Follower with { NotConnectedTo = [3] }),
+        ["link-degraded"] = static () => [Assert.Single(LinkRules.Check([WithDegradedLink(2, 3), WithDegradedLink(3, 2)]))],
         ["member-behind"] = static () => Check(Follower with { IsBehind = true }),
         ["address-unreached"] = static () =>
             Check(Follower with { NotReachedBy = [3], LastAttempt = new(3, 2, Second, new(Second, "it is not responding", null)) }),
@@ -178,6 +179,12 @@ public sealed class CatalogueTests
             where file.EndsWith("Tests.cs", StringComparison.Ordinal) || file.EndsWith(".py", StringComparison.Ordinal)
             select File.ReadAllText(file));
         Assert.Equal(NotShownByServers, Codes.Where(code => !Regex.IsMatch(sources, $"{code}[\":]")));
+    }
+
+    private static MemberStatus WithDegradedLink(int from, int to)
+    {
+        var host = new HostStatus(null, null, []) { DegradedLinks = [new(to, TimeSpan.FromSeconds(0.25), TimeSpan.FromMilliseconds(2))] };
+        return Follower with { Id = from, Host = HostReporter.Parse(HostReporter.Serialize(host)) };
     }
 
     private static Dictionary<string, string> OwnSecret(string hash) => new() { [SettingIds.OwnSecret] = hash };

@@ -101,6 +101,7 @@ public class ForgedFrameTests
         [PeerKind.Append] = AppendHeader.Bytes,
         [PeerKind.AppendResponse] = AppendResponse.Bytes,
         [PeerKind.Heartbeat] = Heartbeat.Bytes,
+        [PeerKind.LinkProbe] = LinkProbe.Bytes,
         [PeerKind.HeartbeatResponse] = AppendResponse.Bytes,
         [PeerKind.TimeoutNow] = 0,
         [PeerKind.StateComparison] = StateComparison.Bytes,

@@ -67,6 +67,7 @@ internal static class PeerCodec
         PeerKind.RepairRequest => message.Body.Length == RepairRequest.Bytes,
         PeerKind.Outdated => message.Body.Length == OutdatedNotice.Bytes,
         PeerKind.TimeoutNow => message.Body.IsEmpty,
+        PeerKind.LinkProbe => message.Body.Length == LinkProbe.Bytes,
         >= PeerKind.SnapshotChunk and <= PeerKind.DiskResponse => true,
         _ => false,
     };

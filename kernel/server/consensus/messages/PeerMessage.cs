@@ -64,6 +64,8 @@ internal enum PeerKind : byte
     /// </summary>
     DiskQuery = 50,
     DiskResponse = 51,
+    /// <summary>Measures the round trip between two voters (docs/design/consensus.md#degraded-links).</summary>
+    LinkProbe = 52,
 }
 
 /// <summary>One frame between members, as a view over its bytes. <see cref="PeerCodec.TryRead"/> has checked it.</summary>

@@ -5,17 +5,19 @@ namespace Quorate.Kernel.Consensus;
 /// </summary>
 /// <remarks>
 /// A leader hands over to a voter with a higher priority once that voter has been healthy for the stabilization time. A leader that pauses
-/// repeatedly hands over too, but only to a member that has been reliable for a while.
+/// repeatedly hands over too, but only to a member that has been reliable for a while. So does a leader with degraded links, if the
+/// others are much quicker without it.
 /// </remarks>
-internal sealed class LeaderPlacement(Settings settings, PeerTracker peers)
+internal sealed class LeaderPlacement(Settings settings, PeerTracker peers, LinkMonitor links)
 {
-    private const int StabilizationTimeouts = 10, PauseTransferTimeouts = 32;
+    private const int StabilizationTimeouts = 10, PauseTransferTimeouts = 32, LinkTransferTimeouts = 10;
 
     private static readonly TimeSpan MoveDuration = TimeSpan.FromMinutes(10);
 
     private Instant _moveEndsAt;
     private Term _moveTerm;                  // the move also ends if this member loses the leadership and is elected again
     private Instant _nextPauseTransferAt;    // proposals wait during a transfer, which may fail, so these transfers are limited
+    private Instant _nextLinkTransferAt;
 
     /// <summary>Whether the server is about to stop.</summary>
     public bool IsStopping { get; set; }
@@ -68,33 +70,60 @@ internal sealed class LeaderPlacement(Settings settings, PeerTracker peers)
     {
         if (IsSaturated || now < _nextPauseTransferAt)
             return null;
-        return FindSuccessor(id => !peers[id]!.Placement.IsUnreliable);
+        return FindSuccessor(now, id => !peers[id]!.Placement.IsUnreliable);
     }
 
     public void RecordPauseTransfer(Instant now) => _nextPauseTransferAt = now + PauseTransferTimeouts * settings.ElectionTimeout;
 
+    /// <summary>Returns the voter to which the leader should hand over now because its own links are degraded, or null.</summary>
+    public Peer? FindQuickerLeader(Instant now)
+    {
+        if (now < _nextLinkTransferAt || !links.IsDegraded)
+            return null;
+        return FindSuccessor(now, id => IsQuickerLeader(peers[id]!));
+    }
+
+    public void PostponeLinkTransfer(Instant now) => _nextLinkTransferAt = now + LinkTransferTimeouts * settings.ElectionTimeout;
+
     /// <summary>
-    /// Finds the healthy voter with the highest priority, else the most up-to-date voter, and of several the one that was heard last.
+    /// Finds the healthy voter with the highest priority, else the most up-to-date voter, and of several the one that responds soonest.
+    /// A voter that lags or has bad links is the last resort.
     /// </summary>
+    /// <param name="now">The time.</param>
     /// <param name="isEligible">Which voters to consider; null for all.</param>
-    public Peer? FindSuccessor(Predicate<ServerId>? isEligible = null)
+    public Peer? FindSuccessor(Instant now, Predicate<ServerId>? isEligible = null)
     {
         Peer? best = null;
         foreach (var peer in peers)
         {
             if (!CanLead(peer) || isEligible?.Invoke(peer.Id) == false)
                 continue;
-            if (best is null || Rank(peer).CompareTo(Rank(best)) > 0)
+            if (best is null || Rank(peer, now).CompareTo(Rank(best, now)) > 0)
                 best = peer;
         }
         return best;
     }
 
-    private static (int Priority, ulong Match, long HeardAt) Rank(Peer peer)
+    private bool IsQuickerLeader(Peer peer) => peers.IsSynced(peer) && !peer.Placement.IsUnreliable && links.IsMuchQuicker(peer);
+
+    private (int Priority, bool IsFit, ulong Match, TimeSpan Quickness) Rank(Peer peer, Instant now)
     {
         var priority = peer.Placement.StableAt == Instant.Never ? 0 : peer.Placement.Priority;
-        return (priority, peer.Progress.Match.Value, peer.HeardAt.Ticks);
+        var isFit = KeepsUp(peer, now) && !HasBadLinks(peer);
+        return (priority, isFit, peer.Progress.Match.Value, -ExpectedDelay(peer, now));
     }
+
+    /// <summary>Estimates how soon a peer responds. One that has missed a heartbeat may have failed, however quick it was.</summary>
+    private TimeSpan ExpectedDelay(Peer peer, Instant now)
+    {
+        var roundTrip = Math.Min(peer.Link.Smoothed.Ticks, settings.ElectionTimeout.Ticks);
+        var overdue = now - peer.HeardAt - settings.HeartbeatInterval;
+        return new(roundTrip + Math.Max(0, overdue.Ticks));
+    }
+
+    private static bool HasBadLinks(Peer peer) => peer.Link.LastProbe?.IsUnfit ?? peer.Link.Condition != LinkCondition.Good;
+
+    private bool KeepsUp(Peer peer, Instant now) => peers.IsSynced(peer) && peer.Sync.IsWithin(2 * settings.ElectionTimeout, now);
 
     /// <summary>
     /// Returns whether a transfer to a peer can succeed. A voter that loses its vote with the present change could not lead afterwards, and
@@ -105,8 +134,7 @@ internal sealed class LeaderPlacement(Settings settings, PeerTracker peers)
 
     private bool IsHealthy(Peer peer, Instant now)
     {
-        var keepsUp = peers.IsSynced(peer) && peer.Sync.IsWithin(2 * settings.ElectionTimeout, now);
         var isWorseConnected = peer.Placement.LacksVoters && !peers.LacksVoters;
-        return keepsUp && CanLead(peer) && !peer.Placement.IsUnreliable && !isWorseConnected;
+        return KeepsUp(peer, now) && CanLead(peer) && !peer.Placement.IsUnreliable && !isWorseConnected && !HasBadLinks(peer);
     }
 }

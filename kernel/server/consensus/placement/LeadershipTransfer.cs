@@ -18,7 +18,7 @@ internal sealed class LeadershipTransfer(ServerId successor, Instant deadline)
 {
     public ServerId Successor => successor;
 
-    public Instant Deadline => deadline;
+    public Instant Deadline { get; set; } = deadline;
 
     public TransferFallback Fallback { get; set; }
 

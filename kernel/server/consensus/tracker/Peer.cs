@@ -32,6 +32,8 @@ internal sealed class Peer(Member member, Limits limits)
 
     public PlacementState Placement { get; } = new();
 
+    public LinkQuality Link { get; set; } = new();
+
     public AcknowledgedEntries Acknowledged { get; } = new();
 
     /// <summary>Whether the peer's votes, log and responses count towards a quorum.</summary>

@@ -101,6 +101,7 @@ internal sealed class PeerTracker(ServerId self, Limits limits, ITrace trace)
     {
         Links.Reset(id, isUp);
         this[id]?.HasOtherDisk = false;
+        this[id]?.Link.ConnectionChanged();
     }
 
     /// <summary>Puts a membership in force. Replication to new peers begins after <paramref name="last"/>, the end of the log.</summary>
@@ -196,6 +197,8 @@ internal sealed class PeerTracker(ServerId self, Limits limits, ITrace trace)
             peer = new(member, limits);
             peer.BeginTerm(last, now);
         }
+        if (peer.Member.PeerAddress != member.PeerAddress)
+            peer.Link = new();   // it may have moved to a distant zone
         peer.Member = member;
         _peers.Add(peer);
     }

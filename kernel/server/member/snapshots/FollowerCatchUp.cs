@@ -305,6 +305,7 @@ internal sealed class FollowerCatchUp(ServerContext context, Checkpointer checkp
             .Write(context.Links.Body[context.Links.Body.Reserve(SnapshotPortion.HeaderBytes + portion.Length)], portion);
         context.Links.Send(to, PeerKind.SnapshotChunk, context.Links.Body.Written, effects);
         Of(to).Window.Sent(source.End, portion.Length, context.Now.Instant);
+        context.Raft.RecordSnapshotBytes(portion.Length);
     }
 
     /// <summary>Processes a member's response to a portion of a snapshot.</summary>

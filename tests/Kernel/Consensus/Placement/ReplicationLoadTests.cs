@@ -1,0 +1,42 @@
+using Quorate.Kernel.Consensus;
+
+namespace Quorate.Tests.Consensus;
+
+/// <summary>A leader suspects its own traffic, unless its links have carried as much without delay.</summary>
+public class ReplicationLoadTests
+{
+    private const int Light = 30_000, Heavy = 1_000_000;
+
+    private readonly ReplicationLoad _load = new(TimeSpan.FromMilliseconds(500));
+
+    [Theory]
+    [InlineData(0, Light, false), InlineData(0, Heavy, true), InlineData(2, Heavy, true)]
+    [InlineData(6, Heavy, false), InlineData(6, 2 * Heavy, true)]
+    public void Only_a_light_or_a_proven_rate_is_harmless(int quickIntervals, int bytes, bool isBusy)
+    {
+        Run(quickIntervals, Heavy, isQuick: true);
+        Run(9, bytes, isQuick: false);
+        Assert.Equal(isBusy, _load.IsBusy);
+    }
+
+    [Fact]
+    public void A_snapshot_keeps_the_leader_busy_until_the_buffers_have_drained()
+    {
+        Run(6, Heavy, isQuick: true);
+        _load.RecordCatchUp(Heavy);
+        Run(20, Light, isQuick: false);
+        Assert.True(_load.IsBusy);
+        Run(10, Light, isQuick: false);
+        Assert.False(_load.IsBusy);
+    }
+
+    private void Run(int intervals, int bytes, bool isQuick)
+    {
+        for (var i = 0; i < intervals; i++)
+        {
+            _load.RecordEntries(new(2), bytes);
+            _load.RecordEntries(new(3), bytes);
+            _load.EndInterval(isQuick);
+        }
+    }
+}

@@ -1,0 +1,128 @@
+using CsCheck;
+using Quorate.Kernel;
+using Quorate.Kernel.Consensus;
+
+namespace Quorate.Tests.Consensus;
+
+/// <summary>A link is degraded only if it stays much slower than its own best, and neither hosts nor load explain that.</summary>
+public class LinkQualityTests
+{
+    private static readonly int[] Quick = [1, 1, 1, 1, 1], Lossy = [1, 1, 201, 1, 1], Congested = [40, 50, 60, 70, 80];
+
+    [Fact]
+    public void An_evenly_slow_link_counts_as_distance() =>
+        Gen.Int[0, 400].SelectMany(static best => Gen.Int[best, 2 * best + 10].Array[1, 10].Array[20]).Sample(static windows =>
+        {
+            var link = new Link();
+            Assert.All(windows, window => Assert.Equal(LinkCondition.Good, link.Run(1, window)));
+        });
+
+    [Fact]
+    public void Three_windows_never_degrade_a_link() => Gen.Int[0, 100_000].Array[0, 30].Sample(static window =>
+        Assert.NotEqual(LinkCondition.Degraded, Link.Healthy().Run(3, window)));
+
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public void Loss_or_congestion_degrades_a_link_until_it_has_been_quick_for_a_while(bool isLossy)
+    {
+        var link = Link.Healthy();
+        var window = isLossy ? Lossy : Congested;
+        Assert.Equal(LinkCondition.Suspect, link.Run(2, window));
+        Assert.Equal(LinkCondition.Degraded, link.Run(2, window));
+        Assert.Equal(LinkCondition.Degraded, link.Run(5, Quick));
+        Assert.Equal(LinkCondition.Good, link.Run(1, Quick));
+        Assert.False(link.Quality.IsSteady);
+        link.Run(6, Quick);
+        Assert.True(link.Quality.IsSteady);
+    }
+
+    [Fact]
+    public void An_even_delay_counts_as_distance_after_a_day_but_loss_never_does()
+    {
+        const int WindowsPerHour = 720;
+        var link = Link.Healthy();
+        Assert.Equal(LinkCondition.Degraded, link.Run(12 * WindowsPerHour, Congested));
+        Assert.Equal(LinkCondition.Good, link.Run(13 * WindowsPerHour, Congested));
+        Assert.Equal(LinkCondition.Degraded, link.Run(25 * WindowsPerHour, Lossy));
+    }
+
+    [Fact]
+    public void A_late_host_or_heavy_traffic_at_either_end_is_not_blamed_on_the_link()
+    {
+        Assert.Equal(LinkCondition.Good, Link.Healthy().Run(9, Congested, lateness: 300));
+        Assert.Equal(LinkCondition.Good, Link.Healthy().Run(9, Congested, new() { Lateness = TimeSpan.FromMilliseconds(60) }));
+        Assert.Equal(LinkCondition.Good, Link.Healthy().Run(9, Congested, isBusy: true));
+        Assert.Equal(LinkCondition.Good, Link.Healthy().Run(9, Congested, new() { IsBusy = true }));
+    }
+
+    [Fact]
+    public void A_delay_with_another_explanation_is_not_a_recovery()
+    {
+        var link = Link.Healthy();
+        link.Run(4, Congested);
+        Assert.Equal(LinkCondition.Degraded, link.Run(9, Congested, isBusy: true));
+        Assert.Equal(LinkCondition.Good, link.Run(6, Quick, isBusy: true));
+    }
+
+    [Fact]
+    public void A_clock_that_stops_briefly_does_not_make_a_distant_link_look_degraded()
+    {
+        var link = new Link();
+        link.Run(1, [60, -20, 5, 60, 60]);
+        Assert.Equal(LinkCondition.Good, link.Run(9, [60, 60, 60]));
+    }
+
+    [Fact]
+    public void A_restarted_member_learns_the_condition_from_the_other_end()
+    {
+        var survivor = Link.Healthy();
+        survivor.Run(4, Congested);
+        survivor.Quality.ConnectionChanged();
+        Assert.Equal(LinkCondition.Degraded, new Link().Run(9, Congested, survivor.Quality.NextProbe(default)));
+    }
+
+    [Fact]
+    public void Any_probe_can_be_encoded_again_and_received() => Gen.Byte.Array[LinkProbe.Bytes].Sample(static body =>
+    {
+        var probe = LinkProbe.Read(body);
+        var copy = new byte[LinkProbe.Bytes];
+        probe.Write(copy);
+        Assert.Equal(probe, LinkProbe.Read(copy));
+        var quality = Link.Healthy().Quality;
+        quality.Receive(probe, isBusy: false, new(TimeSpan.TicksPerDay));
+        quality.EndWindow(TimeSpan.Zero);
+        Assert.InRange(quality.RoundTrip, TimeSpan.Zero, LinkProbe.Unknown);
+    });
+
+    private sealed class Link
+    {
+        private static readonly TimeSpan EchoAge = TimeSpan.FromMilliseconds(300);
+
+        private Instant _now = new(TimeSpan.TicksPerHour);
+
+        public LinkQuality Quality { get; } = new();
+
+        public static Link Healthy()
+        {
+            var link = new Link();
+            link.Run(1, Quick);
+            return link;
+        }
+
+        /// <summary>Repeats a window of five seconds. Round trips and lateness are in milliseconds.</summary>
+        public LinkCondition Run(int windows, int[] roundTrips, LinkProbe probe = default, int lateness = 0, bool isBusy = false)
+        {
+            for (var i = 0; i < windows; i++)
+            {
+                _now += TimeSpan.FromSeconds(5);
+                foreach (var roundTrip in roundTrips)
+                {
+                    var sentAt = _now + -(EchoAge + TimeSpan.FromMilliseconds(roundTrip));
+                    Quality.Receive(probe with { Echo = sentAt, EchoAge = EchoAge }, isBusy, _now);
+                }
+                Quality.EndWindow(TimeSpan.FromMilliseconds(lateness));
+            }
+            return Quality.Condition;
+        }
+    }
+}

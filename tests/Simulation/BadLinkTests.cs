@@ -1,0 +1,81 @@
+using Quorate.Simulation;
+
+namespace Quorate.Tests.Simulation;
+
+/// <summary>Where the leadership goes when links are congested or lose packets. Member 1 leads at first.</summary>
+public class BadLinkTests
+{
+    private const string MovedToFirst = "at 3s ask leader moveLeadership 1";
+
+    [Theory]
+    [InlineData(2, 3), InlineData(3, 2)]
+    public void A_stopping_leader_prefers_the_quicker_follower(int slow, int quick) =>
+        Assert.Equal(quick, LeaderAt(9, Start(MovedToFirst, $"at 4s congest others -> {slow} for 9s by 40ms", "at 7s restart 1")));
+
+    [Fact]
+    public void A_handover_prefers_a_slow_follower_to_a_silent_one()
+    {
+        var world = Start(MovedToFirst, "at 4s congest others -> 3 for 9s by 20ms", "at 6.7s pause 2 for 1s", "at 7s transfer 1");
+        Assert.Equal(3, LeaderAt(9, world));
+    }
+
+    [Theory]
+    [InlineData(3, "congest others -> 1 for 60s by 40ms"), InlineData(5, "congest 1 -> others for 60s by 40ms")]
+    [InlineData(3, "retransmit 1 | others for 60s 200000ppm"), InlineData(3, "retransmit others -> 1 for 60s 200000ppm")]
+    public void A_sick_leader_leaves_within_30_seconds_and_its_priority_counts_again_after_it_heals(int members, string fault)
+    {
+        var world = Start($"members {members}", "priorities 1", $"at 10s {fault}");
+        Assert.Equal(1, LeaderAt(10, world));
+        Assert.NotEqual(1, LeaderAt(40, world));
+        Assert.Equal(1, Assert.Single(world.Leader!.Server!.DegradedLinks).To);
+        var term = world.Leader.Term;
+        Assert.Equal(1, LeaderAt(115, world));
+        Assert.Equal(term.Next, world.Leader.Term);
+        Assert.Empty(world.Leader.Server!.DegradedLinks);
+    }
+
+    [Theory]
+    [InlineData("at 10s congest 2 | others for 60s by 40ms")]
+    [InlineData("at 10s congest 1 | others for 9s by 100ms")]
+    [InlineData("at 10s congest 1 | others for 60s by 40ms\nat 10s congest 2 | 3 for 60s by 40ms")]
+    [InlineData("at 10s congest 1 | others for 60s by 40ms\nat 10s kill 3 for 60s")]
+    [InlineData("at 10s pause 1 for 70ms every 110ms")]
+    [InlineData("zones 2\nlink 1 2 floor=40ms")]
+    public void The_leader_stays_unless_its_own_links_are_the_problem(string lines)
+    {
+        var world = Start(MovedToFirst, lines);
+        Assert.Equal(1, LeaderAt(10, world));
+        var term = world.Leader!.Term;
+        Assert.Equal(1, LeaderAt(50, world));
+        Assert.Equal(term, world.Leader.Term);
+    }
+
+    [Fact]
+    public void A_leader_with_one_bad_link_and_one_silent_link_hands_over()
+    {
+        var world = Start(MovedToFirst, "at 10s congest 1 | 2 for 60s by 40ms", "at 10s cut 1 | 3 for 60s");
+        Assert.Equal(1, LeaderAt(10, world));
+        Assert.Equal(2, LeaderAt(45, world));
+    }
+
+    [Fact]
+    public void A_bad_link_between_followers_is_reported()
+    {
+        var world = Start(MovedToFirst, "at 10s congest 2 -> 3 for 60s by 40ms");
+        Assert.Equal(1, LeaderAt(40, world));
+        Assert.Equal([3, 2], world.Members.SelectMany(static member => member.Server!.DegradedLinks).Select(static link => link.To));
+    }
+
+    private static World Start(params string[] lines)
+    {
+        var world = new World(ScenarioText.Parse($"storm 120s\n{string.Join('\n', lines)}"));
+        world.Start();
+        return world;
+    }
+
+    private static int LeaderAt(int seconds, World world)
+    {
+        Assert.True(world.RunUntil(new(seconds * TimeSpan.TicksPerSecond)), world.Checkers.Violation?.Text);
+        return world.Leader!.Id.Value;
+    }
+}
