@@ -59,6 +59,9 @@ internal sealed class ReplicationLoad(TimeSpan interval)
         var carried = 0L;
         foreach (var bytes in _quickBytes.AsSpan(0, ProofIntervals))
             carried += bytes;
-        _provenBytes = Math.Max(_provenBytes, carried / ProofIntervals);
+        if (carried / ProofIntervals <= _provenBytes)
+            return;
+        _provenBytes = carried / ProofIntervals;
+        _entryBacklog = 0;   // it was estimated with too low a rate
     }
 }
