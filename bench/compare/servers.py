@@ -14,6 +14,7 @@ import sys
 import tempfile
 import time
 from pathlib import Path
+from typing import NamedTuple
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
@@ -26,6 +27,9 @@ KEYS = 10_000  # KEYS_PER_PARENT of load/load.h
 # Without a limit on the size of a log file, a restart would read all writes since the last periodic snapshot.
 TUNING = ['-Xms2g', '-Xmx2g', '-XX:+UseG1GC', '-XX:MaxGCPauseMillis=50', '-XX:+UseTransparentHugePages', '-XX:+PerfDisableSharedMem',
           '-Dzookeeper.txnLogSizeLimitInKb=131072']
+# For light loads: the JVM reaches its speed within seconds, and its compiler and collector leave the cores to other processes.
+LIGHT_JVM = ['-Xms256m', '-Xmx256m', '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-XX:+PerfDisableSharedMem']
+TIMING = ['tickTime=2000', 'initLimit=10', 'syncLimit=5']  # as in ZooKeeper's zoo_sample.cfg
 NEW_CERTIFICATE = ['openssl', 'req', '-x509', '-nodes', '-days', '90', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256']
 FAILURES = (subprocess.CalledProcessError, OSError)
 
@@ -139,17 +143,24 @@ def leader_last(members):
     return sorted(members, key=lambda member: member.wait_until_serving() == 'leader')
 
 
+class Addresses(NamedTuple):
+    """Where a member listens for clients, and for the other members."""
+    client: str = '127.0.0.1'
+    peer: str = '127.0.0.1'
+
+
 class Member:
     """A server process with its folder and its port for clients."""
 
-    def __init__(self, product, folder, port, command, peer_ports=()):
+    def __init__(self, product, folder, port, command, peer_ports=(), host='127.0.0.1'):
         self.product, self.folder, self.log, self.port, self.command = product, folder, folder / 'log', port, command
         self.peer_ports, self.environment = peer_ports, dict(os.environ)
+        self.host = host
         self.process = self.secure_port = None
 
     def start(self):
         with socket.socket() as probe:
-            if probe.connect_ex(('127.0.0.1', self.port)) == 0:
+            if probe.connect_ex((self.host, self.port)) == 0:
                 raise OSError(f'port {self.port} is in use. Choose other ports with --port.')
         with self.log.open('a') as log:
             self.process = subprocess.Popen(self.command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=self.environment)
@@ -186,7 +197,7 @@ class Member:
 
     def ask(self, word, timeout=10):
         """Returns the answer to a four-letter word."""
-        with socket.create_connection(('127.0.0.1', self.port), timeout) as connection:
+        with socket.create_connection((self.host, self.port), timeout) as connection:
             connection.sendall(word.encode())
             return connection.makefile().read()
 
@@ -231,10 +242,12 @@ class Floor(Product):
 class ZooCfgProduct(Product):
     """A server that reads a zoo.cfg. Quorate and ZooKeeper get the same one."""
 
-    def members(self, folder, port, size, lines=()):
+    def members(self, folder, port, size, lines=(), addresses=None):
         """Prepares an ensemble that uses three ports for each member. Members after the third are observers."""
         ports = [(port + size + i, port + 2 * size + i) for i in range(size)]
-        peers = [f'server.{i + 1}=127.0.0.1:{ports[i][0]}:{ports[i][1]}{":observer" if i >= 3 else ""}' for i in range(size) if size > 1]
+        addresses = addresses or [Addresses()] * size
+        peers = [f'server.{i + 1}={addresses[i].peer}:{ports[i][0]}:{ports[i][1]}{":observer" if i >= 3 else ""}'
+                 for i in range(size) if size > 1]
         members = []
         for i in range(size):
             home = folder.resolve() / f'member-{i + 1}'
@@ -242,9 +255,9 @@ class ZooCfgProduct(Product):
             if peers:
                 (home / 'data' / 'myid').write_text(f'{i + 1}\n')
             (home / 'zoo.cfg').write_text('\n'.join([
-                f'dataDir={home / "data"}', f'clientPort={port + i}', 'clientPortAddress=127.0.0.1', 'maxClientCnxns=0',
-                'tickTime=2000', 'initLimit=10', 'syncLimit=5', 'admin.enableServer=false', *lines, *peers, '']))
-            members.append(Member(self, home, port + i, [*self.command, home / 'zoo.cfg'], ports[i]))
+                f'dataDir={home / "data"}', f'clientPort={port + i}', f'clientPortAddress={addresses[i].client}', 'maxClientCnxns=0',
+                *TIMING, 'admin.enableServer=false', *lines, *peers, '']))
+            members.append(Member(self, home, port + i, [*self.command, home / 'zoo.cfg'], ports[i], addresses[i].client))
         return members
 
     @staticmethod
