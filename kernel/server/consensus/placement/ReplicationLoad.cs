@@ -9,7 +9,7 @@ namespace Quorate.Kernel.Consensus;
 internal sealed class ReplicationLoad(TimeSpan interval)
 {
     private const int HarmlessBytesPerSecond = 80_000;
-    private const int ProofIntervals = 4, BacklogIntervalsMax = 30;
+    private const int ProofIntervals = 4, BacklogIntervalsMax = 30, StallIntervalsMax = 8;
 
     /// <summary>The number of intervals until the effect of traffic shows in a round trip.</summary>
     private const int EchoIntervals = 2;
@@ -37,15 +37,19 @@ internal sealed class ReplicationLoad(TimeSpan interval)
     {
         UpdateProvenBytes(isQuick);
         var allowed = Math.Max(_harmlessBytes, _provenBytes);
-        _entryBacklog = Drain(_entryBacklog + _entryBytes, allowed);
-        _catchUpBacklog = Drain(_catchUpBacklog, _harmlessBytes);
+
+        // Packet loss turns a steady load into stalls and bursts. A burst that only makes up for a stall is not new load.
+        var creditMax = isQuick ? 0 : StallIntervalsMax * _provenBytes;
+        _entryBacklog = Drain(_entryBacklog + _entryBytes, allowed, creditMax);
+        _catchUpBacklog = Drain(_catchUpBacklog, _harmlessBytes, creditMax: 0);
         var hasBacklog = _entryBacklog > allowed / 2 || _catchUpBacklog > 0;   // even a steady load varies
         _busyIntervals = hasBacklog ? 1 + EchoIntervals : Math.Max(0, _busyIntervals - 1);
         _entryBytes = 0;
         Array.Clear(_bytesByFollower);
     }
 
-    private static long Drain(long backlog, long bytes) => Math.Clamp(backlog - bytes, 0, BacklogIntervalsMax * bytes);
+    private static long Drain(long backlog, long bytes, long creditMax) =>
+        Math.Clamp(backlog - bytes, -creditMax, BacklogIntervalsMax * bytes);
 
     private void UpdateProvenBytes(bool isQuick)
     {

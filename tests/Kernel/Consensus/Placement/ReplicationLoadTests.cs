@@ -19,6 +19,17 @@ public class ReplicationLoadTests
         Assert.Equal(isBusy, _load.IsBusy);
     }
 
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public void A_burst_is_harmless_after_a_stall_but_not_after_idle_time(bool wasIdle)
+    {
+        Run(6, Heavy, isQuick: true);
+        Run(3, 0, isQuick: wasIdle);
+        Run(1, 4 * Heavy, isQuick: false);
+        Run(20, Heavy, isQuick: false);
+        Assert.Equal(wasIdle, _load.IsBusy);
+    }
+
     [Fact]
     public void A_snapshot_keeps_the_leader_busy_until_the_buffers_have_drained()
     {
