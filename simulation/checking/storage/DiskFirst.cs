@@ -92,6 +92,22 @@ internal sealed class DiskFirst(World world) : MemberChecker
         // The segment of an import stays open afterwards, so its tail mark must be known.
         if (!member.IsImporting || request.Place.File.Kind == DiskFileKind.TailMark)
             CheckRequest(member.Id, request, bytes);
+        else if (request.Kind == EffectKind.DiskWrite)
+            RecordImport(member.Id, request, bytes);
+    }
+
+    /// <summary>Records how far an import reaches. ZooKeeper may have committed any of its entries.</summary>
+    private void RecordImport(ServerId member, in Effect write, ReadOnlySpan<byte> bytes)
+    {
+        switch (write.Place.File.Kind)
+        {
+            case DiskFileKind.Journal when write.Place.Offset >= SegmentHeader.RecordsAt:
+                Holds(member, LastEntryIn(bytes));
+                break;
+            case DiskFileKind.Superblock when SuperblockImage.Read(bytes, 0, out var image, FormatVersion.ForTests) == BlockCondition.Valid:
+                Holds(member, image!.State.Snapshot.Position);
+                break;
+        }
     }
 
     /// <summary>Checks a message to another member.</summary>
@@ -198,19 +214,27 @@ internal sealed class DiskFirst(World world) : MemberChecker
         var first = JournalRecord.Read(records);
         if (known.Written == LogIndex.Max)
             known.Flushed = first.Index.Previous;
-        var last = first;
-        for (var rest = records[JournalRecord.SizeOf(first.BodyLength)..]; rest.Length > 0;
-            rest = rest[JournalRecord.SizeOf(last.BodyLength)..])
-            last = JournalRecord.Read(rest);
+        var last = LastEntryIn(records);
         known.Written = last.Index;
-        Holds(member, last.Position);
+        Holds(member, last);
         if (known.Mark.Segment != segment || known.Mark.Position.Index >= first.Index)
             Report($"Member {member} writes entry {first.Index} to journal segment {segment}; "
                 + $"its flushed tail mark names entry {known.Mark.Position.Index} and segment {known.Mark.Segment}.");
         // An import is not checked, so a segment from that time is unknown.
         if (segment == known.NewestSegment && !JournalRecord.Continues(first, known.NewestSegmentEnd))
             Report($"Member {member} writes entry {first.Index} to journal segment {segment}, which ends with another history.");
-        known.NewestSegmentEnd = last.Position;
+        known.NewestSegmentEnd = last;
+    }
+
+    private static LogPosition LastEntryIn(ReadOnlySpan<byte> records)
+    {
+        while (true)
+        {
+            var record = JournalRecord.Read(records);
+            records = records[JournalRecord.SizeOf(record.BodyLength)..];
+            if (records.IsEmpty)
+                return record.Position;
+        }
     }
 
     /// <summary>Returns whether a file belongs to an import that the member has given up, and has a copy that was set aside.</summary>
