@@ -7,8 +7,9 @@ namespace Quorate.Simulation.Checking;
 /// same history. The only voter of an ensemble begins no repair.
 /// </summary>
 /// <remarks>
-/// The checker reads the flushed bytes of the disks, and compares them with the committed log. <see cref="DiskFirst"/> checks the deletions
-/// on disks without damage.
+/// The checker reads the bytes that a disk has reported as flushed, and compares them with the committed log. A server can know no more:
+/// a restart reveals corruption, but a file whose flush lied reads back intact until the power fails. <see cref="DiskFirst"/> checks the
+/// deletions on disks without damage.
 /// </remarks>
 internal sealed class LastCopy(World world, LogAgreement log) : MemberChecker
 {
@@ -21,7 +22,7 @@ internal sealed class LastCopy(World world, LogAgreement log) : MemberChecker
     public override void Started(ServerId member)
     {
         var disk = world.Members[world.NodeOf(member)].Disk;
-        _found[member.Value] = disk.Damage.HasHappened ? DurableLog.Of(disk) : null;
+        _found[member.Value] = disk.Damage.HasHappened ? DurableLog.AsReported(disk) : null;
         if (_setAside[member.Value] is not null && !disk.Files.Any(static file => file.Name.IsSetAside && file.Length > 0))
             _setAside[member.Value] = null;
     }
@@ -73,22 +74,22 @@ internal sealed class LastCopy(World world, LogAgreement log) : MemberChecker
 
     private void Deletes(MemberComputer member, DurableLog found, DiskFile file)
     {
-        if (!member.IsReading && IsDeceived(member))
+        if (!member.IsReading && member.Disk.Damage.IsUndetected)
             return;
         var contained = found.ProvenRecords.Where(record => file == new DiskFile(DiskFileKind.Journal, record.Segment))
             .Select(static record => record.Entry).LastOrDefault(entry => log.IsCommitted(entry) == true);
         if (file.Kind == DiskFileKind.Snapshot)
             contained = found.NamedSnapshots.FirstOrDefault(snapshot => snapshot.Number == file.Number).Position;
-        if (contained != default && !Holds(DurableLog.Of(member.Disk, without: file), contained))
+        if (contained != default && !Holds(DurableLog.AsReported(member.Disk, without: file), contained))
             Report($"Member {member.Id} deletes {DiskRequests.NameOf(file)} with the committed entry {contained.Index}. "
                 + "It has set no copy aside, and its other files do not contain the log up to there.");
     }
 
     private void DeletesCopy(MemberComputer member, DiskFile file)
     {
-        if (_setAside[member.Id.Value] is not { } ends || IsDeceived(member))
+        if (_setAside[member.Id.Value] is not { } ends || member.Disk.Damage.IsUndetected)
             return;
-        var disk = DurableLog.Of(member.Disk);
+        var disk = DurableLog.AsReported(member.Disk);
         foreach (var end in ends.Where(end => !Holds(disk, end)))
             Report($"Member {member.Id} deletes {DiskRequests.NameOf(file)}, but does not hold entry {end.Index} of term {end.Term}, "
                 + "which it has set aside.");
@@ -99,8 +100,4 @@ internal sealed class LastCopy(World world, LogAgreement log) : MemberChecker
     private bool Holds(DurableLog disk, LogPosition entry) => disk.IsInSnapshot(entry.Index)
         ? log.IsCommitted(entry) != false
         : disk.HasAllUpTo(entry);
-
-    /// <summary>Returns whether the disk has lost data that its server has no reason to doubt.</summary>
-    private static bool IsDeceived(MemberComputer member) =>
-        member.Disk.Damage.IsUndetected || member.Disk.Files.Any(static file => file.HasFalseFlush);
 }

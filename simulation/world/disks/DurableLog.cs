@@ -6,24 +6,28 @@ internal sealed class DurableLog
     private readonly Dictionary<ulong, LogPosition> _entries = [];
     private readonly List<(ulong Segment, JournalRecordReport Record)> _records = [];
     private readonly OrderedDictionary<ulong, LogPosition> _snapshots = [];
+    private readonly Func<SimFile, byte[]> _contentOf;
     private LogIndex _snapshot;   // the last entry covered by an intact snapshot
     private LogIndex _proven;     // the last entry whose flush a later record or the tail mark proves
 
-    private DurableLog(SimDisk disk, DiskFile without)
+    private DurableLog(SimDisk disk, DiskFile without, Func<SimFile, byte[]> contentOf)
     {
+        _contentOf = contentOf;
         if (SuperblockOf(disk) is not { } superblock)
             return;
         NamedSnapshots = superblock.Snapshots;
         foreach (var pointer in superblock.Snapshots)
         {
             var name = new DiskFile(DiskFileKind.Snapshot, pointer.Number);
-            if (disk.Files.FirstOrDefault(file => file.Name == name) is not { } file || !IsWhole(file.Flushed(), pointer))
+            if (name == without)
+                continue;
+            if (disk.Files.FirstOrDefault(file => file.Name == name) is not { } file || !IsWhole(_contentOf(file), pointer))
                 continue;
             _snapshots[pointer.Number] = pointer.Position;
             _snapshot = pointer.Position.Index > _snapshot ? pointer.Position.Index : _snapshot;
         }
         var mark = disk.Files.Where(static file => file.Name.Kind == DiskFileKind.TailMark)
-            .SelectMany(static file => DataFolderReport.TailMark(file.Flushed())).MaxBy(static slot => slot.Sequence);
+            .SelectMany(file => DataFolderReport.TailMark(_contentOf(file))).MaxBy(static slot => slot.Sequence);
         ReadJournal(disk, superblock, mark?.Segment ?? 0, without);
         // An older mark may belong to entries that a snapshot or a later segment has replaced.
         if (mark?.Segment >= superblock.State.FirstSegment && _records.TrueForAll(one => one.Segment <= mark.Segment))
@@ -40,9 +44,13 @@ internal sealed class DurableLog
         _records.Where(one => one.Record.Position.Index <= _proven).Select(static one => (one.Segment, one.Record.Position));
 
     /// <summary>Reads the current content of a disk.</summary>
+    public static DurableLog Of(SimDisk disk) => new(disk, without: default, static file => file.Flushed());
+
+    /// <summary>Reads a disk as if none of its flushes had lied.</summary>
     /// <param name="disk">The disk.</param>
-    /// <param name="without">A journal segment to leave out.</param>
-    public static DurableLog Of(SimDisk disk, DiskFile without = default) => new(disk, without);
+    /// <param name="without">A journal segment or snapshot to leave out.</param>
+    public static DurableLog AsReported(SimDisk disk, DiskFile without = default) =>
+        new(disk, without, static file => file.ReportedFlushed());
 
     /// <summary>Returns whether an intact snapshot ends at an index or after it.</summary>
     public bool IsInSnapshot(LogIndex index) => index <= _snapshot;
@@ -82,10 +90,10 @@ internal sealed class DurableLog
 
     private void RecordFlushMark(LogIndex flushed) => _proven = flushed > _proven ? flushed : _proven;
 
-    private static SuperblockSlotReport? SuperblockOf(SimDisk disk)
+    private SuperblockSlotReport? SuperblockOf(SimDisk disk)
     {
         var file = disk.Files.FirstOrDefault(static file => file.Name.Kind == DiskFileKind.Superblock);
-        var slots = file is null ? [] : DataFolderReport.Superblock(file.Flushed(), FormatVersion.ForTests);
+        var slots = file is null ? [] : DataFolderReport.Superblock(_contentOf(file), FormatVersion.ForTests);
         return slots.Where(static slot => slot.Condition == BlockCondition.Valid).MaxBy(static slot => slot.Generation);
     }
 
@@ -107,7 +115,7 @@ internal sealed class DurableLog
     private void ReadJournal(SimDisk disk, SuperblockSlotReport superblock, ulong namedSegment, DiskFile without)
     {
         var segments = disk.Files.Where(file => file.Name.Kind == DiskFileKind.Journal && file.Name != without)
-            .Select(file => DataFolderReport.Segment(file.Name.Number, superblock.State.DiskId, file.Flushed())).ToList();
+            .Select(file => DataFolderReport.Segment(file.Name.Number, superblock.State.DiskId, _contentOf(file))).ToList();
         var classifier = new JournalClassifier(segments, superblock.State.FirstSegment, namedSegment, LogIndex.Max, tornTail: null);
         foreach (var segment in segments.Where(static segment => segment.Condition == BlockCondition.Valid))
             foreach (var (record, counts) in segment.Records.Zip(classifier.ClassifyRecords(segment)))

@@ -63,13 +63,13 @@ internal sealed class SimFile(DiskFile name, BytePool pool, SimFile.SharedPools 
         return new(found, 0, count);
     }
 
+    /// <summary>Returns a copy of the flushed data or, if the last flush lied, of the data that a read finds.</summary>
+    public byte[] ReportedFlushed() => HasFalseFlush ? CopyCurrent(Length) : Flushed();
+
     /// <summary>Returns a copy of the data that the disk would have after a loss of power.</summary>
     public byte[] Flushed()
     {
-        var flushed = new byte[_durableLength];
-        for (var at = 0; at < flushed.Length; at += SectorBytes)
-            if (_sectors[at / SectorBytes].Number is > 0 and var number)
-                memory.Sectors[number][..PartOf(at, flushed.Length - at)].CopyTo(flushed.AsSpan(at));
+        var flushed = CopyCurrent(_durableLength);
         foreach (var (sector, durable) in _unflushed.AsSpan(0, Unflushed))
             if (sector * SectorBytes is var at && at < flushed.Length)
             {
@@ -180,6 +180,15 @@ internal sealed class SimFile(DiskFile name, BytePool pool, SimFile.SharedPools 
         Cut(0);
         GiveBack(memory.SectorLists, ref _sectors);
         _durableLength = 0;
+    }
+
+    private byte[] CopyCurrent(int length)
+    {
+        var copy = new byte[length];
+        for (var at = 0; at < length; at += SectorBytes)
+            if (_sectors[at / SectorBytes].Number is > 0 and var number)
+                memory.Sectors[number][..PartOf(at, length - at)].CopyTo(copy.AsSpan(at));
+        return copy;
     }
 
     /// <summary>Returns how many of the bytes at a position lie in the same sector.</summary>
