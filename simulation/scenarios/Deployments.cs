@@ -6,7 +6,8 @@ namespace Quorate.Simulation;
 internal static class Deployments
 {
     /// <summary>Varies a scenario that has its faults.</summary>
-    public static Scenario Vary(Scenario scenario) => HungDisks.Vary(WithUpgrade(WithZones(WithSlowProcessors(scenario))));
+    public static Scenario Vary(Scenario scenario) =>
+        HungDisks.Vary(WithUpgrade(WithTimeForHandshakes(WithZones(WithSlowProcessors(scenario)))));
 
     /// <summary>Returns a world in which writers keep slow processors busy. The ensemble must keep its throughput and its leader.</summary>
     public static Scenario BusyProcessors(Scenario plain) => ScenarioText.Parse($"""
@@ -79,6 +80,22 @@ internal static class Deployments
         var batch = scenario.BatchTime + (scenario.InputTime + scenario.SendTime) * scenario.Clients.Count;
         var timeout = scenario.Clients.Select(static plan => plan.SessionTimeout).DefaultIfEmpty(TimeSpan.MaxValue).Min();
         return timeout.Ticks / 3 / (2 * 2 * batch.Ticks);
+    }
+
+    /// <summary>Shortens batches that are too slow for the leader to grant a session before the client tries the next member.</summary>
+    /// <remarks>
+    /// A handshake is a commit: it travels from the client through the leader to a follower and back. It may wait for a running batch each
+    /// time it reaches a member, and the follower takes three more batches to make it durable.
+    /// </remarks>
+    private static Scenario WithTimeForHandshakes(Scenario scenario)
+    {
+        const int Hops = 4, Batches = 6;
+        var sessionTimeout = scenario.Clients.Min(static plan => plan.SessionTimeout);
+        var timeout = ProtocolSession.CalmReplyTimeout(sessionTimeout, scenario.Servers);
+        var hop = scenario.Links.Select(static link => link.Plan).Append(scenario.Network).Max(static plan => plan.Floor + plan.Tail);
+        var timeForBatches = timeout - Hops * hop - scenario.Disk.Flush - scenario.Disk.Tail;
+        var batchTimeMax = timeForBatches / (Batches * scenario.Slowdown);
+        return scenario.BatchTime <= batchTimeMax ? scenario : scenario with { BatchTime = batchTimeMax };
     }
 
     /// <summary>Spreads the computers over zones. Whole zones lose power, are cut off, or wait for their name server.</summary>

@@ -16,7 +16,11 @@ internal sealed class ProtocolSession(IActorPorts ports, ClientPlan plan)
     /// <summary>
     /// Returns the timeout for a reply: a short one in the storm, and that of ZooKeeper's Java client when progress is due.
     /// </summary>
-    public TimeSpan ReplyTimeout(bool isCalm) => plan.SessionTimeout / (isCalm ? Math.Min(ports.Members.Count, 8) : 8);
+    public TimeSpan ReplyTimeout(bool isCalm) =>
+        isCalm ? CalmReplyTimeout(plan.SessionTimeout, ports.Members.Count) : plan.SessionTimeout / 8;
+
+    /// <summary>Returns how long a client waits for each member to grant its session in the calm.</summary>
+    public static TimeSpan CalmReplyTimeout(TimeSpan sessionTimeout, int members) => sessionTimeout / Math.Min(members, 8);
 
     /// <summary>
     /// Requests the session, or a new one if there is none. The first attempt goes to a random member. Further attempts try the members in
