@@ -36,6 +36,16 @@ public class ShopTests
         }
     }
 
+    /// <summary>When the storm ends, every clock advances to the member's time, so eight runs become due at once.</summary>
+    [Fact]
+    public void Billing_catches_up_after_the_clocks_jump_ahead() => Chaos.Replay("""
+        members 1
+        client 1 program=orders-1
+        client 2 program=checkout-1
+        client 3 program=worker-1
+        at 20s jump 1 by 480s
+        """, ShopWorld.RunAsync);
+
     [Theory]
     [InlineData(Bug.IgnoresCancellation, "worker-1", "at 43s pause c1 for 20s", "StaleMaster",
         "worker-1's lease (ended|expired).*(ignores its cancellation token|only MayAct showed).*guard bills.*after its lease had ended$")]

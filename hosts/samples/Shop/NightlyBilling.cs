@@ -20,7 +20,9 @@ public sealed class NightlyBilling(QuorateConnection quorate, Store store, ILogg
         for (; step.Customer < Customers; step = step.Next())
         {
             await SaveAsync(step, run.Leadership, cancellationToken);
-            await Task.Delay(TimeSpan.FromSeconds(1), cancellationToken);   // leaves the database to the orders
+            var isCatchingUp = DateTimeOffset.UtcNow - run.DueTime > TimeSpan.FromMinutes(1);
+            if (!isCatchingUp)
+                await Task.Delay(TimeSpan.FromSeconds(1), cancellationToken);   // leaves the database to the orders
             if (!run.Leadership.MayAct)
                 return;   // after a pause of the process, the cancellation can come late
             await store.AddBillAsync(new(step.Id, step.Period, step.Customer), run.Leadership.FencingToken, cancellationToken);
