@@ -100,7 +100,7 @@ public sealed class HttpPortsTests : IDisposable
     public async Task A_text_that_curl_prints_has_no_control_characters(string path)
     {
         await using var server = await Start();
-        Assert.Contains("/\\u001b.", (await Get(server, 0, path)).Body, StringComparison.Ordinal);
+        Assert.Matches(@"/\\u001b[. ]", (await Get(server, 0, path)).Body);
     }
 
     [Fact]
@@ -181,7 +181,7 @@ public sealed class HttpPortsTests : IDisposable
     /// <summary>Without its key, an HTTP port is open for this machine alone.</summary>
     [Fact]
     public void The_advice_for_a_foreign_address_names_the_one_that_stands_for_all() => Assert.EndsWith(
-        "or to 0.0.0.0 to listen on all.",
+        "or to 0.0.0.0 to listen on all addresses.",
         Assert.Throws<StartRefusedException>(() => new ListenAddress("192.0.2.1", 0, "admin.serverPort").Bind(backlog: 1)).Message,
         StringComparison.Ordinal);
 

@@ -39,7 +39,7 @@ public sealed class ChainScreenTests : IDisposable
     }
 
     [Theory]
-    [InlineData(9, null, 11), InlineData(10, "its certificate CN=other is in a chain of more than 10", 0)]
+    [InlineData(9, null, 11), InlineData(10, "its certificate CN=other is in a chain of more than 10 certificates", 0)]
     public async Task A_chain_has_a_limited_length(int intermediates, string? refusal, int length)
     {
         var chain = Below(intermediates);

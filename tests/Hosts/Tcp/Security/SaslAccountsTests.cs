@@ -76,7 +76,7 @@ public sealed class SaslAccountsTests : IDisposable
     [InlineData("Client { x.DigestLoginModule required user_a=\"secret\"; };", "there is no section Server (sasl.serverconfig)")]
     [InlineData("Server { };", "the section Server has neither a user, as in user_bob=\"password\", nor a Krb5LoginModule")]
     [InlineData("Server { x.DigestLoginModule required username=\"secret\"; };", "has neither a user")]
-    [InlineData("Server { Digest required user_a=old; }; Server { Digest required user_a=new; };", "two sections Server")]
+    [InlineData("Server { Digest required user_a=old; }; Server { Digest required user_a=new; };", "two sections named Server")]
     [InlineData("Server { x.LdapLoginModule required; };", "has neither a user")]
     [InlineData("Server {\nx.DigestLoginModule required\nuser_a=\"secret\n; };", "line 3: a closing quote is missing")]
     [InlineData("Server { x.DigestLoginModule required user_a=\"secret\" };", "line 1: an option or \";\" is missing")]
