@@ -10,6 +10,7 @@ namespace Quorate.Kernel.Consensus;
 internal sealed class LinkQuality
 {
     private const int RecentWindows = 6, SuspectWindows = 2, DegradedWindows = 4, SteadyWindows = 12;
+    private const int UnansweredProbesMax = 4;
 
     private static readonly TimeSpan Tolerance = TimeSpan.FromMilliseconds(10);
 
@@ -48,14 +49,17 @@ internal sealed class LinkQuality
     /// <summary>The condition at the worse end.</summary>
     public LinkCondition Condition => LastProbe is { } probe && probe.Condition > _ownCondition ? probe.Condition : _ownCondition;
 
-    /// <summary>Whether the link has been good for long enough to rule out a lucky streak on a lossy network.</summary>
-    public bool IsSteady => Condition == LinkCondition.Good && CountSlow(SteadyWindows) < SuspectWindows;
+    /// <summary>Whether the link still works, and has been good for long enough to rule out a lucky streak on a lossy network.</summary>
+    public bool IsSteady => !IsSilent && Condition == LinkCondition.Good && CountSlow(SteadyWindows) < SuspectWindows;
 
     /// <summary>Whether both ends have measured a round trip in their last windows.</summary>
     public bool IsMeasured => RoundTrip != LinkProbe.Unknown;
 
     /// <summary>Whether probes are being echoed, and the last few round trips were close to the best.</summary>
     public bool IsQuick => _probesSinceEcho <= 1 && Best != LinkProbe.Unknown && !IsMuchSlower(Smoothed, Best);
+
+    /// <summary>Whether the echoes have stopped. The windows would take up to ten seconds to show that.</summary>
+    private bool IsSilent => _probesSinceEcho > UnansweredProbesMax;
 
     public static bool IsMuchSlower(TimeSpan roundTrip, TimeSpan reference) => roundTrip > reference + reference + Tolerance;
 
