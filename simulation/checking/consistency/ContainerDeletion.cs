@@ -15,7 +15,10 @@ internal sealed class ContainerDeletion(CommittedHistory history, ServiceRules r
     {
         if (entry.Kind != CommandKind.DeleteUnused)
             return;
-        for (var back = 1u; back <= Math.Min(entry.Zxid.Counter, 1 << 20); back++)
+
+        // After writes are stopped, the entry is skipped and takes no zxid, so the last zxid belongs to an earlier entry.
+        var ownZxids = CommittedHistory.Model.WritesAreStopped ? 0u : 1u;
+        for (var back = ownZxids; back <= Math.Min(entry.Zxid.Counter, 1 << 20); back++)
             if (CommittedHistory.Model.Find(entry.Path, new(entry.Zxid.Value - back)) is { Children.Count: 0, IsKeptContainer: false } znode
                 && entry.Czxid == znode.Czxid && IsDue(znode, age: entry.Time.Milliseconds - znode.Mtime))
                 return;
