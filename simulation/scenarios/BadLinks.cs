@@ -5,6 +5,9 @@ namespace Quorate.Simulation;
 /// <summary>The world in which links lose packets or are congested. The leadership must move only if that helps.</summary>
 internal static class BadLinks
 {
+    /// <summary>The highest rate at which chrony slews a clock by default, in parts per million.</summary>
+    private const int SlewRate = 83_333;
+
     public static Scenario Draw(Scenario quiet)
     {
         var chance = quiet.Choice("swarm bad links");
@@ -14,12 +17,14 @@ internal static class BadLinks
             Disk = new() { Stalls = 0 },
             Clients = [quiet.Clients[0] with { ThinkTime = TimeSpan.FromMilliseconds(Pick(ref chance, 300, 5000)) }],
         };
-        return chance.Below(8) switch
+        return chance.Below(10) switch
         {
             0 => Deployments.WithFaults(scenario, [Impair("follower", ref chance)]),
             1 => Deployments.WithFaults(scenario, scenario.Ids.Select(static id => $"at 10s congest {id} -> others for 53s by 40ms")),
             2 => WithDistantLeader(scenario),
             3 or 4 => Deployments.WithFaults(scenario, [Impair("leader", ref chance)]),
+            5 => WithSlewingLeader(scenario, [], ref chance),
+            6 => WithSlewingLeader(scenario, [Impair("leader", ref chance)], ref chance),
             _ => WithSickFavorite(scenario, ref chance),
         };
     }
@@ -30,6 +35,13 @@ internal static class BadLinks
         Zones = [2],
         Links = [new(1, 2, new() { Floor = TimeSpan.FromMilliseconds(30), Tail = TimeSpan.FromMilliseconds(3) })],
     };
+
+    /// <summary>A clock that is being corrected must neither look like a bad link nor hide one.</summary>
+    private static Scenario WithSlewingLeader(Scenario scenario, string[] faults, ref RandomStream chance)
+    {
+        var slew = $"at 10s rate leader for 53s {Pick(ref chance, SlewRate, -SlewRate)}ppm";
+        return Deployments.WithFaults(scenario, [slew, .. faults]) with { Drift = SlewRate, AssumedDrift = SlewRate };
+    }
 
     /// <summary>Impairs the member with the highest priority. Later, a member loses its measurements or its connections.</summary>
     private static Scenario WithSickFavorite(Scenario scenario, ref RandomStream chance)

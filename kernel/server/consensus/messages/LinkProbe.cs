@@ -27,7 +27,7 @@ internal readonly record struct LinkProbe
     /// <summary>The <see cref="SentAt"/> of the last probe from the receiver; never if there was none.</summary>
     public Instant Echo { get; init; }
 
-    /// <summary>How long ago the sender received that probe.</summary>
+    /// <summary>How long ago the sender received that probe, on its own clock.</summary>
     public TimeSpan EchoAge { get; init; }
 
     /// <summary>The total lateness of the sender's host since its previous probe.</summary>

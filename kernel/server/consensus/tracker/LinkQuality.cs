@@ -14,9 +14,6 @@ internal sealed class LinkQuality
 
     private static readonly TimeSpan Tolerance = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>Clock drift distorts a sample in proportion to the age of its echo.</summary>
-    private static readonly TimeSpan EchoAgeMax = TimeSpan.FromSeconds(10);
-
     /// <summary>The best round trip expires after two of these periods, so that a longer route eventually counts as distance.</summary>
     private static readonly TimeSpan BaselinePeriod = TimeSpan.FromHours(12);
 
@@ -80,19 +77,16 @@ internal sealed class LinkQuality
     /// <summary>Takes a sample. If either end is busy, its own traffic may have caused the delay.</summary>
     public void Receive(in LinkProbe probe, bool isBusy, Instant now)
     {
+        if (MeasureRoundTrip(probe, now) is { } roundTrip)
+        {
+            AddSample(roundTrip, isQuiet: !isBusy && !probe.IsBusy);
+            UpdateBest(roundTrip, now);
+        }
         if (probe.Echo != LastProbe?.Echo)
             _probesSinceEcho = 0;
         LastProbe = probe;
         _receivedAt = now;
         _window.PeerLateness += probe.Lateness;
-        var isEchoPlausible = probe.Echo <= now && probe.Echo > now + -LinkProbe.Unknown;
-        if (!isEchoPlausible || probe.EchoAge > EchoAgeMax)
-            return;
-        var roundTrip = now - probe.Echo - probe.EchoAge;
-        if (roundTrip < TimeSpan.Zero)
-            roundTrip = TimeSpan.Zero;   // clock drift can exceed the round trip of a local network
-        AddSample(roundTrip, isQuiet: !isBusy && !probe.IsBusy);
-        UpdateBest(roundTrip, now);
     }
 
     /// <summary>Forgets the last probe. The next connection may lead to a new process with another clock.</summary>
@@ -119,6 +113,27 @@ internal sealed class LinkQuality
         if (isInconclusive && _ownCondition == LinkCondition.Degraded)
             return;
         RecordWindow(isNetworkSlow);
+    }
+
+    /// <summary>Returns the round trip on this member's clock, or null if the probe has no new echo or no predecessor.</summary>
+    /// <remarks>
+    /// The peer holds an echo for much longer than a round trip, so a slewing clock would look like a slow link. Both ends have timed the
+    /// interval between the peer's last two probes, which converts the echo's age to this clock. The return trip in the result is thus a
+    /// weighted mean of those two probes' delays.
+    /// </remarks>
+    private TimeSpan? MeasureRoundTrip(in LinkProbe probe, Instant now)
+    {
+        var isEchoPlausible = probe.Echo <= now && probe.Echo > now + -LinkProbe.Unknown;
+        if (!isEchoPlausible || LastProbe is not { } previous)
+            return null;
+        var peerInterval = (Int128)probe.SentAt.Ticks - previous.SentAt.Ticks;
+        var isEchoNew = probe.EchoAge.Ticks < peerInterval;
+        if (!isEchoNew)
+            return null;
+        var ownInterval = (Int128)(now - _receivedAt).Ticks;
+        var echoAge = new TimeSpan((long)(probe.EchoAge.Ticks * ownInterval / peerInterval));
+        var roundTrip = now - probe.Echo - echoAge;
+        return roundTrip > TimeSpan.Zero ? roundTrip : TimeSpan.Zero;   // negative if a clock changed its rate within the interval
     }
 
     private void AddSample(TimeSpan roundTrip, bool isQuiet)

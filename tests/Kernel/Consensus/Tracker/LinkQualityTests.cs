@@ -73,6 +73,38 @@ public class LinkQualityTests
     }
 
     [Fact]
+    public void The_rate_of_the_peer_clock_does_not_change_a_round_trip() =>
+        Gen.Select(Gen.Double[0.5, 2], Gen.Int[0, 400]).Sample(static (rate, roundTrip) =>
+        {
+            var link = Link.Healthy();
+            link.PeerClockRate = rate;
+            link.Run(1, [roundTrip, roundTrip, roundTrip]);
+            Assert.Equal(roundTrip, link.Quality.RoundTrip.TotalMilliseconds, tolerance: 0.001);
+        });
+
+    [Fact]
+    public void A_sample_lies_between_the_round_trips_of_the_last_two_probes() =>
+        Gen.Select(Gen.Int[0, 400], Gen.Int[0, 400], Gen.Int[0, 400], Gen.Int[1, 500]).Sample(static (outbound, first, second, echoedAt) =>
+        {
+            var quality = new LinkQuality();
+            quality.Receive(new() { SentAt = At(0), Echo = Instant.Never }, isBusy: false, At(first));
+            var probe = new LinkProbe { SentAt = At(500), Echo = At(echoedAt - outbound), EchoAge = At(500) - At(echoedAt) };
+            quality.Receive(probe, isBusy: false, At(500 + second));
+            Assert.InRange(quality.Smoothed.TotalMilliseconds, outbound + Math.Min(first, second), outbound + Math.Max(first, second));
+        });
+
+    [Theory]
+    [InlineData(500, 600), InlineData(0, 0), InlineData(-500, 100)]
+    public void A_repeated_echo_or_a_duplicate_or_reordered_probe_gives_no_sample(int sentAt, int echoAge)
+    {
+        var quality = new LinkQuality();
+        quality.Receive(new() { SentAt = At(0), Echo = Instant.Never }, isBusy: false, At(0));
+        var probe = new LinkProbe { SentAt = At(sentAt), Echo = At(sentAt - echoAge), EchoAge = TimeSpan.FromMilliseconds(echoAge) };
+        quality.Receive(probe, isBusy: false, At(500));
+        Assert.Equal(LinkProbe.Unknown, quality.Smoothed);
+    }
+
+    [Fact]
     public void A_restarted_member_learns_the_condition_from_the_other_end()
     {
         var survivor = Link.Healthy();
@@ -94,13 +126,19 @@ public class LinkQualityTests
         Assert.InRange(quality.RoundTrip, TimeSpan.Zero, LinkProbe.Unknown);
     });
 
+    private static Instant At(int milliseconds) => new(TimeSpan.TicksPerHour + milliseconds * TimeSpan.TicksPerMillisecond);
+
     private sealed class Link
     {
-        private static readonly TimeSpan EchoAge = TimeSpan.FromMilliseconds(300);
+        private static readonly TimeSpan EchoAge = TimeSpan.FromMilliseconds(150);
 
-        private Instant _now = new(TimeSpan.TicksPerHour);
+        private Instant _now = At(0), _peerNow;
+
+        public Link() => Quality.Receive(new() { Echo = Instant.Never }, isBusy: false, _now);
 
         public LinkQuality Quality { get; } = new();
+
+        public double PeerClockRate { get; set; } = 1;
 
         public static Link Healthy()
         {
@@ -114,11 +152,13 @@ public class LinkQualityTests
         {
             for (var i = 0; i < windows; i++)
             {
-                _now += TimeSpan.FromSeconds(5);
                 foreach (var roundTrip in roundTrips)
                 {
-                    var sentAt = _now + -(EchoAge + TimeSpan.FromMilliseconds(roundTrip));
-                    Quality.Receive(probe with { Echo = sentAt, EchoAge = EchoAge }, isBusy, _now);
+                    var interval = TimeSpan.FromSeconds(5) / roundTrips.Length;
+                    _now += interval;
+                    _peerNow += interval * PeerClockRate;
+                    var echo = _now + -(EchoAge + TimeSpan.FromMilliseconds(roundTrip));
+                    Quality.Receive(probe with { SentAt = _peerNow, Echo = echo, EchoAge = EchoAge * PeerClockRate }, isBusy, _now);
                 }
                 Quality.EndWindow(TimeSpan.FromMilliseconds(lateness));
             }
