@@ -521,6 +521,8 @@ internal enum Bug
     SickLeaderStays,
     [Planted("Degraded links", 3, "A priority pulls the leadership back to a member with bad links.")]
     PriorityIgnoresLinks,
+    [Planted("Degraded links", 3, "The age of a probe's echo is not converted from the peer's clock.")]
+    DriftLooksLikeDelay,
     [Planted("Work", 3, "Each step looks at all entries in memory, which is within the bound of a step.")]
     LogScannedInEachStep,
     [Planted("Confirmation rounds", 3, "A leader ignores the responses of a member that is several confirmed rounds behind.")]
