@@ -1,6 +1,6 @@
 namespace Quorate.Simulation;
 
-/// <summary>The processor of a member: it turns the work that a batch counts into time (docs/world.md#time-is-spent).</summary>
+/// <summary>The processor of a member: it turns the work that a batch counts into time (docs/world.md#cpu-time).</summary>
 internal sealed class Processor(Scenario scenario)
 {
     private readonly HashSet<ulong> _sockets = [];
