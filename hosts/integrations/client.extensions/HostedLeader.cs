@@ -31,13 +31,21 @@ internal sealed partial class HostedLeader(
     private Failure? RecentFailure => _failure is { } last && time.GetElapsedTime(last.At) < last.Pause + LongestPause ? last : null;
 
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
-        Task.FromResult(
-            _running is { Resignation: { } reason }
-                ? HealthCheckResult.Unhealthy($"{service} has resigned from {election.Path} but is still running. {reason.Message}", reason)
-            : RecentFailure is { } last
-                ? new(last.Count < FailuresOfALoop ? HealthStatus.Degraded : StatusOfALoop,
-                    $"{service} failed as the leader of {election.Path} ({last.Count} in a row): {last.Problem.Message}", last.Problem)
-            : HealthCheckResult.Healthy($"{service} leads {election.Path}, or is a candidate."));
+        Task.FromResult(CheckHealth());
+
+    private HealthCheckResult CheckHealth()
+    {
+        if (_running is { Resignation: { } reason })
+        {
+            var description = $"{service} has resigned from {election.Path} but is still running. {reason.Message}";
+            return HealthCheckResult.Unhealthy(description, reason);
+        }
+        if (RecentFailure is not { } last)
+            return HealthCheckResult.Healthy($"{service} leads {election.Path}, or is a candidate.");
+        var status = last.Count < FailuresOfALoop ? HealthStatus.Degraded : StatusOfALoop;
+        var failure = $"{service} failed as the leader of {election.Path} ({last.Count} in a row): {last.Problem.Message}";
+        return new(status, failure, last.Problem);
+    }
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
