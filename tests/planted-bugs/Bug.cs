@@ -56,6 +56,8 @@ internal enum Bug
 
     [Planted("S-42", 3, "Old snapshots and segments are deleted before the superblock durably names their replacement.")]
     DropsBeforePointer,
+    [Planted("S-42", 3, "Old snapshots and segments are deleted while the new superblock is written but not yet flushed.")]
+    DropsBeforePointerFlush,
 
     [Planted("S-23", 3, "A follower that lacks entries deleted from the leader's journal gets entries instead of a snapshot.")]
     NoSnapshotSent,

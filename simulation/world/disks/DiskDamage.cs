@@ -122,7 +122,7 @@ internal sealed class DiskDamage(EventQueue events, FaultCounts counts, RandomSt
     {
         if (file is null)
             return false;
-        file.HasFalseFlush = IsLying;
+        file.RecordFlush(isFalse: IsLying);
         HasHappened |= IsLying;
         if (IsLying)
             counts.Fired(FaultClass.Lie);
@@ -133,7 +133,7 @@ internal sealed class DiskDamage(EventQueue events, FaultCounts counts, RandomSt
     public void Lost(SimFile file)
     {
         _lostToFalseFlushes |= file.HasFalseFlush;
-        file.HasFalseFlush = false;
+        file.ForgetFalseFlush();
     }
 
     /// <summary>Resets the damage after the disk was emptied.</summary>

@@ -26,6 +26,7 @@ internal sealed class SimFile(DiskFile name, BytePool pool, SimFile.SharedPools 
     private (int Sector, int Durable)[] _unflushed = [];
     private Sector[] _sectors = [];
     private int _durableLength;
+    private byte[]? _atFalseFlush;
 
     public DiskFile Name => name;
     public int Length { get; private set; }
@@ -34,7 +35,7 @@ internal sealed class SimFile(DiskFile name, BytePool pool, SimFile.SharedPools 
     public int Unflushed { get; private set; }
 
     /// <summary>Whether the last flush of the file reported success without any effect.</summary>
-    public bool HasFalseFlush { get; set; }
+    public bool HasFalseFlush => _atFalseFlush is not null;
 
     /// <summary>Whether the file was deleted and only waits for its removal from the list.</summary>
     public bool IsDeleted { get; set; }
@@ -63,8 +64,25 @@ internal sealed class SimFile(DiskFile name, BytePool pool, SimFile.SharedPools 
         return new(found, 0, count);
     }
 
-    /// <summary>Returns a copy of the flushed data or, if the last flush lied, of the data that a read finds.</summary>
-    public byte[] ReportedFlushed() => HasFalseFlush ? CopyCurrent(Length) : Flushed();
+    /// <summary>Returns a copy of the flushed data or, if the last flush lied, of the data that it should have made durable.</summary>
+    public byte[] ReportedFlushed()
+    {
+        if (_atFalseFlush is null)
+            return Flushed();
+        var reported = CopyCurrent(Math.Min(Length, _atFalseFlush.Length));
+        foreach (var (sector, _) in _unflushed.AsSpan(0, Unflushed))
+        {
+            var at = sector * SectorBytes;
+            if (at < reported.Length)
+                _atFalseFlush.AsSpan(at, PartOf(at, reported.Length - at)).CopyTo(reported.AsSpan(at));
+        }
+        return reported;
+    }
+
+    /// <summary>Records whether a flush lied and, if so, which data it covered.</summary>
+    public void RecordFlush(bool isFalse) => _atFalseFlush = isFalse ? CopyCurrent(Length) : null;
+
+    public void ForgetFalseFlush() => _atFalseFlush = null;
 
     /// <summary>Returns a copy of the data that the disk would have after a loss of power.</summary>
     public byte[] Flushed()
