@@ -12,12 +12,12 @@ internal sealed class MemberMessages(
     public void LinkChanged(ServerId peer, bool isUp, Effects effects)
     {
         context.Links.Changed(peer, isUp);
+        autopilot.Newcomers.LinkChanged(peer);   // the host also confirms addresses during recovery
         if (!lifecycle.IsRecovered)
             return;   // processed when recovery has ended
         membership.Bootstrap.LinkChanged(peer, isUp, effects);
         leader.LinkChanged(peer);
         admin.Reporter.LinkChanged(peer);
-        autopilot.Newcomers.LinkChanged(peer);
     }
 
     /// <summary>Processes a frame. Its sender counts even if its message is ignored.</summary>
