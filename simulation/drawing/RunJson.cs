@@ -119,7 +119,7 @@ internal sealed class RunJson(DiagramData diagramData, Outcome outcome, string c
             Numbers(json, LaneOf(seen.Client), Micros(seen.At),
                 Word($"{seen.What} {seen.Path}, {(seen.Zxid == ObservedEvent.CaughtUp ? "caught up on" : $"zxid {seen.Zxid}")}")));
         Rows(json, "sessions", history.Sessions, (json, seen) => Numbers(
-            json, LaneOf(seen.Client), Micros(seen.At), (int)seen.What, Word(seen.Session.ToString()), seen.Server.Value,
+            json, LaneOf(seen.Client), Micros(seen.At), Word(seen.What.ToString()), Word(seen.Session.ToString()), seen.Server.Value,
             (long)seen.Timeout.TotalMilliseconds));
     }
 

@@ -90,20 +90,21 @@ const operations = run.operations.map(([lane, called, returned, fate, kind, text
 const sessions = [], connections = [];
 {
   const session = [], connection = [];
-  const CONNECTED = 0, DISCONNECTED = 1, EXPIRED = 2;
   for (const [lane, at, what, id, server, timeout] of run.sessions) {
-    if (connection[lane] && what !== CONNECTED) {
+    const change = word(what);
+    const endsSession = change === 'Expired' || change === 'Closed';
+    if (connection[lane] && change !== 'Connected') {
       connection[lane].to = at;
       connection[lane] = null;
     }
-    if (what === CONNECTED) {
+    if (change === 'Connected') {
       if (session[lane] && session[lane].id !== word(id))
         session[lane] = Object.assign(session[lane], { to: at, how: 'abandoned' }) && null;
       if (!session[lane])
         sessions.push(session[lane] = { lane, from: at, to: run.end, id: word(id), timeout, how: '' });
       connections.push(connection[lane] = { lane, from: at, to: run.end, server, id: word(id) });
-    } else if (what !== DISCONNECTED && session[lane]) {
-      Object.assign(session[lane], { to: at, how: what === EXPIRED ? 'expired' : 'closed' });
+    } else if (endsSession && session[lane]) {
+      Object.assign(session[lane], { to: at, how: change.toLowerCase() });
       session[lane] = null;
     }
   }
@@ -114,7 +115,7 @@ const tenures = (run.tenures ?? []).map(([lane, from, to, fence, queue, token]) 
 
 const works = run.works.map(([lane, from, to, flush, outcome, text]) => ({
   lane, from, to: endOf(to), flush: flush === 1, text: word(text), failed: outcome > 0,
-  how: outcome < 0 ? (to < 0 ? 'in flight when the run ended' : 'the server stopped before it completed') : ['done', 'no such file', 'disk full', 'failed'][outcome],
+  how: outcome < 0 ? (to < 0 ? 'in flight when the run ended' : 'the server stopped before it completed') : ['done', 'no such file', 'disk full', 'failed', 'permission denied'][outcome],
 }));
 const commits = run.commits.map(([lane, at, first, last, texts]) => ({ lane, at, first, last, text: word(texts) }));
 const events = run.events.map(([lane, at, text]) => ({ lane, at, text: word(text) }));
