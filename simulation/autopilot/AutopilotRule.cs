@@ -100,7 +100,7 @@ internal sealed class AutopilotRule(World world) : MemberChecker
         if (_ensemble == 0)
             _ensemble = server.Identity.Ensemble;
         if (server.Identity.Ensemble != 0 && server.Identity.Ensemble != _ensemble)
-            Report($"Server {member.Id} belongs to a second ensemble, of {server.Membership}.");
+            Report($"Server {member.Id} belongs to a second cluster, with members {server.Membership}.");
 
         var (term, before) = Of(member.Id).Led;
         Of(member.Id).Led = member.Leads ? (member.Term, server.Membership) : default;
@@ -145,7 +145,7 @@ internal sealed class AutopilotRule(World world) : MemberChecker
 
     private void CheckChange(MemberComputer leader, Membership before, Membership next)
     {
-        var change = $"Member {leader.Id} changes the ensemble from {before} to {next}";
+        var change = $"Member {leader.Id} changes the cluster from {before} to {next}";
         var added = next.Members.FindAll(member => before.Find(member.Id) is null);
         var promoted = next.Voters.Where(voter => before.IsObserver(voter.Id));
         if (!IsMajority(before, Works) || !IsMajority(next, Works) || !added.Concat(promoted).All(Works))

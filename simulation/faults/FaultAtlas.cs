@@ -108,7 +108,7 @@ internal sealed class FaultAtlas(World world) : Checker
             || holders.Except(damaged).Any(member => _knownCommitted[member.Id.Value] >= _committed.Index)
             ? FindUndecided(holders, damaged)
             : new(ExcuseReason.LostEntry, $"Entry {_committed.Index} was committed, but no member of the core has it any more: "
-                + $"injected damage has destroyed it on [{string.Join(' ', damaged.Select(static member => member.Id))}].");
+                + $"injected corruption has destroyed it on [{string.Join(' ', damaged.Select(static member => member.Id))}].");
     }
 
     /// <summary>
@@ -121,7 +121,7 @@ internal sealed class FaultAtlas(World world) : Checker
             return null;
         var waiting = damaged.FindAll(member => !holders.Exists(other => CanSupply(other, writes.NewestOf(member.Id))));
         return waiting.Count == 0 || IsMajority(Voters.Intersect(holders).Except(waiting).Count(voter => !MayNotKnowLoss(voter))) ? null
-            : new(ExcuseReason.UndecidedEntry, $"Injected damage has destroyed entry {writes.NewestOf(waiting[0].Id).Index} on member "
+            : new(ExcuseReason.UndecidedEntry, $"Injected corruption destroyed entry {writes.NewestOf(waiting[0].Id).Index} on member "
                 + $"{waiting[0].Id}. No other reachable member can supply it, and they cannot tell whether it was committed.");
     }
 

@@ -38,7 +38,7 @@ internal sealed class Fleets(World world) : Checker
     {
         if (entry.Command.Kind == CommandKind.ExpireSession && _confirmed.TryGetValue(entry.Command.Session, out var sent)
             && sent > TrueTime.Later(_disturbed, world.LastFault))
-            Report($"Session {entry.Command.Session} has expired, although its client and the ensemble have been healthy since {sent}.");
+            Report($"Session {entry.Command.Session} has expired, although its client and the cluster have been healthy since {sent}.");
     }
 
     /// <inheritdoc/>

@@ -15,14 +15,14 @@ internal sealed class StrangerRule(Checkers? other) : Checker
         if (role == Role.Leader)
             _elected.Add((term, member));
         else if (leader != default && !_elected.Contains((term, leader)))
-            Report($"Member {member} follows a member {leader} in term {term}, which its ensemble has not elected.");
+            Report($"Member {member} follows a member {leader} in term {term}, which its cluster has not elected.");
     }
 
     /// <inheritdoc/>
     public override void Inspect(TrueTime now)
     {
         if (other?.Violation is { } violation)
-            Report($"The other ensemble broke {violation.Checker} at {violation.At}: {violation.Text}");
+            Report($"The other cluster violated {violation.Checker} at {violation.At}: {violation.Text}");
     }
 
     /// <inheritdoc/>

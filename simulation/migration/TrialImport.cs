@@ -44,7 +44,7 @@ internal sealed class TrialImport(ZooKeeperEnsemble zooKeeper, Scenario scenario
             var zxid = server.ZxidAfter(position + 1);
             var isInSnapshot = ZooKeeperFolder.TryParse(result.Snapshot, out var snapshot) && snapshot.Zxid >= zxid;
             if (!isInSnapshot || result.Last != server.ZxidAfter(server.Length))
-                Report($"{way} ends at {result.Last} without an error, although the record of {zxid} is damaged and a whole one follows.");
+                Report($"{way} ends at {result.Last} without an error, although record {zxid} is corrupt and an intact one follows.");
         }
     }
 
@@ -78,7 +78,7 @@ internal sealed class TrialImport(ZooKeeperEnsemble zooKeeper, Scenario scenario
         }
         foreach (var (way, result) in ImportBothWays(_chance.Below(2) == 0 ? files : server.FilesAt(0), files))
             if (result.Refusal is not null || result.Last != last || result.Snapshot == unusable)
-                Report($"{way} must reach {last} without a damaged snapshot, but its result is {result}.");
+                Report($"{way} must reach {last} without a corrupt snapshot, but its result is {result}.");
     }
 
     private byte[] Flip(byte[] bytes)

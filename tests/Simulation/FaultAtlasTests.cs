@@ -67,7 +67,7 @@ public class FaultAtlasTests
         var outcome =
             Run("members 3\nat 3s rot 1 journal\nat 3.2s rot 2 journal\nat 4s cut 3 | 1,2 for 3s\nat 6s crash 1,2 for 300ms lose");
         Assert.Empty(outcome.IneffectiveFaults);
-        Assert.Contains("injected damage has destroyed it on [1 2]", outcome.Excuse?.Proof, StringComparison.Ordinal);
+        Assert.Contains("injected corruption has destroyed it on [1 2]", outcome.Excuse?.Proof, StringComparison.Ordinal);
     }
 
     private static Outcome Run(string text)

@@ -30,7 +30,7 @@ internal sealed class RecoveryRule(World world) : MemberChecker
                 + $"{(forgets ? "does not know the whole loss" : "starts an election")}.");
         if (acknowledged > LogIndex.Zero && !raft.IsIntact && !member.Disk.HasFailed
             && world.TakeoverRule?.HasRejectedImport(member.Id) != true)
-            Report($"Member {member.Id} takes its journal for damaged, although its disk had no errors.");
+            Report($"Member {member.Id} considers its journal corrupt, although its disk had no errors.");
         if (kind is PeerKind.AppendResponse or PeerKind.HeartbeatResponse && member.Settings.FlushBeforeReply && raft.IsIntact)
         {
             var matched = AppendResponse.Read(frame[PeerCodec.HeaderBytes..]).Matched;

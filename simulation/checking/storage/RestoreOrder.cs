@@ -13,7 +13,7 @@ internal sealed class RestoreOrder : Checker
     public override void Applied(ServerId member, in AppliedEntry entry)
     {
         if (entry.Zxid <= _former)
-            Report($"Member {member} is at zxid {entry.Zxid}, but a former ensemble had reached {_former}.");
+            Report($"Member {member} is at zxid {entry.Zxid}, but a previous cluster had reached {_former}.");
         _highest = entry.Zxid > _highest ? entry.Zxid : _highest;
     }
 }
