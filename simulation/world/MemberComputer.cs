@@ -183,14 +183,12 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
         if (mode is { } crash)
         {
             World.Counts.Fired(FaultClass.Crash);
-            Stop(powered: false);
             LosePower(crash);
         }
         else
         {
             World.Counts.Fired(FaultClass.Kill);
-            Stop(powered: true);
-            Disk.Kill();
+            EndProcess();
         }
     }
 
@@ -305,11 +303,10 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
             World.Checkers.Failed(Id, Failure!);
         // After a failed flush the host drops the cache of the files. After other errors the computer may or may not restart.
         var losesCache = failed && (Disk.HasFailedFlush || _crashChance.Below(2) == 0);
-        Stop(powered: !losesCache);
         if (losesCache)
             LosePower(CrashMode.Tear);
         else
-            Disk.Kill();
+            EndProcess();
         if (refusesDisk && Disk.Damage.HasHappened)
             Disk.RemoveSetAside();   // the files of an earlier repair may be in the way of the next
         if (failed && ++_failedStarts > World.Scenario.FailedStartsMax)
@@ -321,8 +318,22 @@ internal sealed partial class MemberComputer : Computer, IDiskOwner
         World.Events.Add(World.Now + _crashChance.Between(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(2)), this, RestartEvent);
     }
 
+    /// <summary>Stops the server, but keeps the operating system's cache.</summary>
+    private void EndProcess()
+    {
+        var isLastBatchAtRisk = _hasRecovered && Disk.Damage.HasRecentMisdirection;
+        LogPosition? flushed = isLastBatchAtRisk ? Server!.Flushed : null;
+        Stop(powered: true);
+        Disk.Kill();
+
+        // Such a loss looks like a torn tail, and is outside the fault model (kernel/docs/design/storage.md#fault-model).
+        if (flushed is { } last && DurableLog.AsCached(Disk).IsLostWithoutFlushMark(last))
+            IsGivenUp = true;
+    }
+
     private void LosePower(CrashMode mode)
     {
+        Stop(powered: false);
         IsGivenUp |= Disk.Damage.IsUndetectable;
         Disk.Crash(mode);
         IsGivenUp |= Disk.Damage.IsUndetectable;

@@ -36,7 +36,10 @@ internal sealed class DiskDamage(EventQueue events, FaultCounts counts, RandomSt
     public bool IsUndetected { get; private set; }
 
     /// <summary>Whether a crash now would leave a loss that no server could detect.</summary>
-    public bool IsUndetectable => _lostToFalseFlushes || events.Now < _doubtfulUntil;
+    public bool IsUndetectable => _lostToFalseFlushes || HasRecentMisdirection;
+
+    /// <summary>Whether a write was misdirected so recently that a flush mark need not cover it yet.</summary>
+    public bool HasRecentMisdirection => events.Now < _doubtfulUntil;
 
     /// <summary>Records that a server started and read the disk.</summary>
     public void Detected() => IsUndetected = false;

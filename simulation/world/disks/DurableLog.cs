@@ -46,6 +46,9 @@ internal sealed class DurableLog
     /// <summary>Reads the current content of a disk.</summary>
     public static DurableLog Of(SimDisk disk) => new(disk, without: default, static file => file.Flushed());
 
+    /// <summary>Reads a disk as a server does after a kill, with the writes that only the operating system has.</summary>
+    public static DurableLog AsCached(SimDisk disk) => new(disk, without: default, static file => file.Cached());
+
     /// <summary>Reads a disk as if none of its flushes had lied.</summary>
     /// <param name="disk">The disk.</param>
     /// <param name="without">A journal segment or snapshot to leave out.</param>
@@ -58,6 +61,9 @@ internal sealed class DurableLog
     /// <summary>Returns whether the disk has an entry, as a record or in a snapshot.</summary>
     public bool Has(LogPosition entry) =>
         entry.Index <= _snapshot || (_entries.TryGetValue(entry.Index.Value, out var found) && found == entry);
+
+    /// <summary>Returns whether an entry is missing, and neither a later record nor the tail mark shows that it was flushed.</summary>
+    public bool IsLostWithoutFlushMark(LogPosition entry) => !Has(entry) && entry.Index > _proven;
 
     /// <summary>Returns whether the disk has all entries up to the given one.</summary>
     public bool HasAllUpTo(LogPosition entry)

@@ -79,8 +79,11 @@ internal sealed class SimFile(DiskFile name, BytePool pool, SimFile.SharedPools 
         return reported;
     }
 
+    /// <summary>Returns a copy of the data that a read finds, flushed or not.</summary>
+    public byte[] Cached() => CopyCurrent(Length);
+
     /// <summary>Records whether a flush lied and, if so, which data it covered.</summary>
-    public void RecordFlush(bool isFalse) => _atFalseFlush = isFalse ? CopyCurrent(Length) : null;
+    public void RecordFlush(bool isFalse) => _atFalseFlush = isFalse ? Cached() : null;
 
     public void ForgetFalseFlush() => _atFalseFlush = null;
 
