@@ -75,7 +75,20 @@ internal sealed class Contacts(ServerContext context, Lifecycle lifecycle, Pendi
         AddMembers(contacts, _wanted);
         AddWanted(contacts);
         AddJoiners(contacts);
+        AddCorrectedAddresses(contacts);
         return contacts;
+    }
+
+    /// <summary>Adds the addresses that have changed in the autopilot's file since the start.</summary>
+    private void AddCorrectedAddresses(List<EnsembleMember> contacts)
+    {
+        // A file that puts this server elsewhere may be that of the original cluster, which a clone must not contact.
+        var hasOwnAddress = _wanted.Find(_settings.Id) is { } own && Relocation.Names(_settings.Ensemble, own.PeerAddress);
+        if (!hasOwnAddress)
+            return;
+        foreach (var member in _wanted.Members)
+            if (!contacts.Exists(known => known.Id == member.Id && known.PeerAddress == member.PeerAddress))
+                contacts.Add(new(member.Id, member.PeerAddress, member.ClientAddress, _wanted.IsObserver(member.Id)));
     }
 
     private List<EnsembleMember> AllKnownServers(Membership? heard)

@@ -1,4 +1,5 @@
 using Quorate.Kernel;
+using Quorate.Kernel.Consensus;
 using Quorate.Kernel.Members;
 using Quorate.Tests.Kits;
 
@@ -97,6 +98,20 @@ public sealed class RelocationTests
     }
 
     [Fact]
+    public void A_relocated_server_contacts_an_address_that_is_corrected_in_its_members_file()
+    {
+        var world = CloneAndRewriteMembersFile("clone-1", "clone-2", "corrected-3");
+        Assert.Equal(["clone-1", "clone-2", "clone-3", "corrected-3"], Hosts(world[1]));
+    }
+
+    [Fact]
+    public void Clones_that_get_the_original_members_file_do_not_contact_the_originals()
+    {
+        CloneAndRewriteMembersFile("member-1", "member-2", "member-3");
+        Assert.Empty(_contactedOriginals);
+    }
+
+    [Fact]
     public void A_voter_without_its_line_uses_the_stored_addresses()
     {
         var world = Clone(observers: 0, isReconfigured: true);
@@ -145,6 +160,20 @@ public sealed class RelocationTests
                 where server.Id != clone.Id && server.PeerAddress.StartsWith("member-", StringComparison.Ordinal)
                 select $"{clone.Id} to {server.PeerAddress}");
         }
+        return world;
+    }
+
+    private ServerWorld CloneAndRewriteMembersFile(params string[] hosts)
+    {
+        var world = Clone(observers: 0, isReconfigured: true);
+        foreach (var clone in world.All)
+            clone.Settings = clone.Settings with { Autopilot = true, MembersFile = "/etc/members" };
+        Start(world, 1, 2, 3);
+        world.Elect(1);
+        var wanted = new Membership([.. hosts.Select(static (host, i) => new Member(new((byte)(i + 1)), $"{host}:2888"))], []);
+        foreach (var clone in world.All)
+            clone.Step(InputKind.Operator, (ulong)OperatorRequest.WantMembers, wanted.Encode());
+        world.Run(AWhile);
         return world;
     }
 
