@@ -8,6 +8,7 @@ internal sealed class LogAgreement : Checker
 {
     private readonly Dictionary<ServerId, LogIndex> _reached = [];
     private readonly Dictionary<LogIndex, (Term Term, ulong Chain, ServerId First)> _committed = [];
+    private bool _hasOwnEntry;   // one that was not imported
 
     /// <summary>The last index known to be committed on any member.</summary>
     public LogIndex Last { get; private set; }
@@ -27,6 +28,8 @@ internal sealed class LogAgreement : Checker
     public override void Committed(ServerId member, LogIndex index, Term term, ulong chain)
     {
         Advance(member, index);
+        if (!_hasOwnEntry && chain != Chain.OfImport(index))
+            EndImport(index);
         // Entries that were only ever received in snapshots were never reported as committed, so the sequence can have gaps.
         if (index > Last && _committed.TryGetValue(index.Previous, out var previous) && previous.Term > term)
             Report($"Entry {index} of term {term} follows one of term {previous.Term} on member {member}.");
@@ -51,6 +54,18 @@ internal sealed class LogAgreement : Checker
 
     /// <inheritdoc/>
     public override void DiscardedImport(ServerId member) => _reached.Remove(member);
+
+    /// <summary>
+    /// The first entry that a leader commits decides where ZooKeeper's history ends. Any commit beyond that was only assumed
+    /// (kernel/docs/design/takeover.md). <see cref="TakeoverRule"/> checks that no acknowledged transaction is among those.
+    /// </summary>
+    private void EndImport(LogIndex firstOwnEntry)
+    {
+        _hasOwnEntry = true;
+        foreach (var replaced in _committed.Keys.Where(index => index >= firstOwnEntry).ToList())
+            _committed.Remove(replaced);
+        Last = firstOwnEntry.Previous;
+    }
 
     private void Advance(ServerId member, LogIndex index)
     {
