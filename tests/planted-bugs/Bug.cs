@@ -641,6 +641,8 @@ internal enum Bug
     FollowedOrphanKept,
     [Planted("Imports that differ", 3, "A member keeps an imported state that differs from the ensemble's.")]
     DifferentImportsKept,
+    [Planted("Imports that differ", 3, "A member keeps an applied ZooKeeper transaction that the leader has replaced.")]
+    ReplacedImportKept,
     [Planted("Imports that differ", 3, "A member gives up an imported state that is the ensemble's.")]
     EqualImportRejected,
     [Planted("Takeover", 3, "A member does not read the logs again after ZooKeeper has ended.")]
