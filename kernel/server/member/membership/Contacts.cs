@@ -82,9 +82,7 @@ internal sealed class Contacts(ServerContext context, Lifecycle lifecycle, Pendi
     /// <summary>Adds the addresses that have changed in the autopilot's file since the start.</summary>
     private void AddCorrectedAddresses(List<EnsembleMember> contacts)
     {
-        // A file that puts this server elsewhere may be that of the original cluster, which a clone must not contact.
-        var hasOwnAddress = _wanted.Find(_settings.Id) is { } own && Relocation.Names(_settings.Ensemble, own.PeerAddress);
-        if (!hasOwnAddress)
+        if (Relocation.MayListOriginals(_settings, _wanted))
             return;
         foreach (var member in _wanted.Members)
             if (!contacts.Exists(known => known.Id == member.Id && known.PeerAddress == member.PeerAddress))

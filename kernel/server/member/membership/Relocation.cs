@@ -31,6 +31,14 @@ internal sealed class Relocation(ServerContext context, Lifecycle lifecycle)
         return hasOwnLine && HasUnnamedPeer(settings, members) && !members.Exists(member => Names(settings.Ensemble, member.PeerAddress));
     }
 
+    /// <summary>Returns whether the autopilot's file may be that of the original cluster, which a clone must not contact.</summary>
+    public static bool MayListOriginals(Settings settings, Membership wanted)
+    {
+        if (wanted.Find(settings.Id) is { } own)
+            return !Names(settings.Ensemble, own.PeerAddress);
+        return !wanted.Members.Exists(member => Names(settings.Ensemble, member.PeerAddress));
+    }
+
     /// <summary>Decides again if the membership has changed, and keeps the mark in the superblock up to date.</summary>
     public void Update(Effects effects)
     {

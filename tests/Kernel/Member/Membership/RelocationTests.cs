@@ -97,18 +97,27 @@ public sealed class RelocationTests
         Assert.Empty(_contactedOriginals);
     }
 
-    [Fact]
-    public void A_relocated_server_contacts_an_address_that_is_corrected_in_its_members_file()
+    [Theory]
+    [InlineData("clone-1 clone-2 corrected-3"), InlineData("clone-1 corrected-3"), InlineData("clone-2 corrected-3")]
+    public void A_relocated_server_contacts_an_address_that_is_corrected_in_its_members_file(string hosts)
     {
-        var world = CloneAndRewriteMembersFile("clone-1", "clone-2", "corrected-3");
+        var world = CloneAndRewriteMembersFile(hosts);
         Assert.Equal(["clone-1", "clone-2", "clone-3", "corrected-3"], Hosts(world[1]));
     }
 
-    [Fact]
-    public void Clones_that_get_the_original_members_file_do_not_contact_the_originals()
+    [Theory]
+    [InlineData("member-1 member-2 member-3"), InlineData("member-2 member-3"), InlineData("member-1")]
+    public void Clones_that_get_the_original_members_file_do_not_contact_the_originals(string hosts)
     {
-        CloneAndRewriteMembersFile("member-1", "member-2", "member-3");
+        CloneAndRewriteMembersFile(hosts);
         Assert.Empty(_contactedOriginals);
+    }
+
+    [Fact]
+    public void A_clone_takes_no_corrections_from_a_members_file_that_lists_it_at_another_address()
+    {
+        var world = CloneAndRewriteMembersFile("member-1 member-2 clone-3");
+        Assert.Equal(["clone-1", "clone-2", "clone-3"], Hosts(world[1]));
     }
 
     [Fact]
@@ -163,14 +172,16 @@ public sealed class RelocationTests
         return world;
     }
 
-    private ServerWorld CloneAndRewriteMembersFile(params string[] hosts)
+    /// <param name="hosts">The hosts in the file, separated by spaces. Each ends with its server id.</param>
+    private ServerWorld CloneAndRewriteMembersFile(string hosts)
     {
         var world = Clone(observers: 0, isReconfigured: true);
         foreach (var clone in world.All)
             clone.Settings = clone.Settings with { Autopilot = true, MembersFile = "/etc/members" };
         Start(world, 1, 2, 3);
         world.Elect(1);
-        var wanted = new Membership([.. hosts.Select(static (host, i) => new Member(new((byte)(i + 1)), $"{host}:2888"))], []);
+        var voters = hosts.Split(' ').Select(static host => new Member(new((byte)(host[^1] - '0')), $"{host}:2888"));
+        var wanted = new Membership([.. voters], []);
         foreach (var clone in world.All)
             clone.Step(InputKind.Operator, (ulong)OperatorRequest.WantMembers, wanted.Encode());
         world.Run(AWhile);
