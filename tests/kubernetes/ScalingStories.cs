@@ -37,6 +37,15 @@ public sealed class ScalingStories
 
         Assert.Equal(address, await release.Home.Field("service/quorate-4", ".spec.clusterIP"));
         await release.AwaitHealthy(3);
+        await AssertRefusesConnections(release, address);
         await clients.AssertUndisturbed();
+    }
+
+    /// <summary>Clients try a removed member only by chance. If it does not answer, kazoo waits for its whole session timeout.</summary>
+    private static async Task AssertRefusesConnections(Release release, string address)
+    {
+        await release.Home.StartClient("probe", release.Servers, $"python3 -u /client.py probe {address}");
+        await Until("the connection attempt ends", () => release.Home.Said("probe", "probed").Count > 0);
+        Assert.Equal("ECONNREFUSED", release.Home.Said("probe", "probed")[0].Details);
     }
 }

@@ -1,5 +1,5 @@
 """What runs in the pods of clients, for an hour at most. Each line of its output is: TIME WORD DETAILS."""
-import logging, os, signal, sys, time
+import errno, logging, os, signal, socket, sys, time
 from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException
 
@@ -28,6 +28,13 @@ def write():
         except KazooException as error:
             say('failed', type(error).__name__)
         time.sleep(0.1)
+
+
+def probe(address):
+    """Makes one connection attempt to a client port, and reports its result."""
+    with socket.socket() as attempt:
+        attempt.settimeout(5)
+        say('probed', errno.errorcode.get(attempt.connect_ex((address, 2181)), 'connected'))
 
 
 def hold():
