@@ -3,7 +3,8 @@ namespace Quorate.Simulation;
 /// <summary>What surrounds servers with an autopilot: a file of wanted members for each, and disks that are taken out and put in.</summary>
 /// <remarks>
 /// In the calm phase all servers get the list that was written last, and run at its addresses. The only help for the autopilot is the one
-/// that the guides ask for: a disk that came back after it was replaced is emptied, and an address that the leader reports is taken back.
+/// that the guides ask for: a disk that came back after it was replaced is emptied, an address that the leader reports is taken back, and
+/// a leader that must assume it is a clone is restarted, as its warning says.
 /// </remarks>
 internal sealed class Orchestrator
 {
@@ -15,6 +16,9 @@ internal sealed class Orchestrator
         public IReadOnlyList<WantedLine> Lines { get; set; } = founders;
         public bool IsFileUsable { get; set; } = true;
         public bool NamesFounders { get; set; } = true;
+
+        /// <summary>The servers in the file when the server last started.</summary>
+        public IReadOnlyList<WantedLine> LinesAtStart { get; set; } = founders;
 
         /// <summary>The line with which the server last started, and at whose address it runs; null if that start was refused.</summary>
         public EnsembleMember? Own { get; set; }
@@ -45,6 +49,7 @@ internal sealed class Orchestrator
         ServerId? id = _world.Scenario.Choice($"myid {member.Id}").Below(2) == 0 ? member.Id : null;
         machine.Own = machine.IsFileUsable ? StartRule.FindOwnLine(LinesOf(machine), id, WantedLine.HostOf(member.Id), ReadFolder) : null;
         machine.IsRefused = machine.Own is null;
+        machine.LinesAtStart = machine.Lines;
         if (machine.IsFileUsable)
             _world.AutopilotRule?.Starts(member, machine.DiskId, machine.Own);
         _world.QuorumHealth.Update();
@@ -122,7 +127,7 @@ internal sealed class Orchestrator
             WriteFile(member, _newest);
             if (HasReplacedDisk(member))
                 InsertNewDisk(member);
-            if (IsMisplaced(member))
+            if (IsMisplaced(member) || IsBlockedAsClone(member))
                 Restart(member);
         }
     }
@@ -174,6 +179,25 @@ internal sealed class Orchestrator
 
     private bool IsMisplaced(MemberComputer member) =>
         member.IsUp && _newest.Any(line => line.Id == member.Id && !IsAtAddress(line.ToLine()));
+
+    /// <summary>
+    /// Returns whether a relocated leader could accept a new disk only by doing what a clone must never do: contact a member's stored
+    /// address because of a file that omits the leader and shares no address with its server lines.
+    /// </summary>
+    private bool IsBlockedAsClone(MemberComputer member)
+    {
+        if (member != _world.Leader || member.Server is not { MemberList.IsRelocated: true } leader)
+            return false;
+        var linesAtStart = _machines[member.Node].LinesAtStart;
+        var sharesAddress = _newest.Any(line => linesAtStart.Any(old => old.ToLine().PeerAddress == line.ToLine().PeerAddress));
+        if (sharesAddress || _newest.Any(line => line.Id == member.Id))
+            return false;
+        var corrected = _newest.Where(line => linesAtStart.Any(old => old.Id == line.Id));
+        return corrected.Any(HasNewDiskAtStoredAddress);
+
+        bool HasNewDiskAtStoredAddress(WantedLine line) =>
+            leader.Membership.Find(line.Id) is { } stored && stored.PeerAddress == line.ToLine().PeerAddress && !HasItsDisk(stored);
+    }
 
     /// <summary>Gives members their listed addresses again, if the leader reports that the file is not followed.</summary>
     private void TakeBackReportedAddresses()

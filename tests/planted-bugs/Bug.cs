@@ -701,6 +701,9 @@ internal enum Bug
     [Planted("Autopilot", 3, "The autopilot does not remove the leader.")]
     LeaderNeverLeaves,
 
+    [Planted("Autopilot", 1, "A relocated leader ignores corrected addresses in every file that omits it.")]
+    FileWithoutLeaderIgnored,
+
     [Planted("Autopilot", 3, "A voter whose line has left the file does not look into its folder, and cannot start.")]
     VoterNeedsItsLine,
 
