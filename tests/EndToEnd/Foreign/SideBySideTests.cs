@@ -27,6 +27,26 @@ public sealed class SideBySideTests(UndisturbedQuorateFixture quorate, Undisturb
         Compare(real, real);
     }
 
+    /// <summary>See kernel/docs/semantics.md#differences-from-zookeeper.</summary>
+    [Fact]
+    public async Task Only_ZooKeeper_treats_a_container_with_the_ephemeral_flag_as_ephemeral_until_its_multi_ends()
+    {
+        var real = new TcpTarget((await ((IServerFixture)zookeeper).Server()).Port);
+        var ours = new TcpTarget((await ((IServerFixture)quorate).Server()).Port);
+        var container = new Request("container", 19, "createContainer", new JuteBytes().Text("/v/a").Text("").Acl().Int(1));
+        var child = new Request("child", 1, "create", new JuteBytes().Text("/v/a/x").Text("").Acl().Int(0));
+        Step[] separate = [new(0, Steps.MultiOf(container)), new(0, Steps.MultiOf(child))];
+        Step[] together = [new(0, Steps.MultiOf(container, child))];
+
+        var separateLog = StepRunner.Log(real, separate);
+        Assert.Contains(separateLog, NamesChild);
+        Assert.Equal(separateLog, StepRunner.Log(ours, separate));
+        Assert.Contains(StepRunner.Log(real, together), static line => line.Contains("\"err\": -108", StringComparison.Ordinal));
+        Assert.Contains(StepRunner.Log(ours, together), NamesChild);
+
+        static bool NamesChild(string line) => line.Contains("\"path\": \"/v/a/x\"", StringComparison.Ordinal);
+    }
+
     private static void Compare(TcpTarget one, TcpTarget other) => Steps.Sequences.Sample(
         steps =>
         {

@@ -25,4 +25,7 @@ internal sealed record Request(string Text, int Code, string Kind, JuteBytes Bod
     /// (kernel/docs/semantics.md#differences-from-zookeeper).
     /// </summary>
     public IReadOnlyList<string> NeedsRead { get; init; } = [];
+
+    /// <summary>The path and flags of a create; null for other operations.</summary>
+    public (string Path, int Flags)? Creates { get; init; }
 }

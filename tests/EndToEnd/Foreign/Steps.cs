@@ -58,7 +58,10 @@ internal static class Steps
                 body.Int(flags);
                 if (code == 21)
                     body.Long(ttl);
-            }));
+            }))
+        {
+            Creates = (path, flags),
+        };
 
     private static readonly Gen<int> Version = Gen.Frequency((3, Gen.Const(-1)), (2, Gen.Int[0, 2]));
 
@@ -96,7 +99,8 @@ internal static class Steps
 
     private static readonly Gen<Request> Multi =
         from parts in Gen.Frequency((4, Create), (3, SetData), (2, Delete), (2, Check)).Array[0, 4]
-        select new Request($"multi [{string.Join("; ", parts.Select(part => part.Text))}]", 14, "multi", Parts(parts));
+        where !CreatesChildOfEphemeralContainer(parts)
+        select MultiOf(parts);
 
     private static readonly Gen<Request> Part =
         from path in Path
@@ -166,6 +170,25 @@ internal static class Steps
         select new Step(client, request);
 
     public static Gen<Step[]> Sequences { get; } = Any.Array[5, 40];
+
+    public static Request MultiOf(params Request[] parts) =>
+        new($"multi [{string.Join("; ", parts.Select(part => part.Text))}]", 14, "multi", Parts(parts));
+
+    /// <summary>The servers differ on such a multi. <see cref="SideBySideTests"/> checks both answers separately.</summary>
+    private static bool CreatesChildOfEphemeralContainer(Request[] parts)
+    {
+        var containers = new HashSet<string>();
+        foreach (var part in parts)
+        {
+            if (part.Creates is not var (path, flags))
+                continue;
+            if (containers.Contains(path[..path.LastIndexOf('/')]))
+                return true;
+            if (part.Code == (int)OpCode.CreateContainer && flags == (int)ZnodeKind.Ephemeral)
+                containers.Add(path);
+        }
+        return false;
+    }
 
     private static JuteBytes Built(Action<JuteBytes> write)
     {
