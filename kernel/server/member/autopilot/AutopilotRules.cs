@@ -44,9 +44,13 @@ internal sealed class AutopilotRules(Settings settings, Raft raft, InputClock cl
         return next is not null && HasBothMajorities(next, works) ? new(next, lost.Id) : null;
     }
 
-    /// <summary>A member without a disk id has no disk to replace: the log is about to record its new one.</summary>
-    private bool IsReplaceable(Member member) =>
-        member.DiskId != 0 && newcomers.HasStableNewDisk(member) && !IsHeardByAny(member) && !IsRateLimited(member);
+    private bool IsReplaceable(Member member)
+    {
+        if (member.DiskId == 0)
+            return false;   // the leader records its next disk without a replacement
+        var hasLostDisk = newcomers.HasStableNewDisk(member) && !IsHeardByAny(member);
+        return hasLostDisk && !IsRateLimited(member);
+    }
 
     /// <summary>Adds servers as observers. The folder of a voter must name it, because its line may leave the file at any time.</summary>
     private PlannedChange? PlanAddition(Membership wanted, Predicate<Member> works)
