@@ -15,10 +15,6 @@ using Quorate.Bench.Soak;
 // Allocated bytes are exact and must stay 0 where the tests require it. Compare times only within one run.
 switch (args.FirstOrDefault())
 {
-    case "client":
-        return await ClientLoad.Run(args[1..]);
-    case "recipes":
-        return await RecipeLatency.Run(args[1..]);
     case "locks":
         return await LockLoad.Run(args[1..]);
     case "discovery":
@@ -29,12 +25,6 @@ switch (args.FirstOrDefault())
         return await SoakApplication.Run(args[1..]);
     case "writer":
         return await RoundTripWriter.Run(args[1..]);
-    case "flood":
-        return await Flood.Run(args[1..]);
-    case "memory-start":
-        return MemoryStart.Run();
-    case "simulation":
-        return SimulationSpeed.Run(args[1..]);
     case "fleets":
         return FleetCosts.Run();
     case "steps":
@@ -43,8 +33,6 @@ switch (args.FirstOrDefault())
         return WorstCases.Run(args[1..]);
     case "calibrate":
         return Calibration.Run();
-    case "chaos":
-        return ChaosSpeed.Run(args[1..]);
 }
 
 // With tiered compilation, a short run measures code that the JIT has not optimized yet. The runtime reads this setting only at startup.

@@ -50,7 +50,19 @@ jobs:
       - uses: ./.github/actions/setup
       - run: .ci/install
       - run: dotnet build Kernel.sln -c Release
-      - run: tests/EndToEnd/FaultRuns/run --members ${{ matrix.members }} --minutes 60
+      - run: tests/system/EndToEnd/FaultRuns/run --members ${{ matrix.members }} --minutes 60
+
+  tests:
+    runs-on: ubuntu-latest
+    container: *debian
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v5
+      - uses: ./.github/actions/setup
+      - run: .ci/run
+        # A push always gets the same random cases.
+        env:
+          QUORATE_TEST_SEED: ${{ github.run_number }}
 
   soak:
     runs-on: ubuntu-latest

@@ -14,14 +14,13 @@ internal static class BenchmarkScenarios
     /// ten clients, two of each workload, that send requests until the end.
     /// </summary>
     /// <param name="seed">Determines the faults and their times.</param>
-    /// <param name="thinkMilliseconds">A client's mean time between two requests.</param>
-    public static Scenario Storm(ulong seed, int thinkMilliseconds = 20)
+    public static Scenario Storm(ulong seed)
     {
         var scenario = Swarm.DrawPlain(seed, members: 5) with
         {
             Observers = 0,
             HasAuditLog = false,
-            Clients = Clients(10, TimeSpan.FromMilliseconds(thinkMilliseconds), Workload.Names),
+            Clients = Clients(10, TimeSpan.FromMilliseconds(20), Workload.Names),
             Storm = TimeSpan.FromSeconds(60),
             Faults = [],
         };

@@ -5,7 +5,7 @@ using Quorate.Kernel;
 namespace Quorate.Bench;
 
 /// <summary>Starts an in-memory server, as each test of an application would.</summary>
-/// <remarks>The code is compiled already. The verb memory-start measures the first server of a process.</remarks>
+/// <remarks>The code is compiled already.</remarks>
 public class MemoryHostBench
 {
     private static readonly byte[] Connect = Frames.WithLength(Frames.Connect());

@@ -108,7 +108,7 @@ public sealed class QuorateServer(ServerOptions options, IHostApplicationLifetim
             HostLog.Message(log, note.Level, note.Text);
         await WaitForOwnMachine(cancellationToken);   // with the folder locked, so that commands find the server starting
         var poller = OperatingSystem.IsLinux() ? new SocketPoller() : null;
-        _mailbox = new(MailboxInputs, Math.Min(options.Limits.QueuedRequestBytes, MemoryBudgets.Available / 32), poller);
+        _mailbox = new(MailboxInputs, Math.Min(options.Limits.QueuedRequestBytes, ProcessMemory.Available / 32), poller);
         _connectionLimiter = new(options.Limits.ConnectionsPerAddress, options.Limits.Connections);
         _links = options.Peers is null ? null : new(options.Peers, settings, options.Limits, Limits.PeerFrameBytesMax, _mailbox, log);
         _links?.Configure(settings.Ensemble);

@@ -1,5 +1,5 @@
 using Quorate.Kernel.Wire;
-using static Quorate.Tests.RequestFrames;
+using static Quorate.Tests.Support.RequestFrames;
 
 namespace Quorate.Fuzz;
 

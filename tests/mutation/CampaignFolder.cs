@@ -44,7 +44,7 @@ internal sealed class CampaignFolder(string path)
     /// <summary>Returns the command that runs the copy of this program with the libraries of the tests.</summary>
     public ProcessStartInfo WorkerCommand(params string[] arguments)
     {
-        var tests = Path.Combine(Programs, "Quorate.Tests");
+        var tests = Path.Combine(Programs, UnitTests.Program);
         string[] host = ["exec", "--depsfile", $"{tests}.deps.json", "--runtimeconfig", $"{tests}.runtimeconfig.json"];
         return new("dotnet", [.. host, Path.Combine(Programs, Path.GetFileName(OwnProgram)), .. arguments])
         {

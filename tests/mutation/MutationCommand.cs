@@ -55,7 +55,7 @@ internal static class MutationCommand
             return false;
         }
         Console.WriteLine($"Compiling {sample.Count} of {kernel.Sites.Count} possible mutants.");
-        folder.Reset("tests/bin/Release/net10.0");
+        folder.Reset("tests/kernel/bin/Release/net10.0");
         kernel.Write(sample, folder.Programs);
         var seeds = Enumerable.Range(1, parsed.GetValue(Seeds)).Select(number => SeedAt((ulong)parsed.GetValue(Sample), (ulong)number));
         var tests = folder.ListTests().Where(name => FileSystemName.MatchesSimpleExpression(parsed.GetValue(Tests), name));

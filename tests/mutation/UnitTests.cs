@@ -8,22 +8,17 @@ namespace Quorate.Mutation;
 /// <summary>The quick, synchronous tests of the kernel. A campaign calls them itself, to save thousands of starts.</summary>
 internal static class UnitTests
 {
-    private const string Project = "Quorate.Tests";
+    /// <summary>The name of the test program.</summary>
+    public const string Program = "Quorate.Tests.Kernel";
 
-    /// <summary>The namespaces of tests/Kernel and of the transcripts. Purity is left out: any mutated kernel fails it.</summary>
-    private static readonly string[] Areas =
-    [
-        "", ".Admission", ".Allocation", ".Bounds", ".Clients", ".Consensus", ".Discovery", ".FolderTools", ".Frontend", ".Import",
-        ".Members", ".Primitives", ".Recipes", ".Scans", ".Scripts", ".Servers", ".StateMachine", ".Storage", ".Trees", ".Wire",
-        ".Transcripts",
-    ];
+    private const string RootNamespace = "Quorate.Tests.";
 
-    private static readonly Dictionary<string, MethodInfo> Methods = Assembly.Load(Project).GetExportedTypes()
-        .Where(static type => Areas.Any(area => type.Namespace == Project + area) && !type.IsAbstract && !IsSlow(type))
+    private static readonly Dictionary<string, MethodInfo> Methods = Assembly.Load(Program).GetExportedTypes()
+        .Where(static type => !type.IsAbstract && !IsSlow(type))
         .SelectMany(static type => type.GetMethods())
         .Where(static method => method.GetCustomAttribute<FactAttribute>() is { Explicit: false, Skip: null })
         .Where(static method => method.ReturnType == typeof(void) && !IsSlow(method))
-        .ToDictionary(static method => $"{method.ReflectedType!.FullName![(Project.Length + 1)..]}.{method.Name}");
+        .ToDictionary(static method => $"{method.ReflectedType!.FullName![RootNamespace.Length..]}.{method.Name}");
 
     /// <summary>The names, as in Storage.JournalTests.METHOD.</summary>
     public static IEnumerable<string> Names => Methods.Keys.Order(StringComparer.Ordinal);

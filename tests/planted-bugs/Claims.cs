@@ -14,7 +14,7 @@ internal static class Claims
 
     /// <summary>Returns the paths of all scenario files of the tests.</summary>
     public static string[] AllFiles() =>
-        [.. Directory.GetFiles(Path.Combine(CatchRecord.Root, "tests", "Simulation", "scenarios"), "*.scenario").Order()];
+        [.. Directory.GetFiles(Path.Combine(CatchRecord.Root, "tests", "system", "Simulation", "scenarios"), "*.scenario").Order()];
 
     /// <summary>Prints a line for each bug that a file names. Returns whether the scenario fails with each of them.</summary>
     public static bool Check(string file)

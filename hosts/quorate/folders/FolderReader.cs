@@ -159,7 +159,7 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
 
     private byte[] Bytes(DiskFile file, long length)
     {
-        var max = file.Kind is DiskFileKind.Journal ? Math.Min(Array.MaxLength, MemoryBudgets.Available / 2) : 1 << 20;
+        var max = file.Kind is DiskFileKind.Journal ? Math.Min(Array.MaxLength, ProcessMemory.Available / 2) : 1 << 20;
         if (length > max)
             _notes.Add($"{DiskFiles.NameOf(file)} is too large to list in full; only the first {max} bytes are shown.");
         var bytes = new byte[Math.Min(length, max)];

@@ -21,7 +21,7 @@ internal sealed partial class ConsoleLog : ILoggerProvider, ILogger
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1), IdleIntervalMax = TimeSpan.FromMinutes(1);
 
     private readonly BlockingCollection<(byte[] Bytes, AuditPosition? Audited)> _lines = [];
-    private readonly LogPacer _pacer = new(Math.Min(64 << 20, MemoryBudgets.Available / 32));
+    private readonly LogPacer _pacer = new(Math.Min(64 << 20, ProcessMemory.Available / 32));
     private readonly LogFormat _format;
     private readonly Stream _output = Console.OpenStandardError();
     private readonly Thread _writer;

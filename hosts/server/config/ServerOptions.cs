@@ -10,7 +10,7 @@ public sealed record ServerOptions
     /// Gets or initializes the server limits. The defaults depend on the memory available to this process. To change one limit, copy the
     /// defaults: <c>options with { Limits = options.Limits with { Znodes = 1000 } }</c>.
     /// </summary>
-    public Limits Limits { get; init; } = MemoryBudgets.Apply(new(), MemoryBudgets.Available);
+    public Limits Limits { get; init; } = MemoryBudgets.Apply(new(), ProcessMemory.Available);
 
     /// <summary>Gets or initializes the data directory.</summary>
     public string DataDir { get; init; } = "data";

@@ -186,7 +186,7 @@ internal sealed class ServerOptionsBuilder
     private Limits BuildLimits()
     {
         var frame = FrameBytes ?? new Limits().FrameBytes;
-        var limits = MemoryBudgets.Apply(new() { FrameBytes = frame }, MemoryBudgets.Available);
+        var limits = MemoryBudgets.Apply(new() { FrameBytes = frame }, ProcessMemory.Available);
         limits = Audit ? limits with { UncommittedBytes = LogPacer.UncommittedBytes } : limits;
         foreach (var change in LimitChanges)
             limits = change(limits);

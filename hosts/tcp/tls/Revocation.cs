@@ -37,7 +37,7 @@ internal static class Revocation
         PooledConnectionLifetime = TimeSpan.Zero,
         ConnectCallback = HostConnector.Connect,
     })
-    { Timeout = TimeSpan.FromSeconds(30), MaxResponseContentBufferSize = Math.Min(32 << 20, MemoryBudgets.Available / 16) };
+    { Timeout = TimeSpan.FromSeconds(30), MaxResponseContentBufferSize = Math.Min(32 << 20, ProcessMemory.Available / 16) };
 
     /// <summary>Checks the first <paramref name="issued"/> certificates of a chain, and describes a fault as of the first one.</summary>
     public static async Task<string?> FindFault(

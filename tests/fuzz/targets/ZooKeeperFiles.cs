@@ -21,7 +21,7 @@ internal sealed class ZooKeeperFiles : FuzzTarget
     /// <summary>Returns files that ZooKeeper has written.</summary>
     public override IEnumerable<byte[]> Seeds()
     {
-        var folder = Path.Combine(Repository.Root, "tests", "Kernel", "Import", "vectors");
+        var folder = Path.Combine(Repository.Root, "tests", "kernel", "Import", "vectors");
         var transactions = TransactionsOf(File.ReadAllBytes(Path.Combine(folder, Log)));
         foreach (var zxid in (byte[])[0, 0x16])
         {

@@ -37,7 +37,7 @@ public sealed class PausedLeaderTests(Databases databases)
     private sealed class Leader(string[] arguments) : IDisposable
     {
         private readonly Process _process = Process.Start(
-            new ProcessStartInfo(Tools.Dotnet, [QuorateProcess.FileOf("tests/leader", "PausedLeader"), .. arguments])
+            new ProcessStartInfo(Tools.Dotnet, [QuorateProcess.FileOf("tests/programs/leader", "PausedLeader"), .. arguments])
             {
                 RedirectStandardInput = true,
                 RedirectStandardOutput = true,

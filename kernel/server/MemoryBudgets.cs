@@ -1,0 +1,38 @@
+namespace Quorate.Kernel;
+
+/// <summary>The division of the memory of a process: a budget for the tree, one for clients, and the buffers of the log.</summary>
+/// <remarks>
+/// The tree can hold 1.4 times what it counts. The parts are chosen so that all fit even then (docs/design/limits.md#memory).
+/// </remarks>
+internal static class MemoryBudgets
+{
+    /// <summary>The bytes for the runtime, and for buffers that hold a few requests however small the memory is.</summary>
+    private const long Reserved = 40 << 20;
+
+    /// <summary>Returns the default limits of a process with this much memory, for the largest frame that the limits name.</summary>
+    public static Limits Apply(Limits limits, long available)
+    {
+        var memory = Math.Max(available - Reserved, available / 4);
+        var frame = limits.FrameBytes;
+        var perConnection = Share(128, frame, limits.RequestBytesPerConnection);
+        return limits with
+        {
+            StateBytes = Math.Min(memory * 5 / 12, limits.StateBytes),
+            Sessions = (int)Share(10_000, 1000, limits.Sessions),
+
+            ClientBytes = Math.Max(12L * frame, Math.Min(memory * 3 / 10, limits.ClientBytes)),
+            RequestsOutstanding = (int)Share(2000, limits.RequestsPerConnection, limits.RequestsOutstanding),
+            RequestBytesPerConnection = (int)perConnection,
+            QueuedRequestBytes = Share(64, 0, limits.QueuedRequestBytes),
+            MultiReadBytes = (int)Share(64, frame, limits.MultiReadBytes),
+            NotificationBytesPerTransaction = Share(64, frame, limits.NotificationBytesPerTransaction),
+
+            UncommittedBytes = Share(32, 4L * frame, limits.UncommittedBytes),
+            LogRingBytes = (int)Share(32, 4L * frame, limits.LogRingBytes),
+            InflightBytes = (int)Share(64, 1, limits.InflightBytes),
+            SnapshotBytesInFlight = (int)Share(128, 1, limits.SnapshotBytesInFlight),
+        };
+
+        long Share(int divisor, long least, long most) => Math.Max(least, Math.Min(memory / divisor, most));
+    }
+}

@@ -1,0 +1,365 @@
+using System.IO.Compression;
+using CsCheck;
+using Quorate.Hosts.Memory;
+using Quorate.Kernel;
+using Quorate.Kernel.Storage;
+using Quorate.Tests.Import;
+
+namespace Quorate.Tests.FolderTools;
+
+/// <summary>A backup of a running ensemble, and the new ensemble that starts with it.</summary>
+public class BackupTests
+{
+    private const int Timeout = 30_000;
+
+    private readonly RecordedLog _notes = new();
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void A_backup_of_any_member_has_all_acknowledged_writes(int member)
+    {
+        var disks = Disks(3);
+        using var ensemble = Start(disks);
+        for (var i = 0; i < 30; i++)
+        {
+            using var client = Connect(ensemble.Members[i % 3]);
+            Create(client, $"/n{i}");
+        }
+        var summary = Backups.Read(Backups.Take(ensemble, member, disks[member])).Summary!;
+        Assert.True(summary.IsConfirmed);
+        Assert.Equal(ensemble.Members[0].Server.ZnodeCount, summary.Znodes);
+        Assert.Equal(ensemble.Members[member].Id, summary.Member);
+        Assert.Equal("1 2 3", summary.Members);
+        Assert.All(ensemble.Members, other => Assert.Equal(other.Server.Machine.Digest, summary.Digest));
+    }
+
+    [Theory]
+    [InlineData(FormatVersion.Newest), InlineData(FormatVersion.ForTests)]
+    public void A_backup_and_its_restored_folder_have_the_committed_format_and_the_new_ensemble_has_the_newest(uint format)
+    {
+        var disks = Disks(1);
+        Start(disks).Dispose();
+        using var server = StartNextRelease(disks);
+        if (format == FormatVersion.ForTests)
+            server.Ask(OperatorRequest.CommitUpgrade);
+        var backup = Backups.Take(server, 0, disks[0]);
+        Assert.Equal(format, SealedBlock.VersionOf(backup));
+        Assert.Equal(format == FormatVersion.Newest, Backups.Read(backup).Refusal is null);
+        var (restored, effects) = (Restore(), new Effects());
+        effects.DiskRead(new(1), new(DiskFileKind.Superblock, 0), 0, SuperblockImage.SlotBytes);
+        Assert.Equal(format, SealedBlock.VersionOf(restored.Perform(effects[0], []).Found));
+        foreach (var folders in (MemoryDisk[][])[[restored], [Restore(), new(), new()], Disks(1)])
+        {
+            using var ensemble = StartNextRelease(folders);
+            Assert.All(ensemble.Members, static member => Assert.Equal(FormatVersion.ForTests, member.Server.ReportEnsemble().Format));
+        }
+
+        MemoryDisk Restore() => Backups.Restore(backup, newestFormat: FormatVersion.ForTests);
+
+        MemoryEnsemble StartNextRelease(MemoryDisk[] folders) => MemoryEnsemble.Start(
+            Options() with { Disk = folders[0], Disks = folders, Settings = new() { NewestFormat = FormatVersion.ForTests } },
+            folders.Length);
+    }
+
+    /// <summary>A build with that format version has made each backup, while a session had an ephemeral.</summary>
+    [Theory, InlineData(6u), InlineData(7u)]
+    public void A_backup_of_an_older_format_version_is_restored_in_the_current_format(uint version)
+    {
+        var path = Path.Combine(AppContext.BaseDirectory, $"FolderTools/vectors/format-{version}.backup.gz");
+        using var file = new GZipStream(File.OpenRead(path), CompressionMode.Decompress);
+        using var bytes = new MemoryStream();
+        file.CopyTo(bytes);
+        var backup = bytes.ToArray();
+        Assert.Equal(version, SealedBlock.VersionOf(backup));
+
+        using var ensemble = Start([Backups.Restore(backup), new(), new()]);
+        foreach (var server in ensemble.Members.Select(static member => member.Server))
+        {
+            var tree = server.Machine.Tree;
+            Assert.Equal("hello"u8, tree.DataOf(tree.Find("/greeting"u8), out _));
+            Assert.Equal((1, 1, FormatVersion.Newest), (tree.EphemeralCount, server.SessionCount, server.ReportEnsemble().Format));
+        }
+    }
+
+    [Fact]
+    public void A_single_server_continues_from_a_backup_with_its_sessions_and_in_a_later_epoch()
+    {
+        var disks = Disks(3);
+        SessionId owner;
+        byte[] password, backup;
+        List<string> shown;
+        Zxid last;
+        using (var ensemble = Start(disks))
+        {
+            using var client = Connect(ensemble.Members[0]);
+            Create(client, "/a");
+            Create(client, "/a/eph", mode: 1);
+            shown = client.Tree();
+            (owner, password) = (client.Id, client.Password);
+            backup = Backups.Take(ensemble, 1, disks[1]);
+            last = ensemble.Members[0].Server.Machine.Zxid;
+            // The backup does not contain later changes, but clients have seen their zxids and sessions.
+            using var late = Connect(ensemble.Members[2]);
+            Create(late, "/late");
+        }
+
+        var disk = Backups.Restore(backup);
+        using var server = MemoryEnsemble.Start(Options() with { Disk = disk });
+        using (var again = new RawSession(new ConnectionStream(server.Connect()), Timeout, owner, password))
+        {
+            Assert.Equal(owner, again.Id);
+            var restored = again.Tree();
+            // Curator would connect to the members that it finds in the configuration.
+            Assert.StartsWith("/zookeeper/config data= ", Assert.Single(restored.Except(shown)), StringComparison.Ordinal);
+            Assert.Equal(shown.Count, restored.Count);
+            Create(again, "/later");
+            var epoch = server.Members[0].Server.Machine.Zxid.Epoch;
+            Assert.Equal(new Term(last.Epoch.Value + Cutover.TermsLeftOut + 1), epoch);
+        }
+        using var third = MemoryEnsemble.Start(Options() with { Disk = disk });
+        using var observer = Connect(third.Members[0]);
+        Assert.Contains(observer.Tree(), line => line.StartsWith("/later ", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void Sessions_of_a_backup_end_unless_they_are_kept()
+    {
+        var disks = Disks(1);
+        SessionId owner;
+        byte[] password, backup;
+        using (var ensemble = Start(disks))
+        {
+            using var client = Connect(ensemble.Members[0]);
+            Create(client, "/lock");
+            Create(client, "/lock/holder", mode: 1);
+            (owner, password) = (client.Id, client.Password);
+            backup = Backups.Take(ensemble, 0, disks[0]);
+        }
+
+        using var server = MemoryEnsemble.Start(Options() with { Disk = Backups.Restore(backup, keepsSessions: false) });
+        using var again = new RawSession(new ConnectionStream(server.Connect()), Timeout, owner, password);
+        Assert.Equal(0, again.TimeoutMilliseconds);
+        using var other = Connect(server.Members[0]);
+        var tree = other.Tree();
+        Assert.Contains(tree, static line => line.StartsWith("/lock ", StringComparison.Ordinal));
+        Assert.DoesNotContain(tree, static line => line.StartsWith("/lock/holder ", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData(1, 0)]
+    [InlineData(1, 2)]
+    [InlineData(2, 1)]
+    [InlineData(4, 2)]
+    [InlineData(5, 4)]
+    public void Members_with_empty_disks_receive_the_state_that_one_of_them_has(int others, int holder)
+    {
+        var backup = Populated();
+        var disks = Disks(others + 1 > holder ? others + 1 : holder + 1);
+        disks[holder] = Backups.Restore(backup);
+        HoldsTheState(disks, backup);
+    }
+
+    [Fact]
+    public void A_backup_can_also_be_restored_to_all_members()
+    {
+        var backup = Populated();
+        HoldsTheState([Backups.Restore(backup, seed: 1), Backups.Restore(backup, seed: 2), Backups.Restore(backup, seed: 3)], backup);
+    }
+
+    [Fact]
+    public void Ensembles_that_begin_on_copies_of_one_restored_folder_have_different_ids()
+    {
+        var backup = Populated();
+        MemoryDisk[] Copies() => [Backups.Restore(backup, seed: 1), Backups.Restore(backup, seed: 1), Backups.Restore(backup, seed: 1)];
+        using var one = MemoryEnsemble.Start(Options() with { Disks = Copies(), Seed = 1 }, 3);
+        using var other = MemoryEnsemble.Start(Options() with { Disks = Copies(), Seed = 10 }, 3);
+        Assert.NotEqual(one.Members[0].Server.Identity.Ensemble, other.Members[0].Server.Identity.Ensemble);
+    }
+
+    [Fact]
+    public void Members_with_different_backups_start_no_ensemble()
+    {
+        var first = Populated();
+        MemoryDisk[] disks = [Backups.Restore(first), new(), Backups.Restore(Populated(more: 1))];
+        Assert.Throws<InvalidOperationException>(() => Start(disks));
+        Assert.True(_notes.Contains("hold or expect different initial states"), _notes.ToString());
+        // The empty member has recorded that it waits for one of the states, so it does not start without it, even alone.
+        var refused = Assert.Throws<InvalidOperationException>(() => MemoryEnsemble.Start(Options() with { Disk = disks[1] }));
+        Assert.Contains("is waiting for the initial state", refused.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_member_that_waits_for_an_abandoned_restore_says_so()
+    {
+        MemoryDisk[] disks = [Backups.Restore(Populated()), new(), Backups.Restore(Populated(more: 1))];
+        Assert.Throws<InvalidOperationException>(() => Start(disks));
+        Assert.True(_notes.Contains("Connected members that hold one: 1, 3."), _notes.ToString());
+        Assert.False(_notes.Contains("none of them holds"), _notes.ToString());
+        Assert.Throws<InvalidOperationException>(() => Start([new(), disks[1], new()]));
+        Assert.True(_notes.Contains("none of them holds"), _notes.ToString());
+        var old = Disks(3);
+        MemoryEnsemble.Start(Options() with { Disk = old[0], Disks = old, Seed = 100 }, old.Length).Dispose();   // with other disk ids
+        Assert.Throws<InvalidOperationException>(() => Start([old[0], disks[1], new()]));
+        Assert.True(_notes.Contains("this member is waiting for a state for a new cluster"), _notes.ToString());
+    }
+
+    [Fact]
+    public void A_member_of_the_former_ensemble_prevents_the_start_of_the_new_one_and_is_named()
+    {
+        var old = Disks(3);
+        byte[] backup;
+        using (var ensemble = Start(old))
+            backup = Backups.Take(ensemble, 0, old[0]);
+        Assert.Throws<InvalidOperationException>(() => Start([Backups.Restore(backup), new(), old[2]]));
+        Assert.True(_notes.Contains("To replace the cluster and lose its data, do that on member 3."), _notes.ToString());
+        Assert.True(
+            _notes.Contains("stop and empty them all before you start any. Give them all this member's server lines"), _notes.ToString());
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void An_isolated_member_gives_no_backup_before_it_has_all_acknowledged_writes(bool leads)
+    {
+        var disks = Disks(3);
+        using var ensemble = Start(disks);
+        var cut = ensemble.Members.First(member => member.Leads == leads);
+        ensemble.Partition(cut.Id.Value);
+        cut.Ask(OperatorRequest.Backup);
+        ensemble.Advance(TimeSpan.FromSeconds(5));
+        using var client = Connect(ensemble.Leader!);
+        Create(client, "/meanwhile");
+        Assert.Equal(BackupStage.Confirming, cut.Server.Backup.Stage);
+        ensemble.Heal();
+        var member = cut.Id.Value - 1;
+        var reading = Backups.Read(Backups.Take(ensemble, member, disks[member]));
+        Assert.NotEqual(Quorate.Kernel.Trees.Tree.None, reading.Machine.Tree.Find("/meanwhile"u8));
+    }
+
+    [Fact]
+    public void A_member_without_a_majority_names_the_missing_members_and_continues_when_they_are_back()
+    {
+        using var ensemble = Start(Disks(3));
+        ensemble.Members[0].Kill();
+        ensemble.Members[2].Kill();
+        ensemble.Advance(TimeSpan.FromSeconds(30));
+        Assert.True(_notes.Contains("A majority is missing: member 2 of 1 2 3 is not connected to 1, 3."), _notes.ToString());
+        Assert.Equal(ServerState.Looking, ensemble.Members[1].State);
+        ensemble.Members[2].Restart();
+        ensemble.Advance(TimeSpan.FromSeconds(5));
+        Assert.Equal(ServerState.Serving, ensemble.Members[1].State);
+    }
+
+    [Fact]
+    public void A_snapshot_stays_until_it_has_been_copied_despite_later_ones()
+    {
+        MemoryDisk[] disks = [new()];
+        using var server = Start(disks);
+        using var client = Connect(server.Members[0]);
+        Create(client, "/a");
+        var backup = Backups.Begin(server, 0, disks[0]);
+        var kept = server.Members[0].Server.Backup.Snapshot;
+        for (var i = 0; i < 5; i++)
+        {
+            Create(client, $"/b{i}");
+            server.Ask(OperatorRequest.Snapshot);
+            server.Advance(TimeSpan.FromMilliseconds(100));
+        }
+        Assert.Equal(backup[BackupReader.HeaderBytes..], Backups.FileOf(disks[0], kept));
+        Backups.End(server, 0);
+        server.Advance(TimeSpan.FromMilliseconds(100));
+        Assert.Empty(Backups.FileOf(disks[0], kept));
+        Assert.NotNull(Backups.Read(Backups.Take(server, 0, disks[0])).Summary);
+    }
+
+    [Fact]
+    public void A_backup_requested_during_a_snapshot_has_the_writes_before_the_request()
+    {
+        MemoryDisk[] disks = [new()];
+        using var server = Start(disks);
+        using var client = Connect(server.Members[0]);
+        for (var i = 0; i < 3000; i++)
+            Create(client, $"/n{i}");
+        server.Ask(OperatorRequest.Snapshot);
+        Assert.True(server.Members[0].Server.Machine.Tree.IsInSnapshot);
+        Create(client, "/last");
+        var reading = Backups.Read(Backups.Take(server, 0, disks[0]));
+        Assert.NotEqual(Quorate.Kernel.Trees.Tree.None, reading.Machine.Tree.Find("/last"u8));
+    }
+
+    [Fact]
+    public void A_truncated_or_changed_backup_is_refused_with_the_place()
+    {
+        var backup = Populated();
+        Gen.Int[0, backup.Length - 1].Select(Gen.Byte[1, 255]).Sample((at, change) =>
+        {
+            var cut = Backups.Read(backup.AsSpan(0, at));
+            Assert.StartsWith("offset ", cut.Refusal, StringComparison.Ordinal);
+            Assert.Null(cut.Summary);
+            var changed = (byte[])backup.Clone();
+            changed[at] ^= change;
+            var reading = Backups.Read(changed);
+            // After the length in the header there is padding, which is not read.
+            if (reading.Summary is { } summary)
+                Assert.Equal(Backups.Read(backup).Summary, summary);
+            else
+                Assert.StartsWith("offset ", reading.Refusal, StringComparison.Ordinal);
+            Assert.True(at < BackupReader.HeaderBytes || reading.Summary is null, $"byte {at} is not noticed");
+        });
+        Assert.Contains("there is trailing data after the end", Backups.Read([.. backup, 0]).Refusal, StringComparison.Ordinal);
+    }
+
+    private void HoldsTheState(MemoryDisk[] disks, byte[] backup)
+    {
+        var summary = Backups.Read(backup).Summary!;
+        for (var start = 0; start < 2; start++)
+        {
+            using var ensemble = Start(disks);
+            foreach (var member in ensemble.Members)
+            {
+                using var client = Connect(member);
+                Assert.Equal(summary.Znodes + start, client.Tree().Count);
+            }
+            using var writer = Connect(ensemble.Members[^1]);
+            Create(writer, $"/after{start}");
+            ensemble.Advance(TimeSpan.FromSeconds(1));
+            Assert.All(ensemble.Members, member => Assert.Equal(ensemble.Members[0].Server.Machine.Digest, member.Server.Machine.Digest));
+            Assert.True(ensemble.Members[0].Server.Machine.Zxid.Epoch.Value > summary.NewestTerm.Value + Cutover.TermsLeftOut);
+        }
+    }
+
+    /// <summary>Returns a backup of a server with data.</summary>
+    private byte[] Populated(int more = 0)
+    {
+        MemoryDisk[] disks = [new()];
+        using var server = Start(disks);
+        using var client = Connect(server.Members[0]);
+        for (var i = 0; i < 20 + more; i++)
+            Create(client, $"/n{i}");
+        return Backups.Take(server, 0, disks[0]);
+    }
+
+    private MemoryEnsemble Start(MemoryDisk[] disks) =>
+        MemoryEnsemble.Start(Options() with { Disk = disks[0], Disks = disks }, disks.Length);
+
+    private MemoryOptions Options() => new()
+    {
+        Time = new ManualTime(DateTimeOffset.UnixEpoch + TimeSpan.FromDays(20_000)),
+        Trace = _notes,
+        Settings = new() { SkipAcl = true },
+    };
+
+    private static MemoryDisk[] Disks(int members) => [.. Enumerable.Range(0, members).Select(static _ => new MemoryDisk())];
+
+    private static RawSession Connect(MemoryMember member) => new(new ConnectionStream(member.Connect()), Timeout);
+
+    private static void Create(RawSession client, string path, int mode = 0) => client.Ask(OpCode.Create, writer =>
+    {
+        RawSession.Path(writer, path);
+        writer.Buffer("x"u8);
+        ForeignFiles.Acl(writer, "world");
+        writer.Int(mode);
+    });
+}

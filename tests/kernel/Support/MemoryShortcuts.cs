@@ -1,0 +1,32 @@
+using Quorate.Hosts.Memory;
+using Quorate.Kernel;
+
+namespace Quorate.Tests.Support;
+
+/// <summary>Steps that tests take with the memory host.</summary>
+internal static class MemoryShortcuts
+{
+    /// <summary>Opens a client connection to the first member, as if from <paramref name="address"/>.</summary>
+    public static MemoryConnection Connect(this MemoryEnsemble ensemble, string address = "127.0.0.1") =>
+        ensemble.Members[0].Connect(address);
+
+    /// <summary>Asks the first member to stop or to write a snapshot.</summary>
+    public static void Ask(this MemoryEnsemble ensemble, OperatorRequest request) => ensemble.Members[0].Ask(request);
+
+    /// <summary>Copies the disk of a member whose time stands still.</summary>
+    public static MemoryDisk CopyDisk(this MemoryMember member)
+    {
+        var copy = new MemoryDisk();
+        copy.CopyFrom(member.Disk);
+        return copy;
+    }
+
+    /// <summary>Kills the process, replaces its disk by a copy, and restarts the member.</summary>
+    public static void RestartOn(this MemoryMember member, MemoryDisk copy)
+    {
+        if (!member.IsDown)
+            member.Kill();
+        member.Disk.CopyFrom(copy);
+        member.Restart();
+    }
+}

@@ -1,0 +1,23 @@
+using Quorate.Kernel.Wire;
+
+namespace Quorate.Tests.Support;
+
+/// <summary>Requests that only tests write from raw bytes.</summary>
+internal static class RareRequests
+{
+    /// <summary>Writes the record of createTTL.</summary>
+    public static void CreateTtl(
+        JuteWriter writer, ReadOnlySpan<byte> path, ReadOnlySpan<byte> data, ReadOnlySpan<byte> acl, ZnodeKind kind, long ttlMilliseconds)
+    {
+        RequestRecord.Create(writer, path, data, acl, kind);
+        writer.Long(ttlMilliseconds);
+    }
+
+    /// <summary>Writes the record of setACL.</summary>
+    public static void SetAcl(JuteWriter writer, ReadOnlySpan<byte> path, ReadOnlySpan<byte> acl, int version)
+    {
+        writer.Buffer(path);
+        writer.Raw(acl);
+        writer.Int(version);
+    }
+}

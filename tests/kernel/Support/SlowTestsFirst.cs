@@ -1,0 +1,27 @@
+using System.Reflection;
+using Xunit.Sdk;
+using Xunit.v3;
+
+namespace Quorate.Tests.Support;
+
+/// <summary>
+/// An order in which no core waits for a long class at the end: collections of several classes, then the slow classes, then the others.
+/// Within each of these groups the order is random.
+/// </summary>
+internal sealed class SlowTestsFirst : ITestCollectionOrderer
+{
+    public IReadOnlyCollection<T> OrderTestCollections<T>(IReadOnlyCollection<T> testCollections)
+        where T : ITestCollection =>
+        [.. testCollections.Shuffle().OrderBy(static collection => ClassOf(collection) switch
+        {
+            null => 0,
+            var type when type.IsDefined(typeof(SlowAttribute), inherit: true) => 1,
+            _ => 2,
+        })];
+
+    /// <summary>Returns the only class of a collection, which xUnit names "Test collection for CLASS (id: ...)". Else null.</summary>
+    private static Type? ClassOf(ITestCollection collection) =>
+        collection.TestCollectionDisplayName.Split(' ') is ["Test", "collection", "for", var name, ..]
+            ? Assembly.GetEntryAssembly()!.GetType(name)
+            : null;
+}

@@ -1,0 +1,39 @@
+namespace Quorate.Tests.Transcripts;
+
+/// <summary>
+/// The transcripts in the output folder: <c>vectors</c> was recorded from ZooKeeper 3.9.5, and <c>vectors38</c> from the packaged version
+/// 3.8.0.
+/// </summary>
+internal static class TranscriptFiles
+{
+    /// <summary>
+    /// Transcripts for which Quorate replies differently on purpose (kernel/docs/semantics.md#differences-from-zookeeper).
+    /// </summary>
+    private static readonly string[] NotCopied =
+        ["acl_invalid", "conn_reattach_wrong_password_kicks_open_connection", "setwatches_catch_up_not_filtered"];
+
+    /// <summary>All transcripts of 3.9.5.</summary>
+    public static TheoryData<string> Recorded => [.. Names("vectors")];
+
+    /// <summary>The transcripts that Quorate must reproduce.</summary>
+    public static TheoryData<string> Expected => [.. Names("vectors").Except(NotCopied)];
+
+    /// <summary>The transcripts that the packaged ZooKeeper must reproduce.</summary>
+    public static TheoryData<string> Packaged => [.. Names("vectors38")];
+
+    /// <summary>Loads a transcript of 3.9.5.</summary>
+    public static Transcript Load(string name) => Transcript.Load(PathOf("vectors", name));
+
+    /// <summary>Loads a transcript of 3.8.0.</summary>
+    public static Transcript LoadPackaged(string name) => Transcript.Load(PathOf("vectors38", name));
+
+    private static IEnumerable<string> Names(string folder) =>
+        from file in Directory.EnumerateFiles(Folder(folder), "*.jsonl")
+        let name = Path.GetFileNameWithoutExtension(file)
+        orderby name
+        select name;
+
+    private static string PathOf(string folder, string name) => Path.Combine(Folder(folder), name + ".jsonl");
+
+    private static string Folder(string name) => Path.Combine(AppContext.BaseDirectory, "Transcripts", name);
+}

@@ -1,0 +1,179 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Text.Json.Nodes;
+
+namespace Quorate.Tests.EndToEnd.Applications;
+
+/// <summary>A system that uses ZooKeeper, as processes on this machine. One of its nodes leads.</summary>
+/// <param name="nodes">The number of nodes that can lead. They are numbered from 0.</param>
+internal abstract class Application(int nodes) : IAsyncDisposable
+{
+    /// <summary>The processes live for minutes, so their start costs more than their work.</summary>
+    public static readonly string[] JavaOptions =
+        ["-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData", "-Djava.net.preferIPv4Stack=true"];
+
+    /// <summary>What Spark's and Flink's own scripts open.</summary>
+    protected static readonly string[] OpenModules =
+    [
+        .. "java.lang java.lang.invoke java.io java.net java.nio java.util java.util.concurrent java.util.concurrent.atomic sun.nio.ch"
+            .Split(' ').Select(static package => $"--add-opens=java.base/{package}=ALL-UNNAMED"),
+    ];
+
+    private const int LogLinesShown = 60;
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromMinutes(4);
+    private static readonly HttpClient Http = new() { Timeout = TimeSpan.FromSeconds(30) };
+
+    private readonly ConcurrentDictionary<string, Process> _processes = new();
+
+    /// <summary>The znode by which the nodes elect.</summary>
+    public abstract string LeaderPath { get; }
+
+    /// <summary>Whether the nodes continue their sessions after a lost connection.</summary>
+    public virtual bool KeepsSessions => true;
+
+    protected static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    protected TempFolder Folder { get; } = new();
+
+    protected int Nodes => nodes;
+
+    /// <summary>The nodes that were started and not killed.</summary>
+    protected IEnumerable<int> Started => Enumerable.Range(0, nodes).Where(node => _processes.ContainsKey(NameOf(node)));
+
+    /// <summary>Starts all processes, and gives them work.</summary>
+    public abstract Task Start();
+
+    /// <summary>Waits until all nodes are healthy, and have done further work.</summary>
+    public abstract Task Work();
+
+    /// <summary>Checks that nothing that was acknowledged is lost. Returns a summary.</summary>
+    public abstract Task<string> Verify();
+
+    /// <summary>Kills the leader, takes a step, waits until another node leads, and starts the former leader again.</summary>
+    public virtual async Task FailOver(Func<Task> meanwhile)
+    {
+        int? former = null;
+        await Until("a node leads", async () => (former = await Leader()) is not null);
+        await Kill(former!.Value);
+        await meanwhile();
+        await Until($"another node than {former} leads", async () => await Leader() is { } leader && leader != former);
+        Launch(former.Value);
+    }
+
+    /// <summary>Waits until a condition is true. A node that is not healthy may fail in any way, so errors count as false.</summary>
+    public static async Task Until(string what, Func<Task<bool>> condition)
+    {
+        Exception? last = null;
+        for (var waited = Stopwatch.StartNew(); waited.Elapsed < TestTimeout; await Task.Delay(500, Cancel))
+        {
+            try
+            {
+                if (await condition())
+                    return;
+            }
+            catch (Exception error) when (!Cancel.IsCancellationRequested)
+            {
+                last = error;
+            }
+        }
+        Assert.Fail($"Timed out waiting until {what}. The last error: {last?.Message ?? "none"}");
+    }
+
+    public virtual async ValueTask DisposeAsync()
+    {
+        foreach (var node in Started)
+            await Kill(node);
+        foreach (var name in _processes.Keys)
+            await Kill(name);
+        // The output appears only if the test fails.
+        foreach (var log in Directory.GetFiles(Folder.Path, "*.log"))
+            TestContext.Current.TestOutputHelper?.WriteLine(
+                $"{GetType().Name}, {Path.GetFileName(log)}:\n{string.Join('\n', File.ReadLines(log).TakeLast(LogLinesShown))}");
+        Folder.Dispose();
+    }
+
+    protected static Task Until(string what, Func<bool> condition) => Until(what, () => Task.FromResult(condition()));
+
+    /// <summary>Starts a node with its existing data, by <see cref="Run"/> under <see cref="NameOf"/>.</summary>
+    protected abstract void Launch(int node);
+
+    /// <summary>Asks the application which node leads; null if none does.</summary>
+    protected abstract Task<int?> Leader();
+
+    protected virtual Task Kill(int node) => Kill(NameOf(node));
+
+    protected static string NameOf(int node) => $"node{node}";
+
+    protected bool HasEnded(string name) => _processes[name].HasExited;
+
+    protected void LaunchAll()
+    {
+        for (var node = 0; node < nodes; node++)
+            Launch(node);
+    }
+
+    /// <summary>Returns the first started node for which a condition is true; null if there is none.</summary>
+    protected async Task<int?> FirstNode(Func<int, Task<bool>> condition)
+    {
+        foreach (var node in Started)
+            if (await condition(node))
+                return node;
+        return null;
+    }
+
+    /// <summary>Starts a process whose output is appended to the log of its name.</summary>
+    protected void Run(string name, string[] command, params (string Name, string Value)[] variables)
+    {
+        var start = new ProcessStartInfo("sh", ["-c", $"exec \"$@\" < /dev/null >> {name}.log 2>&1", "sh", .. command])
+        {
+            WorkingDirectory = Folder.Path,
+        };
+        foreach (var (variable, value) in variables)
+            start.Environment[variable] = value;
+        _processes[name] = Process.Start(start)!;
+    }
+
+    /// <summary>Returns the command that starts a JVM with the compiled programs and some jars.</summary>
+    protected string[] Java(string jars, params string[] arguments) =>
+        [Tools.Java!, .. JavaOptions, $"-Djava.io.tmpdir={Folder.Path}", "-cp", $"{Folder["classes"]}:{jars}", .. arguments];
+
+    /// <summary>Compiles a program of the folder programs.</summary>
+    protected async Task Compile(string program, string jars)
+    {
+        var source = Path.Combine(AppContext.BaseDirectory, "EndToEnd", "Applications", "programs", $"{program}.java");
+        string[] arguments = [.. JavaOptions.Select(static option => $"-J{option}"), "-proc:none", "-cp", jars, "-d", Folder["classes"]];
+        var (exit, output) = await Script.Run(new(Tools.JavaCompiler!, [.. arguments, source]), Cancel);
+        Assert.True(exit == 0, output);
+    }
+
+    /// <summary>Returns the rest of each line that a process has printed with a prefix.</summary>
+    protected string[] Printed(string name, string prefix) =>
+    [
+        .. from line in File.ReadLines(Folder[$"{name}.log"])
+           where line.StartsWith(prefix, StringComparison.Ordinal)
+           select line[prefix.Length..],
+    ];
+
+    /// <summary>Returns the answer to a GET, or to a POST if there is a body. Fails for any status but success.</summary>
+    protected static async Task<string> Ask(int port, string path, HttpContent? body = null)
+    {
+        using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Post, $"http://127.0.0.1:{port}/{path}");
+        request.Content = body;
+        using var response = await Http.SendAsync(request, Cancel);
+        var text = await response.Content.ReadAsStringAsync(Cancel);
+        return response.IsSuccessStatusCode ? text : throw new HttpRequestException($"{request.RequestUri}: {response.StatusCode} {text}");
+    }
+
+    protected static async Task<JsonNode> AskJson(int port, string path) => JsonNode.Parse(await Ask(port, path))!;
+
+    /// <summary>Ends a process and its descendants at once, as with kill -9.</summary>
+    private async Task Kill(string name)
+    {
+        _processes.Remove(name, out var process);
+        using (process)
+        {
+            process!.Kill(entireProcessTree: true);
+            await process.WaitForExitAsync();
+        }
+    }
+}

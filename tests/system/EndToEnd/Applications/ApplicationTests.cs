@@ -1,0 +1,85 @@
+namespace Quorate.Tests.EndToEnd.Applications;
+
+/// <summary>
+/// The systems for which people run ZooKeeper, through a move to Quorate and back. The whole course of each takes minutes, so only
+/// <c>bench/applications/run</c> starts it.
+/// </summary>
+[Slow]
+public sealed class ApplicationTests
+{
+    /// <summary>Nothing here waits for a session to end, so the sessions are long enough for the slowest machine.</summary>
+    [Fact(Timeout = 900_000)]
+    public async Task A_Kafka_broker_and_a_Solr_node_keep_sessions_and_records_through_an_import_and_the_loss_of_the_leader()
+    {
+        Tools.NeedPackage(Tools.SolrPackage, "solr");
+        await using var course = new Course(TimeSpan.FromMinutes(3), TestContext.Current.CancellationToken);
+        await course.Start(new Kafka(course.Hosts, nodes: 1), new Solr(course.Hosts, nodes: 1));
+        await course.Import();
+        await course.KillLeaderOfEnsemble();
+        await course.ReadHistory(leaders: 1);
+        await course.Verify();
+    }
+
+    [Fact(Explicit = true)]
+    public Task Course_of_Kafka()
+    {
+        Tools.NeedPackage(Tools.SolrPackage, "solr");
+        return WholeCourse(static hosts => new Kafka(hosts, nodes: 3));
+    }
+
+    [Fact(Explicit = true)]
+    public Task Course_of_Solr()
+    {
+        Tools.NeedPackage(Tools.SolrPackage, "solr");
+        return WholeCourse(static hosts => new Solr(hosts, nodes: 2));
+    }
+
+    [Fact(Explicit = true)]
+    public Task Course_of_Spark()
+    {
+        Tools.NeedPackage(Tools.SparkPackage, "spark");
+        return WholeCourse(static hosts => new Spark(hosts));
+    }
+
+    [Fact(Explicit = true)]
+    public Task Course_of_Flink()
+    {
+        Tools.NeedPackage(Tools.FlinkPackage, "flink");
+        return WholeCourse(static hosts => new Flink(hosts));
+    }
+
+    [Fact(Explicit = true)]
+    public Task Course_of_ClickHouse()
+    {
+        Tools.NeedClickHouse();
+        return WholeCourse(static hosts => new ClickHouse(hosts));
+    }
+
+    [Fact(Explicit = true)]
+    public Task Course_of_Hadoop()
+    {
+        Tools.NeedPackage(Tools.SolrPackage, "solr");
+        return WholeCourse(static hosts => new Hadoop(hosts));
+    }
+
+    [Fact(Explicit = true)]
+    public Task Course_of_Patroni()
+    {
+        Tools.NeedPatroni();
+        return WholeCourse(static hosts => new Patroni(hosts));
+    }
+
+    private static async Task WholeCourse(Func<string, Application> create)
+    {
+        await using var course = new Course(TimeSpan.FromSeconds(20), TestContext.Current.CancellationToken);
+        await course.Start(create(course.Hosts));
+        await course.Import();
+        await course.KillLeaderOfEnsemble();
+        await course.KillLeaderOfApplication();
+        await course.KillBothLeaders();
+        await course.ReadHistory(leaders: 3);
+        await course.Export();
+        await course.KillLeaderOfApplication();
+        await course.Verify();
+    }
+}

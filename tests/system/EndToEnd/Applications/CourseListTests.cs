@@ -1,0 +1,20 @@
+namespace Quorate.Tests.EndToEnd.Applications;
+
+/// <summary>The command finds a course by the name of its method, and would pass if it found none.</summary>
+public sealed class CourseListTests
+{
+    private const string Prefix = "Course_of_";
+
+    [Fact]
+    public void The_command_runs_each_course_and_the_guide_names_it()
+    {
+        string[] courses = [.. from method in typeof(ApplicationTests).GetMethods()
+                               where method.Name.StartsWith(Prefix, StringComparison.Ordinal)
+                               select method.Name[Prefix.Length..]];
+        var listed = Read("bench/applications/run").Split("|| names=(")[1].Split(')')[0].Split(' ');
+        Assert.Equal(courses.Order(), listed.Order(), StringComparer.OrdinalIgnoreCase);
+        Assert.All(courses, static name => Assert.Contains(name, Read("hosts/docs/operating/applications.md"), StringComparison.Ordinal));
+    }
+
+    private static string Read(string path) => File.ReadAllText(Path.Combine(DotnetCommand.Root, path));
+}

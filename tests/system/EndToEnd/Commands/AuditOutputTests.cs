@@ -1,0 +1,274 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.IO.Compression;
+using System.Text;
+using System.Text.RegularExpressions;
+using Quorate.Hosts.Tcp;
+using Quorate.Tests.EndToEnd.Processes;
+using static Quorate.Tests.EndToEnd.Commands.HostileInputTests;
+
+namespace Quorate.Tests.EndToEnd.Commands;
+
+/// <summary>The audit log of a process that is killed, or whose output is slow, full or closed.</summary>
+[Slow]
+public sealed class AuditOutputTests : IDisposable
+{
+    private const int Operations = 10_000;
+
+    /// <summary>The client sends no pings while a test waits for the log, so its session must last as long as a test may.</summary>
+    private const int SessionTimeout = 300_000;
+
+    private readonly TempFolder _folder = new();
+
+    public AuditOutputTests() => Assert.SkipUnless(OperatingSystem.IsLinux(), "needs pipes and signals");
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public void Dispose() => _folder.Dispose();
+
+    /// <summary>In JSON a line also has the values of its message as fields.</summary>
+    [Fact(Timeout = 300_000)]
+    public async Task Text_of_clients_is_escaped_in_all_fields_of_the_log()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await Audit("QUORATE_LOG_FORMAT=json exec", async (client, log) =>
+        {
+            await client.Create("/hostile\u202e", [], 0, cancel);
+            var line = "";
+            while (!line.Contains("/hostile", StringComparison.Ordinal))
+                line = (await log.ReadLineAsync(cancel))!;
+            Assert.DoesNotContain('\u202e', line);
+        });
+    }
+
+    /// <summary>The server is killed while its log is blocked within the lines of a multi, and again when it has written all.</summary>
+    [Fact(Timeout = 300_000)]
+    public async Task After_a_kill_the_audit_log_continues_at_its_next_line()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        var lines = new List<string>();
+        StreamReader blocked = null!;
+        await Audit("exec", async (client, log) =>
+        {
+            var multi = new JuteBytes();
+            for (var i = 0; i < 3000; i++)
+                multi.Int(1).Bool(false).Int(-1).Text($"/n/{i}").Text("").Acl().Int(0);
+            Assert.Equal(0, (await client.Call(14, multi.Int(-1).Bool(true).Int(-1), cancel)).Error);
+            while (lines.Count < 100)
+                lines.Add((await log.ReadLineAsync(cancel))!);
+            blocked = log;
+            // With lines in its queue, the thread of the log sleeps only while the pipe is full.
+            var threads = $"/proc/{await File.ReadAllTextAsync(_folder["data/quorate.pid"], cancel)}/task";
+            await Script.Run(new("sh", ["-c", $"until grep -qsF '(log) S' {threads}/*/stat; do sleep 0.01; done"]), cancel);
+        }, async () => lines.AddRange((await blocked.ReadToEndAsync(cancel)).Split('\n')));
+        var file = _folder.Write("log", "");
+        foreach (var last in (string[])["/second", "/third"])
+            await Audit($"exec 2>> {file}", async (client, _) =>
+            {
+                await client.Create(last, [], 0, cancel);
+                while (!(await File.ReadAllTextAsync(file, cancel)).Contains($"znode={last} ", StringComparison.Ordinal))
+                    await Task.Delay(10, cancel);
+            });
+        lines.AddRange(await File.ReadAllLinesAsync(file, cancel));
+
+        var created = lines.Select(static line => Regex.Match(line, @"znode=/n/(\d+) result=success")).Where(static it => it.Success)
+            .Select(static it => it.Groups[1].Value).ToList();
+        Assert.Distinct(created);
+        Assert.Equal(3000, created.Count);
+        Assert.Contains(lines, static line => Regex.IsMatch(line, @"The audit log is missing up to 2\d\d\d lines"));
+    }
+
+    /// <summary>The test reads the log only after the clients have written. The log level is above that of audit lines.</summary>
+    [Theory(Timeout = 300_000)]
+    [InlineData(2, false), InlineData(5, true)]
+    public async Task Each_write_has_a_line_or_the_log_says_how_many_are_missing(int multis, bool overflows)
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await Audit("DOTNET_GCHeapHardLimit=8000000 exec", async (client, log) =>
+        {
+            for (var i = 0; i < multis; i++)
+                await WriteOften(client);
+
+            // The first lines make room for that of a last write. A count that is too high cannot end the reading early.
+            var lines = new List<string>();
+            while (lines.Count < 1000)
+                lines.Add((await log.ReadLineAsync(cancel))!);
+            await client.Create("/last", [], 0, cancel);
+            while (!lines[^1].Contains("znode=/last ", StringComparison.Ordinal))
+                lines.Add((await log.ReadLineAsync(cancel))!);
+
+            var (written, dropped) = Count(lines);
+            Assert.Equal((2 + multis * Operations, overflows), (written + dropped, dropped > 0));
+            var (_, status, _) = await QuorateProcess.Run(cancel, "status", _folder["data"]);
+            Assert.Equal(overflows, Regex.IsMatch(status, $@"audit-lines-dropped: .*\b{dropped}\b"));
+        });
+    }
+
+    [Theory(Timeout = 300_000)]
+    [InlineData("exec"), InlineData("exec 2> /dev/full")]
+    public async Task The_status_reports_an_audit_log_that_cannot_be_written(string prefix)
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await Audit(prefix, async (client, log) =>
+        {
+            await WriteOften(client);
+            while (!await IsReported())
+                await Task.Delay(200, cancel);
+            if (prefix != "exec")
+                return;
+            _ = log.BaseStream.CopyToAsync(Stream.Null, cancel);
+            while (await IsReported())
+                await Task.Delay(200, cancel);
+        });
+
+        async Task<bool> IsReported() => await QuorateProcess.Run(cancel, "status", _folder["data"]) is (1, var output, _)
+            && output.Contains("audit-log-stalled", StringComparison.Ordinal);
+    }
+
+    /// <summary>The file of the log has room for some more bytes, until the test empties it.</summary>
+    [Theory(Timeout = 300_000)]
+    [InlineData(1), InlineData(200_000), InlineData(201_500)]
+    public async Task After_its_file_was_full_the_log_says_how_many_lines_are_missing(int room)
+    {
+        const long Limit = 4L << 30;
+        var (cancel, log) = (TestContext.Current.CancellationToken, _folder["log"]);
+        await Audit($"truncate -s {Limit - room} {log}; ulimit -f {Limit / 512}; trap '' XFSZ; exec 2>> {log}", async (client, _) =>
+        {
+            await WriteOften(client);
+            while (!(await QuorateProcess.Run(cancel, "status", _folder["data"])).Output.Contains(" audit-", StringComparison.Ordinal))
+                await Task.Delay(200, cancel);
+            var tail = new byte[room];
+            using (var full = File.OpenHandle(log))
+                await RandomAccess.ReadAsync(full, tail, Limit - room, cancel);
+            var whole = Encoding.UTF8.GetString(tail).Split('\n')[..^1];
+            await File.WriteAllTextAsync(log, "", cancel);
+
+            // The notice follows the first lines that can be written.
+            foreach (var path in (string[])["/next", "/last"])
+            {
+                await client.Create(path, [], 0, cancel);
+                while (!(await File.ReadAllTextAsync(log, cancel)).Contains($"znode={path} ", StringComparison.Ordinal))
+                    await Task.Delay(10, cancel);
+            }
+            var (written, dropped) = Count([.. whole, .. await File.ReadAllLinesAsync(log, cancel)]);
+            Assert.Equal(3 + Operations, written + dropped);
+        });
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task Missing_lines_count_over_restarts_until_the_log_has_reported_them()
+    {
+        var (cancel, log) = (TestContext.Current.CancellationToken, _folder.Write("log", "a line that ends too ear"));
+        await Audit("exec 2> /dev/full", async (client, _) =>
+        {
+            await WriteOften(client);
+            await Stop();
+        });
+        await Audit("exec 2> /dev/full", (_, _) => Stop());
+        await Audit($"exec 2>> {log}", (_, _) => Stop());
+        await Audit($"exec 2>> {log}", (_, _) => Stop());
+
+        var lines = await File.ReadAllLinesAsync(log, cancel);
+        Assert.Equal("a line that ends too ear", lines[0]);
+        Assert.Contains(
+            $"is missing up to {Operations + 2} lines", Assert.Single(lines, static line => line.Contains("log is missing")));
+
+        // Only the line of /n is new at each start.
+        Task Stop() => Script.Run(new("sh", ["-c", $"kill $(cat {_folder["data/quorate.pid"]}); flock {_folder["data"]} true"]), cancel);
+    }
+
+    /// <summary>The log is a named pipe, whose reader has ended before the server starts.</summary>
+    [Fact(Timeout = 300_000)]
+    public async Task A_new_reader_of_its_pipe_learns_how_many_lines_are_missing()
+    {
+        var (cancel, pipe) = (TestContext.Current.CancellationToken, _folder["pipe"]);
+        await Audit($"mkfifo {pipe}; exec 3<> {pipe} 2> {pipe} 3>&-; exec", async (client, _) =>
+        {
+            await WriteOften(client);
+            using var reader = Shell($"exec 3< {pipe}; echo open; exec cat <&3");
+
+            // The first line shows that the pipe has its reader.
+            List<string> lines = [(await reader.StandardOutput.ReadLineAsync(cancel))!];
+            foreach (var path in (string[])["/next", "/last"])
+            {
+                await client.Create(path, [], 0, cancel);
+                while (!lines[^1].Contains($"znode={path} ", StringComparison.Ordinal))
+                    lines.Add((await reader.StandardOutput.ReadLineAsync(cancel))!);
+            }
+            reader.Kill();
+            var (written, dropped) = Count(lines);
+            Assert.Equal(3 + Operations, written + dropped);
+        });
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task A_blocked_standard_output_holds_up_neither_the_log_nor_the_stop()
+    {
+        var (cancel, port) = (TestContext.Current.CancellationToken, ServerProcess.FreePort());
+        using var server = Shell($"cd {_folder.Path}; mkfifo full; exec 3<> full; dd if=/dev/zero of=full oflag=nonblock 2> /dev/null; "
+            + $"\"$@\" serve --clientPort {port} --audit.enable true >&3 2> log & \"$@\" create /n -s 127.0.0.1:{port} --wait 120; "
+            + "timeout 120 sh -c 'until grep -q znode=/n log; do sleep 0.1; done' && kill $! && timeout 120 flock data true; "
+            + "code=$?; kill -9 $!; exit $code");
+        await server.WaitForExitAsync(cancel);
+        Assert.Equal(0, server.ExitCode);
+    }
+
+    /// <summary>Without a hold, the server makes these 60 MB faster than the test reads them, and has 8 MB for them.</summary>
+    [Fact(Timeout = 300_000)]
+    public async Task Writes_wait_for_a_slow_reader_so_that_no_line_is_lost()
+    {
+        var (cancel, multis) = (TestContext.Current.CancellationToken, 40);
+        await Audit("DOTNET_GCHeapHardLimit=10000000 exec", async (client, log) =>
+        {
+            var reading = Task.Factory.StartNew(() =>
+            {
+                List<string> lines = [log.ReadLine()!];
+                for (; !lines[^1].Contains("znode=/last ", StringComparison.Ordinal); lines.Add(log.ReadLine()!))
+                    if (lines.Count % 50 == 0)
+                        Thread.Sleep(1);
+                return lines;
+            }, cancel, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            for (var i = 0; i < multis; i++)
+                await WriteOften(client);
+            await client.Create("/last", [], 0, cancel);
+            Assert.Equal((2 + multis * Operations, 0), Count(await reading.WaitAsync(cancel)));
+        });
+    }
+
+    /// <summary>Starts a server with an audit log, creates /n, and gives the test a client and the standard error of the server.</summary>
+    /// <param name="prefix">What the shell reads before the command.</param>
+    /// <param name="test">The test.</param>
+    /// <param name="killed">What follows the kill of the server.</param>
+    private async Task Audit(string prefix, Func<RawClient, StreamReader, Task> test, Func<Task>? killed = null)
+    {
+        var port = ServerProcess.FreePort();
+        using var server = Shell($"{prefix} \"$@\" serve --dataDir {_folder["data"]} --clientPort {port} "
+            + $"--maxSessionTimeout {SessionTimeout} --audit.enable true --log-level error");
+        try
+        {
+            await server.StandardOutput.ReadLineAsync(Cancel);
+            using var client = await RawClient.Connect(port, SessionTimeout, Cancel);
+            await client.Create("/n", [], 0, Cancel);
+            await test(client, server.StandardError);
+        }
+        finally
+        {
+            server.Kill();
+            await server.WaitForExitAsync(CancellationToken.None);
+        }
+        await (killed?.Invoke() ?? Task.CompletedTask);
+    }
+
+    private static async Task WriteOften(RawClient client)
+    {
+        var multi = new JuteBytes();
+        for (var i = 0; i < Operations; i++)
+            multi.Int(5).Bool(false).Int(-1).Text("/n").Text("").Int(-1);
+        Assert.Equal(0, (await client.Call(14, multi.Int(-1).Bool(true).Int(-1), Cancel)).Error);
+    }
+
+    private static (int Written, int Dropped) Count(IReadOnlyList<string> lines) => (
+        lines.Count(static line => line.Contains("audit: ", StringComparison.Ordinal)),
+        lines.SelectMany(static line => Regex.Matches(line, @"Dropped (\d+) lines"))
+            .Sum(static notice => int.Parse(notice.Groups[1].Value, CultureInfo.InvariantCulture)));
+}

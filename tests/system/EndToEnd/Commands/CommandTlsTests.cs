@@ -1,0 +1,113 @@
+using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
+using Quorate.Tests.EndToEnd.Foreign;
+
+namespace Quorate.Tests.EndToEnd.Commands;
+
+/// <summary>The client commands of quorate with a port that demands TLS and a certificate.</summary>
+[Slow]
+public sealed class CommandTlsTests(TlsAuthority authority) : IClassFixture<TlsAuthority>
+{
+    [Fact(Timeout = 300_000)]
+    public async Task The_files_are_named_by_options_or_variables_and_the_guard_of_a_lock_uses_them_too()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        Tools.NeedOpenSsl();
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "requires signals and /proc");
+        await using var server = await SecureServer.Start(authority, cancel, ("maxSessionTimeout", "60000"));
+        using var holder = new CommandProcess(
+            "lock", "/job", "-s", server.Endpoint, "--wait", "60", "--session-timeout", "60", "--tls-ca", authority["authority.pem"],
+            "--tls-cert", authority["alice.crt"], "--tls-key", authority["alice.key"], "--", "sh", "-c", "echo runs; exec sleep 600");
+        while (!holder.Output.Contains("runs", StringComparison.Ordinal))
+            await Task.Delay(20, cancel);
+        holder.Signal(Signals.Kill);
+        await holder.Exit(cancel);   // also waits until the guard has closed the output
+        var list = new ProcessStartInfo(Tools.Dotnet, [QuorateProcess.CommandFile(), "ls", "/job", "-s", server.Endpoint, "--wait", "60"])
+        {
+            Environment =
+            {
+                ["QUORATE_TLS_CA"] = authority["authority.pem"],
+                ["QUORATE_TLS_CERT"] = authority["bob.crt"],
+                ["QUORATE_TLS_KEY"] = authority["bob.key"],
+            },
+        };
+        var (code, contenders) = await Script.Run(list, cancel);
+        Assert.True((code, contenders.Trim()) == (0, "") || contenders.Contains("does not exist", StringComparison.Ordinal), contenders);
+        var (refused, _, errors) = await QuorateProcess.Run(cancel, "get", "/", "--tls-ca", "missing.pem");
+        Assert.Equal(1, refused);
+        Assert.Contains("'missing.pem' cannot be used for TLS", errors, StringComparison.Ordinal);
+        using var key = System.Security.Cryptography.ECDsa.Create();
+        await File.WriteAllTextAsync(authority["locked.key"], key.ExportEncryptedPkcs8PrivateKeyPem(
+            "secret", new(System.Security.Cryptography.PbeEncryptionAlgorithm.Aes128Cbc, new("SHA256"), 1)), cancel);
+        (_, _, errors) =
+            await QuorateProcess.Run(cancel, "get", "/", "--tls-cert", authority["bob.crt"], "--tls-key", authority["locked.key"]);
+        Assert.Contains("Its key is encrypted", errors, StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task Another_spelling_of_true_does_not_turn_TLS_off()
+    {
+        const byte HandshakeRecord = 22;
+        var cancel = TestContext.Current.CancellationToken;
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        var list = new ProcessStartInfo(
+            Tools.Dotnet, [QuorateProcess.CommandFile(), "ls", "/", "-s", $"{listener.LocalEndpoint}", "--wait", "120"]);
+        list.Environment["QUORATE_TLS"] = "True";
+        using var command = Process.Start(list)!;
+        try
+        {
+            var first = new byte[1];
+            for (var received = 0; received == 0;)   // on a busy machine, the command gives up an attempt
+            {
+                using var accepted = await listener.AcceptSocketAsync(cancel);
+                received = await accepted.ReceiveAsync(first.AsMemory(), cancel);
+            }
+            Assert.Equal(HandshakeRecord, first[0]);
+        }
+        finally
+        {
+            command.Kill();
+        }
+    }
+
+    [Theory(Timeout = 300_000)]
+    [InlineData("exec >/dev/full")]
+    [InlineData("mkfifo $0; exec 1<>$0; dd if=/dev/zero of=$0 oflag=nonblock bs=4096 2>/dev/null")]   // a full pipe
+    public async Task A_witness_closes_a_session_on_a_closed_ensemble_with_its_own_certificate_even_if_it_cannot_log(string redirect)
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        Tools.NeedOpenSsl();
+        if (!OperatingSystem.IsLinux())
+        {
+            Assert.Skip("a witness needs Linux");
+            return;
+        }
+        await using var server = await SecureServer.Start(authority, cancel, ("maxSessionTimeout", "600000"), ("quorate.closed", "true"));
+        await using var client = await ZooClient.ConnectAsync(
+            new ZooClientOptions
+            {
+                ConnectionString = server.Endpoint,
+                SessionTimeout = TimeSpan.FromMinutes(10),
+                Tls = ClientTls.FromPem(authority["authority.pem"], authority["alice.crt"], authority["alice.key"]),
+            },
+            cancel);
+        using var folder = new TempFolder();
+        var servers = ConnectionString.Parse(server.Endpoint).Servers;
+        new SessionFile(servers, client.Session, client.SessionPassword, Linux.Self() with { Pid = int.MaxValue }, TimeSpan.Zero)
+            .WriteTo(folder.Path);
+        using var witness = Process.Start("sh", [
+            "-c", redirect + "; exec \"$@\"", folder["pipe"], Tools.Dotnet, QuorateProcess.CommandFile(),
+            "witness", folder.Path, "--wait", "120",
+            "--tls-ca", authority["authority.pem"], "--tls-cert", authority["bob.crt"], "--tls-key", authority["bob.key"]]);
+        try
+        {
+            Assert.Same(client.Ended, await Task.WhenAny(client.Ended, witness.WaitForExitAsync(cancel)));
+        }
+        finally
+        {
+            witness.Kill();
+        }
+    }
+}

@@ -1,0 +1,54 @@
+namespace Quorate.Tests.EndToEnd.Commands;
+
+/// <summary>The commands store the bytes that they were given, or nothing.</summary>
+[Slow]
+public sealed class DataInputTests(JobShell shell) : IClassFixture<JobShell>
+{
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    [Theory]
+    [InlineData(@"$QUORATE set $JOB $'M\xfcller'")]
+    [InlineData(@"$QUORATE set $JOB new --auth $'digest:a:\xb6\xa9'")]
+    [InlineData(@"QUORATE_AUTH=$'digest:a:\xff' $QUORATE set $JOB new")]
+    [InlineData(@"$QUORATE register $'\xff' http://127.0.0.1:1 -- $QUORATE set $JOB new")]
+    [InlineData(@"printf 'set %s M\xfcller\n' $JOB | LC_ALL=C $QUORATE shell")]
+    [InlineData(@"printf 'set %s \xe8\xae' $JOB | LC_ALL=C.UTF-8 $QUORATE shell")]
+    [InlineData(@"printf 'set %s M\xfcller\nquit\n' $JOB | LC_ALL=C.UTF-8 terminal ""stty cols 200 rows 50; $QUORATE shell""; cat screen")]
+    public async Task Text_that_is_not_UTF8_is_refused(string command)
+    {
+        var output = await shell.Run($"$QUORATE create $JOB old; {command}; $QUORATE get $JOB");
+        Assert.Contains("is not valid UTF-8", output, StringComparison.Ordinal);
+        Assert.EndsWith("old", output, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(@"$QUORATE create $JOB $'\xef\xbf\xbd'", "ef bf bd")]
+    [InlineData(@"printf '# \xff\ncreate %s \xef\xbf\xbd\n' $JOB | LC_ALL=C $QUORATE shell", "ef bf bd")]
+    [InlineData(@"printf '\xb6\xa9' | $QUORATE create $JOB -", "b6 a9")]
+    public async Task A_real_replacement_character_and_the_bytes_of_a_stream_are_stored(string command, string bytes) =>
+        Assert.Equal(bytes, await shell.Run($"{command} >/dev/null; $QUORATE get $JOB | od -An -tx1"));
+
+    [Fact]
+    public async Task The_limit_of_the_server_decides_how_long_data_may_be()
+    {
+        const int RequestBytes = 3_000_000, Longest = RequestBytes - 22;   // the header, the path /a, two lengths and the version
+        await using var server = new QuorateProcess(ServerSettings.LongSessions);
+        server.Configure("jute.maxbuffer", $"{RequestBytes}");
+        await server.Start(Cancel);
+
+        Assert.Equal((0, ""), await Write("create", 2_000_000));
+        Assert.Equal((0, ""), await Write("set", Longest));
+        var (code, errors) = await Write("set", Longest + 1);
+        Assert.Equal(1, code);
+        Assert.Matches("^quorate: Nothing was written to /a: .* raise jute.maxbuffer", errors);
+        Assert.Equal(Longest, (await QuorateProcess.Run(Cancel, "get", "/a", "--server", server.Endpoint)).Output.Length);
+
+        async Task<(int, string)> Write(string verb, int length)
+        {
+            var file = Path.Combine(server.Folder, "input");
+            await File.WriteAllTextAsync(file, new string('a', length), Cancel);
+            var result = await QuorateProcess.Run(Cancel, verb, "/a", "--file", file, "--server", server.Endpoint);
+            return (result.Code, result.Errors);
+        }
+    }
+}

@@ -1,0 +1,254 @@
+using System.Globalization;
+using Quorate.Tests.EndToEnd.Processes;
+
+namespace Quorate.Tests.EndToEnd.Commands;
+
+/// <summary>
+/// The commands quorate lock and quorate elect: of two copies of a program one runs at a time, whichever process is stopped or killed.
+/// </summary>
+[Slow]
+public sealed class JobTests : IAsyncLifetime
+{
+    /// <summary>A program that writes its fencing token into a ledger ten times a second.</summary>
+    private const string Program = "while :; do echo $QUORATE_FENCING_TOKEN >> \"$0\"; sleep 0.1; done";
+
+    /// <summary>A program without children that writes its process id into the ledger.</summary>
+    private const string Sleeper = "echo $$ >> \"$0\"; exec sleep 600";
+
+    private readonly QuorateProcess _server = new(ServerSettings.LongSessions);
+    private readonly string _ledger = Path.GetTempFileName();
+
+    public async ValueTask InitializeAsync()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "requires signals and /proc");
+        await _server.Start(TestContext.Current.CancellationToken);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _server.DisposeAsync();
+        File.Delete(_ledger);
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task The_exit_code_is_that_of_the_program_and_the_next_program_starts()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        Assert.Equal(7, (await Run(cancel, "lock", "/job", "--", "sh", "-c", "exit 7")).Code);
+        Assert.Equal(127, (await Run(cancel, "lock", "/job", "--", "no-such-program")).Code);
+        using var first = Start("lock");
+        await Writes(cancel);
+        Assert.Equal((124, "", ""), await Run(cancel, "lock", "/job", "--timeout", "0", "--", "true"));
+        first.Signal(Signals.Terminate);
+        Assert.Equal(128 + Signals.Terminate, await first.Exit(cancel));
+        Assert.Equal(0, (await Run(cancel, "lock", "/job", "--", "true")).Code);
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task A_lock_that_is_held_after_a_short_program_keeps_a_late_copy_from_running_and_names_its_holder()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var first = new CommandProcess(
+            "lock", "/job", "--hold", "3600", "--session-timeout", "60", "--server", _server.Endpoint,
+            "--", "sh", "-c", "echo $$ > \"$0\"", _ledger);
+        var program = await Writes(cancel);
+        await Ends(program, cancel);
+        Assert.Equal(124, (await Run(cancel, "lock", "/job", "--timeout", "1", "--", "true")).Code);
+        var (_, holders, _) = await QuorateProcess.Run(cancel, "history", "/job", "--dir", _server.Data, "--json");
+        Assert.Contains($"{Environment.MachineName}, process ", holders, StringComparison.Ordinal);
+        first.Signal(Signals.Terminate);
+        Assert.Equal(7, (await Run(cancel, "lock", "/job", "--hold", "1", "--", "sh", "-c", "exit 7")).Code);
+    }
+
+    [Theory(Timeout = 300_000)]
+    [InlineData("lock /job --timeout soon -- echo ran", "soon is not allowed")]
+    [InlineData("lock /job --timout 0 -- echo ran", "'--timout' is not an option")]
+    [InlineData("elect /job echo --once ran", "the program and its arguments after it")]
+    [InlineData("register orders http://0.0.0.0:1 -- echo ran", "is a wildcard address")]
+    [InlineData("register a/b http://127.0.0.1:1 -- echo ran", "it contains a slash")]
+    public async Task A_mistake_in_the_command_line_starts_no_program(string line, string message)
+    {
+        var words = line.Split(' ');
+        var (code, output, errors) = await QuorateProcess.Run(
+            TestContext.Current.CancellationToken, [words[0], "--server", _server.Endpoint, .. words[1..]]);
+        Assert.Equal((125, ""), (code, output));
+        Assert.Contains(message, errors, StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task The_timeout_also_ends_the_wait_for_a_server()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await _server.Kill();
+        Assert.Equal(125, (await Run(cancel, "lock", "/job", "--timeout", "0", "--wait", "1", "--", "true")).Code);
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task With_once_a_program_that_has_lost_its_turn_ends_with_all_its_process_groups_and_does_not_run_again()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var network = new CuttableConnection(_server.Port);
+        using var first = new CommandProcess(
+            "lock", "/job", "--once", "--session-timeout", "4", "--server", $"127.0.0.1:{network.Port}",
+            "--", "timeout", "600", "setsid", "--wait", "sh", "-c", $"trap '' TERM; {Program}", _ledger);
+        var token = await Writes(cancel);
+        using var second = Start("lock");
+        network.Cut();
+        await NextWrites(token, cancel);
+        Assert.Equal(125, await first.Exit(cancel));
+        Assert.Contains("will not be restarted", first.Output, StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task A_lost_turn_is_reported_also_after_a_signal_that_the_program_has_survived()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var network = new CuttableConnection(_server.Port);
+        using var first = Start("lock", $"127.0.0.1:{network.Port}", $"trap 'trap exit TERM; echo survived' TERM; {Program}");
+        await Writes(cancel);
+        first.Signal(Signals.Terminate);
+        while (!first.Output.Contains("survived", StringComparison.Ordinal))
+            await Task.Delay(20, cancel);
+        network.Cut();
+        Assert.Equal(125, await first.Exit(cancel));
+    }
+
+    [Theory(Timeout = 300_000)]
+    [InlineData("elect", Signals.Stop)]
+    [InlineData("lock", Signals.Stop)]
+    [InlineData("lock", Signals.Kill)]
+    public async Task The_program_ends_in_time_if_quorate_is_stopped_or_killed(string command, int signal)
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var first = Start(command);
+        var token = await Writes(cancel);
+        using var second = Start(command);
+        first.Signal(signal);
+        await NextWrites(token, cancel);
+        if (signal != Signals.Stop)
+            return;
+        first.Signal(Signals.Continue);
+        while (!first.Output.Contains("waiting for its next turn", StringComparison.Ordinal))
+            await Task.Delay(20, cancel);
+        token = Tokens()[^1];
+        second.Signal(Signals.Terminate);
+        await NextWrites(token, cancel);   // the first one runs again
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task The_program_ends_if_its_guard_is_killed()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var first = Start("lock");
+        var token = await Writes(cancel);
+        using var second = Start("lock");
+        Signals.Send(first.Guard, Signals.Kill);
+        Assert.Equal(128 + Signals.Kill, await first.Exit(cancel));
+        await NextWrites(token, cancel);
+    }
+
+    /// <summary>As with pkill -9 -f quorate. The process that writes is a child of the program.</summary>
+    [Fact(Timeout = 120_000)]
+    public async Task The_program_and_its_children_end_if_quorate_and_its_guard_are_killed_together()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var command = Start("lock", program: "sleep 600 & echo $! >> \"$0\"; wait");
+        var child = await Writes(cancel);
+        command.Signal(Signals.Stop);   // so that it cannot react to the end of the guard
+        Signals.Send(command.Guard, Signals.Kill);
+        command.Signal(Signals.Kill);
+        await Ends(child, cancel);
+    }
+
+    /// <summary>The guard is stopped as well in the second case. Then quorate itself has to end the program.</summary>
+    [Theory(Timeout = 300_000)]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_program_ends_in_time_if_the_network_is_cut(bool isGuardStopped)
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var network = new CuttableConnection(_server.Port);
+        using var first = Start("elect", $"127.0.0.1:{network.Port}");
+        var token = await Writes(cancel);
+        using var second = Start("elect");
+        if (isGuardStopped)
+            Signals.Send(first.Guard, Signals.Stop);
+        network.Cut();
+        await NextWrites(token, cancel);
+        token = Tokens()[^1];
+        network.Heal();
+        second.Signal(Signals.Terminate);
+        await NextWrites(token, cancel);   // the first one runs again
+    }
+
+    /// <summary>SIGTERM comes before the end of the lease. So a program that obeys at once ends while the lease is valid.</summary>
+    [Fact(Timeout = 300_000)]
+    public async Task A_program_that_ends_at_once_on_SIGTERM_runs_again()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var network = new CuttableConnection(_server.Port);
+        using var first = Start("elect", $"127.0.0.1:{network.Port}", Sleeper);
+        var program = await Writes(cancel);
+        network.Cut();
+        await Ends(program, cancel);
+        network.Heal();
+        for (var exit = first.Exit(cancel); Tokens().Length < 2; await Task.Delay(20, cancel))
+            Assert.False(exit.IsCompleted, "quorate has ended");
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task The_program_ends_in_time_if_its_member_is_isolated()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var trio = Trio.OnAnyLinks();
+        await trio.Start(cancel);
+        var leader = await trio.Leader(cancel);
+        using var first = Start("lock", leader.Endpoint);
+        var token = await Writes(cancel);
+        using var second = Start("lock", string.Join(',', trio.Others(leader).Select(static member => member.Endpoint)));
+        trio.Cut(leader, trio.Others(leader));
+        await NextWrites(token, cancel);
+    }
+
+    /// <summary>Starts a job without a terminal. At one, a killed guard can make Linux hang up the group of a stopped holder.</summary>
+    private CommandProcess Start(string command, string? server = null, string program = Program) => new(Tools.StartOf(
+        "setsid", Tools.CommandLine(
+            QuorateProcess.CommandFile(),
+            command, "/job", "--session-timeout", "4", "--server", server ?? _server.Endpoint, "--", "sh", "-c", program, _ledger)));
+
+    private Task<(int Code, string Output, string Errors)> Run(CancellationToken cancel, params string[] arguments) =>
+        QuorateProcess.Run(cancel, [arguments[0], "--server", _server.Endpoint, .. arguments[1..]]);
+
+    /// <summary>Waits until a program writes, and returns its token.</summary>
+    private async Task<long> Writes(CancellationToken cancel)
+    {
+        while (Tokens().Length == 0)
+            await Task.Delay(20, cancel);
+        return Tokens()[^1];
+    }
+
+    /// <summary>Waits until another program writes, and checks that the ledger has the tokens in order: one program at a time.</summary>
+    private async Task NextWrites(long former, CancellationToken cancel)
+    {
+        while (Tokens().Count(token => token > former) < 5)
+            await Task.Delay(20, cancel);
+        Assert.Equal(Tokens().Order(), Tokens());
+    }
+
+    private static async Task Ends(long process, CancellationToken cancel)
+    {
+        try
+        {
+            // An orphan stays a zombie in a container whose first process does not wait for it.
+            while (!File.ReadAllText($"/proc/{process}/stat").Contains(") Z ", StringComparison.Ordinal))
+                await Task.Delay(20, cancel);
+        }
+        catch (IOException)
+        {
+            // The process is gone.
+        }
+    }
+
+    private long[] Tokens() =>
+        [.. File.ReadAllText(_ledger).Split('\n')[..^1].Select(static line => long.Parse(line, CultureInfo.InvariantCulture))];
+}

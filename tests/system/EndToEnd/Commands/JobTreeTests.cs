@@ -1,0 +1,294 @@
+namespace Quorate.Tests.EndToEnd.Commands;
+
+/// <summary>quorate lock ends all descendants of its program, and the session after them.</summary>
+/// <remarks>The sessions last 60 s, so a lock that is free earlier has not expired.</remarks>
+[Slow]
+public sealed class JobTreeTests(JobShell shell) : IClassFixture<JobShell>
+{
+    /// <summary>Descendants that ignore SIGTERM, each in another process group than quorate. One is an orphan.</summary>
+    private const string Tree = """
+        program leaf 'trap "" TERM; echo $$ >>pids; exec sleep 600'; touch pids
+        program tree 'timeout 600 ./leaf & (setsid ./leaf &); bash -c "set -m; ./leaf & wait" & wait'
+        set -m; $LOCK ./tree 2>/dev/null & set +m; holder=$!; disown
+        until [ $(wc -l <pids) = 3 ]; do sleep 0.05; done
+
+        """;
+
+    /// <summary>Prints the states of the descendants as the next holder sees them. It gives up before the session can expire.</summary>
+    private const string Next = """
+
+        export -f state; $QUORATE lock $JOB --timeout 35 --session-timeout 60 -- bash -c 'echo $(for p in $(<pids); do state $p; done)'
+        """;
+
+    [Theory]
+    [InlineData("kill -TERM $holder", true)]
+    [InlineData("kill -KILL -- -$holder", true)]
+    [InlineData("pkill -KILL -P $holder -x 'quorate|dotnet'; kill -KILL $holder", false)]
+    [InlineData("kill -KILL $(guard_of $holder)", false)]
+    public async Task The_session_is_closed_after_the_whole_tree_has_ended(string end, bool mayUseCgroup)
+    {
+        if (!mayUseCgroup && Environment.IsPrivilegedProcess)
+            await JobShell.NeedNamespaces();
+        var script = (mayUseCgroup ? "" : JobShell.WithoutCgroup) + Tree + end + Next;
+        Assert.Equal("ended ended ended", await shell.Run(script, options: "--kill-after 0.2"));
+    }
+
+    [Theory]
+    [InlineData("kill -STOP $holder; kill -KILL $guard $holder")]
+    [InlineData("kill -STOP $guard; kill -KILL -- -$holder $guard")]
+    [InlineData("kill -STOP -- -$holder; kill -KILL $guard")]
+    public async Task Without_a_cgroup_the_tree_ends_if_the_guard_is_killed_and_quorate_cannot_act(string end)
+    {
+        if (Environment.IsPrivilegedProcess)
+            await JobShell.NeedNamespaces();
+        Assert.Equal("ended", await shell.Run(JobShell.WithoutCgroup + Tree + $"""
+            guard=$(guard_of $holder); {end}
+            for p in $(<pids); do until_ended $p; done; kill -KILL -- -$holder 2>/dev/null; echo ended
+            """));
+    }
+
+    [Fact]
+    public async Task Without_a_cgroup_a_program_whose_first_thread_has_ended_is_killed_after_quorate_and_its_guard()
+    {
+        Tools.NeedKazoo();
+        if (Environment.IsPrivilegedProcess)
+            await JobShell.NeedNamespaces();
+        Assert.Equal("ended", await shell.Run(JobShell.WithoutCgroup + $"""
+            program threads.py 'import ctypes, os, threading, time; threading.Thread(target=time.sleep, args=[600]).start()
+            print(os.getpid(), os.getppid(), flush=True); ctypes.CDLL(None).pthread_exit(0)'
+            $LOCK {Tools.PythonWithKazoo} threads.py >up & holder=$!; disown; read p guard <up; until_ended $p
+            kill -STOP $holder; kill -KILL $guard $holder
+            while grep -qs '^State:.[^Z]' /proc/$p/task/*/status; do sleep 0.05; done; echo ended
+            """));
+    }
+
+    /// <summary>quorate adopts the orphans of an older child. When it has reaped two later ones, it has seen the bystander.</summary>
+    [Fact]
+    public async Task An_orphan_from_outside_the_tree_is_reaped_or_outlives_a_killed_guard() =>
+        Assert.Equal("137 ended runs", await shell.Run("""
+            program older 'read x <go; (sleep 600 >/dev/null 2>&1 & echo $! >bystander)
+                for i in 1 2; do p=$(sleep 0.1 >/dev/null & echo $!); while [ -e /proc/$p ]; do sleep 0.05; done; done; echo >up'
+            (sh older & exec $LOCK sh -c 'echo $$ $PPID >pids; echo >go; exec sleep 600') & read <up; read p guard <pids
+            kill -KILL $guard; wait $!; echo $? $(state $p) $(state $(<bystander)); kill $(<bystander)
+            """));
+
+    [Fact]
+    public async Task Without_a_cgroup_a_process_that_keeps_changing_its_id_is_killed()
+    {
+        if (Environment.IsPrivilegedProcess)
+            await JobShell.NeedNamespaces();
+        Assert.Equal("0", await shell.Run(JobShell.WithoutCgroup + """
+            program hop 'trap "" TERM; [ $1 -lt 20000 ] || { echo survived; exit; }; sh hop $(($1 + 1)) &'
+            $LOCK sh hop 0; echo $?
+            """, options: "--kill-after 0.1"));
+    }
+
+    /// <summary>The limit falls once the program runs. It does not bind root. The pool would end idle threads at once.</summary>
+    [Theory]
+    [InlineData("kill -USR1 $holder; wait $holder; echo $?", "7")]
+    [InlineData("kill -STOP $holder; kill -KILL $guard $holder; wait 2>/dev/null; until_ended $p; echo ended", "ended")]
+    public async Task A_job_is_supervised_when_no_process_or_thread_can_start(string end, string expected)
+    {
+        await JobShell.NeedNamespaces();
+        var output = await shell.Run($$"""
+            chmod 755 .; user="setpriv --reuid 65534 env DOTNET_TieredCompilation=0 DOTNET_ThreadPool_ThreadTimeoutMs=1"
+            $user $QUORATE --version >/dev/null 2>&1 || { echo none; exit; }
+            $user $LOCK bash -c 'trap "exit 7" USR1; echo $$ >up; while :; do read -t 0.05 <>go; done' & holder=$!; read p <up
+            guard=$(guard_of $holder); for each in $holder $guard $(pgrep -P $guard); do $user prlimit --pid $each --nproc=1; done
+            exec 2>/dev/null; {{end}}
+            """);
+        Assert.SkipWhen(output == "none", "requires a build that other users can run");
+        Assert.Equal(expected, output);
+    }
+
+    [Fact]
+    public async Task A_caller_with_two_user_ids_passes_both_on()
+    {
+        await JobShell.NeedNamespaces();
+        var output = await shell.Run("""
+            chmod 755 .; setpriv --euid 65534 $QUORATE --version >/dev/null 2>&1 || { echo none; exit; }
+            setpriv --euid 65534 $LOCK grep Uid /proc/self/status | cut -f2,3
+            """);
+        Assert.SkipWhen(output == "none", "requires a build that other users can run");
+        Assert.Equal("0\t65534", output);
+    }
+
+    [Fact]
+    public async Task The_guard_takes_precedence_over_a_program_that_keeps_the_priority_of_its_caller()
+    {
+        var output = await shell.Run("""
+            [ "$(nice -n -40 nice 2>/dev/null)" = -20 ] || { echo none; exit; }
+            program priorities 'until [ $(cut -d" " -f19 /proc/$PPID/stat) = -20 ]; do sleep 0.05; done; nice'
+            [ $($LOCK ./priorities) = $(nice) ] && echo kept
+            """);
+        Assert.SkipWhen(output == "none", "requires the right to raise a priority");
+        Assert.Equal("kept", output);
+    }
+
+    [Fact]
+    public async Task The_caller_gets_the_terminal_back_from_a_killed_program() => Assert.Equal("yes", await shell.Run("""
+        program job 'set -m; sh -c "kill -KILL $$ \$\$"; :'; program user '$LOCK bash job; head -1 /dev/tty >got 2>&1; echo >go'
+        { echo yes; read <go; } | terminal 'bash user'; cat got
+        """));
+
+    [Fact]
+    public async Task The_place_of_a_killed_contender_is_given_up() => Assert.Equal("1", await shell.Run("""
+        $LOCK sh -c 'echo >up; read x <go' & read <up
+        $LOCK true & waiter=$!; disown
+        until [ $($QUORATE ls $JOB | wc -l) = 2 ] && guard=$(guard_of $waiter 2>/dev/null) && [ "$guard" ]; do sleep 0.1; done
+        kill -KILL $waiter; until_ended $guard; $QUORATE ls $JOB | wc -l; echo >go; wait
+        """));
+
+    /// <summary>Root without CAP_KILL cannot signal a process of another user, as a user cannot signal what sudo has started.</summary>
+    [Fact]
+    public async Task A_tree_that_survives_is_reported_and_keeps_the_session_open()
+    {
+        await JobShell.NeedNamespaces();
+        Assert.Equal("124\n0", await shell.Run(JobShell.WithoutCgroup + """
+            setpriv --bounding-set -kill $LOCK setpriv --reuid 65534 sh -c 'echo $$; exec sleep 600' >up 2>errors & holder=$!; disown
+            read survivor <up; guard=$(guard_of $holder); kill -KILL $holder
+            until grep -q "STILL RUNNING.*($survivor)" errors; do sleep 0.05; done
+            $QUORATE lock $JOB --timeout 0 -- true; echo $?
+            kill -KILL $survivor; until_ended $guard; $QUORATE lock $JOB --timeout 0 -- true; echo $?
+            """, options: "--kill-after 0"));
+    }
+
+    [Fact]
+    public async Task A_cgroup_ends_the_processes_of_other_users_and_is_removed()
+    {
+        await JobShell.NeedNamespaces();
+        var output = await shell.Run("""
+            own=$(findmnt -nt cgroup2 -o TARGET | head -1)$(sed -n 's/^0:://p' /proc/self/cgroup)
+            mkdir $own/test$$ 2>/dev/null && ls $own/test$$ >files && rmdir $own/test$$ && grep -q cgroup.kill files || { echo none; exit; }
+            setpriv --bounding-set -kill $LOCK setpriv --reuid 65534 sh -c 'echo $$ $QUORATE_JOB; exec sleep 600' >up & read p job <up
+            grep -cx $p $own/quorate-job-$job/cgroup.procs; kill $!; wait $!; echo $?; [ -e $own/quorate-job-$job ] || echo removed
+            """, options: "--kill-after 0");
+        Assert.SkipWhen(output == "none", "requires a cgroup v2 that can be changed");
+        Assert.Equal("1\n137\nremoved", output);
+    }
+
+    /// <summary>A test cannot give controllers to cgroup v2. So a plain folder has the limits, and the real list of processes.</summary>
+    [Fact]
+    public async Task No_cgroup_hides_a_limit_of_memory_or_processors_from_the_program()
+    {
+        await JobShell.NeedNamespaces();
+        var output = await shell.Run("""
+            cat >limited <<'END'
+            own=$(sed -n 's/^0:://p' /proc/self/cgroup); mkdir -p real
+            mount -t cgroup2 none real && mount -t tmpfs none /sys/fs/cgroup || exit
+            mkdir -p /sys/fs/cgroup$own; ln -s $PWD/real$own/cgroup.procs /sys/fs/cgroup$own; cd /sys/fs/cgroup$own
+            echo max >memory.max; echo max 100000 >cpu.max; echo $2 $3 >$1; $LOCK ls | grep -c quorate-job
+            END
+            for limit in 'pids.max 100' 'memory.max 536870912' 'cpu.max 50000 100000'; do unshare --mount sh limited $limit; done
+            """);
+        Assert.SkipWhen(output.Contains("mount:", StringComparison.Ordinal), "requires cgroup v2");
+        Assert.Equal("1\n0\n0", output);
+    }
+
+    /// <summary>A plain folder has the limit, and a link in it leads to a real cgroup.</summary>
+    [Fact]
+    public async Task Under_a_limit_a_process_of_another_user_enters_the_cgroup_to_be_killed()
+    {
+        await JobShell.NeedNamespaces();
+        var output = await shell.Run("""
+            cat >limited <<'END'
+            own=$(sed -n 's/^0:://p' /proc/self/cgroup); mkdir real; real=$PWD/real$own; plain=/sys/fs/cgroup$own
+            mount -t cgroup2 none real && mkdir $real/test$$ && ls $real/test$$ >files && rmdir $real/test$$ &&
+                grep -q cgroup.kill files && mount -t tmpfs none /sys/fs/cgroup || { echo none; exit; }
+            mkdir -p $plain; ln -s $real/cgroup.procs $plain; echo 536870912 >$plain/memory.max
+            setpriv --bounding-set -kill $LOCK setpriv --reuid 65534 sh -c 'echo $$ $QUORATE_JOB; exec sleep 600' >up & read p job <up
+            grep -c quorate-job /proc/$p/cgroup; mkdir $real/quorate-job-$job; ln -s $real/quorate-job-$job $plain
+            kill $!; wait $!; echo $?; rmdir $real/quorate-job-$job
+            END
+            unshare --mount sh limited
+            """, options: "--kill-after 0");
+        Assert.SkipWhen(output.EndsWith("none", StringComparison.Ordinal), "requires a cgroup v2 that can be changed");
+        Assert.Equal("0\n137", output);
+    }
+
+    [Theory]
+    [InlineData("($LOCK sh -c 'sleep 600 & exit 3'; echo $? >up) & exec sleep 600")]
+    [InlineData("exec $LOCK sh -c 'sleep 600 & echo 3 >up'")]
+    public async Task Orphans_do_not_keep_the_lock_whatever_the_first_process_of_a_container_is(string first)
+    {
+        await JobShell.NeedNamespaces();
+        Assert.Equal("3\nfree", await shell.Run($"""
+            cat >first <<'END'
+            {first}
+            END
+            unshare --pid --fork --mount-proc --kill-child sh first & disown; cat up
+            $QUORATE lock $JOB --timeout 35 -- echo free; kill -KILL $! 2>/dev/null
+            """));
+    }
+
+    /// <summary>The program notes each signal. Those to the group reach it by themselves, unless it has left the group.</summary>
+    /// <remarks>The pauses outlast the times of <c>SignalCopies</c> within which the guard would take a signal for a copy.</remarks>
+    [Theory]
+    [InlineData("")]
+    [InlineData("setsid")]
+    public async Task Each_signal_reaches_the_program_once(string wrapper) => Assert.Equal(
+        "INT HUP INT QUIT USR2 TERM TERM USR2 PWR 40 0", await shell.Run($$"""
+        program job 'for s in HUP INT QUIT USR2 TERM PWR 40; do trap "echo $s >>got" $s; done; echo >up
+            until [ -e end ]; do sleep 0.02; done'
+        touch got; set -m; $LOCK {{wrapper}} ./job 2>/dev/null & set +m; holder=$!; read <up
+        send() { kill -$1 -- $2; until [ $(wc -l <got) -ge $3 ]; do sleep 0.02; done; }
+        send INT -$holder 1; send HUP $holder 2; sleep 0.2; send INT $holder 3; send QUIT $holder 4; send USR2 -$holder 5
+        send TERM $holder 6; send TERM -$holder 7
+        sleep 0.6; send USR2 "$(pgrep -P $holder)" 8; send PWR $holder 9; send 40 $holder 10
+        touch end; wait $holder; code=$?; echo $(<got) $code
+        """));
+
+    /// <summary>SIGUSR1 shows that the guard is past the start, and SIGCONT that it has sent what it sends to the rest.</summary>
+    [Theory]
+    [InlineData("$LOCK")]
+    [InlineData("$QUORATE register s http://127.0.0.1:1 --kill-after 60 --")]
+    public async Task The_child_of_a_script_that_dies_of_a_SIGTERM_to_the_group_gets_no_second_one(string command) =>
+        Assert.Equal("TERM", await shell.Run($$"""
+            program child 'trap "echo TERM >>got" TERM; trap "end=1" CONT; echo >up; until [ "$end" ]; do sleep 0.02; done'
+            program script 'trap "until [ -s got ]; do sleep 0.02; done; exit" TERM; trap "echo >go" USR1
+                sh child & while :; do wait; done'
+            set -m; {{command}} sh script 2>/dev/null & set +m; read <up
+            kill -USR1 $!; read <go; kill -TERM -- -$!; wait $!; cat got
+            """, options: "--kill-after 60"));
+
+    /// <summary>The guard reports the first failure and quorate the second, each before the session is closed.</summary>
+    [Fact]
+    public async Task A_standard_error_that_nobody_reads_does_not_hold_up_the_end() => Assert.Equal("127\n125", await shell.Run("""
+        mkfifo full; exec 7<>full; dd if=/dev/zero of=full oflag=nonblock bs=4096 2>/dev/null
+        $LOCK no-such-program 2>&7; echo $?
+        $LOCK sh -c 'echo $QUORATE_LEASE >up; exec sleep 600' 2>&7 & read lease <up
+        $QUORATE delete $lease >/dev/null; wait $!; echo $?
+        """, options: "--once"));
+
+    [Fact]
+    public async Task A_file_that_is_refused_before_the_command_starts_gives_the_exit_code_of_quorate()
+    {
+        Assert.SkipUnless(Environment.IsPrivilegedProcess, "requires root");
+        Assert.Equal("125\n1", await shell.Run("""
+            mkdir -m 1777 open; ln -s /etc/passwd open/ca; chown -h 65534 open/ca
+            $LOCK true 2>errors; echo $?; grep -c 'is a link to .*, owned by another user' errors
+            """, options: "--tls-ca open/ca"));
+    }
+
+    /// <summary>quorate survives SIGPIPE. Without the companion, each later signal to the group would arrive twice.</summary>
+    [Fact]
+    public async Task The_companion_outlives_a_signal_to_the_group_that_is_not_passed_on() => Assert.Equal("runs", await shell.Run("""
+        set -m; $LOCK sh -c 'trap "" PIPE; trap "echo >up" USR1; echo >up; while :; do sleep 0.05; done' 2>/dev/null & set +m; read <up
+        companion=$(pgrep -g $! -x job-signals); kill -PIPE -- -$!; kill -USR1 $!; read <up; state $companion; kill $!; wait
+        """));
+
+    /// <summary>The program is in a cgroup below that one, so the signal has to be passed on.</summary>
+    [Fact]
+    public async Task A_signal_to_all_processes_in_the_cgroup_of_quorate_reaches_the_program()
+    {
+        await JobShell.NeedNamespaces();
+        var output = await shell.Run("""
+            own=$(findmnt -nt cgroup2 -o TARGET | head -1)$(sed -n 's/^0:://p' /proc/self/cgroup)/test$$
+            mkdir $own 2>/dev/null && [ -e $own/cgroup.procs ] || { echo none; exit; }
+            (echo 0 >$own/cgroup.procs; exec $LOCK sh -c 'echo >up; exec sleep 600') & read <up
+            kill $(sort -rn $own/cgroup.procs); wait $!; echo $?; rmdir $own
+            """);
+        Assert.SkipWhen(output == "none", "requires a cgroup v2 that can be changed");
+        Assert.Equal("143", output);
+    }
+}

@@ -1,0 +1,147 @@
+namespace Quorate.Tests.EndToEnd.Commands;
+
+/// <summary>A command on znodes that is refused changes nothing, and one that stops halfway says what it has changed.</summary>
+[Slow]
+public sealed class RefusedCommandTests : IAsyncLifetime
+{
+    /// <summary>More znodes than quorate delete puts into one transaction.</summary>
+    private const int Many = 600;
+
+    private readonly QuorateProcess _server = new(new Dictionary<string, string>(ServerSettings.LongSessions)
+    {
+        ["quorate.maxPathLevels"] = "8",
+    });
+
+    private ZooClient _client = null!;
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public ValueTask InitializeAsync() => Start();
+
+    public async ValueTask DisposeAsync()
+    {
+        await _client.DisposeAsync();
+        await _server.DisposeAsync();
+    }
+
+    [Theory(Timeout = 300_000)]
+    [InlineData("delete -r /top/app --version 7", null, "/top/app is not at the expected version")]
+    [InlineData("delete -r /top/app", "/top", "/top/app is not permitted")]
+    [InlineData("delete -r /top/app", "/top/app", "is not permitted")]
+    [InlineData("delete -r /top/app", "/top/app/other", "/top/app/other/child is not permitted")]
+    [InlineData("delete -r /zookeeper", null, "/zookeeper was rejected")]
+    [InlineData("delete -r /zookeeper/quota", null, "/zookeeper/quota was rejected")]
+    [InlineData("delete -r /", null, "The root cannot be deleted")]
+    public async Task A_refused_recursive_delete_deletes_nothing(string line, string? readOnly, string reason)
+    {
+        await _client.EnsureExistsAsync("/top/app/other/child", TestContext.Current.CancellationToken);
+        await CreateChildren("/top/app/deep/er", Many);
+        await CreateChildren("/zookeeper/quota/many", Many);
+        if (readOnly is not null)
+            Assert.Equal(0, (await Run($"acl {readOnly} world:anyone:r")).Code);
+        await AssertRefused(line, reason);
+    }
+
+    [Theory(Timeout = 300_000)]
+    [InlineData("create -p /new/parent/znode --acl digest:nobody:r", "access control list")]
+    [InlineData("create -p /new/parent/", "not a valid path")]
+    [InlineData("create -p /new/two/three/4/5/6/7/8/9", "would exceed")]
+    [InlineData("quota /a/b/c/d/e/f --count 1", "would exceed")]
+    public async Task A_refused_create_leaves_no_ancestors(string line, string reason)
+    {
+        await _client.EnsureExistsAsync("/a/b/c/d/e/f", TestContext.Current.CancellationToken);
+        await AssertRefused(line, reason);
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task A_large_subtree_with_the_right_version_and_long_names_is_deleted()
+    {
+        await CreateChildren("/app/short", Many);
+        await CreateChildren($"/app/{new string('x', 3000)}", Many);
+        Assert.Equal((0, $"Deleted {(2 * Many) + 3} znodes.\n", ""), await Run("delete -r /app --version 0"));
+        Assert.Null(await _client.ExistsAsync("/app", TestContext.Current.CancellationToken));
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task A_directory_that_is_too_long_to_list_is_deleted_with_progress()
+    {
+        await _client.DisposeAsync();
+        await _server.Kill();
+        _server.Configure("quorate.maxListBytes", "20000");
+        await Start();
+        await CreateChildren("/app/leak", 10_600);
+        await Assert.ThrowsAnyAsync<ZooException>(async () => await _client.GetChildrenAsync("/app/leak", Cancel));
+
+        var (code, output, errors) = await Run("delete -r /app");
+        Assert.Matches(@"^Deleted 10\d{3} of 10602 znodes\.\n$", errors);
+        Assert.Equal((0, "Deleted 10602 znodes.\n"), (code, output));
+        Assert.Null(await _client.ExistsAsync("/app", TestContext.Current.CancellationToken));
+    }
+
+    /// <summary>Long paths make the first transaction short, so that only the second exceeds the limit of the server.</summary>
+    [Fact(Timeout = 300_000)]
+    public async Task A_delete_that_stops_halfway_says_how_many_znodes_it_has_deleted()
+    {
+        await _client.DisposeAsync();
+        await _server.Kill();
+        _server.Configure("quorate.maxMultiOperations", "300");
+        await Start();
+        await _client.EnsureExistsAsync("/app", TestContext.Current.CancellationToken);
+        await CreateChildren("/app", Many);
+        await CreateChildren($"/app/{new string('x', 3000)}", 100);
+
+        var before = await AllZnodes();
+        var (code, _, errors) = await Run("delete -r /app");
+        var deleted = before.Count - (await AllZnodes()).Count;
+        Assert.InRange(deleted, 2, 100);
+        Assert.EndsWith($"Before it stopped, the command deleted {deleted} znodes in /app.\n", errors, StringComparison.Ordinal);
+        Assert.Equal(2, code);
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task An_ACL_that_shuts_its_author_out_is_reported_as_set()
+    {
+        await _client.EnsureExistsAsync("/a", TestContext.Current.CancellationToken);
+        Assert.Equal((0, "ip:192.0.2.1:r\n", ""), await Run("acl /a ip:192.0.2.1:r"));
+    }
+
+    private async ValueTask Start()
+    {
+        await _server.Start(Cancel);
+        _client = await ZooClient.ConnectAsync(
+            new ZooClientOptions { ConnectionString = _server.Endpoint, SessionTimeout = TimeSpan.FromMinutes(1) }, Cancel);
+    }
+
+    private async Task AssertRefused(string line, string reason)
+    {
+        var before = await AllZnodes();
+        var (code, _, errors) = await Run(line);
+        Assert.Equal(before, await AllZnodes());
+        Assert.Contains(reason, errors, StringComparison.Ordinal);
+        Assert.Equal(1, code);
+    }
+
+    private async Task CreateChildren(string parent, int count)
+    {
+        await _client.EnsureExistsAsync(parent, Cancel);
+        foreach (var some in Enumerable.Range(0, count).Chunk(100))
+        {
+            var transaction = _client.Transaction();
+            foreach (var number in some)
+                transaction.Create($"{parent}/{number}");
+            await transaction.CommitAsync(Cancel);
+        }
+    }
+
+    private async Task<List<string>> AllZnodes()
+    {
+        List<string> paths = ["/"];
+        for (var i = 0; i < paths.Count; i++)
+            foreach (var name in (await _client.GetChildrenAsync(paths[i], Cancel)).Names.Order(StringComparer.Ordinal))
+                paths.Add($"{paths[i].TrimEnd('/')}/{name}");
+        return paths;
+    }
+
+    private Task<(int Code, string Output, string Errors)> Run(string line) =>
+        QuorateProcess.Run(Cancel, [.. line.Split(' '), "--server", _server.Endpoint, "--wait", "120"]);
+}

@@ -1,0 +1,183 @@
+using System.Net;
+using System.Net.Sockets;
+
+namespace Quorate.Tests.EndToEnd.Commands;
+
+/// <summary>quorate register lists a program while it serves. The test listens in the program's place.</summary>
+[Slow]
+public sealed class RegisterTests(JobShell shell) : IClassFixture<JobShell>, IAsyncLifetime
+{
+    private readonly string _service = $"s{Guid.NewGuid():N}";
+    private readonly int _port = ServerProcess.FreePort();
+    private readonly TempFolder _folder = new();
+    private ZooClient _client = null!;
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public async ValueTask InitializeAsync()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "requires signals and /proc");
+        _client = await ZooClient.ConnectAsync(
+            new ZooClientOptions { ConnectionString = shell.Endpoint, SessionTimeout = TimeSpan.FromSeconds(60) }, Cancel);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _folder.Dispose();
+        await _client.DisposeAsync();
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task An_instance_is_listed_while_its_port_accepts_and_removed_before_its_program_gets_SIGTERM()
+    {
+        using var command = Start(
+            "trap 'echo stopping' TERM; echo started; until [ -e \"$0\" ]; do sleep 0.05; done; exit 4",
+            "--drain", "0.1", "--weight", "3", "--zone", "west");
+        await Until(() => command.Output.Contains("started", StringComparison.Ordinal));
+        Assert.Null(await Entry());
+        using var listener = Listen();
+        await Listed($$"""{"endpoint":"http://127.0.0.1:{{_port}}","weight":3,"zone":"west"}""");
+        listener.Stop();
+        await Listed("notReady");
+        command.Signal(Signals.Terminate);
+        await Until(() => command.Output.Contains("stopping", StringComparison.Ordinal));
+        Assert.Null(await Entry());
+        _folder.Write("end", "");
+        Assert.Equal(4, await command.Exit(TestContext.Current.CancellationToken));
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task The_check_decides_whether_the_instance_is_ready_and_a_crash_removes_it()
+    {
+        using var page = new HttpListener { Prefixes = { $"http://127.0.0.1:{_port}/" } };
+        page.Start();
+        using var command = Start("until [ -e \"$0\" ]; do sleep 0.05; done; kill -9 $$", "--check", $"http://127.0.0.1:{_port}/health");
+        await Answer(503);
+        await Answer(503);
+        Assert.Null(await Entry());
+        foreach (var (status, isReady) in ((int, bool)[])[(200, true), (500, false), (204, true)])
+            while (await Entry() is not { } entry || entry.Contains("notReady", StringComparison.Ordinal) == isReady)
+                await Answer(status);
+        _folder.Write("end", "");
+        Assert.Equal(128 + Signals.Kill, await command.Exit(TestContext.Current.CancellationToken));
+        Assert.Null(await Entry());
+
+        async Task Answer(int status)
+        {
+            var context = await page.GetContextAsync().WaitAsync(Cancel);
+            Assert.Equal("/health", context.Request.RawUrl);
+            context.Response.StatusCode = status;
+            context.Response.Close();
+        }
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task The_identity_is_used_and_a_killed_quorate_takes_its_program_and_its_instance_along()
+    {
+        await _client.AddAuthAsync("digest", "app:secret"u8.ToArray(), Cancel);
+        while (await _client.ExistsAsync($"/services/{_service}", Cancel) is null)
+            try
+            {
+                await _client.CreateAsync($"/services/{_service}", default, acl: AclRule.Creator, cancellationToken: Cancel);
+            }
+            catch (NoNodeException)   // another test may have made it as a container, which the servers remove at any time
+            {
+                await _client.CreateAsync("/services", default, cancellationToken: Cancel);
+            }
+        using var listener = Listen();
+        using var stranger = Start("exec sleep 600");
+        Assert.Equal(125, await stranger.Exit(TestContext.Current.CancellationToken));
+        using var command = Start("trap 'echo stopping; exit' TERM; echo started; sleep 600 & wait", "--auth", "digest:app:secret");
+        await Listed("endpoint");
+        await Until(() => command.Output.Contains("started", StringComparison.Ordinal));
+        command.Signal(Signals.Kill);
+        await command.Exit(TestContext.Current.CancellationToken);   // also until the guard and the program have closed the output
+        Assert.Contains("stopping", command.Output, StringComparison.Ordinal);
+        await _client.SyncAsync(Cancel);
+        Assert.Null(await Entry());
+    }
+
+    [Theory(Timeout = 300_000)]
+    [InlineData("kill -STOP $!; kill -TERM -- -$!; listed; listed; kill -CONT $!")]   // a signal that reaches the program wins the race
+    [InlineData("kill -KILL -- -$!")]
+    [InlineData("kill -KILL $!")]
+    public async Task An_instance_is_removed_before_SIGTERM_also_if_quorate_is_killed_or_its_group_is_signalled(string stop)
+    {
+        using var listener = Listen();
+        var output = await shell.Run($$"""
+            listed() { $QUORATE ls /services/{{_service}} 2>/dev/null | grep -c .; }; export -f listed
+            set -m; $QUORATE register {{_service}} http://127.0.0.1:{{_port}} --session-timeout 60 --drain 0.1 -- \
+                bash -c 'trap "listed >go; exit" TERM; echo >up; sleep 600 & wait' & read <up
+            until [ $(listed) = 1 ]; do sleep 0.1; done; {{stop}}; echo "listed $(cat go)"
+            """).WaitAsync(TestContext.Current.CancellationToken);
+        Assert.Contains("listed 0", output, StringComparison.Ordinal);
+    }
+
+    /// <summary>A script starts its background commands so, and Node.js takes SIGINT all the same.</summary>
+    [Fact]
+    public async Task A_signal_to_the_group_reaches_the_program_also_if_the_caller_ignores_it() => Assert.Equal("7", await shell.Run($$"""
+        set -m; env --ignore-signal=INT $QUORATE register {{_service}} http://127.0.0.1:{{_port}} -- \
+            env --default-signal=INT sh -c 'trap "exit 7" INT; echo >up; while :; do sleep 0.05; done' 2>/dev/null & set +m; read <up
+        kill -INT -- -$!; wait $!; echo $?
+        """));
+
+    /// <summary>The program is a script that waits for its child, so Ctrl-C has to reach both.</summary>
+    [Fact(Timeout = 300_000)]
+    public async Task In_a_terminal_the_program_reads_obeys_Ctrl_Z_and_gets_Ctrl_C_after_its_removal()
+    {
+        using var listener = Listen();
+        Assert.Equal("yes\nState:\tT\nlisted 0, drained 1", await shell.Run($$"""
+            listed() { $QUORATE ls /services/{{_service}} 2>/dev/null | grep -c .; }; export -f listed
+            program note 'drained=$(($(date +%s%N) - $(cat sent) >= 1000000000)); echo listed $(listed), drained $drained >>got'
+            program job 'trap "bash note; exit" INT; head -1 >got; echo $$ >up; while :; do sleep 0.05; done'
+            program user 'set -m; $QUORATE register {{_service}} http://127.0.0.1:{{_port}} --session-timeout 60 --drain 1 -- \
+                bash -c "bash job; exit"; read <go; fg'
+            mkfifo end
+            {
+                echo yes; read job <up; until [ $(listed) = 1 ]; do sleep 0.1; done
+                printf '\32'; until_halted $job >>got; echo >go; while grep -q '^State:.T' /proc/$job/status; do sleep 0.05; done
+                date +%s%N >sent; printf '\3'; read <end
+            } | { terminal 'bash user'; echo >end; }; cat got
+            """).WaitAsync(TestContext.Current.CancellationToken));
+    }
+
+    private static async Task Until(Func<bool> holds)
+    {
+        while (!holds())
+            await Task.Delay(20, Cancel);
+    }
+
+    private CommandProcess Start(string program, params string[] options) => new(
+    [
+        "register", _service, $"http://127.0.0.1:{_port}", "--server", shell.Endpoint, "--session-timeout", "60", .. options,
+        "--", "sh", "-c", program, _folder["end"],
+    ]);
+
+    private TcpListener Listen()
+    {
+        var listener = new TcpListener(IPAddress.Loopback, _port);
+        listener.Start();
+        return listener;
+    }
+
+    private async Task Listed(string part)
+    {
+        while (await Entry() is not { } entry || !entry.Contains(part, StringComparison.Ordinal))
+            await Task.Delay(20, Cancel);
+    }
+
+    /// <summary>Returns the data of the instance; null if it is not listed.</summary>
+    private async Task<string?> Entry()
+    {
+        try
+        {
+            return (await _client.GetChildrenAsync($"/services/{_service}", Cancel)).Names is [var id]
+                ? System.Text.Encoding.UTF8.GetString((await _client.GetDataAsync($"/services/{_service}/{id}", Cancel)).Data!)
+                : null;
+        }
+        catch (NoNodeException)
+        {
+            return null;
+        }
+    }
+}

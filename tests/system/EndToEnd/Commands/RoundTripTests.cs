@@ -1,0 +1,135 @@
+using System.Security.Cryptography;
+using Quorate.Tests.EndToEnd.Processes;
+using Quorate.Tests.Import;
+
+namespace Quorate.Tests.EndToEnd.Commands;
+
+/// <summary>A running ensemble of the real ZooKeeper is taken over, and given back.</summary>
+[Slow]
+public class RoundTripTests
+{
+    private const int Ephemeral = 1;
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Sessions_and_writes_survive_a_takeover_and_the_way_back()
+    {
+        Tools.NeedZooKeeper();
+        await using var trio = Trio.OfZooKeeper();
+        foreach (var member in trio.Members)
+        {
+            member.Configure("admin.enableServer", "false");
+            member.Configure("preAllocSize", "1024");
+            member.Configure("quorate.probationUntil", "2200-01-01");
+            member.Configure("jute.maxbuffer", "1500000");
+            member.Variables["JAVA_TOOL_OPTIONS"] = "-Djute.maxbuffer=2000000";
+            member.Variables["JDK_JAVA_OPTIONS"] = "@options";
+            File.WriteAllText(Path.Combine(member.Folder, "options"), "# of the JVM\n-Dznode.container.checkIntervalMs=70000\n");
+        }
+        Renumber(trio, from: 1, to: 0);
+        await trio.Start(Cancel);
+        var rejected = await QuorateProcess.Run(Cancel, "import", "--dry-run", trio.Members[0].Config);
+        Assert.Contains("renumber that member", rejected.Output, StringComparison.Ordinal);
+        Renumber(trio, from: 0, to: 4);
+
+        // The first falls behind, the second has the newest history, and the ZooKeeper of the third is not stopped.
+        var first = await trio.Leader(Cancel);
+        var (second, third) = (trio.Others(first)[0], trio.Others(first)[1]);
+        using var old = new RawSession(second.Port, 120_000);
+        List<string> written = [old.Create("/of-zookeeper", Ephemeral), old.Create("/a")];
+
+        var (code, output, _) = await QuorateProcess.Run(Cancel, "import", "--dry-run", second.Config);
+        Assert.Equal(1, code);
+        Assert.Contains("jute.maxbuffer=2000000", output, StringComparison.Ordinal);
+        Assert.Contains("checkIntervalMs=70000", output, StringComparison.Ordinal);
+        using (var killed = new CommandProcess("import", "--follow", second.Config))
+            await Prints(trio, killed, "Following");
+        using var behind = new CommandProcess("import", "--follow", first.Config);
+        using var newest = new CommandProcess("import", "--follow", second.Config);
+        await Prints(trio, behind, "Following");
+        await Prints(trio, newest, "Following");
+
+        // The end of a ZooKeeper server is no reason to take over, and a minority that has taken over does not serve.
+        await first.Kill();
+        await trio.Leader(Cancel, second, third);
+        await trio.Serves(second, Cancel);
+        written.Add(Resume(second, old, "/b"));
+        Assert.Null(await first.Word("srvr", Cancel));
+        await Run("import", "--take-over", first.Config);
+        await Prints(trio, behind, "Took over");
+        await Run("import", "--take-over", second.Config);
+        written.Add(Resume(second, old, "/c"));
+        Assert.Null(await first.Mode(Cancel));
+
+        var files = Files(first);
+        await second.Kill();
+        await trio.Serves(first, Cancel);
+        await trio.Serves(second, Cancel);
+        written.Add(Resume(first, old, "/d"));
+        using var young = new RawSession(second.Port, 120_000);
+        written.Add(young.Create("/of-quorate", Ephemeral));
+        (_, output, _) = await QuorateProcess.Run(Cancel, "status", second.Config);
+        Assert.Contains("passwords 2 sessions", output, StringComparison.Ordinal);
+        Assert.Equal(files, Files(first));
+        await trio.Until(async () => await third.Mode(Cancel) is null, "the last ZooKeeper has no majority", Cancel);
+        first.Launch();
+        Assert.NotEqual(0, await first.Ended(Cancel));
+        await third.Kill();
+
+        var export = Path.Combine(first.Folder, "export");
+        Assert.DoesNotContain("Warning", await Run("export", first.Data, "--to", export, "--stop-writes"), StringComparison.Ordinal);
+        Assert.Contains("writes-stopped", (await QuorateProcess.Run(Cancel, "status", first.Config)).Output, StringComparison.Ordinal);
+        foreach (var (member, server) in new[] { (first, behind), (second, newest) })
+        {
+            server.Signal(Signals.Terminate);
+            Assert.Equal(0, await server.Exit(Cancel));
+            var folder = Path.Combine(member.Data, "version-2");
+            Directory.Delete(folder, recursive: true);
+            var snapshot = Assert.Single(Directory.GetFiles(Path.Combine(export, "version-2")));
+            File.Copy(snapshot, Path.Combine(Directory.CreateDirectory(folder).FullName, Path.GetFileName(snapshot)));
+            member.Launch();
+        }
+        await trio.Serves(first, Cancel);
+        await trio.Serves(second, Cancel);
+        written.AddRange(Resume(first, old, "/e"), Resume(second, young, "/f"));
+        using (var reader = new RawSession(second.Port, 120_000))
+            Assert.All(written, path => Assert.Single(reader.Tree(path)));
+
+        // Quorate's folder now lacks writes.
+        await first.Kill();
+        Assert.Contains("ZooKeeper ran on", (await QuorateProcess.Run(Cancel, "serve", first.Config)).Errors, StringComparison.Ordinal);
+    }
+
+    /// <summary>Changes the id of the first member in the files, as the guide says for server.0.</summary>
+    private static void Renumber(Trio trio, int from, int to)
+    {
+        foreach (var config in trio.Members.SelectMany(static member => Directory.GetFiles(member.Folder, "zoo.cfg*")))
+            File.WriteAllText(config, File.ReadAllText(config).Replace($"server.{from}=", $"server.{to}=", StringComparison.Ordinal));
+        File.WriteAllText(Path.Combine(trio.Members[0].Data, "myid"), $"{to}");
+    }
+
+    /// <summary>Continues a session at a member, and creates a znode.</summary>
+    private static string Resume(ServerProcess member, RawSession session, string path)
+    {
+        using var resumed = new RawSession(member.Port, 120_000, session.Id, session.Password);
+        Assert.Equal(session.Id, resumed.Id);
+        return resumed.Create(path);
+    }
+
+    private static async Task<string> Run(params string[] arguments)
+    {
+        var (code, output, errors) = await QuorateProcess.Run(Cancel, arguments);
+        Assert.True(code == 0, output + errors);
+        return output;
+    }
+
+    private static Task Prints(Trio trio, CommandProcess command, string text) =>
+        trio.Until(() => command.Output.Contains(text, StringComparison.Ordinal), $"a follower prints \"{text}\"", Cancel);
+
+    private static string[] Files(ServerProcess member) =>
+    [
+        .. Directory.GetFiles(Path.Combine(member.Data, "version-2")).Order(StringComparer.Ordinal)
+            .Select(static file => $"{file} {Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(file)))}"),
+    ];
+}

@@ -1,0 +1,236 @@
+using Quorate.Tests.EndToEnd.Processes;
+
+namespace Quorate.Tests.EndToEnd.FaultRuns;
+
+/// <summary>The source of faults. After each fault, the ensemble must recover before the next fault begins.</summary>
+internal sealed class FaultInjector(FaultyEnsemble ensemble, FaultOptions options, RecordedHistory history, CancellationToken cancel)
+{
+    private const int DiskFailed = 2;
+
+    private readonly Random _random = new(options.Seed);
+
+    /// <summary>The number of faults so far.</summary>
+    public int Count { get; private set; }
+
+    /// <summary>Injects faults in random order until the time is over, and each kind at least once.</summary>
+    public async Task Run()
+    {
+        FaultKind[] kinds = [.. options.Faults ?? Enum.GetValues<FaultKind>().Where(IsPossible)];
+        Assert.True(
+            kinds.All(IsPossible),
+            $"This machine does not permit {string.Join(", ", kinds.Where(kind => !IsPossible(kind)))}. Run as root, or use --faults.");
+        var end = history.Now + options.Duration;
+        for (var round = 0; round < kinds.Length || history.Now < end; round++)
+        {
+            if (round % kinds.Length == 0)
+                _random.Shuffle(kinds);
+            await Task.Delay(_random.Next(200, 1000), cancel);
+            var leader = await ensemble.Leader(cancel);
+            var (kind, second) = (kinds[round % kinds.Length], kinds[_random.Next(kinds.Length)]);
+            // These kinds touch neither processes nor disks, so they can accompany any other kind.
+            var overlaps = second != kind && second is FaultKind.CutLinks or FaultKind.SlowLinks or FaultKind.Overload;
+            await Task.WhenAll(Inject(kind, leader), overlaps ? Inject(second, leader) : Task.CompletedTask);
+            await ensemble.Recover(cancel);
+        }
+    }
+
+    private bool IsPossible(FaultKind kind) => kind switch
+    {
+        FaultKind.CutLinks or FaultKind.SlowLinks => ensemble.Links is not null,
+        FaultKind.FullDisk or FaultKind.FailingDisk or FaultKind.HangingDisk or FaultKind.SlowDisk or FaultKind.PowerLoss =>
+            ensemble.Members.TrueForAll(member => member.Disk is not null),
+        _ => true,
+    };
+
+    private async Task Inject(FaultKind kind, FaultyMember? leader)
+    {
+        var victims = ChooseVictims(kind, leader);
+        // Most faults outlast an election. Some also outlast sessions.
+        var duration = TimeSpan.FromMilliseconds(_random.Next(4) == 0 ? _random.Next(4000, 8000) : _random.Next(300, 3000));
+        Count++;
+        history.Note($"{kind}: members {string.Join(' ', victims.Select(member => member == leader ? $"{member.Id}*" : $"{member.Id}"))}");
+        await (kind switch
+        {
+            FaultKind.CutLinks => CutLinks(victims, duration),
+            FaultKind.SlowLinks => SlowLinks(victims, duration),
+            FaultKind.RollingRestart => RollingRestart(victims),
+            _ => Task.WhenAll(victims.Select(member => kind switch
+            {
+                FaultKind.Kill => Kill(member, duration),
+                FaultKind.Pause => Pause(member, duration),
+                FaultKind.FullDisk => FillDisk(member),
+                FaultKind.FailingDisk => FailDisk(member, duration),
+                FaultKind.HangingDisk => HangDisk(member, duration),
+                FaultKind.SlowDisk => SlowDisk(member, duration),
+                FaultKind.PowerLoss => LosePower(member, stall: duration / 4),
+                FaultKind.Reconfig => Replace(member, duration),
+                _ => Task.WhenAll(Enumerable.Range(0, 8).Select(_ => Flood(member, writes: 1000, bytes: 100))),
+            })),
+        });
+        history.Note($"{kind} ends");
+    }
+
+    /// <summary>Chooses a minority in most cases. In at least half of the cases, the leader is among the victims.</summary>
+    private FaultyMember[] ChooseVictims(FaultKind kind, FaultyMember? leader)
+    {
+        var members = ensemble.Members.ToArray();
+        _random.Shuffle(members);
+        var first = _random.Next(2) == 0 ? leader : null;
+        var count = kind switch
+        {
+            FaultKind.RollingRestart => members.Length,
+            FaultKind.PowerLoss when _random.Next(2) == 0 => members.Length,
+            FaultKind.Kill or FaultKind.Pause or FaultKind.FailingDisk or FaultKind.SlowDisk when _random.Next(3) == 0 =>
+                1 + _random.Next(members.Length),
+            _ => 1 + _random.Next((members.Length - 1) / 2),
+        };
+        return [.. members.OrderBy(member => member != first).Take(count)];
+    }
+
+    private async Task Kill(FaultyMember member, TimeSpan duration)
+    {
+        await End(member);
+        await Task.Delay(duration, cancel);
+    }
+
+    private async Task Pause(FaultyMember member, TimeSpan duration)
+    {
+        member.Server.Signal(Signals.Stop);
+        await Task.Delay(duration, cancel);
+        member.Server.Signal(Signals.Continue);
+    }
+
+    private async Task CutLinks(FaultyMember[] victims, TimeSpan duration)
+    {
+        // In a partial partition, a member still reaches both sides.
+        var others = ensemble.Members.Except(victims).Skip(_random.Next(3) == 0 ? 1 : 0);
+        var links = Between(victims, others);
+        links.ForEach(link => ensemble.Links!.Cut(link.From, link.To));
+        await Task.Delay(duration, cancel);
+        links.ForEach(link => ensemble.Links!.Heal(link.From, link.To));
+    }
+
+    private async Task SlowLinks(FaultyMember[] victims, TimeSpan duration)
+    {
+        var others = ensemble.Members.Except(victims);
+        var links = _random.Next(2) == 0 ? Between(victims, others) : Between(others, victims);
+        var rate = _random.Next(8, 65);
+        links.ForEach(link => ensemble.Links!.Throttle(link.From, link.To, rate));
+        await Task.Delay(duration, cancel);
+        links.ForEach(link => ensemble.Links!.Unthrottle(link.From, link.To));
+    }
+
+    private static List<(int From, int To)> Between(IEnumerable<FaultyMember> senders, IEnumerable<FaultyMember> receivers) =>
+        [.. from sender in senders from receiver in receivers select (sender.Index, receiver.Index)];
+
+    private async Task FillDisk(FaultyMember member)
+    {
+        await member.Disk!.Fill();
+        await Flood(member, writes: 90, bytes: 100_000);   // more than the segments that the member has allocated
+        await Task.Delay(500, cancel);
+        await End(member, hasDiskErrors: true);
+        member.Disk.Empty();
+    }
+
+    private async Task FailDisk(FaultyMember member, TimeSpan duration)
+    {
+        member.Disk!.FailWrites();
+        await Task.Delay(duration, cancel);
+        await End(member, hasDiskErrors: true);
+        member.Disk.Heal();
+        await member.Disk.Reboot();
+    }
+
+    private async Task HangDisk(FaultyMember member, TimeSpan duration)
+    {
+        member.Disk!.Hang();
+        await Task.Delay(duration, cancel);
+        member.Disk.EndHang();
+    }
+
+    private async Task SlowDisk(FaultyMember member, TimeSpan duration)
+    {
+        for (var end = history.Now + duration; history.Now < end;)
+            await HangDisk(member, TimeSpan.FromMilliseconds(150));
+    }
+
+    /// <summary>
+    /// Loses the page cache and the writes on their way to the device. The device stalls first. Otherwise a server that replies just before
+    /// its flush would almost never lose a write.
+    /// </summary>
+    private async Task LosePower(FaultyMember member, TimeSpan stall)
+    {
+        member.Disk!.Hang();
+        await Task.Delay(stall, cancel);
+        var ending = End(member);   // a killed process ends only when the device has answered
+        member.Disk.FailWrites();
+        member.Disk.EndHang();
+        await ending;
+        await member.Disk.LosePower();
+        member.Disk.Heal();
+        await member.Disk.Reboot();
+    }
+
+    private async Task RollingRestart(FaultyMember[] members)
+    {
+        foreach (var member in members)
+        {
+            var code = await member.Terminate(cancel);
+            Assert.True(code == 0 || options.IsZooKeeper, $"The process of {member} ended with {code} after SIGTERM. See its log.");
+            await ensemble.Recover(cancel);
+        }
+    }
+
+    private async Task Replace(FaultyMember member, TimeSpan duration)
+    {
+        await Reconfigure(member, joins: false);
+        await Task.Delay(duration, cancel);
+        await End(member);
+        await member.Reset();
+        member.Start();
+        await Reconfigure(member, joins: true);
+    }
+
+    private Task Reconfigure(FaultyMember member, bool joins) => Attempts.Until($"{member} {(joins ? "joins" : "leaves")}", async token =>
+    {
+        await using var client = await ensemble.Connect(only: null, FaultyEnsemble.LongSession, token);
+        await client.SyncAsync(token);
+        var config = await client.GetConfigAsync(token);
+        if (config.Servers.Any(server => server.Id == member.Id) == joins)
+            return;
+        // The version keeps an attempt without a reply from taking effect after a later change.
+        EnsembleChange change = joins ? new() { Joining = [new(member.Id, member.Address)] } : new() { Leaving = [member.Id] };
+        await client.ReconfigAsync(change with { Version = config.Version }, token);
+    }, cancel);
+
+    /// <summary>Sends writes on a new connection, without waiting for replies in between.</summary>
+    private Task<Exception?> Flood(FaultyMember member, int writes, int bytes) => Attempts.Try(async token =>
+    {
+        using var client = await RawClient.Connect(member.Server, FaultyEnsemble.LongSession, token);
+        await client.Create("/flood", [], 0, token);
+        var write = new JuteBytes().Text("/flood").Buffer(new byte[bytes]).Int(-1);
+        var sending = Repeat(() => client.Post((int)OpCode.SetData, write, token));
+        // The replies are awaited first: when the member ends, a send can stay blocked until this side closes the connection.
+        await Repeat(() => client.Reply(token));
+        await sending;
+        await client.Close(token);
+
+        async Task Repeat(Func<Task> step)
+        {
+            for (var i = 0; i < writes; i++)
+                await step();
+        }
+    }, cancel);
+
+    /// <summary>Kills a member. It may have ended by itself only because of errors of its disk.</summary>
+    private Task End(FaultyMember member, bool hasDiskErrors = false)
+    {
+        if (member.ExitCode is { } code)
+        {
+            history.Note($"{member} has ended with {code}");
+            Assert.True(
+                hasDiskErrors && (code == DiskFailed || options.IsZooKeeper), $"The process of {member} ended with {code}. See its log.");
+        }
+        return member.Kill();
+    }
+}

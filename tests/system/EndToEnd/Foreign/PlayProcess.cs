@@ -1,0 +1,44 @@
+using System.Diagnostics;
+
+namespace Quorate.Tests.EndToEnd.Foreign;
+
+/// <summary>quorate play, and a browser with its page. Tests share both, because each takes long to start.</summary>
+public sealed class PlayProcess : IAsyncDisposable
+{
+    private Process? _process;
+    private Task<Browser>? _browser;
+
+    /// <summary>A folder that is deleted at the end.</summary>
+    internal string Folder { get; } = Directory.CreateTempSubdirectory("quorate-play").FullName;
+
+    /// <summary>Returns the browser with the loaded page. The first call starts the command, which may have to publish the page.</summary>
+    internal Task<Browser> Open(CancellationToken cancel)
+    {
+        Tools.NeedChromium();
+        return _browser ??= Start(cancel);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        if (_browser is { IsCompletedSuccessfully: true })
+            await (await _browser).DisposeAsync();
+        if (_process is not null)
+        {
+            _process.Kill(entireProcessTree: true);
+            await _process.WaitForExitAsync();
+            _process.Dispose();
+        }
+        Directory.Delete(Folder, recursive: true);
+    }
+
+    private async Task<Browser> Start(CancellationToken cancel)
+    {
+        var command = DotnetCommand.Of(Folder, Tools.Dotnet, QuorateProcess.CommandFile(), "play", "--port", "0", "--no-browser");
+        (command.RedirectStandardOutput, command.RedirectStandardError) = (true, true);
+        _process = Process.Start(command)!;
+        var errors = _process.StandardError.ReadToEndAsync(CancellationToken.None);
+        var line = await _process.StandardOutput.ReadLineAsync(cancel) ?? throw new InvalidOperationException(await errors);
+        var address = line.Split(' ').Single(static word => word.StartsWith("http://127.0.0.1:", StringComparison.Ordinal));
+        return await Browser.Open(address + "?lang=en#services@0", Path.Combine(Folder, "browser"), cancel);
+    }
+}

@@ -1,0 +1,242 @@
+using System.IO.Compression;
+using Quorate.Tests.Simulation.Stories;
+
+namespace Quorate.Tests.EndToEnd.Foreign;
+
+/// <summary>The page of quorate play in Chromium. Screenshots are left in the folder "screenshots" beside the test program.</summary>
+[Collection("builds")]
+[Slow]
+public sealed class PlayTests(PlayProcess play) : IClassFixture<PlayProcess>, IAsyncLifetime
+{
+    private const int Laptop = 1280, Phone = 375, Height = 780;
+
+    /// <summary>An expression that lists what is wrong with the layout and the texts.</summary>
+    private const string Flaws = """
+        (boxes => [
+            document.documentElement.scrollWidth > innerWidth && 'wider than the window',
+            boxes.some((a, i) => boxes.slice(0, i).some(b => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom))
+                && 'cards overlap',
+            /.*(undefined|NaN|null|\{\d).*/.exec(document.body.innerText)?.[0],
+            document.body.dataset.state === 'Failed' && document.querySelector('#sentence').innerText,
+        ].filter(Boolean))([...document.querySelectorAll('.machine, .resource')].map(card => card.getBoundingClientRect()))
+        """;
+
+    private Browser _browser = null!;
+    private bool _usesKeys;
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public async ValueTask InitializeAsync()
+    {
+        _browser = await play.Open(Cancel);
+        await Idle();
+        // In slow motion a story does not get to its next sentence between a look at the button and the click on it.
+        await Evaluate("document.querySelector('#speed').value = '0.1'");
+        await Prepare(Laptop);
+    }
+
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+
+    /// <summary>The phone is also dark, Chinese and without motion, and its registry has five members.</summary>
+    [Theory]
+    [InlineData(Laptop, false)]
+    [InlineData(Phone, true)]
+    [InlineData(Laptop, true, Explicit = true)]
+    [InlineData(Phone, false, Explicit = true)]
+    public async Task All_stories_are_played_to_their_end_with_the_digest_of_the_native_run(int width, bool usesKeys)
+    {
+        await Prepare(width);
+        await Navigate("#services@0");
+        _usesKeys = usesKeys;
+        foreach (var story in (string[])["services", "leader", "turns", "registry"])
+        {
+            if (story != "services")
+                await Follow("#next", story);
+            if (story == "registry" && width == Phone)
+                await Follow("#size", "registry5");
+            for (var presses = 0; await Evaluate("document.body.dataset.state") != "Done"; presses++)
+            {
+                Assert.InRange(presses, 0, 15);
+                if (presses == 2)
+                    await CheckScreenshot($"{story}-{width}", isDark: width == Phone);
+                await Use("#next");
+                Assert.Equal("", await Evaluate(Flaws));
+            }
+            await Use("#play");
+            StoryTests.AssertReplays(await Copy("#scenario"));
+        }
+    }
+
+    [Theory]
+    [InlineData(1366, 650)]
+    [InlineData(Phone, 667)]
+    [InlineData(Phone, Height)]
+    public async Task The_ledgers_and_their_captions_are_seen_without_scrolling(int width, int height)
+    {
+        await _browser.Emulate(width, height, isDark: false, reducesMotion: false, Cancel);
+        await Navigate("#leader@0");
+        Assert.Equal("true", await Evaluate("""
+            scrollY + document.querySelector('.group.naive').getBoundingClientRect().bottom
+                <= Math.min(innerHeight, document.querySelector('footer').getBoundingClientRect().top)
+            """));
+    }
+
+    [Fact]
+    public async Task Time_runs_backward_and_a_link_repeats_what_was_then_done_differently()
+    {
+        await Navigate("#services/0.2:kill-3@0.3");
+        Assert.Contains("Instance A, off, killed", await Names());
+        await Use("#reverse");
+        await _browser.Until("document.body.dataset.direction === '0'", Cancel);
+        Assert.Equal("0.0 s", await Text("#clock"));
+        await Use("#forward");
+        _usesKeys = true;
+        await Use("#node6");
+        await Use("#menu [value=cut-6]");
+        Assert.Equal("node6", await Evaluate("document.activeElement.id"));
+        await Evaluate("(slider => (slider.value = 71, slider.dispatchEvent(new Event('input'))))(document.querySelector('#time'))");
+        await Idle();
+        _usesKeys = false;
+        await Use("#back");
+        Assert.Equal("Instances on the caller’s list: 3", await Text("#announcement"));
+        var (link, shown, scenario) = (new Uri(await Copy("#link")).Fragment, await Text("main"), await Copy("#scenario"));
+        Assert.Equal("#services/0.1:cut-6@7", link);
+        await _browser.Until($"location.hash === '{link}'", Cancel);
+
+        await Use("#next");
+        Assert.Equal("Kill Instance B", await Text("#next"));
+        await Navigate(link);
+        Assert.Equal(shown, await Text("main"));
+        Assert.Equal(scenario, await Copy("#scenario"));
+
+        var file = Path.Combine(play.Folder, "services.scenario");
+        await File.WriteAllTextAsync(file, scenario, Cancel);
+        var (code, output, _) = await QuorateProcess.Run(Cancel, "simulate", "--replay", file);
+        Assert.Equal(0, code);
+        Assert.Matches($"digest +{scenario.Split('\n')[1][^32..]}", output);
+    }
+
+    [Theory]
+    [InlineData("#<img src=x>", "'<img src=x>' is not a story")]
+    [InlineData("#turns/0:next/0.1:next@1", "proposes no move")]
+    [InlineData("#turns@1e9", "not a time from 0 to 600 s")]
+    public async Task A_wrong_link_is_explained_as_text(string link, string message)
+    {
+        await Navigate(link);
+        Assert.Contains(message, await Text("#sentence"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Each_control_has_a_name_and_each_text_a_translation()
+    {
+        await Navigate("#registry@0");
+        var names = await Names();
+        Assert.Contains("Run backward", names);
+        Assert.DoesNotContain("", names);
+        Assert.Equal(await Keys("en"), await Keys("zh"));
+
+        Task<string> Keys(string language) => _browser.Await(
+            $"import('./texts.{language}.js').then(texts => Object.entries(texts.default)"
+                + @".map(([key, text]) => key + text.match(/\{\d\}/g)?.sort()))", Cancel);
+    }
+
+    [Fact]
+    public async Task The_exported_files_are_all_that_the_page_loads_and_at_most_4_MB_compressed()
+    {
+        var folder = Path.Combine(play.Folder, "site");
+        var (code, _, errors) = await QuorateProcess.Run(Cancel, "play", "--export", folder);
+        Assert.Equal((0, ""), (code, errors));   // a second build would announce itself
+        var loaded = await Evaluate("performance.getEntriesByType('resource').map(file => file.name.replace(location.origin, ''))");
+        Assert.Contains("/_framework/Quorate.Kernel.wasm", loaded.Split(','));
+        Assert.All(loaded.Split(','), path => Assert.True(File.Exists(folder + path), path));
+        using var compressed = new MemoryStream();
+        await ZipFile.CreateFromDirectoryAsync(folder, compressed, Cancel);
+        Assert.InRange(compressed.Length, 1, 4_000_000);
+    }
+
+    [Fact]
+    public async Task A_port_in_use_is_reported()
+    {
+        var port = await Evaluate("location.port");
+        var (code, _, errors) = await QuorateProcess.Run(Cancel, "play", "--no-browser", "--port", port);
+        Assert.Equal(1, code);
+        Assert.Matches($"Cannot listen on 127.0.0.1:{port}: .* --port", errors);
+    }
+
+    private async Task Prepare(int width)
+    {
+        await _browser.Emulate(width, Height, isDark: width == Phone, reducesMotion: width == Phone, Cancel);
+        if (await Evaluate("document.documentElement.lang") != (width == Phone ? "zh" : "en"))
+            await Use("#language");
+    }
+
+    /// <summary>Checks that the window has the user's brightness, and shows each machine's badge, not covered and in its color.</summary>
+    private async Task CheckScreenshot(string name, bool isDark)
+    {
+        await Evaluate("(document.querySelector('#play').click(), scrollTo(0, 0))");
+        await Idle();
+        var picture = await _browser.Screenshot(Cancel);
+        var folder = Directory.CreateDirectory(Path.Combine(AppContext.BaseDirectory, "screenshots"));
+        await File.WriteAllBytesAsync(Path.Combine(folder.FullName, name + ".png"), picture, Cancel);
+        Assert.Equal(isDark ? "dark" : "light", await _browser.Await($$"""
+            createImageBitmap(new Blob([Uint8Array.from(atob('{{Convert.ToBase64String(picture)}}'), c => c.charCodeAt())])).then(image => {
+                const pen = new OffscreenCanvas(image.width, image.height).getContext('2d');
+                pen.drawImage(image, 0, 0);
+                const pixel = (x, y) => pen.getImageData(x, y, 1, 1).data.slice(0, 3);
+                const unseen = [...document.querySelectorAll('.machine > .badge')].filter(badge => {
+                    const box = badge.getBoundingClientRect();
+                    return `rgb(${pixel(box.x + 2, box.y + box.height / 2).join(', ')})` !== getComputedStyle(badge).backgroundColor;
+                });
+                return [pixel(1, 1)[0] < 128 ? 'dark' : 'light', ...unseen.map(badge => badge.parentElement.ariaLabel)];
+            })
+            """, Cancel));
+    }
+
+    /// <summary>Clicks on a control, or goes to it with Tab and presses Enter. Then waits for the result.</summary>
+    private async Task Use(string selector)
+    {
+        for (var tabs = 0; _usesKeys && await Evaluate($"document.activeElement.matches('{selector}')") != "true"; tabs++)
+        {
+            Assert.True(tabs < 60, $"Tab does not reach {selector}");
+            await _browser.Press("Tab", Cancel);
+        }
+        await (_usesKeys ? _browser.Press("Enter", Cancel) : _browser.Click(selector, Cancel));
+        await Idle();
+    }
+
+    private async Task Follow(string selector, string story)
+    {
+        await Use(selector);
+        await _browser.Until($"document.body.dataset.story === '{story}'", Cancel);
+        await Idle();
+    }
+
+    private async Task<string> Copy(string button)
+    {
+        await Use(button);
+        await _browser.Until("document.querySelector('#copied').textContent !== ''", Cancel);
+        var text = await Evaluate("document.querySelector('#copy[open] textarea').value");
+        await Use("#copy button");
+        return text;
+    }
+
+    private async Task Navigate(string link)
+    {
+        await _browser.Await($$"""
+            new Promise(opened => {
+                addEventListener('hashchange', opened, { once: true });
+                history.replaceState(null, '', '#');
+                location.hash = '{{link}}';
+            })
+            """, Cancel);
+        await Idle();
+    }
+
+    private Task Idle() => _browser.Until("document.querySelector('main')?.ariaBusy === 'false'", Cancel);
+
+    private Task<string> Evaluate(string expression) => _browser.Evaluate(expression, Cancel);
+
+    private Task<string> Text(string selector) => Evaluate($"document.querySelector('{selector}').innerText");
+
+    private Task<List<string>> Names() => _browser.AccessibleNames(["button", "link", "slider", "combobox", "image"], Cancel);
+}

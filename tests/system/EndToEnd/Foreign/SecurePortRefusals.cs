@@ -1,0 +1,31 @@
+namespace Quorate.Tests.EndToEnd.Foreign;
+
+/// <summary>quorate serve with files that are not valid for TLS. The error names the file and the remedy, and no server starts.</summary>
+public sealed class SecurePortRefusals(TlsAuthority authority) : IClassFixture<TlsAuthority>
+{
+    [Theory]
+    [InlineData("server.p12", "wrong", "is wrong")]
+    [InlineData("server.p12", "", "is wrong")]
+    [InlineData("edwards.p12", TlsAuthority.Password, "Use RSA or ECDSA.")]
+    [InlineData("locked.pem", "wrong", "is wrong")]
+    [InlineData("locked.pem", "", "Set ssl.keyStore.password")]
+    [InlineData("server.crt", "", "no private key")]
+    [InlineData("missing.pem", "", "Could not find file")]
+    [InlineData("names", "", "the file is not PEM, PKCS#12")]
+    public async Task A_key_store_that_cannot_be_used(string file, string password, string part)
+    {
+        Tools.NeedOpenSsl();
+        var (code, _, errors) = await QuorateProcess.Run(TestContext.Current.CancellationToken,
+            "serve", "--dataDir", authority["data"], "--secureClientPort", "1", "--clientPort", "0",
+            "--ssl.keyStore.location", authority[file], "--ssl.keyStore.password", password, "--ssl.trustStore.location",
+            authority["authority.pem"]);
+        Assert.Equal(1, code);
+        // There are warnings before it: the password is on the command line, and every user can read the files.
+        var lines = errors.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        Assert.All(lines[..^1], static warning => Assert.Contains("  warning  ", warning, StringComparison.Ordinal));
+        var line = lines[^1];
+        Assert.StartsWith("quorate: ssl.keyStore.location=" + authority[file], line, StringComparison.Ordinal);
+        Assert.Contains(part, line, StringComparison.Ordinal);
+        Assert.False(Directory.Exists(authority["data"]));
+    }
+}

@@ -1,0 +1,307 @@
+using System.Net;
+using System.Net.Sockets;
+using Quorate.Hosts.Tcp;
+using Quorate.Kernel;
+using Quorate.Tests.Hosts.Tcp;
+
+namespace Quorate.Tests.EndToEnd.Mistakes;
+
+/// <summary>Mistakes with quorate members. The advice leads to a healthy ensemble.</summary>
+[Slow]
+public sealed class CommandMistakeTests : IAsyncLifetime
+{
+    private readonly LiteralOperator _operator = new();
+
+    public ValueTask InitializeAsync() => _operator.SetUpOrDispose();
+
+    public ValueTask DisposeAsync() => _operator.DisposeAsync();
+
+    /// <summary>It may have missed the change of an ACL.</summary>
+    [Theory]
+    [InlineData("false", HttpStatusCode.ServiceUnavailable), InlineData("true", HttpStatusCode.OK)]
+    public async Task A_member_without_a_majority_shows_znodes_only_if_it_serves_reads(string readOnlyMode, HttpStatusCode expected)
+    {
+        var port = ServerProcess.FreePort();
+        (_operator[1].Settings["admin.serverPort"], _operator[1].Settings["readonlymode.enabled"]) = ($"{port}", readOnlyMode);
+        await _operator[2].Stop();
+        await _operator[3].Stop();
+        await _operator[1].Start();
+        await _operator.Finds(at: 1, "no-majority");
+        using var client = new HttpClient();
+        await _operator.Until(async () =>
+        {
+            using var answer = await client.GetAsync(new Uri($"http://127.0.0.1:{port}/api/znode/"), TestContext.Current.CancellationToken);
+            return answer.StatusCode == expected;
+        });
+    }
+
+    [Fact]
+    public async Task A_new_server_is_not_added()
+    {
+        var (cancel, port) = (TestContext.Current.CancellationToken, ServerProcess.FreePort());
+        _operator[4].Settings["admin.serverPort"] = $"{port}";
+        await _operator[4].Start();
+        await _operator.Finds(at: 4, "not-a-member");
+        using var client = new HttpClient();
+        await _operator.Until(async () =>
+        {
+            using var answer = await client.GetAsync(new Uri($"http://127.0.0.1:{port}/readyz"), cancel);
+            return (await answer.Content.ReadAsStringAsync(cancel)).Contains("is not a member", StringComparison.Ordinal);
+        });
+        await _operator.Recovers(at: 4, "add");
+    }
+
+    [Theory]
+    [InlineData("add", "server.4=127.0.0.1:2888:3888", "has no client port")]
+    [InlineData("add", "server.4=0.0.0.0:2888:3888;2181", "uses a wildcard address")]
+    [InlineData("replace", "4", "is not a member")]
+    public async Task A_new_server_is_named_wrongly(string verb, string argument, string reason)
+    {
+        await _operator[4].Start();
+        var message = await _operator.Refused(at: 1, "members", verb, argument);
+        Assert.Contains(reason, message, StringComparison.Ordinal);
+        await _operator.Follow(at: 1, message);
+        await _operator.Recovers(at: 4, "add");
+    }
+
+    [Fact]
+    public async Task The_line_of_a_new_member_is_forgotten()
+    {
+        Assert.Empty((await _operator[1].Status()).Notes!);
+        var written = File.GetLastWriteTimeUtc(_operator[1].Config);
+        await _operator[4].Start();
+        await _operator.Recovers(at: 4, "add");
+        Assert.Equal(written, File.GetLastWriteTimeUtc(_operator[1].Config));
+        var (_, output, _) = await QuorateProcess.Run(TestContext.Current.CancellationToken, "status", _operator[1].Config);
+        Assert.Matches(@"\nnote +server-lines-differ: .* server\.4 is missing from", output);
+        Assert.Empty((await _operator[4].Status()).Notes!);
+    }
+
+    [Fact]
+    public async Task A_new_server_cannot_create_its_next_file()
+    {
+        await _operator[4].Start();
+        await _operator.Finds(at: 4, "not-a-member");
+        var pid = Path.Combine(_operator[4].Data, "quorate.pid");
+        File.Delete(pid);
+        Directory.CreateDirectory(pid);
+        await _operator.Until(async () => (await _operator[1].Queries.Examine(new(4))).IsStuck);
+        Assert.Contains("its disk is full or failing", await _operator.Refused(at: 1, "members", "add", _operator[4].Line, "--wait", "0"));
+        Assert.Equal(3, (await _operator[1].Status()).Members.Count);
+    }
+
+    [Fact]
+    public async Task A_new_server_would_admit_other_clients()
+    {
+        _operator[4].Settings["skipACL"] = "yes";
+        await _operator[4].Start();
+        await _operator.Until(async () => (await _operator[1].Queries.Examine(new(4))).OtherAccess is not null);
+        await _operator.IsNotAdded(at: 1, _operator[4].Line, "and this member disagree on skipACL");
+        Assert.Equal(3, (await _operator[1].Status()).Members.Count);
+    }
+
+    [Fact]
+    public async Task Only_the_new_server_has_no_port_without_TLS()
+    {
+        var added = _operator[4];
+        (added.PortKey, added.Settings["ssl.clientAuth"]) = ("secureClientPort", "none");
+        added.Settings["ssl.keyStore.location"] = added.Files.Write("key.pem", Certificates.SelfSignedPem(days: 100));
+        await added.Start();
+        await _operator.IsNotAdded(at: 1, $"{added.Line};1", "with TLS. Specify that port");
+        var (_, output, _) = await QuorateProcess.Run(TestContext.Current.CancellationToken,
+            "members", "add", $"{added.Line};{added.ClientPort}", "--wait", "120", "--dir", _operator[1].Config);
+        Assert.Contains($"Add {added.Line} to every member's configuration.", output);
+        Assert.Contains("secureClientPort", output);
+    }
+
+    [Fact]
+    public async Task A_new_server_is_added_under_the_id_of_a_member()
+    {
+        await _operator[4].Start();
+        var line = _operator[4].Line.Replace("server.4", "server.3", StringComparison.Ordinal);
+        Assert.Contains("use the id in its myid", await _operator.Refused(at: 1, "members", "add", line, "--wait", "0"));
+        Assert.DoesNotContain((await _operator[1].Status()).Members, member => member.PeerAddress == _operator[4].Address);
+        await _operator.Recovers(at: 4, "add");
+    }
+
+    [Fact]
+    public async Task A_change_that_is_refused_names_its_own_reason()
+    {
+        Assert.Contains("no voter would remain", await _operator.Refused(at: 1, "members", "remove", "1", "2", "3"));
+        string[] observers =
+            [.. Enumerable.Range(2, 2).Select(id => _operator[id].Line.Replace(";", ":observer;", StringComparison.Ordinal))];
+        Assert.Contains("set standaloneEnabled=false", await _operator.Refused(at: 1, ["members", "add", .. observers]));
+        var line = $"server.3={_operator[2].Address};127.0.0.1:{_operator[3].ClientPort}";
+        Assert.Contains("because each port on a host can be used only once", await _operator.Refused(at: 1, "members", "add", line));
+    }
+
+    [Fact]
+    public async Task Two_lines_have_one_id()
+    {
+        var message = await _operator.Refused(at: 1, "members", "add", _operator[2].Line, "server.2=127.0.0.1:1:2;3", "--wait", "0");
+        Assert.Contains("Server 2 appears in more than one line", message, StringComparison.Ordinal);
+        Assert.DoesNotContain((await _operator[1].Status()).Members, static member => member.PeerAddress == "127.0.0.1:1:2");
+    }
+
+    [Fact]
+    public async Task A_server_is_added_before_it_runs()
+    {
+        await _operator.Follow(at: 1, await _operator.Refused(at: 1, "members", "add", _operator[4].Line, "--wait", "0"));
+        Assert.Equal(3, (await _operator[1].Status()).Members.Count);
+        await _operator.Recovers(at: 4, "start", "add");
+    }
+
+    [Fact]
+    public async Task A_stopped_observer_is_promoted()
+    {
+        var line = _operator[3].Line;
+        Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "members", "add", line.Replace(";", ":observer;"))).Code);
+        await _operator[3].Stop();
+        await _operator.Finds(at: 1, "member-unreachable", member: 3);
+        Assert.Contains("member-unreachable", await _operator.Refused(at: 1, "members", "add", line, "--wait", "0"));
+    }
+
+    [Fact]
+    public async Task A_server_that_stands_still_is_added()
+    {
+        using var silent = new TcpListener(IPAddress.Loopback, 0);
+        silent.Start();
+        await _operator.IsNotAdded(at: 1, $"server.4={silent.LocalEndpoint}:2;3", "it is not responding");
+    }
+
+    [Fact]
+    public async Task A_server_that_has_connected_is_added_with_a_wrong_port()
+    {
+        await _operator[4].Start();
+        await _operator.Finds(at: 4, "not-a-member");
+        var message = await _operator.Refused(at: 1, "members", "add", "server.4=127.0.0.1:1:2;3", "--wait", "0");
+        Assert.Contains("Check its server line", message, StringComparison.Ordinal);
+        // A server with only its own line gives the same refusal, and its own status finds no problem.
+        Assert.Contains("start it with an empty data directory and server lines for all members", message, StringComparison.Ordinal);
+        await _operator.Recovers(at: 4, "add");
+    }
+
+    [Theory]
+    [InlineData("members --dir d list", "--dir is an option for list"), InlineData("--dir=d status", "--dir is an option for status")]
+    [InlineData("upgrade --json status", "--json is an option for status"), InlineData("--server s ls /", "--server is an option for ls")]
+    public async Task An_option_comes_before_its_command(string line, string words)
+    {
+        var (code, _, errors) = await QuorateProcess.Run(TestContext.Current.CancellationToken, line.Split(' '));
+        Assert.Equal((1, $"quorate: {words}. Put it after the command name."), (code, errors.TrimEnd()));
+    }
+
+    [Fact]
+    public async Task A_server_with_another_secret_is_added()
+    {
+        _operator[4].Settings[MemberMachine.SecretKey] = "the-secret-of-another-ensemble";
+        await _operator[4].Start();
+        await _operator.IsNotAdded(at: 1, _operator[4].Line, "different values of quorate.peerSecret. Give all members the same secret");
+        await _operator.Recovers(at: 4, "same secret", "add");
+    }
+
+    [Fact]
+    public async Task An_observer_with_another_secret_is_added()
+    {
+        _operator[4].Settings[MemberMachine.SecretKey] = "the-secret-of-another-ensemble";
+        await _operator[4].Start();
+        await _operator.IsNotAdded(
+            at: 1, $"server.4={_operator[4].Address}:observer;127.0.0.1:{_operator[4].ClientPort}", "the same secret");
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task A_new_server_is_added_with_the_id_of_a_working_member(int at)
+    {
+        var clone = _operator[4];
+        clone.MyId = "3";
+        clone.Lines = [1, 2, 3];
+        await clone.Start();
+        await _operator.Finds(at: 4, "handshake-failed", quoting: "myid");
+        await _operator.IsNotAdded(at, $"server.3={clone.Address};127.0.0.1:{clone.ClientPort}", "another server with the same id");
+        await clone.Stop();
+        await _operator.Recovers(at: 1);
+    }
+
+    [Fact]
+    public async Task A_member_with_a_new_disk_is_added_and_not_replaced()
+    {
+        await _operator[3].Empty();
+        await _operator[3].Start();
+        await _operator.Finds(at: 1, "other-disk", member: 3);
+        await _operator.IsNotAdded(at: 1, _operator[3].Line, "quorate members replace 3");
+        await _operator.Recovers(at: 1, "replace");
+    }
+
+    [Fact]
+    public async Task A_backup_is_restored_for_one_member_that_has_lost_its_disk()
+    {
+        var (cancel, backup) = (TestContext.Current.CancellationToken, _operator[3].Files["backup"]);
+        Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "snapshot", "--to", backup)).Code);
+        await _operator[3].Empty();
+        Assert.Equal(0, (await QuorateProcess.Run(cancel, "restore", backup, "--to", _operator[3].Data, "--no-wait")).Code);
+        await _operator[3].Start();
+        await _operator.Recovers(at: 3, "empty", "replace");
+    }
+
+    [Fact]
+    public async Task A_member_with_a_restored_backup_is_replaced()
+    {
+        var (cancel, backup) = (TestContext.Current.CancellationToken, _operator[3].Files["backup"]);
+        Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "snapshot", "--to", backup)).Code);
+        await _operator[3].Empty();
+        Assert.Equal(0, (await QuorateProcess.Run(cancel, "restore", backup, "--to", _operator[3].Data, "--no-wait")).Code);
+        await _operator[3].Start();
+        await _operator.Finds(at: 1, "other-ensemble", member: 3);
+        // Such a server never copies. To accept it would only disown the former folder.
+        Assert.Contains("start it with an empty data directory", await _operator.Refused(at: 1, "members", "replace", "3"));
+        await _operator.Finds(at: 3, "cannot-join");
+        await _operator.Recovers(at: 1, "empty", "replace");
+    }
+
+    [Fact]
+    public async Task A_member_with_a_named_host_is_added_with_a_loopback_address_for_clients()
+    {
+        await _operator[4].Start();
+        var peers = _operator[4].Address.Replace("127.0.0.1", "127.1", StringComparison.Ordinal);   // counts as a name, and needs no DNS
+        var (code, output, errors) = await QuorateProcess.Run(TestContext.Current.CancellationToken,
+            "members", "add", $"server.4={peers};127.0.0.1:{_operator[4].ClientPort}", "--dir", _operator[1].Config, "--wait", "120");
+        Assert.True(code == 0, errors);
+        Assert.Contains("Clients on other machines cannot use 127.0.0.1", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_member_with_the_id_0_is_removed() =>
+        await _operator.Until(async () => (await _operator.Refused(at: 1, "members", "remove", "0"))
+            .Contains("Server 0 is not a member", StringComparison.Ordinal));
+
+    [Fact]
+    public async Task A_working_member_is_removed_or_demoted_while_another_is_down()
+    {
+        await _operator[3].Stop();
+        await _operator.Until(async () => (await _operator[1].Status()).FailuresSurvived == 0);
+        var observer = $"server.2={_operator[2].Address}:observer;{_operator[2].ClientPort}";
+        foreach (var change in (string[][])[["remove", "2"], ["add", observer]])
+            Assert.Contains(
+                "too few of the remaining voters are healthy. Fix the problems that quorate status reports first",
+                await _operator.Refused(at: 1, ["members", .. change, "--wait", "0"]), StringComparison.Ordinal);
+        await _operator.Recovers(at: 1, "start");
+    }
+
+    [Fact]
+    public async Task A_lost_majority_is_replaced_by_empty_servers()
+    {
+        await _operator[2].Empty();
+        await _operator[3].Empty();
+        await _operator[2].Start();
+        await _operator[3].Start();
+        await _operator.Finds(at: 1, "other-disk", member: 2);
+        await _operator.Finds(at: 1, "other-disk", member: 3);
+        await _operator.Finds(at: 1, "no-majority");
+        await _operator.Finds(at: 2, "cannot-join", quoting: "a different data directory");
+        foreach (var id in (int[])[1, 2])
+            Assert.DoesNotContain("members replace", string.Concat((await _operator[id].Status()).Problems), StringComparison.Ordinal);
+        await _operator.Follow(at: 1, await _operator.Refused(at: 1, "members", "replace", "2"));
+        await _operator.Recovers(at: 2, "lost majority");
+    }
+}

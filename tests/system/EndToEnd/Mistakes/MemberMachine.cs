@@ -1,0 +1,148 @@
+using System.Globalization;
+using Quorate.Hosts.Embedded;
+using Quorate.Hosts.Tcp;
+using Quorate.Tests.Hosts.Tcp;
+
+namespace Quorate.Tests.EndToEnd.Mistakes;
+
+/// <summary>The machine that is meant to run a member: its files, and its server in this process.</summary>
+internal sealed class MemberMachine : IAsyncDisposable
+{
+    public const string SecretKey = "quorate.peerSecret", Secret = "the-secret-of-all-members";
+
+    private readonly IReadOnlyList<MemberMachine> _all;
+    private readonly int _peerPort = ServerProcess.FreePort(), _electionPort = ServerProcess.FreePort();
+    private RunningServer? _running;
+
+    public MemberMachine(int id, IReadOnlyList<MemberMachine> all)
+    {
+        (Id, _all, Data) = (id, all, Files["data"]);
+        Lines = id <= 3 ? [1, 2, 3] : [1, 2, 3, id];
+        Directory.CreateDirectory(Data);
+        MyId = $"{id}";
+    }
+
+    /// <summary>The id that its member should have.</summary>
+    public int Id { get; }
+
+    public TempFolder Files { get; } = new();
+
+    public string Data { get; set; }
+
+    public int ClientPort { get; set; } = ServerProcess.FreePort();
+
+    /// <summary>Whether a key keeps its port for clients on 127.0.0.1, also if the member list has no host.</summary>
+    public bool RestrictsClients { get; set; } = true;
+
+    public string Address => $"127.0.0.1:{_peerPort}:{_electionPort}";
+
+    /// <summary>The key that alone sets its port for clients; null if its server line has the port, too.</summary>
+    public string? PortKey { get; set; }
+
+    /// <summary>The address in the lines of the other machines, if it is not its own.</summary>
+    public string? Route { get; set; }
+
+    /// <summary>The host in the line that its myid selects, in its own configuration; null for that of its address.</summary>
+    public string? OwnHost { get; set; }
+
+    public string Line => $"server.{Id}={Route ?? Address}{ClientPart}";
+
+    /// <summary>The ids of the server lines in its configuration.</summary>
+    public int[] Lines { get; set; }
+
+    public Dictionary<string, string> Settings { get; } = new() { [SecretKey] = Secret };
+
+    public string Config => Files["zoo.cfg"];
+
+    /// <summary>The text of the file myid; null if there is none.</summary>
+    public string? MyId
+    {
+        get => File.Exists(MyIdFile) ? File.ReadAllText(MyIdFile) : null;
+        set
+        {
+            if (value is null)
+                File.Delete(MyIdFile);
+            else
+                File.WriteAllText(MyIdFile, value);
+        }
+    }
+
+    /// <summary>Whether the data that its member had are gone for good.</summary>
+    public bool IsLost { get; private set; }
+
+    /// <summary>Why the last start was refused; null if it was not.</summary>
+    public string? Refusal { get; private set; }
+
+    /// <summary>Whether its status reads the configuration again, as that of the command does.</summary>
+    public bool ChecksRestart { get; set; }
+
+    public bool IsRunning => _running is not null;
+
+    public LogLines Log { get; } = new();
+
+    private string ClientPart => PortKey is null ? $";127.0.0.1:{ClientPort}" : "";
+
+    private string MyIdFile => Path.Combine(Data, "myid");
+
+    public OperatorQueries Queries => _running!.Server.Operators!;
+
+    public Task<ServerStatus> Status() => Queries.Status();
+
+    public void Reload() => _running!.Server.ReloadFiles();
+
+    /// <summary>Starts or restarts the server.</summary>
+    public async Task Start()
+    {
+        await Stop();
+        var port = PortKey ?? "clientPort";
+        File.WriteAllLines(Config, [
+            $"dataDir={PropertiesFile.Quote(Data)}",
+            $"{port}={ClientPort}", RestrictsClients ? $"{port}Address=127.0.0.1" : "", "preAllocSize=64",
+            .. Settings.Select(static setting => $"{setting.Key}={setting.Value}"), .. Lines.Select(LineOf)]);
+        try
+        {
+            Refusal = null;
+            _running = await RunningServer.Start(
+                Data, TestContext.Current.CancellationToken, _ => Read() with { ReadAgain = ChecksRestart ? Read : null }, Log);
+        }
+        catch (StartRefusedException e)
+        {
+            Refusal = e.Message;
+        }
+
+        ServerOptions Read() => new ZooConfig().AddFile(Config).Build();
+    }
+
+    public async Task Stop()
+    {
+        if (_running is { } running)
+        {
+            _running = null;
+            await running.DisposeAsync();
+        }
+    }
+
+    /// <summary>Stops the server, and removes everything but myid from its data folder.</summary>
+    public async Task Empty()
+    {
+        await Stop();
+        foreach (var file in Directory.GetFiles(Data).Where(file => file != MyIdFile))
+            File.Delete(file);
+        IsLost = true;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await Stop();
+        TestContext.Current.TestOutputHelper?.WriteLine($"machine {Id}:\n{string.Join('\n', Log.All)}");
+        Files.Dispose();
+    }
+
+    /// <summary>
+    /// With quorumListenOnAllIPs, a server with a wrong myid listens at the address of its machine. On one machine, that takes other lines.
+    /// </summary>
+    private string LineOf(int id) =>
+        id.ToString(CultureInfo.InvariantCulture) == MyId ? $"server.{id}={OwnHost ?? "127.0.0.1"}:{_peerPort}:{_electionPort}{ClientPart}"
+        : id == Id ? $"server.{id}=localhost:{_peerPort}:{_electionPort}"
+        : _all[id - 1].Line;
+}

@@ -1,0 +1,228 @@
+using Quorate.Hosts.Embedded;
+using Quorate.Tests.Hosts.Tcp;
+
+namespace Quorate.Tests.EndToEnd.Mistakes;
+
+/// <summary>Mistakes in an ensemble whose members use TLS. Each status says so until it is corrected.</summary>
+[Slow]
+public sealed class MemberTlsMistakeTests : IAsyncDisposable
+{
+    private readonly LiteralOperator _operator = new();
+
+    private IEnumerable<MemberMachine> Three => Enumerable.Range(1, 3).Select(id => _operator[id]);
+
+    public ValueTask DisposeAsync() => _operator.DisposeAsync();
+
+    [Fact]
+    public async Task With_TLS_the_founders_lose_their_disks_and_their_lines_lack_a_newer_member()
+    {
+        UseTls();
+        await _operator.SetUp();
+        await _operator[4].Start();
+        Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "members", "add", _operator[4].Line, "--wait", "120")).Code);
+        await _operator.Until(async () => await _operator[1].Status() is { Problems: [] });
+        foreach (var machine in Three)
+            await machine.Empty();
+        await _operator.StartThree();
+        await _operator.Finds(at: 1, "stranger-calls");
+    }
+
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public async Task A_server_of_the_former_ensemble_calls_only_some_members(bool usesTls)
+    {
+        if (usesTls)
+            UseTls();
+        await _operator.SetUp();
+        await _operator[4].Start();
+        Assert.Equal(0, (await LiteralOperator.Run(_operator[2], "members", "add", _operator[4].Line, "--wait", "120")).Code);
+        Assert.Equal(0, (await LiteralOperator.Run(_operator[4], "members", "remove", "1", "--wait", "120")).Code);
+        await _operator[4].Stop();
+        foreach (var machine in Three)
+            await machine.Empty();
+        await _operator.SetUp();
+        _operator[4].Lines = [2, 3, 4];
+        await _operator[4].Start();
+        await _operator.Finds(at: 1, "stranger-calls", member: 3);
+    }
+
+    [Fact]
+    public async Task With_TLS_a_member_is_called_only_by_one_whose_addition_it_has_missed()
+    {
+        UseTls();
+        await _operator.SetUp();
+        await _operator.Reconfigure(at: 3, _operator[3].Line);
+        await _operator[3].Stop();
+        await _operator[4].Start();
+        await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], "members", "add", _operator[4].Line)).Code == 0);
+        await _operator[1].Stop();
+        await _operator[2].Stop();
+        await _operator[3].Start();
+        await _operator.Finds(at: 3, "stranger-calls");
+        Assert.DoesNotContain("restore", await _operator[3].Log.Has("A majority is missing", TestContext.Current.CancellationToken));
+    }
+
+    [Fact]
+    public async Task A_new_server_has_a_certificate_of_another_authority()
+    {
+        UseTls();
+        await _operator.SetUp();
+        using var other = new Certificates();
+        _operator[4].Files.Write("key", Certificates.Pem(other.Issue("CN=member")));
+        _operator[4].Files.Write("trust", other.Authority.ExportCertificatePem());
+        await _operator[4].Start();
+        await _operator.IsNotAdded(at: 1, _operator[4].Line, "a certificate for its host from a trusted CA");
+    }
+
+    [Theory]
+    [InlineData(0, 2, 0), InlineData(1, 3, 1), InlineData(2, 0, 2), InlineData(3, 1, 3), InlineData(2, 3, 1), InlineData(1, 0, 2)]
+    public async Task A_step_to_TLS_or_back_is_skipped(int from, int to, int ofFirstMember)
+    {
+        UseTls();
+        foreach (var machine in Three)
+            SetStep(machine, from);
+        await _operator.SetUp();
+        SetStep(_operator[1], ofFirstMember);
+        await _operator[1].Start();
+        SetStep(_operator[3], to);
+        await _operator.Finds(at: 3, "restart-would-fail", quoting: "portUnification");
+        SetStep(_operator[3], from);
+        SetStep(_operator[1], from);
+        await _operator[1].Start();
+        await _operator.Recovers(at: 3);
+    }
+
+    [Fact]
+    public async Task Each_restart_on_the_way_to_TLS_and_back_passes_the_gate()
+    {
+        UseTls();
+        foreach (var machine in Three)
+            SetStep(machine, 0);
+        await _operator.SetUp();
+        foreach (var (index, step) in ((int[])[1, 2, 3, 2, 1, 0]).Index())
+        {
+            var key = index % 3 == 1 ? "sslQuorum" : "portUnification";
+            foreach (var machine in Three)
+            {
+                SetStep(machine, step);
+                await _operator.Until(async () => (await machine.Status()).Problems.All(it => !RestartRules.ForbidsRestart(it, key)));
+                await machine.Start();
+            }
+            await _operator.Recovers(at: 1);
+        }
+    }
+
+    [Theory]
+    [InlineData("ssl.quorum.enabledProtocols", "TLSv1.2", "TLSv1.3")]
+    [InlineData("ssl.quorum.ciphersuites", "TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384")]
+    public async Task The_old_value_is_removed_before_all_members_allow_the_new_one(string key, string old, string next)
+    {
+        UseTls();
+        foreach (var machine in Three)
+            machine.Settings[key] = old;
+        await _operator.SetUp();
+        (_operator[3].Settings[key], _operator[3].ChecksRestart) = ($"{old},{next}", true);
+        await _operator[3].Start();
+        await File.AppendAllLinesAsync(_operator[3].Config, [$"{key}={next}"], TestContext.Current.CancellationToken);
+        await _operator.Finds(at: 3, "restart-would-fail");
+    }
+
+    [Theory]
+    [InlineData("key", "file-not-in-use"), InlineData("other file", "restart-would-fail")]
+    public async Task Only_the_other_members_check_the_host_of_a_new_certificate(string file, string code)
+    {
+        using var issuer = new Certificates(extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) };
+        UseTls(issuer);
+        await _operator.SetUp();
+        (_operator[3].Settings["ssl.quorum.hostnameVerification"], _operator[3].ChecksRestart) = ("false", true);
+        await _operator[3].Start();
+        await _operator.Until(async () => await _operator[3].Status() is { FailuresSurvived: 1, Problems: [_] });
+        var path = _operator[3].Files.Write(file, Certificates.Pem(issuer.Issue("CN=member", "elsewhere")));
+        await File.AppendAllLinesAsync(
+            _operator[3].Config, [$"ssl.quorum.keyStore.location={path}"], TestContext.Current.CancellationToken);
+        await _operator.Until(async () => (await _operator[3].Status()).Problems.Any(it => it.Code == code
+            && it.Text.Contains("does not match the host in the member's")
+            && RestartRules.ForbidsRestart(it, "ssl.quorum.hostnameVerification")));
+    }
+
+    [Fact]
+    public async Task Each_step_away_from_an_authority_that_expires_soon_passes_the_gate()
+    {
+        using Certificates old = new(), next = new("CN=next", extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) };
+        UseTls(old);
+        await _operator.StartThree();
+        await _operator.Finds(at: 1, "certificate-expires", changing: "certificates");
+        await Step("trust", $"{old.Authority.ExportCertificatePem()}\n{next.Authority.ExportCertificatePem()}");
+        await Step("key", Certificates.Pem(next.Issue("CN=member")));
+        await Step("trust", next.Authority.ExportCertificatePem());
+        await _operator.Recovers(at: 1);
+
+        next.IssuesUntil = DateTimeOffset.UtcNow.AddMinutes(30);
+        _operator[1].Files.Write("key", Certificates.Pem(next.Issue("CN=member")));
+        await _operator.Finds(at: 1, "certificate-expires", member: 1);
+        Assert.False(await PassesGate());
+
+        async Task<bool> PassesGate() => (await LiteralOperator.Run(_operator[1], "status", "--changing", "certificates")).Code == 0;
+
+        Task Step(string file, string text)
+        {
+            foreach (var machine in Three)
+            {
+                machine.Files.Write(file, text);
+                machine.Reload();
+            }
+            return _operator.Until(PassesGate);
+        }
+    }
+
+    [Theory]
+    [InlineData("its disk is full or failing"), InlineData("and this member disagree on skipACL")]
+    public async Task With_TLS_a_new_server_shows_only_after_the_change_that_it_is_unfit(string reason)
+    {
+        UseTls();
+        await _operator.SetUp();
+        var (added, pid, isOpen) = (_operator[4], Path.Combine(_operator[4].Data, "quorate.pid"), reason.Contains("skipACL"));
+        added.Settings["skipACL"] = isOpen ? "yes" : "no";
+        await added.Start();
+        if (!isOpen)
+        {
+            File.Delete(pid);
+            Directory.CreateDirectory(pid);
+            await _operator.Finds(at: 4, "folder-unusable", quoting: pid);
+        }
+        await _operator.Until(async () =>
+            (await _operator.Refused(at: 1, "members", "add", added.Line)).Contains(reason, StringComparison.Ordinal));
+        await _operator.Until(async () => await _operator[1].Status() is { Members.Count: 3, FailuresSurvived: 1 });
+
+        if (!isOpen)
+            Directory.Delete(pid);
+        added.Settings["skipACL"] = "no";
+        await added.Start();
+        Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "members", "add", added.Line, "--wait", "120")).Code);
+        await _operator.Recovers(at: 1);
+    }
+
+    /// <summary>Configures a step of the guide "From a secret to TLS", without a restart.</summary>
+    private static void SetStep(MemberMachine machine, int step)
+    {
+        machine.ChecksRestart = true;
+        foreach (var (key, isOn) in new[] { ("sslQuorum", step >= 2), ("portUnification", step is 1 or 2) })
+            File.AppendAllLines(machine.Config, [$"{key}={machine.Settings[key] = $"{isOn}"}"]);
+    }
+
+    private void UseTls()
+    {
+        using var issuer = new Certificates(extraDays: 300) { IssuesUntil = DateTimeOffset.UtcNow.AddDays(200) };
+        UseTls(issuer);
+    }
+
+    private void UseTls(Certificates issuer)
+    {
+        foreach (var machine in Three.Append(_operator[4]))
+        {
+            machine.Settings["sslQuorum"] = "true";
+            machine.Settings["ssl.quorum.keyStore.location"] = machine.Files.Write("key", Certificates.Pem(issuer.Issue("CN=member")));
+            machine.Settings["ssl.quorum.trustStore.location"] = machine.Files.Write("trust", issuer.Authority.ExportCertificatePem());
+        }
+    }
+}

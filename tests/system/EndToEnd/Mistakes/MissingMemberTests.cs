@@ -1,0 +1,39 @@
+namespace Quorate.Tests.EndToEnd.Mistakes;
+
+/// <summary>The most common mistake. It is the one that the short run tests.</summary>
+public sealed class MissingMemberTests : IAsyncDisposable
+{
+    private readonly LiteralOperator _operator = new();
+
+    public ValueTask DisposeAsync() => _operator.DisposeAsync();
+
+    [Fact]
+    public async Task A_member_is_not_started()
+    {
+        await _operator[1].Start();
+        await _operator[2].Start();
+        await _operator.Recovers(at: 1, "start");
+    }
+
+    /// <summary>The ensemble is closed, so the answer has the ids of the members, and neither their hosts nor their ports.</summary>
+    [Fact]
+    public async Task The_probe_for_readiness_names_the_members_that_are_missing_for_a_majority()
+    {
+        var (cancel, port) = (TestContext.Current.CancellationToken, ServerProcess.FreePort());
+        for (var id = 1; id <= 3; id++)
+            _operator[id].Settings["quorate.closed"] = "true";
+        _operator[1].Settings["admin.serverPort"] = $"{port}";
+        _operator[1].Settings["admin.serverAddress"] = "127.0.0.1";
+        await _operator.StartThree();
+        await _operator.Recovers(at: 1);
+        await _operator[2].Stop();
+        await _operator[3].Stop();
+        await _operator.Finds(at: 1, "no-majority");
+
+        using var client = new HttpClient();
+        using var answer = await client.GetAsync(new Uri($"http://127.0.0.1:{port}/readyz"), cancel);
+
+        Assert.Equal(
+            "A majority is missing: member 1 of 1 2 3 is not connected to 2, 3.\n", await answer.Content.ReadAsStringAsync(cancel));
+    }
+}

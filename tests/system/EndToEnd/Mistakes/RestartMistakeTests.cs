@@ -1,0 +1,533 @@
+using System.Net;
+using System.Net.Sockets;
+using Quorate.Hosts.Tcp;
+
+namespace Quorate.Tests.EndToEnd.Mistakes;
+
+/// <summary>Mistakes at the restart of a member. The advice leads to a healthy ensemble that has its data.</summary>
+[Slow]
+public sealed class RestartMistakeTests : IAsyncLifetime
+{
+    private readonly LiteralOperator _operator = new();
+
+    public ValueTask InitializeAsync() => _operator.SetUpOrDispose();
+
+    public ValueTask DisposeAsync() => _operator.DisposeAsync();
+
+    [Fact]
+    public async Task Two_members_are_stopped()
+    {
+        await _operator[2].Stop();
+        await _operator[3].Stop();
+        await _operator.Recovers(at: 1, "start");
+    }
+
+    [Fact]
+    public async Task A_command_on_znodes_uses_the_folder_of_a_member_without_a_majority()
+    {
+        await _operator[2].Stop();
+        await _operator[3].Stop();
+        string[] session = ["--dir", _operator[1].Config, "--wait", "1"];
+        foreach (var command in (string[][])[["ls", "/", .. session], ["lock", "/turn", "--timeout", "0", .. session, "--", "true"]])
+        {
+            var (code, _, errors) = await QuorateProcess.Run(TestContext.Current.CancellationToken, command);
+            Assert.NotEqual(0, code);
+            Assert.Contains($"quorate status --dir {_operator[1].Data} to find out why", errors);
+            Assert.DoesNotContain("client ports", errors);
+            Assert.DoesNotContain(":2181", errors);
+        }
+        await _operator.Recovers(at: 1, "start");
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task A_member_has_another_secret(int at)
+    {
+        _operator[3].Settings[MemberMachine.SecretKey] = "the-secret-of-another-ensemble";
+        await _operator[3].Start();
+        await _operator.Until(async () =>
+            (await _operator[at].Status()).Problems is [var first, ..] && first.NextStep == PeerFaults.ShareSecret);
+        await _operator.Recovers(at, "same secret");
+    }
+
+    [Theory]
+    [InlineData("superblock")]
+    [InlineData("journal-*")]
+    [InlineData("quorate.lock")]
+    [InlineData("quorate.journal-id")]
+    public async Task A_file_of_a_running_member_is_moved(string name)
+    {
+        var (path, elsewhere) = (Directory.GetFiles(_operator[3].Data, name).Max(StringComparer.Ordinal)!, _operator[3].Files["moved"]);
+        File.Move(path, elsewhere);
+        await _operator.Finds(at: 1, "file-missing", member: 3);
+        File.Move(elsewhere, path);
+        await _operator.Recovers(at: 1);
+    }
+
+    /// <summary>A move to another file system and back has the same result.</summary>
+    [Theory]
+    [InlineData("superblock")]
+    [InlineData("journal-*")]
+    public async Task A_file_of_a_running_member_is_replaced_by_a_copy(string name)
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "only Linux tells the identity of a file");
+        var (path, copy) = (Directory.GetFiles(_operator[3].Data, name).Max(StringComparer.Ordinal)!, _operator[3].Files["copy"]);
+        File.Copy(path, copy);
+        File.Move(copy, path, overwrite: true);
+        await _operator.Finds(at: 1, "file-damaged", member: 3);
+        await _operator[3].Empty();
+        await _operator[3].Start();
+        await _operator.Finds(at: 1, "other-disk", member: 3);
+        Assert.Contains("server 3 itself", await _operator.Refused(at: 3, "members", "replace", "3"), StringComparison.Ordinal);
+        await _operator.Recovers(at: 1, "replace");
+    }
+
+    [Theory]
+    [InlineData("superblock"), InlineData("journal-*")]
+    public async Task A_file_of_a_running_member_is_emptied(string name)
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "needs a file that two programs can write");
+        var path = Directory.GetFiles(_operator[3].Data, name).Max(StringComparer.Ordinal)!;
+        File.Open(path, FileMode.Truncate, FileAccess.Write, FileShare.ReadWrite).Dispose();
+        await _operator.Finds(at: 1, "file-damaged", member: 3);
+        await LiteralOperator.Run(_operator[3], "create", "/later");
+        await _operator.Finds(at: 3, "file-damaged");
+    }
+
+    [Theory]
+    [InlineData("quorate.journal-id", ""), InlineData("quorate.journal-id", "another"), InlineData("quorate.journal-folder", "another\n.")]
+    public async Task The_id_of_the_journal_of_a_running_member_is_overwritten(string name, string text)
+    {
+        var record = Path.Combine(_operator[3].Data, "quorate.journal-folder");
+        File.WriteAllText(Path.Combine(_operator[3].Data, name), text);
+        await _operator.Finds(at: 1, "journal-mismatch", member: 3, quoting: $"rm {record}");
+        File.Delete(record);
+        await _operator[3].Start();
+        await _operator.Recovers(at: 1);
+    }
+
+    [Theory]
+    [InlineData("0.0.0.0", true), InlineData(null, true), InlineData("127.0.0.9", true)]
+    [InlineData("127.0.0.8", false), InlineData("localhost", false)]
+    public void A_port_moves_to_a_host_on_which_another_process_has_it(string? host, bool isTaken)
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "only Linux has further loopback addresses");
+        ListenAddress held = new("127.0.0.1", ServerProcess.FreePort(), "clientPort"), next = held with { Host = host };
+        using var own = held.Bind(backlog: 1);
+        next.TryInPlaceOf([held]);
+        using var other = (held with { Host = "127.0.0.9" }).Bind(backlog: 1);
+        Assert.Equal(isTaken, Record.Exception(() => next.TryInPlaceOf([held])) is StartRefusedException);
+    }
+
+    [Theory]
+    [InlineData(3), InlineData(4)]
+    public async Task A_machine_runs_alone_once_before_it_gets_the_lines_of_the_ensemble(int id)
+    {
+        var (machine, lines) = (_operator[id], _operator[id].Lines);
+        await machine.Empty();
+        machine.Lines = [id];
+        await machine.Start();
+        await _operator.Until(async () => (await machine.Status()).Leader == id);
+        machine.Lines = lines;
+        await machine.Start();
+        await _operator.Finds(at: id, "ensembles-mixed");
+        Assert.DoesNotContain((await machine.Status()).Problems, static problem => problem.Code is "serves-alone");
+        await machine.Empty();
+        await machine.Start();
+        await _operator.Recovers(at: id == 3 ? 1 : 4, id == 3 ? "replace" : "add");
+    }
+
+    [Fact]
+    public async Task A_snapshot_of_a_running_member_is_moved_behind_a_link()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "links need no privilege on Linux");
+        await _operator[3].Start();   // the stop writes a snapshot
+        await _operator.Recovers(at: 1);
+        var (path, elsewhere) = (Directory.GetFiles(_operator[3].Data, "snapshot-*")[0], _operator[3].Files["moved"]);
+        File.Move(path, elsewhere);
+        File.CreateSymbolicLink(path, elsewhere);
+        await _operator.Finds(at: 1, "folder-unusable", member: 3, quoting: path);
+    }
+
+    [Fact]
+    public async Task The_socket_of_a_running_member_is_deleted()
+    {
+        File.Delete(Path.Combine(_operator[3].Data, "quorate.sock"));
+        await _operator.Until(async () => (await LiteralOperator.Run(_operator[3], "status")).Code == 0);
+        await _operator.Recovers(at: 1);
+    }
+
+    /// <summary>After umount -l, the path leads to the empty mount point, or to nothing if it was below that.</summary>
+    [Fact]
+    public async Task The_folder_of_a_running_member_is_unmounted()
+    {
+        var (data, elsewhere) = (_operator[3].Data, _operator[3].Files["volume"]);
+        Directory.Move(data, elsewhere);
+        await _operator.Finds(at: 1, "folder-lost", member: 3);
+        Assert.DoesNotContain((await _operator[1].Status()).Problems, static problem => problem.Code is "disk-space-low");
+        await _operator.Until(async () => (await _operator[1].Status()).FailuresSurvived == 0);
+        Directory.CreateDirectory(data);
+        await _operator.Finds(at: 3, "folder-lost");
+        await _operator.Finds(at: 1, "folder-lost", member: 3);
+        Directory.Delete(data);
+        Directory.Move(elsewhere, data);
+        await _operator.Recovers(at: 1);
+    }
+
+    [Fact]
+    public async Task The_commands_name_a_moved_folder_and_do_not_rely_on_its_member()
+    {
+        var (data, elsewhere) = (_operator[3].Data, _operator[3].Files["moved"]);
+        Directory.Move(data, elsewhere);
+        await _operator.Until(async () => (await _operator[1].Status()).FailuresSurvived == 0);
+        await _operator.Finds(at: 3, "folder-lost");
+        var backup = await QuorateProcess.Run(TestContext.Current.CancellationToken, "snapshot", elsewhere, "--to", $"{data}.backup");
+        Assert.Contains("move it back", backup.Errors, StringComparison.Ordinal);
+        var observer = $"server.2={_operator[2].Address}:observer;{_operator[2].ClientPort}";
+        foreach (var change in (string[][])[["remove", "2"], ["add", observer]])
+            Assert.Contains("too few of the remaining voters", await _operator.Refused(at: 1, ["members", .. change, "--wait", "0"]));
+        Directory.Move(_operator[2].Data, _operator[2].Files["moved"]);
+        await _operator.Finds(at: 1, "folder-lost", member: 2);
+        await _operator.Until(async () => (await _operator[1].Status()).FailuresSurvived == 0);
+        Directory.Move(_operator[2].Files["moved"], _operator[2].Data);
+        Directory.Move(elsewhere, data);
+        await _operator.Recovers(at: 1);
+    }
+
+    /// <summary>Member 1 dials only every 2 s, so its last attempt is from before that start.</summary>
+    [Fact]
+    public async Task The_first_status_does_not_advise_to_start_a_member_that_has_started_without_its_secret()
+    {
+        await _operator[3].Stop();
+        await _operator.Finds(at: 1, "member-unreachable", member: 3);
+        _operator[3].Settings.Remove(MemberMachine.SecretKey);
+        await _operator[3].Start();
+        await _operator.Until(async () =>
+        {
+            var problems = (await _operator[1].Status()).Problems;
+            Assert.DoesNotContain(problems, static problem => problem.Code is "member-unreachable");
+            return problems.Any(static problem => problem.NextStep == PeerFaults.ShareSecret);
+        });
+    }
+
+    [Fact]
+    public async Task The_myid_of_a_running_member_is_deleted_or_changed()
+    {
+        foreach (var text in (string?[])[null, "2"])
+        {
+            _operator[3].MyId = text;
+            await _operator.Finds(at: 1, "myid-changed", member: 3, quoting: "echo 3 > ");
+            _operator[3].MyId = "3";
+            await _operator.Recovers(at: 1);
+        }
+    }
+
+    [Fact]
+    public async Task The_volume_of_a_member_is_not_mounted()
+    {
+        _operator[3].Data = Directory.CreateDirectory(_operator[3].Files["mount point"]).FullName;
+        _operator[3].MyId = "3";
+        await _operator[3].Start();
+        await _operator.Recovers(at: 1, "mount");
+    }
+
+    [Fact]
+    public async Task A_member_is_moved_to_another_address_that_only_its_own_line_has()
+    {
+        await _operator[3].Stop();
+        _operator[4].Data = _operator[3].Data;
+        _operator[4].Lines = [1, 2, 3];
+        await _operator[4].Start();
+        await _operator.Finds(at: 1, "address-unreached", member: 3, quoting: _operator[3].Address);
+        await _operator.Finds(at: 4, "address-unreached", member: 3, quoting: "1, 2");
+        await _operator[4].Stop();
+        await _operator.Recovers(at: 1, "start");
+    }
+
+    [Fact]
+    public async Task A_long_setting_hides_no_difference()
+    {
+        _operator[3].Settings["ensembleAuthName"] = new('x', 20_000);
+        _operator[3].Settings["skipACL"] = "yes";
+        await _operator[3].Start();
+        await _operator.Finds(at: 1, "settings-differ", changing: "skipACL");
+    }
+
+    /// <summary>A relay before member 1 stands for the firewall. The others have opened their links through it.</summary>
+    [Fact]
+    public async Task A_firewall_begins_to_drop_new_connections()
+    {
+        var (cancel, drops) = (TestContext.Current.CancellationToken, false);
+        using var relay = new TcpListener(IPAddress.Loopback, 0);
+        relay.Start();
+        _ = Task.Run(Relay, cancel);
+        _operator[1].Route = $"{relay.LocalEndpoint}:2";
+        _operator[3].Settings["quorate.priority"] = "1";   // the lines of the leader become the member list
+        await _operator.StartThree();
+        await _operator.Until(async () => (await _operator[3].Status()).Leader == 3);
+        await _operator.Recovers(at: 3);
+        drops = true;
+        Assert.Contains(3, (await _operator[3].Status()).Members[0].NotReachedBy!);
+        await _operator.Until(async () => (await _operator[1].Status()).Members[0].NotReachedBy is [2, 3]);
+        await _operator.Finds(at: 1, "address-unreached", member: 1, quoting: "it is not responding");
+        await _operator[2].Log.Has($"cannot be reached at its address {relay.LocalEndpoint}: it is not responding", cancel);
+        drops = false;
+        await _operator.Recovers(at: 1);
+
+        // The member connects by itself after its restart. The gate must not pass on the evidence about its former process.
+        await _operator[1].Stop();
+        drops = true;
+        await _operator[1].Start();
+        await _operator.Until(async () => await _operator[1].Status() is var status
+            && status.Members.All(static it => it is { Mode.Length: > 0, NotConnectedTo: [] }));
+        Assert.Equal([2, 3], (await _operator[1].Status()).Members[0].NotReachedBy!);
+        drops = false;
+        await _operator.Recovers(at: 1);
+
+        async Task Relay()
+        {
+            while (true)
+                _ = Pass(await relay.AcceptTcpClientAsync(cancel));
+        }
+
+        async Task Pass(TcpClient accepted)
+        {
+            using TcpClient caller = accepted, member = new();
+            if (drops)
+                await caller.GetStream().CopyToAsync(Stream.Null, cancel);
+            await member.ConnectAsync(IPEndPoint.Parse(_operator[1].Address[.._operator[1].Address.LastIndexOf(':')]), cancel);
+            var (near, far) = (caller.GetStream(), member.GetStream());
+            await Task.WhenAny(near.CopyToAsync(far, cancel), far.CopyToAsync(near, cancel));
+        }
+    }
+
+    [Fact]
+    public async Task The_volumes_of_two_members_are_not_mounted()
+    {
+        foreach (var machine in new[] { _operator[2], _operator[3] })
+        {
+            await machine.Stop();
+            machine.Data = Directory.CreateDirectory(machine.Files["mount point"]).FullName;
+            machine.MyId = $"{machine.Id}";
+        }
+        await _operator[2].Start();
+        await _operator[3].Start();
+        await _operator.Finds(at: 1, "other-disk", member: 2);
+        await _operator.Finds(at: 1, "other-disk", member: 3);
+        await _operator.Finds(at: 1, "no-majority");
+        await _operator.Recovers(at: 1, "mount");
+    }
+
+    [Fact]
+    public async Task A_volume_that_was_replaced_is_mounted_again()
+    {
+        await _operator[3].Stop();
+        var (present, former) = (_operator[3].Data, _operator[3].Files["former"]);
+        Directory.Move(present, former);
+        Directory.CreateDirectory(present);
+        _operator[3].MyId = "3";
+        await _operator[3].Empty();
+        await _operator[3].Start();
+        await _operator.Recovers(at: 1, "replace");
+
+        _operator[3].Data = former;
+        await _operator[3].Start();
+        await _operator.Until(async () => await _operator[3].Status() is { Leader: null, Self.Mode: "" } status
+            && status.Members.Any(static member => member is { Mode: "leader", IsConnected: true }));
+        await _operator.Recovers(at: 3, "replace", "mount");
+    }
+
+    [Fact]
+    public async Task The_superblock_is_deleted()
+    {
+        await _operator[3].Stop();
+        File.Delete(Path.Combine(_operator[3].Data, "superblock"));
+        await _operator[3].Start();
+        await _operator.Recovers(at: 3, "empty", "replace");
+    }
+
+    [Fact]
+    public async Task The_data_folder_is_lost_and_the_journal_in_another_folder_is_left()
+    {
+        _operator[3].Settings["dataLogDir"] = _operator[3].Files["journal"];
+        await _operator[3].Stop();
+        Directory.CreateDirectory(_operator[3].Files["journal"]);
+        foreach (var file in Directory.GetFiles(_operator[3].Data, "journal-*"))
+            File.Move(file, Path.Combine(_operator[3].Files["journal"], Path.GetFileName(file)));
+        await _operator[3].Empty();
+        await _operator[3].Start();
+        await _operator.Recovers(at: 3, "empty with journal", "replace");
+    }
+
+    [Fact]
+    public async Task The_data_folder_is_not_mounted_but_that_of_the_journal_is()
+    {
+        await _operator[3].Stop();
+        var journal = _operator[3].Settings["dataLogDir"] = Directory.CreateDirectory(_operator[3].Files["journal"]).FullName;
+        foreach (var name in (string[])["journal-*", "tailmark", JournalLocation.IdFile])
+            foreach (var file in Directory.GetFiles(_operator[3].Data, name))
+                File.Move(file, Path.Combine(journal, Path.GetFileName(file)));
+        await _operator[3].Start();
+        _operator[3].Data = Directory.CreateDirectory(_operator[3].Files["mount point"]).FullName;
+        _operator[3].MyId = "3";
+        await _operator[3].Start();
+        await _operator.Recovers(at: 3, "mount");
+    }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(3, false)]
+    [InlineData(3, true)]
+    public async Task The_configuration_has_lost_the_lines_of_the_others(int at, bool keepsOwnLine)
+    {
+        _operator[at].Lines = keepsOwnLine ? [at] : [];
+        await _operator[at].Start().WaitAsync(TimeSpan.FromMinutes(2), TestContext.Current.CancellationToken);
+        await _operator.Recovers(at, "same lines");
+    }
+
+    /// <summary>A member that refuses a certificate does that, too. It would not help to start it.</summary>
+    [Fact]
+    public async Task A_server_that_resets_each_connection_is_reported_as_running()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await _operator[1].Stop();
+        using var listener = new TcpListener(IPEndPoint.Parse(_operator[1].Address[.._operator[1].Address.LastIndexOf(':')]));
+        // A child process of another test has a copy of the closed socket until it has executed its program.
+        await _operator.Until(() => Task.FromResult(Record.Exception(listener.Start) is null));
+        var reported = _operator.Finds(at: 3, "handshake-failed", member: 1);
+        while (listener.AcceptSocketAsync(cancel).AsTask() is var next && await Task.WhenAny(reported, next) != reported)
+        {
+            using var socket = await next;
+            _ = await socket.ReceiveAsync(new byte[1], cancel);
+            socket.Close(timeout: 0);
+        }
+        await reported;
+    }
+
+    [Fact]
+    public async Task The_myid_of_a_member_is_changed()
+    {
+        _operator[3].MyId = "2";
+        await _operator[3].Start();
+        await _operator.Recovers(at: 1, "write myid");
+    }
+
+    [Fact]
+    public async Task Two_members_have_the_data_of_each_other()
+    {
+        await Exchange();
+        Assert.Contains("delete nothing: stop both and swap their data directories", _operator[2].Refusal, StringComparison.Ordinal);
+        await Exchange();
+        await _operator.Recovers(at: 1);
+
+        async Task Exchange()
+        {
+            var (second, third) = (_operator[2], _operator[3]);
+            await second.Stop();
+            await third.Stop();
+            (second.Data, third.Data) = (third.Data, second.Data);
+            (second.MyId, third.MyId) = ("2", "3");
+            await second.Start();
+            await third.Start();
+        }
+    }
+
+    [Fact]
+    public async Task The_data_folder_of_another_member_is_copied()
+    {
+        await CopyToThird(_operator[2]);
+        await _operator[2].Start();
+        await _operator[3].Start();
+        await _operator.Recovers(at: 1, "empty", "replace");
+    }
+
+    /// <summary>On its machine, the line of member 2 has an address of another one.</summary>
+    [Fact]
+    public async Task The_data_folder_of_a_member_that_is_down_is_copied_with_its_myid()
+    {
+        await CopyToThird(_operator[2]);
+        (_operator[3].MyId, _operator[3].OwnHost) = ("2", "203.0.113.2");
+        _operator[3].Settings["quorumListenOnAllIPs"] = "true";
+        await _operator[3].Start();
+        Assert.Contains("this machine is localhost (server.3), not 203.0.113.2", _operator[3].Refusal, StringComparison.Ordinal);
+        _operator[3].OwnHost = null;
+        await _operator[2].Start();
+        await _operator.Recovers(at: 1, "write myid", "empty", "replace");
+    }
+
+    [Fact]
+    public async Task A_new_disk_has_the_myid_of_a_member_that_is_down()
+    {
+        await StartThirdAsSecond();
+        await _operator.Recovers(at: 1, "write myid", "start", "replace");
+    }
+
+    [Fact]
+    public async Task A_new_disk_has_the_myid_of_a_member_that_returns()
+    {
+        await StartThirdAsSecond();
+        await _operator[2].Start();
+        await _operator.Until(async () => (await _operator[1].Status()).FailuresSurvived == 0);
+        await _operator.Recovers(at: 1, "write myid", "replace");
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task A_member_has_the_data_of_another_ensemble(int at)
+    {
+        await using (var other = new LiteralOperator())
+        {
+            await other.SetUp();
+            await CopyToThird(other[3]);
+        }
+        await _operator[3].Start();
+        await _operator.Finds(at: 1, "other-ensemble", member: 3);
+        await _operator.Recovers(at, "empty", "replace");
+    }
+
+    [Fact]
+    public async Task A_member_of_another_ensemble_connects_while_the_one_with_its_id_is_stopped()
+    {
+        await using var other = new LiteralOperator();
+        await other.SetUp();
+        await other[3].Stop();
+        await _operator[3].Stop();
+        (_operator[4].Data, _operator[4].Lines) = (other[3].Data, [1, 2, 3]);
+        await _operator[4].Start();
+        await _operator.Finds(at: 1, "member-misplaced", member: 3);
+        Assert.DoesNotContain((await _operator[1].Status()).Problems, static problem => problem.Code is "other-ensemble");
+        await _operator[4].Stop();
+        await _operator.Recovers(at: 1, "start");
+    }
+
+    [Fact]
+    public async Task An_emptied_majority_forms_a_new_ensemble_beside_a_member_that_its_lines_lack()
+    {
+        await _operator[4].Start();
+        Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "members", "add", _operator[4].Line, "--wait", "120")).Code);
+        for (var id = 1; id <= 3; id++)
+            await _operator[id].Empty();
+        await _operator.StartThree();
+        await _operator.Finds(at: 1, "ensembles-mixed");
+        await _operator.Finds(at: 4, "ensembles-mixed", member: 4);
+    }
+
+    private async Task CopyToThird(MemberMachine from)
+    {
+        await _operator[3].Empty();
+        await from.Stop();
+        foreach (var file in new DirectoryInfo(from.Data).GetFiles().Where(static file => file.Name != "myid" && file.Length > 0))
+            file.CopyTo(Path.Combine(_operator[3].Data, file.Name));
+    }
+
+    private async Task StartThirdAsSecond()
+    {
+        await _operator[2].Stop();
+        await _operator[3].Empty();
+        _operator[3].MyId = "2";
+        await _operator[3].Start();
+        await _operator.Finds(at: 1, "member-misplaced", member: 2);
+    }
+}

@@ -1,0 +1,90 @@
+using Quorate.Hosts.Embedded;
+using Quorate.Hosts.Tcp;
+using Quorate.Tests.Hosts.Tcp;
+
+namespace Quorate.Tests.EndToEnd.Mistakes;
+
+/// <summary>Mistakes that need no ensemble.</summary>
+[Slow]
+public sealed class SingleServerMistakeTests : IDisposable
+{
+    private readonly TempFolder _folder = new();
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public void Dispose() => _folder.Dispose();
+
+    [Fact]
+    public void The_folders_for_data_and_journal_are_swapped()
+    {
+        var (data, journal) = (_folder["data"], _folder["journal"]);
+        new DataFolder(data, journal).Dispose();
+        _folder.Write("data/superblock", "");
+        var refusal = Assert.Throws<StartRefusedException>(() => new DataFolder(journal, data).Dispose());
+        Assert.Contains("swap them back", refusal.Message, StringComparison.Ordinal);
+        new DataFolder(data, journal).Dispose();
+    }
+
+    [Theory]
+    [InlineData("volume/data/data", "volume/data"), InlineData("volume", "volume/data")]
+    [InlineData("volume/data/old", "volume/old"), InlineData("volume", "elsewhere")]
+    public void The_data_are_one_folder_too_deep_or_too_high(string found, string movedTo)
+    {
+        var data = _folder["volume/data"];
+        Array.ForEach([found, movedTo], it => Directory.CreateDirectory(_folder[it]));
+        var superblock = _folder.Write($"{found}/superblock", "");
+        var refusal = Assert.Throws<StartRefusedException>(() => new DataFolder(data, data).Dispose());
+        Assert.Contains($"but {Path.GetFullPath(_folder[found])} has one", refusal.Message, StringComparison.Ordinal);
+        File.Move(superblock, _folder[$"{movedTo}/superblock"]);
+        new DataFolder(data, data).Dispose();
+    }
+
+    [Theory]
+    [InlineData("my data"), InlineData("it's $HOME; `id` \"a\" * \\ !")]
+    public async Task A_shell_runs_the_advice_for_a_missing_myid_in_any_folder(string name)
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "needs sh");
+        var data = Directory.CreateDirectory(_folder[name]).FullName;
+        var config = new ZooConfig().AddFile(_folder.Write("zoo.cfg", "server.1=127.0.0.1:1:2;3\nserver.2=127.0.0.1:4:5;6\n"));
+        config.AddOption("dataDir", data, null);
+        var advice = Assert.Throws<StartRefusedException>(() => config.Build()).Message.Split("as in: ")[1].TrimEnd('.');
+        Assert.Equal(0, (await Script.Run(new("sh", ["-c", advice]) { WorkingDirectory = _folder.Path }, Cancel)).Exit);
+        Assert.Equal("N\n", await File.ReadAllTextAsync(Path.Combine(data, "myid"), Cancel));
+    }
+
+    [Fact]
+    public async Task The_errors_of_commands_name_their_options_and_not_the_API()
+    {
+        await using var server = await RunningServer.Start(_folder["data"], Cancel);
+        var address = $"127.0.0.1:{server.Port}";
+        Assert.Contains("a credential: it", await Errors("ls", "-s", address, "--wait", "120", "--auth", "a:b"), StringComparison.Ordinal);
+        await Errors("create", "/a", "-s", address, "--wait", "120", "--acl", "ip:192.0.2.1:r");
+        Assert.Contains("QUORATE_AUTH", await Errors("get", "/a", "-s", address, "--wait", "120"), StringComparison.Ordinal);
+        Assert.Contains(" s (--wait).", await Errors("ls", "-s", "127.0.0.1:1", "--wait", "1"), StringComparison.Ordinal);
+
+        static async Task<string> Errors(params string[] arguments) => (await QuorateProcess.Run(Cancel, arguments)).Errors;
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task A_server_is_stopped_while_it_starts()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "needs signals");
+        var config = _folder.Write(
+            "zoo.cfg", $"dataDir={_folder["data"]}\nclientPort={ServerProcess.FreePort()}\nclientPortAddress=127.0.0.1\ninitLimit=5\n");
+        using var server = new CommandProcess("serve", config);
+        while (server.Output.Length == 0)   // the note about initLimit is the first step of the start
+            await Task.Delay(1, TestContext.Current.CancellationToken);
+        server.Signal(Signals.Terminate);
+        Assert.Equal(0, await server.Exit(TestContext.Current.CancellationToken));
+    }
+
+    [Fact]
+    public async Task A_command_gets_a_configuration_whose_folder_has_a_null_character() => Assert.Contains(
+        "a directory path", (await QuorateProcess.Run(Cancel, "inspect", _folder.Write("zoo.cfg", @"dataDir=a\u0000"))).Errors,
+        StringComparison.Ordinal);
+
+    [Fact]
+    public void A_folder_is_named_as_the_configuration() => Assert.Contains(
+        "Specify a file", Assert.Throws<StartRefusedException>(() => new ZooConfig().AddFile(_folder.Path)).Message,
+            StringComparison.Ordinal);
+}

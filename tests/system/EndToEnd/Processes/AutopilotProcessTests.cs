@@ -1,0 +1,161 @@
+using Quorate.Tests.Hosts.Tcp;
+
+namespace Quorate.Tests.EndToEnd.Processes;
+
+/// <summary>Servers with TLS and a file of members each, treated as a StatefulSet treats its pods. No command changes anything.</summary>
+[Slow]
+public sealed class AutopilotProcessTests : IAsyncDisposable
+{
+    private readonly Certificates _certificates = new();
+    private readonly TempFolder _files = new();
+    private readonly List<QuorateProcess> _servers = [];
+    private readonly string[] _lines =
+        [.. Enumerable.Range(1, 5).Select(static id => $"server.{id}=localhost:{ServerProcess.FreePort()}:{ServerProcess.FreePort()}")];
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var server in _servers)
+        {
+            TestContext.Current.TestOutputHelper?.WriteLine(server.Output);
+            await server.DisposeAsync();
+        }
+        _certificates.Dispose();
+        _files.Dispose();
+    }
+
+    [Fact(Timeout = 600_000)]
+    public async Task One_member_becomes_three_then_five_then_three_and_a_lost_disk_is_replaced()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        WriteCertificates();
+        await Scale(1);
+        var first = _servers[0];
+        await using var client = await ZooClient.ConnectAsync(
+            new ZooClientOptions { ConnectionString = first.Endpoint, SessionTimeout = TimeSpan.FromMinutes(1) }, cancel);
+        await client.CreateAsync("/held", "yes"u8.ToArray(), ZnodeKind.Ephemeral, cancellationToken: cancel);
+
+        _files.Write("members-1", "");
+        await AwaitProblem("members-file-unusable");
+        WriteFile(id: 1, members: 2);
+        await AwaitProblem("members-pending");
+
+        await Scale(3);
+        await AssertRefused("remove", "3");
+        await AssertRefused("add", $"{_lines[3]};2181");
+        await AssertRefused("add", $"{_lines[2]}:observer;2181");
+        await Scale(5);
+        await Scale(3);
+
+        var third = _servers[2];
+        await third.Kill();
+        third.Wipe();
+        Launch(id: 3);
+        await AwaitMetric(third, "zk_autopilot_replaced_disks\t1\n");
+        Assert.Equal("yes", (await QuorateProcess.Run(cancel, "get", "/held", "--dir", third.Data)).Output.Trim());
+        await Until(async () => (await QuorateProcess.Run(cancel, "status", first.Data, "--changing", "certificates")).Code == 0);
+    }
+
+    [Fact(Timeout = 600_000)]
+    public async Task A_voter_restarts_without_its_line_and_without_myid_and_the_file_changes_roles_but_no_addresses()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        WriteCertificates();
+        await Scale(1);
+        await Scale(2);
+        Assert.Equal(0, (await QuorateProcess.Run(cancel, "create", "/kept", "yes", "--dir", _servers[0].Data)).Code);
+
+        // The successor does not run, so the second server stays a voter, and no majority is without it.
+        WriteFiles(_lines[0], _lines[2]);
+        await RestartSecond();
+        File.Delete(Path.Combine(_servers[1].Data, "myid"));
+        await RestartSecond();
+        await Until(async () => (await QuorateProcess.Run(cancel, "get", "/kept", "--dir", _servers[1].Data)).Output.Trim() == "yes");
+
+        WriteFiles(_lines[0], $"{_lines[1]}:observer");
+        await AwaitMetric(_servers[1], "zk_server_state\tobserver\n");
+        WriteFiles(_lines[0], _lines[4].Replace("server.5", "server.2", StringComparison.Ordinal));
+        await AwaitMetric(_servers[0], "zk_quorum_size\t2\n");
+        await AwaitProblem("is not being applied");
+    }
+
+    private async Task RestartSecond()
+    {
+        await _servers[1].Kill();
+        _servers[1].Launch();
+        await AwaitMetric(_servers[1], "zk_quorum_size\t2\n");
+    }
+
+    private void WriteFiles(params string[] lines)
+    {
+        for (var id = 1; id <= _servers.Count; id++)
+            File.WriteAllLines(_files[$"members-{id}"], lines);
+    }
+
+    private void WriteCertificates()
+    {
+        using var certificate = _certificates.Issue("CN=quorate", "localhost");
+        _files.Write("key.pem", Certificates.Pem(certificate));
+        _files.Write("ca.pem", _certificates.Authority.ExportCertificatePem());
+    }
+
+    private static async Task Until(Func<Task<bool>> holds)
+    {
+        while (!await holds())
+            await Task.Delay(500, Cancel);
+    }
+
+    private static Task AwaitMetric(QuorateProcess server, string line) =>
+        Until(async () => (await server.Word("mntr", Cancel))?.Contains(line, StringComparison.Ordinal) == true);
+
+    private Task AwaitProblem(string code) => Until(async () =>
+        (await QuorateProcess.Run(Cancel, "status", _servers[0].Data)).Output.Contains(code, StringComparison.Ordinal));
+
+    private async Task AssertRefused(string verb, string argument)
+    {
+        var (code, _, errors) = await QuorateProcess.Run(Cancel, "members", verb, argument, "--dir", _servers[0].Data);
+        Assert.NotEqual(0, code);
+        Assert.Contains(_files["members-1"], errors, StringComparison.Ordinal);
+    }
+
+    /// <summary>Stops and starts servers first. The others get the changed file only afterwards.</summary>
+    private async Task Scale(int members)
+    {
+        foreach (var server in _servers.Skip(members))
+            await server.Terminate(Cancel);
+        var running = _servers.Count;
+        for (var id = running + 1; id <= members; id++)
+        {
+            WriteFile(id, members);
+            _servers.Add(Create(id));
+            Launch(id);
+        }
+        foreach (var server in _servers.Skip(running))
+            Assert.True(await server.Prints("The data directory is empty", TimeSpan.FromMinutes(2), Cancel));
+        for (var id = 1; id <= running; id++)
+            WriteFile(id, members);
+        foreach (var server in _servers.Take(members))
+            await AwaitMetric(server, members == 1 ? "standalone" : $"zk_quorum_size\t{members}\n");
+        foreach (var server in _servers.Take(members))
+            await AwaitMetric(server, "zk_autopilot_pending_members\t0\n");
+    }
+
+    private void WriteFile(int id, int members) =>
+        File.WriteAllLines(_files[$"members-{id}"], ["quorate.founders=1", .. _lines[..members]]);
+
+    private void Launch(int id)
+    {
+        File.WriteAllText(Path.Combine(_servers[id - 1].Data, "myid"), $"{id}");
+        _servers[id - 1].Launch();
+    }
+
+    private QuorateProcess Create(int id) => new(new Dictionary<string, string>(ServerSettings.LongSessions)
+    {
+        ["quorate.autopilot"] = "true",
+        ["dynamicConfigFile"] = _files[$"members-{id}"],
+        ["sslQuorum"] = "true",
+        ["ssl.quorum.keyStore.location"] = _files["key.pem"],
+        ["ssl.quorum.trustStore.location"] = _files["ca.pem"],
+    });
+}

@@ -1,0 +1,146 @@
+namespace Quorate.Tests.EndToEnd.Processes;
+
+/// <summary>
+/// Leaders whose network connection is cut while they work. They stop before the next leader starts, although the network is still down,
+/// and become candidates again when it is back. One runs in this process; the other is tests/programs/candidate in a separate process.
+/// </summary>
+[Slow]
+public sealed class CutOffLeaderTests : IAsyncLifetime
+{
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(60);
+
+    private readonly QuorateProcess _server = new(ServerSettings.LongSessions);
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public async ValueTask InitializeAsync() => await _server.Start(Cancel);
+
+    public ValueTask DisposeAsync() => _server.DisposeAsync();
+
+    [Fact(Timeout = 300_000)]
+    public async Task A_program_stops_and_is_a_candidate_again()
+    {
+        await using (var client = await ZooClient.ConnectAsync(_server.Endpoint, TestContext.Current.CancellationToken))
+            await client.EnsureExistsAsync("/batch/done", Cancel);
+        using var wire = new CuttableConnection(_server.Port);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
+        using var othersEnding = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
+        BatchProgram first = new(), second = new();
+        var running = first.Run($"127.0.0.1:{wire.Port}", ending.Token);
+        await Until(() => first.Batches > 2);
+        var deposed = first.Leadership!;
+        var overlapped = false;
+        second.Batch = () =>
+        {
+            overlapped |= deposed.MayAct;
+            return Task.CompletedTask;
+        };
+        var othersRunning = second.Run(_server.Endpoint, othersEnding.Token);
+
+        // There is no connection for the next write.
+        first.Batch = () => Until(() => first.Client!.State == SessionState.Suspended);
+        await Until(() => first.IsInBatch);
+        wire.Cut();
+        await Until(() => second.Batches > 0);
+        Assert.False(overlapped);
+        await Until(() => !first.IsWorking);
+        Assert.True(second.Leadership!.FencingToken > deposed.FencingToken);
+
+        first.Batch = static () => Task.CompletedTask;
+        wire.Heal();
+        var before = first.Batches;
+        await othersEnding.CancelAsync();
+        await othersRunning;
+        await Until(() => first.Batches > before + 2);
+        await ending.CancelAsync();
+        await running;
+    }
+
+    [Fact]
+    public async Task The_sample_stops_and_is_a_candidate_again()
+    {
+        using var wire = new CuttableConnection(_server.Port);
+        using var first = new ElectionCopy($"127.0.0.1:{wire.Port}", "copy-1");
+        await Until(() => first.HasPrinted("wrote 2 "));
+        using var second = new ElectionCopy(_server.Endpoint, "copy-2");
+        await Until(() => second.HasPrinted("waits to become master"));
+
+        wire.Cut();
+        await Until(() => second.HasPrinted("wrote 1 "));
+        await Until(() => first.HasPrinted("no longer MASTER: Fenced"));
+
+        wire.Heal();
+        second.Signal(Signals.Kill);
+        await Until(() => first.Count("wrote 1 ") == 2);
+    }
+
+    private static async Task Until(Func<bool> condition)
+    {
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
+        timeout.CancelAfter(TestTimeout);
+        while (!condition())
+            await Task.Delay(10, timeout.Token);
+    }
+
+    /// <summary>A program that works whenever it leads, in any number of sessions. The test can end it and count its batches.</summary>
+    private sealed class BatchProgram
+    {
+        public Func<Task> Batch { get; set; } = static () => Task.CompletedTask;
+
+        public ZooClient? Client { get; private set; }
+
+        public bool IsInBatch { get; private set; }
+
+        public int Batches { get; private set; }
+
+        public Leadership? Leadership { get; private set; }
+
+        public bool IsWorking { get; private set; }
+
+        public async Task Run(string servers, CancellationToken ending)
+        {
+            await using var connection =
+                new QuorateConnection(new ZooClientOptions { ConnectionString = servers, SessionTimeout = TimeSpan.FromSeconds(4) });
+            try
+            {
+                await foreach (var client in connection.GetSessionsAsync(ending))
+                    while (!client.Ended.IsCompleted)
+                        try
+                        {
+                            await using var election = client.Election("/batch/master");
+                            await using var leadership = await election.AcquireLeadershipAsync(ending);
+                            Client = client;
+                            await Work(leadership, ending);
+                        }
+                        catch (ZooException problem)
+                        {
+                            TestContext.Current.TestOutputHelper?.WriteLine(problem.Message);
+                        }
+            }
+            catch (OperationCanceledException) when (ending.IsCancellationRequested)
+            {
+                // The test has ended the program.
+            }
+        }
+
+        private async Task Work(Leadership leadership, CancellationToken ending)
+        {
+            (Leadership, IsWorking) = (leadership, true);
+            try
+            {
+                while (leadership.MayAct && !ending.IsCancellationRequested)
+                {
+                    var batch = Batch();
+                    IsInBatch = !batch.IsCompleted;
+                    await batch;
+                    Batches++;
+                    await leadership.Transaction().SetData("/batch/done", "41"u8.ToArray()).CommitAsync(CancellationToken.None);
+                }
+            }
+            finally
+            {
+                IsWorking = false;
+            }
+        }
+    }
+}

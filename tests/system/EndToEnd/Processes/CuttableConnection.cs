@@ -1,0 +1,124 @@
+using System.Net;
+using System.Net.Sockets;
+
+namespace Quorate.Tests.EndToEnd.Processes;
+
+/// <summary>
+/// A connection between two members that the test can interrupt, like an unplugged cable: the connections stay open, no data pass, and
+/// neither side is notified. Afterwards the data that were in transit are delivered.
+/// </summary>
+internal sealed class CuttableConnection : IDisposable
+{
+    private const int ReadsPerLoss = 8;
+
+    private static readonly TimeSpan RetransmissionTime = TimeSpan.FromSeconds(1);
+
+    private readonly Socket _listener = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+    private readonly List<Socket> _sockets = [];
+    private readonly object _gate = new();
+    private readonly int _to;
+    private volatile TaskCompletionSource _whole = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <param name="to">The port of the destination.</param>
+    public CuttableConnection(int to)
+    {
+        _to = to;
+        _whole.SetResult();
+        _listener.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        _listener.Listen();
+        Port = ((IPEndPoint)_listener.LocalEndPoint!).Port;
+        _ = Accept();
+    }
+
+    /// <summary>The port to connect to.</summary>
+    public int Port { get; }
+
+    /// <summary>Selects the connection that carries an accepted socket; null if this one carries all.</summary>
+    public Func<Socket, Task<CuttableConnection>>? Route { get; init; }
+
+    /// <summary>Whether some of the data is held back, as if TCP had to retransmit it.</summary>
+    public bool IsLossy { get; set; }
+
+    /// <summary>Stops the traffic.</summary>
+    public void Cut()
+    {
+        if (_whole.Task.IsCompleted)
+            _whole = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    }
+
+    /// <summary>Resumes the traffic.</summary>
+    public void Heal() => _whole.TrySetResult();
+
+    public void Dispose()
+    {
+        lock (_gate)
+        {
+            _listener.Dispose();
+            foreach (var socket in _sockets)
+                socket.Dispose();
+        }
+        Heal();
+    }
+
+    private async Task Accept()
+    {
+        try
+        {
+            while (true)
+                _ = Carry(Kept(await _listener.AcceptAsync()));
+        }
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
+        {
+            // The test has ended.
+        }
+    }
+
+    private async Task Carry(Socket near)
+    {
+        using (near)
+        {
+            using var far = Kept(new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp));
+            try
+            {
+                var carrier = Route is null ? this : await Route(near);
+                await carrier._whole.Task;
+                await far.ConnectAsync(IPAddress.Loopback, _to);
+                await Task.WhenAny(carrier.Pump(near, far), carrier.Pump(far, near));
+            }
+            catch (Exception e) when (e is SocketException or ObjectDisposedException)
+            {
+                // No server listens there. The caller notices the end of its connection.
+            }
+        }
+    }
+
+    private async Task Pump(Socket from, Socket to)
+    {
+        var reads = 0;
+        var buffer = new byte[64 << 10];
+        try
+        {
+            while (await from.ReceiveAsync(buffer) is > 0 and var received)
+            {
+                await _whole.Task;
+                if (IsLossy && ++reads % ReadsPerLoss == 0)
+                    await Task.Delay(RetransmissionTime);
+                for (var sent = 0; sent < received;)
+                    sent += await to.SendAsync(buffer.AsMemory(sent, received - sent));
+            }
+            await _whole.Task;   // the end of a connection must wait as well
+        }
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
+        {
+            // One of the two sides has closed its connection.
+        }
+    }
+
+    private Socket Kept(Socket socket)
+    {
+        socket.NoDelay = true;
+        lock (_gate)
+            _sockets.Add(socket);
+        return socket;
+    }
+}

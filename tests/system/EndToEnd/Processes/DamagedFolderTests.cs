@@ -1,0 +1,158 @@
+using System.Text.RegularExpressions;
+
+namespace Quorate.Tests.EndToEnd.Processes;
+
+/// <summary>A member's files are damaged while it is down, or it cannot read them.</summary>
+[Slow]
+public sealed class DamagedFolderTests
+{
+    [Fact(Timeout = 300_000)]
+    public async Task The_files_are_set_aside_can_be_restored_and_are_deleted_after_the_repair()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var folder = new TempFolder();
+        await using var trio = Trio.OfQuorate(Trio.KeepsLeader);
+        await trio.Start(cancel);
+        var damaged = trio.Others(await trio.Leader(cancel))[0];
+        using (var client = await RawClient.Connect(damaged.Port, 60_000, cancel))
+            foreach (var name in (string[])["/before", "/rotten", "/after", "/last"])
+                Assert.Equal(0, (await client.Create(name, new byte[5000], 0, cancel)).Error);
+        foreach (var member in trio.Members)
+            await member.Kill();
+        var journal = Directory.GetFiles(damaged.Data, "journal-*").Max()!;
+        var bytes = await File.ReadAllBytesAsync(journal, cancel);
+        bytes[bytes.AsSpan().IndexOf("/rotten"u8)] ^= 1;
+        await File.WriteAllBytesAsync(journal, bytes, cancel);
+
+        damaged.Launch();
+        await trio.Logs("A copy of the corrupt files is in the set-aside directory", [damaged], cancel);
+        var copy = Path.Combine(damaged.Data, "set-aside");
+        var (code, report, _) = await QuorateProcess.Run(cancel, "inspect", copy);
+        Assert.Equal(3, code);
+        Assert.Contains("/after", report, StringComparison.Ordinal);
+        var backup = await QuorateProcess.Run(cancel, "snapshot", copy, "--to", folder["backup"]);
+        Assert.Equal(0, backup.Code);
+        Assert.Contains("have lost entries", backup.Output, StringComparison.Ordinal);
+        var restore = await QuorateProcess.Run(cancel, "restore", folder["backup"], "--to", folder["new"], "--unconfirmed", "--no-wait");
+        Assert.Equal(0, restore.Code);
+        Assert.Contains("/before", (await QuorateProcess.Run(cancel, "inspect", folder["new"], "--tree")).Output, StringComparison.Ordinal);
+
+        foreach (var member in trio.Others(damaged))
+            member.Launch();
+        await trio.Until(() => !Directory.Exists(copy), "the copy is deleted", cancel);
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task A_single_server_without_its_newest_segment_continues_only_from_a_backup_of_the_rest()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var folder = new TempFolder();
+        await using var server = new QuorateProcess(ServerSettings.LongSessions);
+        foreach (var name in (string[])["/kept", "/lost"])   // each start begins a segment
+        {
+            await server.Start(cancel);
+            using var client = await RawClient.Connect(server.Port, 60_000, cancel);
+            Assert.Equal(0, (await client.Create(name, new byte[1], 0, cancel)).Error);
+            await server.Kill();
+        }
+        File.Delete(Directory.GetFiles(server.Data, "journal-*").Max()!);
+
+        server.Launch();
+        Assert.NotEqual(0, await server.Ended(cancel));
+        Assert.Contains("journal segment 2 is missing", server.Output, StringComparison.Ordinal);
+        Assert.Equal(3, (await QuorateProcess.Run(cancel, "inspect", server.Data)).Code);
+
+        Assert.Equal(0, (await QuorateProcess.Run(cancel, "snapshot", server.Data, "--to", folder["backup"])).Code);
+        Assert.Equal(1, (await QuorateProcess.Run(cancel, "snapshot", server.Data, "--to", folder["backup"], "--force")).Code);
+        string[] restore = ["restore", folder["backup"], "--to", folder["new"], "--no-wait"];
+        Assert.Contains("add --unconfirmed", (await QuorateProcess.Run(cancel, restore)).Errors, StringComparison.Ordinal);
+        var withSessions = await QuorateProcess.Run(cancel, [.. restore, "--unconfirmed", "--keep-sessions"]);
+        Assert.Contains("Omit --keep-sessions", withSessions.Errors, StringComparison.Ordinal);
+        Assert.Equal(0, (await QuorateProcess.Run(cancel, [.. restore, "--unconfirmed"])).Code);
+        Assert.Contains("/kept", (await QuorateProcess.Run(cancel, "inspect", folder["new"], "--tree")).Output, StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task A_server_without_its_journal_and_its_tail_mark_warns_and_cannot_be_backed_up()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var server = new QuorateProcess(ServerSettings.LongSessions);
+        await server.Start(cancel);
+        await JournalFiles.Created(server.Data);
+        Assert.Equal(0, await server.Terminate(cancel));   // writes a snapshot
+        foreach (var file in Directory.GetFiles(server.Data, "journal-*").Append(Path.Combine(server.Data, "tailmark")))
+            File.Delete(file);
+        using var folder = new TempFolder();
+        var backup = await QuorateProcess.Run(cancel, "snapshot", server.Data, "--dataLogDir", server.Data, "--to", folder["backup"]);
+        Assert.Contains("neither a journal nor a tail mark", backup.Errors, StringComparison.Ordinal);
+        await server.Start(cancel);
+        Assert.True(await server.Prints("neither a journal nor a tail mark", TimeSpan.FromMinutes(1), cancel), server.Output);
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task Status_names_the_copy_and_its_whole_journal_is_restored_without_a_snapshot()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var folder = new TempFolder();
+        await using var trio = Trio.OfQuorate(Trio.KeepsLeader);
+        await trio.Start(cancel);
+        var damaged = trio.Others(await trio.Leader(cancel))[0];
+        using (var client = await RawClient.Connect(damaged.Port, 60_000, cancel))
+            Assert.Equal(0, (await client.Create("/rescued", new byte[5000], 0, cancel)).Error);
+        Assert.Equal(0, await damaged.Terminate(cancel));
+        foreach (var member in trio.Others(damaged))
+            await member.Kill();
+        var snapshot = Assert.Single(Directory.GetFiles(damaged.Data, "snapshot-*"));
+        var bytes = await File.ReadAllBytesAsync(snapshot, cancel);
+        bytes[bytes.Length / 2] ^= 1;
+        await File.WriteAllBytesAsync(snapshot, bytes, cancel);
+
+        damaged.Launch();
+        var copy = Path.Combine(damaged.Data, "set-aside");
+        await trio.Until(
+            async () => Regex.IsMatch(
+                (await QuorateProcess.Run(cancel, "status", "--dir", damaged.Data)).Output, $"files-set-aside: .*{Regex.Escape(copy)}"),
+            "status names the copy", cancel);
+        Assert.Equal(0, (await QuorateProcess.Run(cancel, "snapshot", copy, "--to", folder["backup"])).Code);
+        var restore = await QuorateProcess.Run(cancel, "restore", folder["backup"], "--to", folder["new"], "--unconfirmed", "--no-wait");
+        Assert.Equal(0, restore.Code);
+        var tree = await QuorateProcess.Run(cancel, "inspect", folder["new"], "--tree");
+        Assert.Contains("/rescued", tree.Output, StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task A_start_without_enough_descriptors_ends_and_names_the_remedy()
+    {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "there are no descriptors");
+        var cancel = TestContext.Current.CancellationToken;
+        await using var server = new LimitedProcess(new Dictionary<string, string>(), descriptors: 300);
+        await server.Start(cancel);
+        await server.Kill();
+        for (var number = 100; number < 400; number++)
+            await File.WriteAllBytesAsync(Path.Combine(server.Data, $"journal-{number:x16}"), [], cancel);
+        var files = Directory.GetFiles(server.Data, "journal-*");
+        server.Launch();
+        Assert.Equal(1, await server.Ended(cancel));
+        Assert.Contains("ulimit -n", server.Output, StringComparison.Ordinal);
+        Assert.Equal(files, Directory.GetFiles(server.Data, "journal-*"));
+    }
+
+    [Fact(Timeout = 300_000)]
+    public async Task A_start_without_enough_memory_ends_and_names_the_file_and_the_remedy()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var server = new QuorateProcess(new Dictionary<string, string>());
+        await server.Start(cancel);
+        using (var client = await RawClient.Connect(server.Port, 60_000, cancel))
+            for (var i = 0; i < 40; i++)
+                Assert.Equal(0, (await client.Create($"/n{i}", new byte[1_000_000], 0, cancel)).Error);
+        Assert.Equal(0, await server.Terminate(cancel));
+        server.Variables["DOTNET_GCHeapHardLimit"] = "2000000";   // 32 MiB, in hexadecimal
+        server.Launch();
+        Assert.Equal(1, await server.Ended(cancel));
+        var named = Regex.Match(server.Output, @"while reading (.+)\. Give it at least as much memory").Groups[1].Value;
+        Assert.True(File.Exists(named) && new FileInfo(named).Length > 1_000_000, server.Output);
+        server.Variables.Clear();
+        await server.Start(cancel);
+    }
+}

@@ -1,0 +1,39 @@
+using System.Diagnostics;
+
+namespace Quorate.Tests.EndToEnd.Processes;
+
+/// <summary>Other tests, repeated as on a machine that has only .NET 11. The programs that they start run on that runtime too.</summary>
+[Slow]
+public sealed class Dotnet11Tests
+{
+    /// <summary>The first two depend on inner workings of the runtime. The third starts a server, and commands that use it.</summary>
+    [Theory]
+    [InlineData("*.StarvedPoolTests.*")]
+    [InlineData("*.LeaseTokenTests.*")]
+    [InlineData("*.DataCommandTests.Znodes_of_all_kinds_*")]
+    public async Task The_client_and_the_server_pass(string methods)
+    {
+        Tools.NeedOpenSsl();
+        var output = await Run(typeof(Dotnet11Tests).Assembly.Location, "-method", methods);
+        Assert.Matches("Total: [1-9][0-9]*, Errors: 0, Failed: 0, Skipped: 0,", output);
+    }
+
+    [Fact]
+    public async Task The_chaos_tests_of_applications_are_skipped_by_name()
+    {
+        var output = await Run(QuorateProcess.FileOf("tests/chaos", "Quorate.Tests.Chaos"));
+        Assert.Matches(@"ShopTests\.\w+ \[SKIP\]\s+needs the runtime of \.NET 10", output);
+    }
+
+    private static async Task<string> Run(string tests, params string[] options)
+    {
+        var dotnet = Tools.NeedDotnet11();
+        var start = new ProcessStartInfo(dotnet, [tests, "-noColor", .. options]) { Environment = { ["DOTNET_HOST_PATH"] = dotnet } };
+        start.Environment.Remove("NATIVE_QUORATE");
+        start.Environment.Remove("DOTNET_ROLL_FORWARD");
+        var (code, output) = await Script.Run(start, TestContext.Current.CancellationToken);
+        Assert.True(code == 0, output);
+        Assert.Contains(".NET 11.", output, StringComparison.Ordinal);
+        return output;
+    }
+}

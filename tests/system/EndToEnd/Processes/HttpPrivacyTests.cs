@@ -1,0 +1,123 @@
+using System.Net;
+using Quorate.Tests.Hosts.Tcp;
+
+namespace Quorate.Tests.EndToEnd.Processes;
+
+/// <summary>What the HTTP port hides, since it has no sign-in.</summary>
+[Slow]
+public sealed class HttpPrivacyTests
+{
+    private readonly int _port = ServerProcess.FreePort();
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Commands_list_only_paths_that_every_client_may_read()
+    {
+        await using var server = await Start();
+        await using var client = await ZooClient.ConnectAsync(server.Endpoint, Cancel);
+        AclRule[] restricted = [new(Permissions.All, "ip", "127.0.0.1")];
+        await client.CreateAsync("/folder", acl: restricted, cancellationToken: Cancel);
+        foreach (var (path, acl) in ((string, AclRule[]?)[])[("/public", null), ("/secret", restricted), ("/folder/secret", null)])
+        {
+            await client.CreateAsync(path, kind: ZnodeKind.Ephemeral, acl: acl, cancellationToken: Cancel);
+            await client.WatchExistsAsync(path, Cancel);
+        }
+        await client.WatchExistsAsync("/folder/missing/secret", Cancel);
+        foreach (var command in (string[])["dump", "watches", "watches_by_path"])
+        {
+            var (_, text) = await Get("localhost", $"/commands/{command}");
+            Assert.Contains("/public", text, StringComparison.Ordinal);
+            Assert.DoesNotContain("secret", text, StringComparison.Ordinal);
+        }
+    }
+
+    /// <summary>.NET looks there for certificates at each handshake, and a home folder can hang.</summary>
+    [Fact]
+    public async Task The_server_does_not_use_the_home_folder_of_its_user()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "only there does .NET keep certificates in the home folder");
+        await using var server = await Start();
+        Assert.Contains("\nuser.home=/\n", await server.Word("envi", Cancel), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("srvr"), InlineData("conf")]
+    public async Task The_status_shows_settings_only_with_the_word_conf(string word)
+    {
+        using var folder = new TempFolder();
+        await using var server = await RunningServer.Start(folder.Path, Cancel, options => options with
+        {
+            Settings = options.Settings with { FourLetterWordsAllowed = [word] },
+            Http = new() { Admin = new("127.0.0.1", _port, "admin.serverPort") },
+        });
+        var (_, text) = await Get("localhost", "/api/status");
+        Assert.All(["\"clients\"", "\"limits\"", folder.Path], (string setting) =>
+            Assert.Equal(word is "conf", text.Contains(setting, StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public async Task The_members_are_shown_only_while_every_client_may_read_their_list()
+    {
+        using var folder = new TempFolder();
+        await using var server = await RunningServer.Start(
+            folder.Path, Cancel, options => options with { Http = new() { Admin = new("127.0.0.1", _port, "admin.serverPort") } });
+        string[] pages = ["/api/status", "/commands/voting_view", "/commands/leader"];
+        foreach (var page in pages)
+            Assert.Equal(HttpStatusCode.OK, (await Get("localhost", page)).Status);
+        Assert.Equal(0, (await QuorateProcess.Run(Cancel, "acl", "/zookeeper/config", "ip:192.0.2.1:r", "--dir", folder.Path)).Code);
+        foreach (var page in pages)
+            Assert.Equal(HttpStatusCode.Forbidden, (await Get("localhost", page)).Status);
+    }
+
+    [Fact]
+    public async Task An_open_port_shows_only_metrics_and_health_under_the_name_of_another_site()
+    {
+        await using var server = await Start();
+        foreach (var name in (string[])["192.0.2.1", "host1", "Quorate.example.com"])
+            Assert.Equal(HttpStatusCode.OK, (await Get(name, "/commands/dump")).Status);
+        Assert.Equal(HttpStatusCode.Forbidden, (await Get("attacker.example.com", "/commands/dump")).Status);
+        Assert.Equal(HttpStatusCode.Forbidden, (await Get("attacker.example.com", "/")).Status);
+        Assert.Equal(HttpStatusCode.OK, (await Get("attacker.example.com", "/metrics")).Status);
+    }
+
+    [Fact]
+    public async Task Callers_that_do_not_read_cannot_fill_the_memory_with_pages()
+    {
+        using var folder = new TempFolder();
+        await using var server = await RunningServer.Start(folder.Path, Cancel, options => options with
+        {
+            Http = new() { Admin = new("127.0.0.1", _port, "admin.serverPort") },
+            Limits = options.Limits with { ClientBytes = 128 << 20 },
+        });
+        using var client = await RawClient.Connect(server.Port, 40_000, Cancel);
+        Assert.Equal(0, (await client.Create("/" + new string('<', 1_000_000), [], 0, Cancel)).Error);   // 6 bytes each in JSON
+        using var http = new HttpClient();
+        using var unread = await http.GetAsync(
+            new Uri($"http://127.0.0.1:{_port}/api/znode/"), HttpCompletionOption.ResponseHeadersRead, Cancel);
+
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, (await Get("localhost", "/api/znode/")).Status);
+        Assert.Equal(HttpStatusCode.OK, (await Get("localhost", "/livez")).Status);
+        Assert.InRange((await unread.Content.ReadAsByteArrayAsync(Cancel)).Length, 6_000_000, 6_010_000);
+    }
+
+    private async Task<QuorateProcess> Start()
+    {
+        var server = new QuorateProcess(new Dictionary<string, string>
+        {
+            ["admin.serverPort"] = $"{_port}",
+            ["admin.serverAddress"] = "0.0.0.0",
+            ["4lw.commands.whitelist"] = "*",
+            ["quorate.httpHostNames"] = "other.example.com, quorate.example.com",
+        });
+        await server.Start(Cancel);
+        return server;
+    }
+
+    private async Task<(HttpStatusCode Status, string Text)> Get(string name, string path)
+    {
+        using var http = new HttpClient { DefaultRequestHeaders = { Host = name } };
+        using var response = await http.GetAsync(new Uri($"http://127.0.0.1:{_port}{path}"), Cancel);
+        return (response.StatusCode, await response.Content.ReadAsStringAsync(Cancel));
+    }
+}

@@ -1,0 +1,141 @@
+using YamlDotNet.RepresentationModel;
+
+namespace Quorate.Tests.EndToEnd.Processes;
+
+/// <summary>What the Helm chart renders without a cluster. The stories of tests/kubernetes run it in one.</summary>
+[Slow]
+public sealed class ManifestTests
+{
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    [Theory]
+    [InlineData("config.clientPort=0", "clientTls.only")]
+    [InlineData("clientTls.existingSecret=tls,config.CLIENT_PORT=2181", "clientTls.only")]
+    [InlineData("config.secureClientPort=2282", "clientTls.only")]
+    [InlineData("config.dataDir=/data", "The chart manages dataDir")]
+    [InlineData(@"config.metricsProvider\.httpPort=7000", "The chart manages metricsProvider.httpPort")]
+    [InlineData("clientTls.only=true", "clientTls.existingSecret")]
+    [InlineData("restore=monday.backup", "Only helm install and helm upgrade can restore")]
+    public async Task The_chart_refuses_values_that_cannot_work(string values, string reason)
+    {
+        var helm = DotnetCommand.Of(Manifest.Folder, Tools.NeedFromCondaForge("helm"), ["template", "chart", "--set", values]);
+        var (code, output) = await Script.Run(helm, Cancel);
+        Assert.Equal(1, code);
+        Assert.Contains(reason, output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_key_in_config_replaces_the_default_of_the_chart()
+    {
+        var chart = await Manifest.Render("quorate", @"clientTls.existingSecret=tls,config.ssl\.trustStore\.location=/own", Cancel);
+        var members = $"{Kind(chart, "StatefulSet")}";
+        Assert.Contains("/own", members, StringComparison.Ordinal);
+        Assert.DoesNotContain("QUORATE_SSL_TRUST_STORE_LOCATION", members, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Scaling_and_backups_restart_no_member_and_render_no_hook_that_a_tool_would_repeat()
+    {
+        var three = await Manifest.Render("billing", "members=3", Cancel);
+        var five = await Manifest.Render("billing", "members=5,backup.schedule=@daily", Cancel);
+
+        Assert.Equal($"{Kind(three, "StatefulSet")["spec"]["template"]}", $"{Kind(five, "StatefulSet")["spec"]["template"]}");
+        Assert.Equal("1,2,3,4,5", five.Single(static it => it.Text("metadata", "name") == "billing-quorate-founders").Text("data", "ids"));
+        var hook = Assert.Single(five, static document => $"{document}".Contains("helm.sh/hook", StringComparison.Ordinal));
+        Assert.Equal("test", hook.Text("metadata", "annotations", "helm.sh/hook"));
+    }
+
+    /// <summary>The cluster of the stories has one node, and enforces no NetworkPolicy.</summary>
+    [Fact]
+    public async Task Members_can_be_kept_on_different_nodes_and_strangers_from_their_peer_port()
+    {
+        var chart = await Manifest.Render(
+            "quorate",
+            "podAntiAffinity=required,clientTls.existingSecret=tls,clientTls.only=false,networkPolicy.enabled=true,"
+                + "networkPolicy.clients[0].podSelector.matchLabels.app=billing",
+            Cancel);
+        var set = Kind(chart, "StatefulSet")["spec"];
+
+        var apart = set.Nodes("template", "spec", "affinity", "podAntiAffinity", "requiredDuringSchedulingIgnoredDuringExecution").Single();
+        Assert.Equal("kubernetes.io/hostname", apart.Text("topologyKey"));
+        Assert.Equal($"{set["selector"]}", $"{apart["labelSelector"]}");
+        Assert.Collection(
+            Kind(chart, "NetworkPolicy").Nodes("spec", "ingress"),
+            members => Assert.Equal($"{set["selector"]}", $"{members.Nodes("from").Single()["podSelector"]}"),
+            static clients =>
+            {
+                Assert.Equal("billing", clients.Nodes("from").Single().Text("podSelector", "matchLabels", "app"));
+                Assert.Equal(["2181", "2281"], clients.Nodes("ports").Select(static port => port.Text("port")));
+            },
+            static metrics => Assert.Equal("8080", metrics.Nodes("ports").Single().Text("port")));
+    }
+
+    [Theory]
+    [InlineData("members=3", "2181", true)]
+    [InlineData("networkPolicy.enabled=true", "2181", true)]
+    [InlineData(@"config.quorate\.closed=true", "2181", false)]
+    [InlineData("clientTls.existingSecret=tls", "2281", false)]
+    [InlineData("clientTls.existingSecret=tls,clientTls.only=true", "2281", false)]
+    [InlineData("clientTls.existingSecret=tls,clientTls.only=false", "2181 2281", true)]
+    [InlineData(@"clientTls.existingSecret=tls,config.ssl\.clientAuth=none", "2281", true)]
+    public async Task A_secret_closes_the_plain_port_and_the_notes_say_what_is_open(string values, string ports, bool admitsStrangers)
+    {
+        var chart = await Manifest.Render("quorate", values, Cancel);
+        var notes = (await Manifest.Helm(Cancel, "install", "quorate", "chart", "--dry-run=client", "--set", values)).Split("NOTES:")[^1];
+        var hasPlainPort = ports.Contains("2181", StringComparison.Ordinal);
+
+        var service = Kind(chart.Where(static document => document.Text("metadata", "name") == "quorate"), "Service");
+        Assert.Equal(ports.Split(' '), service.Nodes("spec", "ports").Select(static port => port.Text("port")));
+        Assert.Equal(hasPlainPort ? "2181" : "0", PlainPortOf(chart));
+        Assert.Equal(hasPlainPort, notes.Contains("without TLS", StringComparison.Ordinal));
+        Assert.Equal(admitsStrangers, notes.Contains("any pod", StringComparison.Ordinal));
+        Assert.Equal(hasPlainPort || admitsStrangers, notes.Contains("values-production.yaml", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("networkPolicy.enabled=true")]
+    [InlineData("networkPolicy.enabled=true,networkPolicy.clients=null,networkPolicy.metrics=null")]
+    public async Task A_policy_without_lists_admits_only_the_namespace_of_the_release(string values)
+    {
+        var rules = Kind(await Manifest.Render("quorate", values, Cancel), "NetworkPolicy").Nodes("spec", "ingress");
+
+        // A pod selector without a namespace selector selects pods of the policy's own namespace.
+        Assert.All(rules, static rule => Assert.Equal(["podSelector"], KeysOf(Assert.Single(rule.Nodes("from")))));
+    }
+
+    [Fact]
+    public async Task The_values_for_production_keep_members_apart_and_admit_the_namespaces_with_the_labels_of_the_guide()
+    {
+        var chart = Manifest.Parse(await Manifest.Helm(Cancel, "template", "quorate", "chart", "-f", "chart/values-production.yaml"));
+        var guide = await File.ReadAllTextAsync(Path.Combine(Manifest.Folder, "chart", "README.md"), Cancel);
+
+        Assert.Equal("0", PlainPortOf(chart));
+        var apart = Kind(chart, "StatefulSet")["spec"]["template"]["spec"]["affinity"]["podAntiAffinity"];
+        Assert.Contains("requiredDuringSchedulingIgnoredDuringExecution", KeysOf(apart));
+        Assert.All(Kind(chart, "NetworkPolicy").Nodes("spec", "ingress").Skip(1), rule =>
+        {
+            var labels = rule.Nodes("from").Last()["namespaceSelector"]["matchLabels"];
+            var label = Assert.Single(KeysOf(labels));
+            Assert.Contains($" {label}={labels.Text(label)} ", guide, StringComparison.Ordinal);
+        });
+    }
+
+    [Theory]
+    [InlineData("members=3", "60")]
+    [InlineData("config.tickTime=6000", "120")]
+    [InlineData("config.MAX_SESSION_TIMEOUT=3000001", "3001")]
+    public async Task The_wait_of_a_restore_follows_the_longest_session_timeout(string values, string seconds)
+    {
+        var chart = await Manifest.Render("quorate", values, Cancel);
+        var file = Kind(chart.Where(static document => document.Text("metadata", "name") == "quorate-members"), "ConfigMap");
+        Assert.Equal(seconds, file.Text("metadata", "annotations", "quorate/max-session-seconds"));
+    }
+
+    private static string PlainPortOf(IEnumerable<YamlNode> chart) =>
+        Kind(chart, "StatefulSet").Nodes("spec", "template", "spec", "containers").Single().Nodes("env")
+            .Single(static variable => variable.Text("name") == "QUORATE_CLIENT_PORT").Text("value");
+
+    private static IEnumerable<string> KeysOf(YamlNode node) => ((YamlMappingNode)node).Children.Keys.Select(static key => key.Text());
+
+    private static YamlNode Kind(IEnumerable<YamlNode> chart, string kind) => chart.Single(document => document.Text("kind") == kind);
+}

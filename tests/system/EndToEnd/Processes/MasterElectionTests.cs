@@ -1,0 +1,91 @@
+using System.Globalization;
+using System.Text;
+using System.Text.RegularExpressions;
+
+namespace Quorate.Tests.EndToEnd.Processes;
+
+/// <summary>
+/// Two copies of tests/programs/candidate with three members. The master is suspended (SIGSTOP) for longer than its session, and then
+/// continues.
+/// </summary>
+[Slow]
+public sealed partial class MasterElectionTests
+{
+    [Fact(Timeout = 300_000)]
+    public async Task A_leader_that_was_suspended_for_too_long_stops_by_itself_and_never_writes_again()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "SIGSTOP and SIGCONT have other numbers there");
+        await using var trio = Trio.OfQuorate();
+        await trio.Start(cancel);
+        var servers = string.Join(',', trio.Members.Select(static member => member.Endpoint));
+        var timeout = TimeSpan.FromSeconds(60);
+        var options = new ZooClientOptions { ConnectionString = servers, SessionTimeout = timeout, ConnectTimeout = timeout };
+        await using var client = await ZooClient.ConnectAsync(options, cancel);
+        using var first = new ElectionCopy(servers, "copy-1");
+        await trio.Until(() => first.Output().Contains("wrote 2 ", StringComparison.Ordinal), "the first copy works", cancel);
+        using var second = new ElectionCopy(servers, "copy-2");
+        await trio.Until(
+            () => second.Output().Contains("waits to become master", StringComparison.Ordinal), "the second copy waits", cancel);
+
+        // This is the first master, unless this machine was so slow that the second one has taken over already.
+        var oldToken = await Token(client, cancel);
+        var (old, next) = WritesUnder(oldToken, second) > 0 ? (second, first) : (first, second);
+        old.Signal(Signals.Stop);
+        var newToken = oldToken;
+        await trio.Until(
+            async () => (newToken = await Token(client, cancel)) > oldToken && WritesUnder(newToken, next) >= 2, "the other copy works",
+            cancel);
+        var writtenBefore = WritesUnder(oldToken, old);
+        var (ends, waits, offices) = (Ends().Count(old.Output()), Waits().Count(old.Output()), Offices().Count(old.Output()));
+
+        using var watching = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        var tokens = Tokens(client, watching.Token);
+        old.Signal(Signals.Continue);
+        await trio.Until(() => Ends().Count(old.Output()) > ends, "the copy that was stopped stops by itself", cancel);
+        await trio.Until(() => Waits().Count(old.Output()) > waits, "it stands again", cancel);
+        // A guarded write from now on is applied after everything that the old master sent when it continued.
+        var ledger = (await client.GetDataAsync("/batch-ledger", cancel)).Stat.Version;
+        await trio.Until(
+            async () => (await client.GetDataAsync("/batch-ledger", cancel)).Stat.Version >= ledger + 3, "work goes on", cancel);
+        Assert.True(await Token(client, cancel) >= newToken);
+        // One write may have been carried out before the suspension and answered afterwards.
+        Assert.InRange(WritesUnder(oldToken, old), writtenBefore, writtenBefore + 1);
+        await watching.CancelAsync();
+        Assert.Equal([.. (await tokens).Order()], await tokens);
+
+        next.Signal(Signals.Kill);
+        await trio.Until(() => Offices().Count(old.Output()) > offices, "it is master again", cancel);
+    }
+
+    /// <summary>Returns the tokens with which the ledger is written, in order, until the cancellation.</summary>
+    private static async Task<List<long>> Tokens(ZooClient client, CancellationToken until)
+    {
+        var tokens = new List<long>();
+        while (!until.IsCancellationRequested)
+        {
+            var ledger = await client.WatchDataAsync("/batch-ledger", CancellationToken.None);
+            tokens.Add(TokenIn(ledger.Value.Data));
+            await ledger.Changed;
+        }
+        return tokens;
+    }
+
+    private static int WritesUnder(long token, ElectionCopy copy) => Regex.Count(copy.Output(), $"wrote [0-9]+ with token {token}\\b");
+
+    /// <summary>Returns the token of the last write to the ledger.</summary>
+    private static async Task<long> Token(ZooClient client, CancellationToken cancel) =>
+        TokenIn((await client.GetDataAsync("/batch-ledger", cancel)).Data);
+
+    private static long TokenIn(byte[] ledger) =>
+        long.Parse(Encoding.UTF8.GetString(ledger).Split(' ')[0], CultureInfo.InvariantCulture);
+
+    [GeneratedRegex("waits to become master")]
+    private static partial Regex Waits();
+
+    [GeneratedRegex("no longer MASTER")]
+    private static partial Regex Ends();
+
+    [GeneratedRegex("wrote 1 with token ")]
+    private static partial Regex Offices();
+}

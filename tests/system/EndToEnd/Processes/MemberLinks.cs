@@ -1,0 +1,73 @@
+using System.Net;
+using System.Net.Sockets;
+using Quorate.Hosts.Tcp;
+
+namespace Quorate.Tests.EndToEnd.Processes;
+
+/// <summary>The links between members, usually three, numbered from 0. Each of them can be cut.</summary>
+internal abstract class MemberLinks : IDisposable
+{
+    public const int Members = 3;
+
+    /// <summary>Returns the address of a member.</summary>
+    public virtual IPAddress AddressOf(int member) => IPAddress.Loopback;
+
+    /// <summary>Returns the network namespace of a member, or null for that of the test.</summary>
+    public virtual string? NamespaceOf(int member) => null;
+
+    /// <summary>Returns the peer port of a member, as another member has to use it.</summary>
+    public abstract int PortOf(int member, int caller);
+
+    /// <summary>Cuts the link between two members. Neither of them is notified.</summary>
+    public abstract void Cut(int one, int other);
+
+    /// <summary>Restores the link between two members.</summary>
+    public abstract void Heal(int one, int other);
+
+    public abstract void Dispose();
+}
+
+/// <summary>Links through the test itself: a member that connects to another one uses a port of the test.</summary>
+/// <remarks>
+/// The hello identifies the caller. The port cannot, because a member without a leader also tries the addresses that the others use.
+/// </remarks>
+internal sealed class ProxyLinks : MemberLinks
+{
+    private readonly int[] _ports;
+    private readonly CuttableConnection[] _connections;
+
+    public ProxyLinks(int[] ports) => (_ports, _connections) = (ports, [.. Enumerable.Range(0, Members * Members).Select(pair =>
+        new CuttableConnection(ports[pair / Members]) { Route = socket => OfCaller(pair / Members, socket) })]);
+
+    public override int PortOf(int member, int caller) => caller == member ? _ports[member] : To(member, member).Port;
+
+    public override void Cut(int one, int other)
+    {
+        To(one, other).Cut();
+        To(other, one).Cut();
+    }
+
+    public override void Heal(int one, int other)
+    {
+        To(one, other).Heal();
+        To(other, one).Heal();
+    }
+
+    public void MakeLossy(int one, int other) => To(one, other).IsLossy = To(other, one).IsLossy = true;
+
+    public override void Dispose()
+    {
+        foreach (var wire in _connections)
+            wire.Dispose();
+    }
+
+    private async Task<CuttableConnection> OfCaller(int member, Socket socket)
+    {
+        var hello = new byte[HandshakeRecord.Length];
+        return await socket.ReceiveAsync(hello, SocketFlags.Peek) == hello.Length
+            ? To(member, new HandshakeRecord(hello).From.Value - 1)
+            : throw new SocketException((int)SocketError.ConnectionReset);
+    }
+
+    private CuttableConnection To(int member, int caller) => _connections[Members * member + caller];
+}

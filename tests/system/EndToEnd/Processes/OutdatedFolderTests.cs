@@ -1,0 +1,32 @@
+namespace Quorate.Tests.EndToEnd.Processes;
+
+/// <summary>A member's data folder is replaced by an older copy of itself.</summary>
+[Slow]
+public sealed class OutdatedFolderTests
+{
+    [Fact(Timeout = 300_000)]
+    public async Task An_outdated_member_stops_and_both_logs_say_why_and_what_to_do()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var trio = Trio.OfQuorate(Trio.KeepsLeader);
+        await trio.Start(cancel);
+        var outdated = trio.Others(await trio.Leader(cancel))[0];
+        await outdated.Terminate(cancel);
+        var copy = Directory.GetFiles(outdated.Data).ToDictionary(static file => file, File.ReadAllBytes);
+        await trio.Restart(outdated, cancel);
+        using (var client = await RawClient.Connect(outdated.Port, 60_000, cancel))
+            for (var i = 0; i < 20; i++)
+                Assert.Equal(0, (await client.Create($"/n-{i}", "x"u8.ToArray(), 0, cancel)).Error);
+        await outdated.Kill();
+        outdated.Wipe();
+        foreach (var (file, bytes) in copy)
+            await File.WriteAllBytesAsync(file, bytes, cancel);
+
+        outdated.Launch();
+        Assert.Equal(2, await outdated.Ended(cancel));
+        Assert.True(await outdated.Prints("quorate members replace", TimeSpan.FromSeconds(10), cancel));
+        await trio.Logs("its disk was rolled back to an older copy", trio.Others(outdated), cancel);
+        outdated.Launch();
+        Assert.Equal(1, await outdated.Ended(cancel));
+    }
+}

@@ -1,0 +1,37 @@
+namespace Quorate.Tests.EndToEnd.Processes;
+
+/// <summary>A leader is stopped during a change of members after which it is the only voter.</summary>
+[Slow]
+public sealed class TrioTransferTests
+{
+    private const int Timeout = 60_000;
+    private const int Reconfig = 16;
+
+    [Fact(Timeout = 300_000)]
+    public async Task A_leader_that_becomes_the_only_voter_while_it_stops_stops_in_order()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        // The leader must not step down while the disks of the others hang, however long that takes.
+        await using var trio = Trio.OfQuorate(
+            ("standaloneEnabled", "false"), ("skipACL", "yes"), ("quorate.electionTimeout", "20000"), ("quorate.heartbeat", "50"),
+            ("preAllocSize", "4096"));
+        await using var first = await FaultyDisk.Below(trio.Members[0]);
+        await using var second = await FaultyDisk.Below(trio.Members[1]);
+        await using var third = await FaultyDisk.Below(trio.Members[2]);
+        await trio.Start(cancel);
+        var leader = await trio.Leader(cancel);
+        var others = ((FaultyDisk[])[first, second, third]).Where((_, i) => trio.Members[i] != leader).ToList();
+        var ids = trio.Members.Index().Where(member => member.Item != leader).Select(member => member.Index + 1);
+        using var client = await RawClient.Connect(leader.Port, Timeout, cancel);
+        others.ForEach(static disk => disk.Hang());   // their members answer the leader's round, but cannot commit the change
+        var change = client.Call(Reconfig, new JuteBytes().Null().Text(string.Join(',', ids)).Null().Long(-1), cancel);
+        Assert.True(await leader.Prints("Changing the cluster", TimeSpan.FromMinutes(1), cancel));
+
+        var end = leader.Terminate(cancel);
+        Assert.True(await leader.Prints("Stopping:", TimeSpan.FromMinutes(1), cancel));
+        others.ForEach(static disk => disk.EndHang());
+        Assert.Equal(0, await end);
+        Assert.Contains("Stopped.", leader.Output, StringComparison.Ordinal);
+        await Assert.ThrowsAnyAsync<IOException>(() => change);
+    }
+}

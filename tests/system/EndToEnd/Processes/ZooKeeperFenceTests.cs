@@ -1,0 +1,46 @@
+using Quorate.Tests.Hosts.Clients;
+
+namespace Quorate.Tests.EndToEnd.Processes;
+
+/// <summary>
+/// Three real ZooKeeper servers, whose followers answer pings without the leader. A follower that has lost its leader looks healthy, so its
+/// pongs must not extend the lease of a master that is connected to it.
+/// </summary>
+[Slow]
+public sealed class ZooKeeperFenceTests
+{
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task A_leadership_at_a_follower_without_a_leader_ends_by_the_clients_clock()
+    {
+        Tools.NeedZooKeeper();
+        await using var trio = Trio.OfZooKeeper();
+        await trio.Start(Cancel);
+        var leader = await trio.Leader(Cancel);
+        var (follower, third) = (trio.Others(leader)[0], trio.Others(leader)[1]);
+        await using var client = await ZooClient.ConnectAsync(new ZooClientOptions
+        {
+            ConnectionString = follower.Endpoint,
+            SessionTimeout = TimeSpan.FromSeconds(10),
+            ConnectTimeout = TimeSpan.FromSeconds(60),
+        }, Cancel);
+        Assert.False(client.ArePongsConfirmed);
+        await using var election = client.Election("/master");
+        var master = await election.AcquireLeadershipAsync(Cancel);
+        var atFirst = master.Handle.Deadline;
+        await trio.Until(() => master.Handle.Deadline > atFirst, "the fence moves on while all is well", Cancel);
+
+        // The third member is suspended, too, so that no new leader is elected. If the lease is extended now, only the follower can have
+        // done that.
+        leader.Signal(Signals.Stop);
+        third.Signal(Signals.Stop);
+        var stopped = client.Now;
+        await master.CancellationToken.WhenFired();
+        Assert.Equal((LeaseEndReason.Fenced, false), (master.EndReason, master.MayAct));
+        Assert.True(master.Handle.Deadline <= stopped + client.SessionTimeout, "What a follower alone has answered moved the fence on.");
+        Assert.True(client.FenceAt <= stopped + client.SessionTimeout, "What a follower alone has answered moved the fence on.");
+        leader.Signal(Signals.Continue);
+        third.Signal(Signals.Continue);
+    }
+}

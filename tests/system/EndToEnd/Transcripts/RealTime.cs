@@ -1,0 +1,39 @@
+using Quorate.Tests.Transcripts;
+
+namespace Quorate.Tests.EndToEnd.Transcripts;
+
+/// <summary>
+/// Replays transcripts in real time. In some of them, sessions last one second. On a slow machine they expire too early, which says nothing
+/// about the server. The expected time of each event comes from virtual time.
+/// </summary>
+internal static class RealTime
+{
+    /// <summary>A delay below which no session expires too early.</summary>
+    private static readonly TimeSpan Late = TimeSpan.FromMilliseconds(500);
+
+    private const int PlayingsMax = 10;
+
+    /// <summary>Returns the first difference of a replay without delays, or null.</summary>
+    public static string? Replay(ITranscriptTarget target, Transcript transcript)
+    {
+        for (var playings = 1; ; playings++)
+        {
+            var (difference, ended) = new Replayer(target).Play(transcript);
+            if (difference is null)
+                return null;
+            var lateness = ended[^1] - Due(transcript, ended.Count);
+            if (lateness <= Late)
+                return difference;
+            if (playings == PlayingsMax)
+                return $"{PlayingsMax} times too late, at last by {lateness}: {difference}";
+        }
+    }
+
+    /// <summary>Returns the expected end of an event, for a server without delays.</summary>
+    private static TimeSpan Due(Transcript transcript, int events)
+    {
+        using var kernel = new MemoryTarget(KernelTranscriptTests.Recorded);
+        var ended = new Replayer(kernel).Play(transcript).Ended;
+        return ended[Math.Min(events, ended.Count) - 1];
+    }
+}

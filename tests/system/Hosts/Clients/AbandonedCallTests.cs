@@ -1,0 +1,194 @@
+using System.Buffers.Binary;
+using Quorate.Hosts.Memory;
+
+namespace Quorate.Tests.Hosts.Clients;
+
+/// <summary>Calls that time out or are cancelled during an outage which the session survives, with a manual clock.</summary>
+public sealed class AbandonedCallTests : IAsyncLifetime
+{
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(2), TestTimeout = TimeSpan.FromSeconds(60);
+
+    private readonly MemoryEnsemble _ensemble = MemoryEnsemble.Start(new() { Time = new ManualTime(DateTimeOffset.UnixEpoch) });
+    private MemoryTransport _transport = null!;
+    private QuorateConnection _connection = null!;
+    private ZooClient _client = null!;
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    private ZooClientOptions Options => new()
+    {
+        ConnectionString = "member-1",
+        Transport = _transport,
+        SessionTimeout = TimeSpan.FromSeconds(40),
+        RequestTimeout = RequestTimeout,
+        CloseTimeout = TimeSpan.Zero,
+    };
+
+    public async ValueTask InitializeAsync()
+    {
+        _transport = new(_ensemble);
+        _connection = new(Options);
+        _client = await _connection.GetSessionAsync(Cancel);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _connection.DisposeAsync();
+        _ensemble.Dispose();
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Calls_time_out_and_change_nothing(bool hasSession)
+    {
+        Disconnect();
+        await using var unopened = new QuorateConnection(Options);
+        var connection = hasSession ? _connection : unopened;
+        Task[] calls =
+        [
+            connection.GetDataAsync("/", Cancel).AsTask(),
+            connection.CreateAsync("/first", cancellationToken: Cancel).AsTask(),
+            connection.WatchAsync("/", cancellationToken: Cancel).AsTask(),
+            new SharedCounter(connection, "/counter").AddAsync(1, Cancel).AsTask(),
+            new DistributedBarrier(connection, "/barrier").RaiseAsync(Cancel).AsTask(),
+            new DistributedQueue(connection, "/queue").CountAsync(Cancel).AsTask(),
+            new DistributedQueue(connection, "/queue").TryDequeueAsync(Cancel).AsTask(),
+        ];
+        Advance(RequestTimeout / 2);
+        var behind = connection.Transaction().Create("/second").CommitAsync(Cancel).AsTask();
+        Advance(RequestTimeout / 2);
+        foreach (var call in calls)
+            await Fails<ConnectionLossException>(call, "timed out after 2 s");
+        await Fails<ConnectionLossException>(behind, "an earlier write timed out");
+        Reconnect();
+        Assert.Equal(["zookeeper"], (await _client.GetChildrenAsync("/", Cancel)).Names);
+    }
+
+    [Fact]
+    public async Task A_write_that_was_sent_and_times_out_has_an_unknown_outcome()
+    {
+        var lease = await _client.Lock("/lock").AcquireAsync(cancellationToken: Cancel);
+        _transport.CutOff();
+        Task[] writes =
+            [_client.CreateAsync("/a", cancellationToken: Cancel).AsTask(), lease.Transaction().Create("/b").CommitAsync(Cancel).AsTask()];
+        Advance(RequestTimeout);
+        foreach (var write in writes)
+            await Fails<UnknownOutcomeException>(write, "timed out after 2 s");
+    }
+
+    [Fact]
+    public async Task Work_that_is_cancelled_before_it_is_sent_is_never_sent()
+    {
+        var before = await _client.CreateAsync("/a", cancellationToken: Cancel);
+        Disconnect();
+        using var cancel = new CancellationTokenSource();
+        Task[] calls =
+        [
+            // Without a timeout, only the cancellation can keep them from being sent.
+            CallTime.WithoutTimeout(() => _client.SetDataAsync("/a", default, cancellationToken: cancel.Token).AsTask()),
+            CallTime.WithoutTimeout(() => _client.AddAuthAsync("digest", "a:b"u8.ToArray(), cancel.Token).AsTask()),
+            _client.Lock("/a").AcquireAsync(cancellationToken: cancel.Token).AsTask(),
+        ];
+        await cancel.CancelAsync();
+        foreach (var call in calls)
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => call);
+        Reconnect();
+        Assert.Equal(before.Stat, await _client.ExistsAsync("/a", Cancel));
+        Assert.DoesNotContain(await _client.WhoAmIAsync(Cancel), static identity => identity.Scheme == "digest");
+    }
+
+    [Fact]
+    public async Task Waits_and_releases_outlast_the_timeout()
+    {
+        var lease = await _client.Lock("/lock").AcquireAsync(cancellationToken: Cancel);
+        await new DistributedQueue(_client, "/queue").EnqueueAsync("item"u8.ToArray(), Cancel);
+        Disconnect();
+        var write = _client.CreateAsync("/a", cancellationToken: Cancel).AsTask();
+        await lease.DisposeAsync();
+        var waits = Task.WhenAll(
+            _client.Lock("/lock").AcquireAsync(cancellationToken: Cancel).AsTask(),
+            new DistributedBarrier(_client, "/barrier").WaitAsync(Cancel).AsTask(),
+            new DistributedQueue(_client, "/queue").DequeueAsync(Cancel).AsTask());
+        Advance(RequestTimeout * 2);
+        await Fails<ConnectionLossException>(write, "timed out");
+        Reconnect();
+        await waits.WaitAsync(TestTimeout, Cancel);
+    }
+
+    [Fact]
+    public async Task A_dequeue_whose_delete_is_lost_ends_with_its_connection_and_takes_no_item_later()
+    {
+        await new DistributedQueue(_client, "/queue").EnqueueAsync("item"u8.ToArray(), Cancel);
+        var transport = new CutAtDelete(_transport);
+        await using var taker = await ZooClient.ConnectAsync(Options with { Transport = transport }, Cancel);
+        var taking = new DistributedQueue(taker, "/queue").TryDequeueAsync(Cancel).AsTask();
+        await transport.HasCut.Task.WaitAsync(TestTimeout, Cancel);
+        _ = taker.Session;   // waits for the event that has sent the delete, and sets its timer
+        Advance(RequestTimeout);
+        Assert.False(taking.IsCompleted, "the reply may still come");
+        AdvanceUntil(SessionState.Suspended);
+        Advance(RequestTimeout);
+        await Assert.ThrowsAsync<UnknownOutcomeException>(() => taking.WaitAsync(TestTimeout, Cancel));
+        Reconnect();
+        Assert.Equal(1, await new DistributedQueue(_client, "/queue").CountAsync(Cancel));
+    }
+
+    private static async Task Fails<T>(Task call, string says) where T : ZooException =>
+        Assert.Contains(says, (await Assert.ThrowsAsync<T>(() => call.WaitAsync(TestTimeout, Cancel))).Message, StringComparison.Ordinal);
+
+    /// <summary>Advances the time, after the client has taken the calls so far.</summary>
+    private void Advance(TimeSpan span)
+    {
+        ((ICompletionOwner)_client).ProcessSubmitted();
+        _ = _client.Session;   // takes the client's lock, under which another thread may be taking them
+        _ensemble.Advance(span);
+    }
+
+    private void Disconnect()
+    {
+        _transport.CutOff();
+        AdvanceUntil(SessionState.Suspended);
+    }
+
+    private void Reconnect()
+    {
+        _transport.Heal();
+        AdvanceUntil(SessionState.Connected);
+    }
+
+    private void AdvanceUntil(SessionState state)
+    {
+        for (var step = 0; step < 400 && _client.State != state; step++)
+            Advance(TimeSpan.FromMilliseconds(100));
+        Assert.Equal(state, _client.State);
+    }
+
+    /// <summary>A network that fails when a delete is sent.</summary>
+    private sealed class CutAtDelete(MemoryTransport network) : ClientTransport
+    {
+        public TaskCompletionSource HasCut { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public override TimeProvider Time => network.Time;
+
+        public override IClientLink Connect(ServerAddress server, ILinkOwner owner) => new Link(network.Connect(server, owner), Cut);
+
+        private void Cut()
+        {
+            network.CutOff();
+            HasCut.TrySetResult();
+        }
+
+        private sealed class Link(IClientLink inner, Action cut) : IClientLink
+        {
+            public void Send(ReadOnlySpan<byte> bytes)
+            {
+                if (BinaryPrimitives.ReadInt32BigEndian(bytes[8..]) == (int)OpCode.Delete)
+                    cut();
+                inner.Send(bytes);
+            }
+
+            public void Close() => inner.Close();
+        }
+    }
+}

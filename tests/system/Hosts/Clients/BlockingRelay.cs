@@ -1,0 +1,59 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Sockets;
+
+namespace Quorate.Tests.Hosts.Clients;
+
+/// <summary>A relay to a local port, on threads of its own, so that it works while the thread pool is starved.</summary>
+internal sealed class BlockingRelay : IDisposable
+{
+    private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
+    private readonly ConcurrentQueue<Socket> _sockets = new();
+
+    public BlockingRelay(int serverPort)
+    {
+        _listener.Start();
+        RunUntilClosed(() =>
+        {
+            while (true)
+                Connect(_listener.AcceptSocket(), serverPort);
+        });
+    }
+
+    public int Port => ((IPEndPoint)_listener.LocalEndpoint).Port;
+
+    /// <summary>Ends the connections so far.</summary>
+    public void Break()
+    {
+        foreach (var socket in _sockets.ToArray())
+            socket.Dispose();
+    }
+
+    public void Dispose()
+    {
+        _listener.Dispose();
+        Break();
+    }
+
+    private void Connect(Socket client, int serverPort)
+    {
+        var server = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        server.Connect(IPAddress.Loopback, serverPort);
+        _sockets.Enqueue(client);
+        _sockets.Enqueue(server);
+        RunUntilClosed(() => new NetworkStream(client).CopyTo(new NetworkStream(server)));
+        RunUntilClosed(() => new NetworkStream(server).CopyTo(new NetworkStream(client)));
+    }
+
+    private static void RunUntilClosed(Action run) => OwnThreads.Start("relay", () =>
+    {
+        try
+        {
+            run();
+        }
+        catch (Exception closed) when (closed is IOException or SocketException or InvalidOperationException)
+        {
+            // The test has closed the socket.
+        }
+    });
+}

@@ -1,0 +1,70 @@
+using Quorate.Kernel.Wire;
+using Quorate.Tests.Clients;
+using Quorate.Tests.Hosts.Tcp;
+
+namespace Quorate.Tests.Hosts.Clients;
+
+/// <summary>A session that another client closes with its id and its password.</summary>
+public sealed class CloseSessionTests : IDisposable
+{
+    private readonly TempFolder _folder = new();
+
+    public void Dispose() => _folder.Dispose();
+
+    [Fact(Timeout = 120_000)]
+    public async Task Only_the_right_password_closes_a_session_and_only_once()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var server = await RunningServer.Start(_folder.Path, cancel);
+        var options = new ZooClientOptions { ConnectionString = $"127.0.0.1:{server.Port}", SessionTimeout = TimeSpan.FromSeconds(40) };
+        await using var owner = await ZooClient.ConnectAsync(options, cancel);
+        await using var other = await ZooClient.ConnectAsync(options, cancel);
+        await owner.CreateAsync("/mine", kind: ZnodeKind.Ephemeral, cancellationToken: cancel);
+        Assert.False(await ZooClient.CloseSessionAsync(options, owner.Session, other.SessionPassword, null, cancel));
+        Assert.NotNull(await other.ExistsAsync("/mine", cancel));
+        // The owner connects again at once. If it wins, the reply to the close may be lost, and the second attempt finds no session.
+        await ZooClient.CloseSessionAsync(options, owner.Session, owner.SessionPassword, null, cancel);
+        Assert.Null(await other.ExistsAsync("/mine", cancel));
+        Assert.False(await ZooClient.CloseSessionAsync(options, owner.Session, owner.SessionPassword, null, cancel));
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task A_server_that_demands_an_identity_closes_a_session_only_with_one()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var server = await RunningServer.Start(
+            _folder.Path, cancel, static options => options with { Settings = options.Settings with { RequiredSchemes = ["digest"] } });
+        var options = new ZooClientOptions { ConnectionString = $"127.0.0.1:{server.Port}", SessionTimeout = TimeSpan.FromSeconds(40) };
+        var cable = new Recipes.BreakableTransport(new TcpTransport());
+        await using var owner = await ZooClient.ConnectAsync(options with { Transport = cable }, cancel);
+        cable.Cut();
+        (string, byte[])[] identities = [("digest", "user:secret"u8.ToArray())];
+        Assert.True(await ZooClient.CloseSessionAsync(options, owner.Session, owner.SessionPassword, identities, cancel));
+
+        cable.Heal();
+        await using var second = await ZooClient.ConnectAsync(options with { Transport = cable }, cancel);
+        cable.Cut();
+        await Assert.ThrowsAsync<AuthFailedException>(
+            async () => await ZooClient.CloseSessionAsync(options, second.Session, second.SessionPassword, null, cancel));
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task A_close_is_repeated_after_the_session_has_moved_and_ends_at_the_connect_timeout()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        var closes = 0;
+        var server = new ScriptedServer
+        {
+            Answer = (xid, _) => ScriptedServer.Reply(xid, ++closes < 3 ? (int)ErrorCode.SessionMoved : 0).ToArray(),
+        };
+        var options = new ZooClientOptions { ConnectionString = "scripted", Transport = server };
+        var session = new SessionId(ScriptedClient.SessionNumber);
+        Assert.True(await ZooClient.CloseSessionAsync(options, session, new byte[ConnectResponse.PasswordLength], null, cancel));
+        Assert.Equal(3, closes);
+
+        server.Answer = static (_, _) => null;
+        var lost = await Assert.ThrowsAsync<ConnectionLossException>(async () => await ZooClient.CloseSessionAsync(
+            options with { ConnectTimeout = TimeSpan.FromMilliseconds(50) }, session, new byte[16], null, cancel));
+        Assert.Contains("is left to expire", lost.Message, StringComparison.Ordinal);
+    }
+}

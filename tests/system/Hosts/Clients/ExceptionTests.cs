@@ -1,0 +1,99 @@
+using Quorate.Kernel.Clients;
+using Quorate.Kernel.Wire;
+
+namespace Quorate.Tests.Hosts.Clients;
+
+/// <summary>
+/// A retry policy for any exception type, or for <see cref="ZooException.IsTransient"/>, never carries out a write twice.
+/// </summary>
+public sealed class ExceptionTests
+{
+    private static readonly InvalidDataException Cause = new("internal");
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    private static IEnumerable<ErrorCode> Errors => Enum.GetValues<ErrorCode>().Where(static error => error != ErrorCode.Ok);
+
+    private static bool IsOfAFailedServer(ErrorCode error) =>
+        error is ErrorCode.SystemError or ErrorCode.DataInconsistency or ErrorCode.OperationTimeout;
+
+    /// <summary>Returns all exceptions for failed requests, and whether the request may have been carried out.</summary>
+    private static IEnumerable<(ZooException Error, bool MayBeDone)> All()
+    {
+        foreach (var op in Enum.GetValues<OpCode>())
+        {
+            var isWrite = Operations.Changes(op);
+            foreach (var error in Errors)
+            {
+                yield return (ClientErrors.Of(error, op, "/x"),
+                    isWrite && IsOfAFailedServer(error));
+                yield return (ClientErrors.OfThisClient(error, op, "/x"),
+                    isWrite && IsOfAFailedServer(error));
+                if (isWrite)
+                    yield return (ClientErrors.Unanswered(RequestOutcome.Unknown, error, op, "/x", SessionState.Suspended, ""), true);
+            }
+            foreach (var error in (ErrorCode[])[ErrorCode.ConnectionLoss, ErrorCode.SessionExpired, ErrorCode.AuthFailed,
+                ErrorCode.ThrottledOp])
+                yield return (ClientErrors.Unanswered(RequestOutcome.NotExecuted, error, op, "/x", SessionState.Suspended, ""), false);
+            yield return (ClientErrors.Undecodable(op, "/x", null), isWrite);
+            yield return (ClientErrors.Interrupted(op, "/x", Cause), isWrite);
+            yield return (ClientErrors.ClientFailed(op, "/x", Cause), false);
+            foreach (var state in Enum.GetValues<SessionState>())
+                yield return (ClientErrors.SessionOver(state, op, "/x", "the lock"), false);
+        }
+    }
+
+    [Fact]
+    public void Writes_with_unknown_outcome_have_their_own_exception_and_are_not_transient()
+    {
+        foreach (var (error, mayBeDone) in All())
+        {
+            Assert.True(error is UnknownOutcomeException == mayBeDone, $"{error.GetType().Name}: {error.Message}");
+            Assert.False(mayBeDone && error.IsTransient, error.Message);
+        }
+    }
+
+    [Fact]
+    public void Transient_errors_are_those_that_a_repeated_request_can_overcome() => Assert.Equal(
+        [nameof(ConnectionLossException), nameof(ReconfigRefusedException), nameof(TooManyRequestsException)],
+        All().Where(static pair => pair.Error.IsTransient).Select(static pair => pair.Error.GetType().Name).Distinct()
+            .Order(StringComparer.Ordinal));
+
+    [Fact]
+    public void No_exception_type_but_the_base_covers_another()
+    {
+        var types = typeof(ZooException).Assembly.GetExportedTypes().Where(static type => type.IsAssignableTo(typeof(Exception))).ToList();
+        Assert.Contains(typeof(UnknownOutcomeException), types);
+        Assert.All(types, static type =>
+            Assert.True(type == typeof(ZooException) || (type.IsSealed && type.BaseType == typeof(ZooException)), type.Name));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_retry_policy_does_not_repeat_a_write_whose_connection_broke(bool goesByType)
+    {
+        var (writes, deletes) = (0, new ScriptedServer());
+        deletes.Answer = (xid, op) =>
+        {
+            if (op == OpCode.Delete)
+                Interlocked.Increment(ref writes);
+            return op == OpCode.Delete ? [1, 2, 3] : ScriptedServer.Reply(xid).ToArray();   // null: the client reconnects
+        };
+        await using var client =
+            await ZooClient.ConnectAsync(new ZooClientOptions { ConnectionString = "played", Transport = deletes }, Cancel);
+        var error = await Assert.ThrowsAsync<UnknownOutcomeException>(async () =>
+        {
+            while (true)
+                try
+                {
+                    await client.DeleteAsync("/job", cancellationToken: Cancel);
+                }
+                catch (ZooException transient) when (goesByType ? transient is ConnectionLossException : transient.IsTransient)
+                {
+                    // Retry.
+                }
+        });
+        Assert.Equal(("/job", 1), (error.Path, writes));
+    }
+}

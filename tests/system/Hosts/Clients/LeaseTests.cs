@@ -1,0 +1,169 @@
+using Quorate.Hosts.Memory;
+using Quorate.Tests.Hosts.Recipes;
+
+namespace Quorate.Tests.Hosts.Clients;
+
+/// <summary>Leases and waits, and the exceptions at their end, with an in-memory ensemble.</summary>
+public class LeaseTests
+{
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(60);
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    private static ZooClientOptions At(MemoryEnsemble ensemble, TimeProvider? time = null) => new()
+    {
+        ConnectionString = "member-1",
+        Transport = time is null ? new MemoryTransport(ensemble) : new TransportWithClock(new MemoryTransport(ensemble), time),
+        ConnectTimeout = TestTimeout,
+        CloseTimeout = TestTimeout,
+        SessionTimeout = TimeSpan.FromSeconds(40),
+    };
+
+    [Fact]
+    public async Task Any_timeout_is_possible()
+    {
+        using var ensemble = MemoryEnsemble.Start();
+        var options = At(ensemble) with { ConnectTimeout = TimeSpan.MaxValue, CloseTimeout = TimeSpan.MaxValue };
+        await using var client = await ZooClient.ConnectAsync(options, Cancel);
+        foreach (var timeout in (TimeSpan[])[TimeSpan.MaxValue, TimeSpan.FromDays(100), TimeSpan.FromDays(10_000_000)])
+        {
+            await using var held = await client.Lock("/l").AcquireAsync(timeout, Cancel);
+            await using var read = await client.ReadWriteLock("/r").AcquireReadLockAsync(timeout, Cancel);
+            Assert.True(held.MayAct && read.MayAct);
+        }
+    }
+
+    [Fact]
+    public async Task The_replies_for_a_waiter_do_not_grow_with_the_waiters_of_its_session()
+    {
+        const int Waiters = 300;
+        using var ensemble = MemoryEnsemble.Start();
+        var transport = new BreakableTransport(new MemoryTransport(ensemble));
+        await using var client = await ZooClient.ConnectAsync(At(ensemble) with { Transport = transport }, Cancel);
+        var first = await client.Lock("/l").AcquireAsync(cancellationToken: Cancel);
+        var waiting = Enumerable.Range(0, Waiters).Select(_ => client.Lock("/l").AcquireAsync(null, Cancel).AsTask()).ToList();
+        await first.DisposeAsync();
+        foreach (var next in waiting)
+            await (await next.WaitAsync(TestTimeout, Cancel)).DisposeAsync();
+        Assert.InRange(transport.BytesReceived, 1, Waiters * 1500);   // one list of the queue has 18,000 bytes
+    }
+
+    [Fact]
+    public async Task A_path_is_created_although_the_servers_delete_its_parent_in_between()
+    {
+        var results = new Queue<ErrorCode>([ErrorCode.NodeExists, ErrorCode.NoNode, ErrorCode.Ok, ErrorCode.Ok]);
+        var server = new ScriptedServer
+        {
+            Answer = (xid, op) => op == OpCode.Create
+                ? ScriptedServer.Reply(xid, (int)results.Dequeue()).ToArray()
+                : ScriptedServer.Reply(xid).ToArray(),
+        };
+        await using var client = await ZooClient.ConnectAsync(new ZooClientOptions { ConnectionString = "a", Transport = server }, Cancel);
+        await client.EnsureExistsAsync("/jobs/nightly", Cancel);
+        Assert.Empty(results);
+    }
+
+    [Fact]
+    public async Task Disposing_a_client_ends_its_leases_with_the_session_and_not_at_the_fence()
+    {
+        using var ensemble = MemoryEnsemble.Start();
+        var client = await ZooClient.ConnectAsync(At(ensemble), Cancel);
+        var held = await client.Lock("/l").AcquireAsync(cancellationToken: Cancel);
+        var waiting = client.Lock("/l").AcquireAsync(cancellationToken: Cancel);
+        var before = client.Now;
+        await client.DisposeAsync();
+        Assert.Equal((LeaseEndReason.SessionOver, false), (held.EndReason, held.MayAct));
+        Assert.InRange(held.Handle.Deadline.Ticks, before.Ticks, client.Now.Ticks);
+        await held.CancellationToken.WhenFired();
+        var over = await Assert.ThrowsAsync<SessionExpiredException>(() => waiting.AsTask());
+        Assert.Equal("/l", over.Path);
+        Assert.Contains("closed by this client", over.Message, StringComparison.Ordinal);
+        Assert.Equal(SessionState.Closed, await client.Ended.WaitAsync(TestTimeout, Cancel));
+    }
+
+    [Fact]
+    public async Task An_expired_session_ends_its_leases_and_waiting_callers_learn_the_path_and_what_to_do()
+    {
+        using var ensemble = MemoryEnsemble.Start();
+        await using var other = await ZooClient.ConnectAsync(At(ensemble), Cancel);
+        await using var client = await ZooClient.ConnectAsync(At(ensemble), Cancel);
+        await using var theirs = await other.Lock("/theirs").AcquireAsync(cancellationToken: Cancel);
+        await using var office = await other.Election("/office").AcquireLeadershipAsync(Cancel);
+        await new DistributedBarrier(other, "/gate").RaiseAsync(Cancel);
+        var held = await client.Lock("/ours").AcquireAsync(cancellationToken: Cancel);
+        (Task Waiting, string Path)[] all =
+        [
+            (client.Lock("/theirs").AcquireAsync(cancellationToken: Cancel).AsTask(), "/theirs"),
+            (client.Election("/office").AcquireLeadershipAsync(Cancel).AsTask(), "/office"),
+            (new DistributedBarrier(client, "/gate").WaitAsync(Cancel).AsTask(), "/gate"),
+            (new DistributedQueue(client, "/q").DequeueAsync(Cancel).AsTask(), "/q/items"),
+        ];
+        while (!await client.HasWatchAsync("/q/items", WatcherType.Children, Cancel))
+            await Task.Delay(5, Cancel);
+        ensemble.ExpireSession(client.Session);
+        foreach (var (waiting, path) in all)
+        {
+            var over = await Assert.ThrowsAsync<SessionExpiredException>(() => waiting.WaitAsync(TestTimeout, Cancel));
+            Assert.Equal(path, over.Path);
+            Assert.Contains(path, over.Message, StringComparison.Ordinal);
+            Assert.Contains("new session", over.Message, StringComparison.Ordinal);
+        }
+        await held.CancellationToken.WhenFired();
+        Assert.False(held.MayAct);
+        // Whichever comes first.
+        Assert.True(held.EndReason is LeaseEndReason.SessionOver or LeaseEndReason.Deleted, held.EndReason.ToString());
+        Assert.InRange(held.Handle.Deadline.Ticks, 1, client.Now.Ticks);
+    }
+
+    [Fact]
+    public async Task A_request_that_was_not_sent_is_not_blamed_on_a_server()
+    {
+        using var ensemble = MemoryEnsemble.Start();
+        await using var client = await ZooClient.ConnectAsync(At(ensemble) with { MaxRequestBytes = 200_000 }, Cancel);
+        var gate = client.Lock("/l", new() { Data = new byte[200_000] });
+        var refusal = await Assert.ThrowsAsync<ZooException>(() => gate.AcquireAsync(cancellationToken: Cancel).AsTask());
+        Assert.Equal("/l", refusal.Path);
+        Assert.Contains("MaxRequestBytes", refusal.Message, StringComparison.Ordinal);
+        await using var connection = new QuorateConnection(At(ensemble) with { MaxRequestBytes = 200_000 });
+        var tooLong = await Assert.ThrowsAsync<RequestTooLongException>(
+            () => GroupMembership.JoinAsync(connection, "/g", "me", new byte[200_000], Cancel).AsTask());
+        Assert.Equal("/g/me", tooLong.Path);
+    }
+
+    [Fact]
+    public async Task A_fence_reached_while_the_computer_slept_is_noticed_soon_after()
+    {
+        using var ensemble = MemoryEnsemble.Start();
+        var time = new SuspendableTime();
+        // The client may be reconnecting at the end, and no timeout passes on this clock.
+        await using var client = await ZooClient.ConnectAsync(At(ensemble, time) with { CloseTimeout = TimeSpan.Zero }, Cancel);
+        await using var held = await client.Lock("/l").AcquireAsync(cancellationToken: Cancel);
+        time.Sleep(TimeSpan.FromHours(1));
+        Assert.Equal((LeaseEndReason.Fenced, false), (held.EndReason, held.MayAct));
+        time.Pass(TimeSpan.FromSeconds(1));
+        await held.CancellationToken.WhenFired().WaitAsync(TestTimeout, Cancel);
+    }
+
+    [Fact]
+    public async Task A_client_without_leases_is_not_woken_for_its_fence()
+    {
+        using var ensemble = MemoryEnsemble.Start();
+        var time = new SuspendableTime();
+        var second = TimeSpan.FromSeconds(1);
+        await using var client = await ZooClient.ConnectAsync(At(ensemble, time), Cancel);
+        Assert.True(time.Next > second);
+        var held = await client.Lock("/l").AcquireAsync(cancellationToken: Cancel);
+        Assert.True(held.MayAct);   // takes the client's lock, and so waits until the timer is set
+        Assert.True(time.Next <= second);
+        await held.DisposeAsync();
+        time.Pass(second);
+        Assert.True(time.Next > second);
+    }
+
+    private sealed class TransportWithClock(ClientTransport inner, TimeProvider time) : ClientTransport
+    {
+        public override TimeProvider Time => time;
+
+        public override IClientLink Connect(ServerAddress server, ILinkOwner owner) => inner.Connect(server, owner);
+    }
+}

@@ -1,0 +1,102 @@
+using System.Collections.Concurrent;
+using Quorate.Hosts.Memory;
+using Quorate.Tests.Clients;
+
+namespace Quorate.Tests.Hosts.Clients;
+
+/// <summary>The tokens of leases, and the threads of their callbacks.</summary>
+public sealed class LeaseTokenTests
+{
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(60);
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    private static ZooClientOptions At(MemoryEnsemble ensemble) =>
+        new() { ConnectionString = ensemble.ConnectionString, SessionTimeout = TimeSpan.FromSeconds(40) };
+
+    [Fact]
+    public async Task Callbacks_that_block_delay_no_token_and_take_only_a_few_threads()
+    {
+        using var ensemble = MemoryEnsemble.Start();
+        await using var client = await ZooClient.ConnectAsync(At(ensemble), Cancel);
+        var unblocked = new TaskCompletionSource();
+        var threads = new ConcurrentBag<bool>();
+        var leases = await Task.WhenAll(Enumerable.Range(0, 50).Select(i => client.Lock($"/{i}").AcquireAsync(null, Cancel).AsTask()));
+        try
+        {
+            foreach (var lease in leases)
+            {
+                lease.CancellationToken.Register(() =>
+                {
+                    threads.Add(Thread.CurrentThread.IsThreadPoolThread);
+                    unblocked.Task.Wait(TestTimeout);
+                });
+                await client.DeleteAsync(lease.Path, cancellationToken: Cancel);
+                await Until(() => lease.EndReason == LeaseEndReason.Deleted && !lease.MayAct);
+                Assert.All(
+                    [lease.CancellationToken, lease.Handle.Lost, lease.Handle.Work.Token],
+                    static token => Assert.True(token.IsCancellationRequested));
+            }
+            await Until(() => threads.Count >= CallbackThreads.ThreadsMax);
+            Assert.Equal(CallbackThreads.ThreadsMax, threads.Count);
+        }
+        finally
+        {
+            unblocked.SetResult();
+        }
+        await Until(() => threads.Count == leases.Length);
+        Assert.DoesNotContain(true, threads);
+    }
+
+    [Fact]
+    public async Task Code_after_a_cancelled_wait_delays_no_linked_token()
+    {
+        using var ensemble = MemoryEnsemble.Start();
+        await using var client = await ZooClient.ConnectAsync(At(ensemble), Cancel);
+        var lease = await client.Lock("/l").AcquireAsync(cancellationToken: Cancel);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(lease.CancellationToken);
+        var seesLinkedToken = BlockAfterWait(linked.Token, lease.CancellationToken);
+        await client.DeleteAsync(lease.Path, cancellationToken: Cancel);
+        Assert.True(await seesLinkedToken);
+    }
+
+    [Fact]
+    public void A_lease_ends_before_the_fence_by_the_lead_of_its_host()
+    {
+        var lead = TimeSpan.FromMilliseconds(100);
+        var early = new ScriptedClient(new() { FenceLead = lead }).Attached();
+        Assert.Equal(lead, new ScriptedClient().Attached().Client.FenceAt - early.Client.FenceAt);
+    }
+
+    [Fact]
+    public async Task With_a_manual_clock_the_client_uses_no_thread_of_its_own()
+    {
+        using var ensemble = MemoryEnsemble.Start(new() { Time = new ManualTime(DateTimeOffset.UnixEpoch) });
+        var transport = new MemoryTransport(ensemble);
+        await using var client =
+            await ZooClient.ConnectAsync(new ZooClientOptions { ConnectionString = "member-1", Transport = transport }, Cancel);
+        var lease = await client.Lock("/l").AcquireAsync(cancellationToken: Cancel);
+        var isInPool = new TaskCompletionSource<bool>();
+        lease.CancellationToken.Register(() => isInPool.SetResult(Thread.CurrentThread.IsThreadPoolThread));
+        Thread? timerThread = null;
+        using var timer = client.CreateDeadline(() => timerThread = Thread.CurrentThread);
+        timer.Change(TimeSpan.FromSeconds(1), Timeout.InfiniteTimeSpan);
+        transport.CutOff();
+        ensemble.Advance(client.SessionTimeout);
+        Assert.Same(Thread.CurrentThread, timerThread);
+        Assert.True(await isInPool.Task.WaitAsync(TestTimeout, Cancel));
+    }
+
+    private static async Task<bool> BlockAfterWait(CancellationToken linked, CancellationToken ofLease)
+    {
+        await new TaskCompletionSource().Task.WaitAsync(ofLease).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return linked.WaitHandle.WaitOne(TestTimeout);
+    }
+
+    private static async Task Until(Func<bool> happened)
+    {
+        using var timeout = new CancellationTokenSource(TestTimeout);
+        while (!happened())
+            await Task.Delay(5, timeout.Token);
+    }
+}

@@ -1,0 +1,81 @@
+using Quorate.Hosts.Memory;
+using Quorate.Kernel;
+
+namespace Quorate.Tests.Hosts.Clients;
+
+/// <summary>Data that are longer than the servers accept, with a client that does not know their jute.maxbuffer.</summary>
+public sealed class LongDataTests : IDisposable
+{
+    private const int FrameBytes = 4096;
+
+    private readonly MemoryEnsemble _ensemble = MemoryEnsemble.Start(new MemoryOptions { Limits = new Limits { FrameBytes = FrameBytes } });
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    private static byte[] Long => new byte[FrameBytes];
+
+    private ZooClientOptions Options => new()
+    {
+        ConnectionString = "member-1",
+        Transport = new MemoryTransport(_ensemble),
+        ConnectTimeout = TimeSpan.FromSeconds(60),
+        SessionTimeout = TimeSpan.FromSeconds(40),
+    };
+
+    public void Dispose() => _ensemble.Dispose();
+
+    [Fact]
+    public async Task A_registration_fails_once()
+    {
+        await using var connection = new QuorateConnection(Options);
+        var instance = new ServiceInstance
+        {
+            Service = "orderService",
+            Endpoint = new("http://10.0.0.7:8080"),
+            Metadata = new Dictionary<string, string> { ["text"] = new('x', FrameBytes) },
+        };
+        await FailsOnce(connection, () => new ServiceRegistry(connection).RegisterAsync(instance, Cancel).AsTask());
+    }
+
+    [Fact]
+    public async Task Joining_a_group_fails_once()
+    {
+        await using var connection = new QuorateConnection(Options);
+        await FailsOnce(connection, () => GroupMembership.JoinAsync(connection, "/group", "me", Long, Cancel).AsTask());
+    }
+
+    [Fact]
+    public async Task Acquiring_a_lock_fails_once()
+    {
+        await using var connection = new QuorateConnection(Options);
+        var client = await connection.GetSessionAsync(Cancel);
+        await FailsOnce(connection, () => client.Lock("/lock", new() { Data = Long }).AcquireAsync(cancellationToken: Cancel).AsTask());
+        await using var hold = await client.Lock("/lock", new() { Data = new byte[2000] }).AcquireAsync(cancellationToken: Cancel);
+        Assert.True(hold.MayAct);
+    }
+
+    [Fact]
+    public async Task A_client_that_knows_the_limit_of_the_servers_sends_nothing_longer()
+    {
+        await using var client = await ZooClient.ConnectAsync(Options with { MaxRequestBytes = FrameBytes }, Cancel);
+        var losses = 0;
+        client.StateChanged += state => losses += state == SessionState.Suspended ? 1 : 0;
+        await Assert.ThrowsAsync<RequestTooLongException>(() => client.CreateAsync("/long", Long, cancellationToken: Cancel).AsTask());
+        await client.SyncAsync(Cancel);
+        Assert.Equal(0, losses);
+    }
+
+    private static async Task FailsOnce(QuorateConnection connection, Func<Task> act)
+    {
+        var client = await connection.GetSessionAsync(Cancel);
+        var losses = 0;
+        client.StateChanged += state => losses += state == SessionState.Suspended ? 1 : 0;
+        var refusal = await Assert.ThrowsAnyAsync<ZooException>(() => act().WaitAsync(TimeSpan.FromSeconds(60), Cancel));
+        Assert.Contains("jute.maxbuffer", refusal.Message, StringComparison.Ordinal);
+        Assert.InRange(losses, 1, 3);
+        await client.SyncAsync(Cancel);
+        await Task.Delay(300, Cancel);   // nothing continues in the background
+        Assert.InRange(losses, 1, 3);
+        Assert.Equal(SessionState.Connected, client.State);
+    }
+}

@@ -1,0 +1,155 @@
+using Quorate.Tests.Hosts.Recipes;
+
+namespace Quorate.Tests.Hosts.Clients;
+
+/// <summary>
+/// The .NET client with a server that is suspended, killed and restarted, or disconnected: the same tests for Quorate and the real
+/// ZooKeeper.
+/// </summary>
+public abstract class OutageTests : IAsyncLifetime
+{
+    private ServerProcess _server = null!;
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    private ZooClientOptions Options => new()
+    {
+        ConnectionString = _server.Endpoint,
+        SessionTimeout = TimeSpan.FromSeconds(40),
+        ConnectTimeout = TimeSpan.FromSeconds(60),
+    };
+
+    public async ValueTask InitializeAsync()
+    {
+        _server = NewServer();
+        await _server.Start(Cancel);
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        GC.SuppressFinalize(this);
+        return _server.DisposeAsync();
+    }
+
+    private protected abstract ServerProcess NewServer();
+
+    [Fact]
+    public async Task A_session_continues_with_its_ephemerals_and_watches_when_its_server_is_back()
+    {
+        await using var client = await ZooClient.ConnectAsync(Options, Cancel);
+        var session = client.Session;
+        await client.CreateAsync("/mine", kind: ZnodeKind.Ephemeral, cancellationToken: Cancel);
+        var own = await client.WatchDataAsync("/mine", Cancel);
+        await using var watch = await client.WatchAsync("/made", cancellationToken: Cancel);
+        await using var election = client.Election("/master");
+        var master = await election.AcquireLeadershipAsync(Cancel);
+
+        await _server.Kill();
+        await _server.Start(Cancel);
+
+        await RecipeRetries.Retry(() => client.SetDataAsync("/mine", "x"u8.ToArray(), cancellationToken: Cancel));
+        Assert.Equal(session, client.Session);
+        Assert.Equal(session, (await client.ExistsAsync("/mine", Cancel))!.Value.EphemeralOwner);
+        Assert.Equal(WatchEvent.NodeDataChanged, (await own.Changed.WaitAsync(Cancel)).Kind);
+        await client.CreateAsync("/made", cancellationToken: Cancel);
+        await foreach (var change in watch.WithCancellation(Cancel))
+            if (change.Kind == WatchEvent.NodeCreated)
+                break;
+        await master.Transaction().Create("/done").CommitAsync(Cancel);
+    }
+
+    /// <summary>The server's zxids start again, so it disconnects clients that have seen later ones.</summary>
+    [Fact]
+    public async Task When_the_server_has_lost_its_data_the_session_ends_and_another_follows()
+    {
+        await using (var writer = await ZooClient.ConnectAsync(Options, Cancel))
+            for (var i = 0; i < 100; i++)
+                await writer.CreateAsync($"/lost-{i}", cancellationToken: Cancel);
+        await using var connection = new QuorateConnection(Options with { SessionTimeout = TimeSpan.FromSeconds(3) });
+        var client = await connection.GetSessionAsync(Cancel);
+        await using var election = client.Election("/master");
+        var master = await election.AcquireLeadershipAsync(Cancel);
+
+        await _server.Kill();
+        _server.Wipe();
+        await _server.Start(Cancel);
+
+        Assert.Equal(SessionState.Expired, await client.Ended.WaitAsync(TimeSpan.FromSeconds(60), Cancel));
+        await Assert.ThrowsAsync<SessionExpiredException>(async () => await client.ExistsAsync("/lost-1", Cancel));
+        Assert.False(master.MayAct);
+        var next = await connection.GetSessionAsync(Cancel);
+        Assert.Null(await next.ExistsAsync("/lost-1", Cancel));
+        await using var again = next.Election("/master");
+        Assert.True((await again.AcquireLeadershipAsync(Cancel)).MayAct);
+    }
+
+    [Fact]
+    public async Task An_unanswered_write_has_an_unknown_outcome_and_an_unanswered_read_has_not()
+    {
+        await using var client = await ZooClient.ConnectAsync(Options with { MaxOutstandingRequests = 2 }, Cancel);
+        _server.Signal(Signals.Stop);
+        var write = client.CreateAsync("/maybe", cancellationToken: Cancel).AsTask();
+        var read = client.ExistsAsync("/maybe", Cancel).AsTask();
+        // The client refuses it once those two have been sent.
+        await Assert.ThrowsAsync<TooManyRequestsException>(async () => await client.ExistsAsync("/more", Cancel));
+        await _server.Kill();
+        var unknown = await Record.ExceptionAsync(() => write);
+        Assert.IsType<UnknownOutcomeException>(unknown);
+        await Assert.ThrowsAsync<ConnectionLossException>(() => read);
+    }
+
+    /// <summary>
+    /// A client that is disconnected for too long loses leadership by its own clock. Another client takes over, and the first one learns
+    /// that its session has expired.
+    /// </summary>
+    [Fact]
+    public async Task The_end_of_a_session_is_reported_after_its_leadership_has_ended()
+    {
+        var wire = new BreakableTransport(new TcpTransport());
+        var brief = Options with { SessionTimeout = TimeSpan.FromSeconds(5) };
+        await using var client = await ZooClient.ConnectAsync(brief with { Transport = wire }, Cancel);
+        await using var other = await ZooClient.ConnectAsync(Options, Cancel);
+        await using var election = client.Election("/master");
+        await using var others = other.Election("/master");
+        var master = await election.AcquireLeadershipAsync(Cancel);
+        var next = others.AcquireLeadershipAsync(Cancel).AsTask();
+        var mayActWhenOtherWon =
+            next.ContinueWith(_ => master.MayAct, Cancel, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+        wire.Cut();
+        Assert.True((await next.WaitAsync(Cancel)).FencingToken > master.FencingToken);
+        Assert.False(await mayActWhenOtherWon);
+        await master.CancellationToken.WhenFired();
+        Assert.Equal(LeaseEndReason.Fenced, master.EndReason);
+        wire.Heal();
+        Assert.Equal(SessionState.Expired, await client.Ended.WaitAsync(Cancel));
+        var expired = await Assert.ThrowsAsync<SessionExpiredException>(async () => await client.ExistsAsync("/mine", Cancel));
+        Assert.Equal("/mine", expired.Path);
+    }
+
+    [Fact]
+    public async Task Disposing_completes_all_pending_calls()
+    {
+        var client = await ZooClient.ConnectAsync(Options, Cancel);
+        var asked = Enumerable.Range(0, 1000).Select(i => client.CreateAsync($"/n-{i}", cancellationToken: Cancel).AsTask()).ToArray();
+        await Task.WhenAll(client.DisposeAsync().AsTask(), client.DisposeAsync().AsTask());
+        foreach (var request in asked)
+            if (await Record.ExceptionAsync(() => request.WaitAsync(Cancel)) is { } problem)
+                Assert.True(problem is ConnectionLossException or UnknownOutcomeException or SessionExpiredException, problem.Message);
+    }
+}
+
+[Slow]
+public sealed class OutagesOfQuorate : OutageTests
+{
+    private protected override ServerProcess NewServer() => new QuorateProcess(ServerSettings.LongSessions);
+}
+
+[Slow]
+public sealed class OutagesOfZooKeeper : OutageTests
+{
+    private protected override ServerProcess NewServer()
+    {
+        Tools.NeedZooKeeper();
+        return new ZooKeeperProcess(ServerSettings.LongSessions);
+    }
+}

@@ -1,0 +1,235 @@
+using System.Collections.Concurrent;
+using Quorate.Hosts.Memory;
+
+namespace Quorate.Tests.Hosts.Clients;
+
+/// <summary>Successive sessions, with an in-memory ensemble.</summary>
+public class QuorateConnectionTests
+{
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    private static ZooClientOptions At(MemoryEnsemble ensemble) => new()
+    {
+        ConnectionString = "member-1,member-2,member-3",
+        Transport = new MemoryTransport(ensemble),
+        ConnectTimeout = TimeSpan.FromSeconds(60),
+    };
+
+    [Fact]
+    public async Task An_expired_session_is_followed_by_another()
+    {
+        using var ensemble = MemoryEnsemble.Start(members: 3);
+        await using var connection = new QuorateConnection(At(ensemble));
+        var first = await connection.GetSessionAsync(Cancel);
+        Assert.Same(first, await connection.GetSessionAsync(Cancel));
+        ensemble.ExpireSession(first.Session);
+        Assert.Equal(SessionState.Expired, await first.Ended.WaitAsync(Cancel));
+        var second = await connection.GetSessionAsync(Cancel);
+        Assert.NotEqual(first.Session, second.Session);
+        Assert.Same(second, connection.Current);
+        Assert.NotNull(await second.ExistsAsync("/", Cancel));
+    }
+
+    [Fact]
+    public async Task Data_is_read_and_written_below_the_chroot_in_one_session_after_the_other()
+    {
+        using var ensemble = MemoryEnsemble.Start();
+        await using var connection = new QuorateConnection(At(ensemble) with { ConnectionString = "member-1/app", CreateChroot = true });
+        await connection.EnsureExistsAsync("/a/b", Cancel);
+        await using var watch = await connection.WatchAsync("/a/b", cancellationToken: Cancel);
+        var stat = await connection.SetDataAsync("/a/b", "1"u8.ToArray(), cancellationToken: Cancel);
+        Assert.Equal("/a/b", (await watch.FirstAsync(Cancel)).Path);
+        await connection.CreateAsync("/a/mine", kind: ZnodeKind.Ephemeral, cancellationToken: Cancel);
+        var transaction = connection.Transaction().SetData("/a/b", "2"u8.ToArray(), stat.Version);
+
+        var first = connection.Current!;
+        ensemble.ExpireSession(first.Session);
+        await first.Ended.WaitAsync(Cancel);
+        await transaction.CommitAsync(Cancel);
+        await connection.SyncAsync(Cancel);
+        Assert.Equal("2"u8.ToArray(), (await connection.GetDataAsync("/a/b", Cancel)).Data);
+        Assert.Equal(["b"], (await connection.GetChildrenAsync("/a", Cancel)).Names);
+        await connection.DeleteAsync("/a/b", cancellationToken: Cancel);
+        Assert.Null(await connection.ExistsAsync("/a/b", Cancel));
+        await connection.DisposeAsync();
+        await Assert.ThrowsAsync<ObjectDisposedException>(async () => await connection.ExistsAsync("/a", Cancel));
+    }
+
+    [Fact]
+    public async Task A_write_that_waits_while_its_session_ends_is_carried_out_once_in_the_next()
+    {
+        using var ensemble = MemoryEnsemble.Start();
+        var network = new MemoryTransport(ensemble);
+        await using var connection = new QuorateConnection(At(ensemble) with { ConnectionString = "member-1", Transport = network });
+        var first = await connection.GetSessionAsync(Cancel);
+        var suspended = new TaskCompletionSource();
+        first.StateChanged += state => _ = state == SessionState.Suspended && suspended.TrySetResult();
+        network.CutOff();
+        ensemble.Members[0].Kill();
+        ensemble.Members[0].Restart();
+        await suspended.Task.WaitAsync(Cancel);
+        var creating = connection.CreateAsync("/job-", kind: ZnodeKind.PersistentSequential, cancellationToken: Cancel);
+        ensemble.ExpireSession(first.Session);
+        network.Heal();
+        await creating;
+        Assert.Equal(SessionState.Expired, first.State);
+        Assert.Single((await connection.GetChildrenAsync("/", Cancel)).Names, static name => name[0] == 'j');
+    }
+
+    [Fact]
+    public async Task A_read_without_a_server_fails_with_the_reason()
+    {
+        using var ensemble = MemoryEnsemble.Start();
+        ensemble.Members[0].Kill();
+        await using var connection = new QuorateConnection(At(ensemble) with { ConnectTimeout = TimeSpan.FromMilliseconds(50) });
+        var loss = await Assert.ThrowsAsync<ConnectionLossException>(async () => await connection.GetDataAsync("/", Cancel));
+        Assert.Contains("member-1", loss.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_lease_tells_its_deadline_as_a_date_and_as_the_time_that_is_left()
+    {
+        using var ensemble = MemoryEnsemble.Start(new() { Time = new ManualTime(DateTimeOffset.UnixEpoch) });
+        await using var connection = new QuorateConnection(ensemble.ConnectionString);
+        var lease = await connection.Lock("/printer").AcquireAsync(cancellationToken: Cancel);
+        Assert.InRange(lease.TimeLeft.TotalSeconds, 5, 10);
+        Assert.Equal(connection.Time.GetUtcNow() + lease.TimeLeft, lease.Deadline);
+        await lease.DisposeAsync();
+        Assert.Equal((TimeSpan.Zero, connection.Time.GetUtcNow()), (lease.TimeLeft, lease.Deadline));
+        Assert.Equal((true, LeaseEndReason.Released), (lease.CancellationToken.IsCancellationRequested, lease.EndReason));
+    }
+
+    [Theory]
+    [InlineData("printer", "'printer' is not a valid path: it does not begin with a slash. Did you mean '/printer'?")]
+    [InlineData("/a//b/", "'/a//b/' is not a valid path: it ends with a slash. Did you mean '/a/b'?")]
+    [InlineData("/a/..", "'/a/..' is not a valid path: it contains a relative segment (. or ..). Use a path such as '/jobs/nightly'.")]
+    public async Task A_wrong_path_is_refused_with_advice_wherever_it_is_given(string path, string message)
+    {
+        using var ensemble = MemoryEnsemble.Start();
+        await using var connection = new QuorateConnection(ensemble.ConnectionString);
+        var client = await connection.GetSessionAsync(Cancel);
+        Func<object>[] calls =
+        [
+            () => connection.Lock(path), () => connection.Election(path), () => connection.ReadWriteLock(path),
+            () => connection.Semaphore(path, 2), () => connection.Transaction().Delete(path), () => client.ReadBatch().GetData(path),
+            () => new SharedCounter(connection, path), () => new DistributedQueue(connection, path),
+            () => new DistributedBarrier(connection, path), () => new DistributedDoubleBarrier(client, path, 2),
+            () => new ServiceRegistry(connection, path), () => connection.GetDataAsync(path, Cancel).AsTask(),
+            () => TreeCache.OpenAsync(connection, path, cancellationToken: Cancel).AsTask(),
+            () => GroupMembership.JoinAsync(connection, path, "me", cancellationToken: Cancel).AsTask(),
+        ];
+        foreach (var call in calls)
+        {
+            var refusal = await Assert.ThrowsAsync<ArgumentException>(() => call() as Task ?? Task.CompletedTask);
+            Assert.StartsWith(message, refusal.Message, StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
+    public async Task The_loop_over_sessions_returns_each_once_and_ends_with_the_connection()
+    {
+        using var ensemble = MemoryEnsemble.Start(members: 3);
+        var connection = new QuorateConnection(At(ensemble));
+        var seen = new List<ZooClient>();
+        await Assert.ThrowsAsync<ObjectDisposedException>(async () =>
+        {
+            await foreach (var client in connection.GetSessionsAsync(Cancel))
+            {
+                Assert.All(seen, former => Assert.True(former.Ended.IsCompleted));
+                seen.Add(client);
+                if (seen.Count < 3)
+                    ensemble.ExpireSession(client.Session);
+                else
+                    await connection.DisposeAsync();
+            }
+        });
+        Assert.Equal(3, seen.Distinct().Count());
+        await Assert.ThrowsAsync<ObjectDisposedException>(async () => await connection.GetSessionAsync(Cancel));
+    }
+
+    [Fact]
+    public async Task Every_session_is_prepared_before_a_caller_gets_it()
+    {
+        using var ensemble = MemoryEnsemble.Start(members: 3);
+        await using var connection = new QuorateConnection(
+            At(ensemble), (client, cancellation) => client.AddAuthAsync("digest", "me:secret"u8.ToArray(), cancellation));
+        for (var round = 0; round < 2; round++)
+        {
+            var client = await connection.GetSessionAsync(Cancel);
+            Assert.Contains(new ZooIdentity("digest", "me"), await client.WhoAmIAsync(Cancel));
+            ensemble.ExpireSession(client.Session);
+            await client.Ended.WaitAsync(Cancel);
+        }
+    }
+
+    [Fact]
+    public async Task Unreachable_servers_are_tried_until_they_answer()
+    {
+        using var ensemble = MemoryEnsemble.Start();
+        ensemble.Members[0].Kill();
+        await using var connection = new QuorateConnection(At(ensemble) with { ConnectTimeout = TimeSpan.FromMilliseconds(50) });
+        var loss = await Assert.ThrowsAsync<ConnectionLossException>(async () => await connection.GetSessionAsync(Cancel));
+        Assert.Contains("member-1", loss.Message, StringComparison.Ordinal);
+        Assert.Null(connection.Current);
+        ensemble.Members[0].Restart();
+        await foreach (var client in connection.GetSessionsAsync(Cancel))
+        {
+            Assert.NotNull(await client.ExistsAsync("/", Cancel));
+            break;
+        }
+        Assert.Null(connection.LastError);
+    }
+
+    [Slow]
+    [Fact]
+    public async Task Exceptions_of_callbacks_are_reported_and_further_sessions_follow()
+    {
+        using var ensemble = MemoryEnsemble.Start();
+        ensemble.Members[0].Kill();
+        var reported = new ConcurrentQueue<string>();
+        await using var connection = new QuorateConnection(At(ensemble) with
+        {
+            ConnectTimeout = TimeSpan.FromMilliseconds(50),
+            CallbackFailed = problem => reported.Enqueue(problem.Message),
+        });
+        var isTold = false;
+        connection.AttemptFailed += _ => throw new InvalidDataException("failed");
+        connection.StateChanged += _ => throw new InvalidDataException("changed");
+        connection.StateChanged += _ => isTold = true;
+        await Assert.ThrowsAsync<ConnectionLossException>(async () => await connection.GetSessionAsync(Cancel));
+        ensemble.Members[0].Restart();
+        var seen = 0;
+        await foreach (var client in connection.GetSessionsAsync(Cancel))
+        {
+            if (++seen == 3)
+                break;
+            ensemble.ExpireSession(client.Session);
+        }
+        Assert.True(isTold);
+        while (reported.Distinct().Count() < 2)
+            await Task.Delay(5, Cancel);
+        Assert.Equal(["changed", "failed"], reported.Distinct().Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_caller_waits_no_longer_than_its_token()
+    {
+        using var ensemble = MemoryEnsemble.Start();
+        ensemble.Members[0].Kill();
+        await using var connection = new QuorateConnection(At(ensemble));
+        using var timeout = new CancellationTokenSource();
+        var waiting = connection.GetSessionAsync(timeout.Token).AsTask();
+        await timeout.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting);
+    }
+
+    [Fact]
+    public async Task Invalid_options_are_refused_at_once()
+    {
+        Assert.Contains("port", Assert.Throws<ArgumentException>(() => new QuorateConnection("host:no")).Message, StringComparison.Ordinal);
+        using var ensemble = MemoryEnsemble.Start();
+        await using var connection = new QuorateConnection(At(ensemble) with { ConnectionString = "member-1/no/such" });
+        var refusal = await Assert.ThrowsAsync<ArgumentException>(async () => await connection.GetSessionAsync(Cancel));
+        Assert.Contains("/no/such", refusal.Message, StringComparison.Ordinal);
+    }
+}

@@ -1,0 +1,106 @@
+using System.Diagnostics;
+using Quorate.Tests.EndToEnd.Foreign;
+
+namespace Quorate.Tests.Hosts.Clients;
+
+/// <summary>
+/// Queues that clients share with programs that use Curator or kazoo. Each waits for the other, in both orders, with Quorate and with
+/// ZooKeeper.
+/// </summary>
+public abstract class SharedQueueTests : TwoServers
+{
+    private protected SharedQueueTests(IServerFixture fixture)
+        : base(fixture) { }
+
+    [Theory]
+    [InlineData("election", "election")]
+    [InlineData("lock", "lock")]
+    [InlineData("write", "write")]
+    [InlineData("write", "read")]
+    [InlineData("read", "write")]
+    public async Task With_kazoo(string other, string ours)
+    {
+        Tools.NeedKazoo();
+        // A reader of kazoo waits for the last writer, even for one behind it. So a reader with a writer ahead of it must have none behind
+        // it.
+        await TakeTurns(LeaseLayout.Kazoo, ours, isFollowed: other != "read", (server, path) => new(Tools.PythonWithKazoo!)
+        {
+            ArgumentList = { "-B", Script.PathOf("queue_holder.py"), server, other, path },
+        });
+    }
+
+    [Theory]
+    [InlineData("election", "election")]
+    [InlineData("lock", "lock")]
+    [InlineData("write", "write")]
+    [InlineData("write", "read")]
+    [InlineData("read", "write")]
+    public async Task With_Curator(string other, string ours)
+    {
+        Tools.NeedCurator();
+        string[] jars = [$"{Tools.JarFolder}/curator-recipes.jar", $"{Tools.JarFolder}/zookeeper.jar", $"{Tools.JarFolder}/slf4j-nop.jar"];
+        await TakeTurns(LeaseLayout.Curator, ours, isFollowed: true, (server, path) => new(Tools.Java!)
+        {
+            ArgumentList = { "-XX:TieredStopAtLevel=1", "-cp", string.Join(':', jars), Script.PathOf("QueueHolder.java"), server, other,
+                path },
+        });
+    }
+
+    private async Task TakeTurns(LeaseLayout layout, string kind, bool isFollowed, Func<string, string, ProcessStartInfo> command)
+    {
+        await using var client = await ZooClient.ConnectAsync(Options with { ConnectionString = Server }, Cancel);
+        var path = "/queue-" + Guid.NewGuid().ToString("N");
+        var script = Script.RunToVerdict(command(Server, path), Cancel);
+
+        // The other program holds the lock, and our client waits.
+        await Until(async () => await client.ExistsAsync(path + "-held-1", Cancel) is not null, script);
+        var waiting = Take(client, path, kind, layout);
+        await Until(async () => (await client.GetChildrenAsync(path, Cancel)).Names.Count == 2, script);
+        Assert.False(waiting.IsCompleted);
+        await client.CreateAsync(path + "-leave-1", cancellationToken: Cancel);
+        var ours = await waiting;
+        Assert.True(ours.MayAct);
+
+        // Our client holds the lock. The other program waits for it, and another client of ours waits for the program.
+        await Until(async () => (await client.GetChildrenAsync(path, Cancel)).Names.Count == 2, script);
+        var next = isFollowed ? Take(client, path, kind, layout) : null;
+        await Until(async () => (await client.GetChildrenAsync(path, Cancel)).Names.Count == (isFollowed ? 3 : 2), script);
+        Assert.Null(await client.ExistsAsync(path + "-held-2", Cancel));
+        await ours.DisposeAsync();
+        await Until(async () => await client.ExistsAsync(path + "-held-2", Cancel) is not null, script);
+        Assert.NotEqual(true, next?.IsCompleted);
+        await client.CreateAsync(path + "-leave-2", cancellationToken: Cancel);
+        if (next is not null)
+            await (await next).DisposeAsync();
+        await script;
+    }
+
+    private static async Task<Lease> Take(ZooClient client, string path, string kind, LeaseLayout layout)
+    {
+        var options = new LeaseOptions { Layout = layout };
+        return kind switch
+        {
+            "election" => await client.Election(path, options).AcquireLeadershipAsync(Cancel),
+            "lock" => await client.Lock(path, options).AcquireAsync(cancellationToken: Cancel),
+            "read" => await client.ReadWriteLock(path, options).AcquireReadLockAsync(cancellationToken: Cancel),
+            _ => await client.ReadWriteLock(path, options).AcquireWriteLockAsync(cancellationToken: Cancel),
+        };
+    }
+
+    /// <summary>Waits until a condition is true or the script has failed.</summary>
+    private static async Task Until(Func<Task<bool>> holds, Task script)
+    {
+        while (!await holds())
+        {
+            if (script.IsFaulted)
+                await script;
+            await Task.Delay(20, Cancel);
+        }
+    }
+}
+
+[Slow]
+public sealed class SharedQueuesAtQuorate(QuorateFixture fixture) : SharedQueueTests(fixture), IClassFixture<QuorateFixture>;
+
+[Slow]
+public sealed class SharedQueuesAtZooKeeper(ZooKeeperFixture fixture) : SharedQueueTests(fixture), IClassFixture<ZooKeeperFixture>;

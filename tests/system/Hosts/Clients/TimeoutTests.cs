@@ -1,0 +1,96 @@
+using Quorate.Hosts.Memory;
+
+namespace Quorate.Tests.Hosts.Clients;
+
+/// <summary>Timeouts of locks, semaphores and elections: zero, infinite, and shorter than the reply of a server takes.</summary>
+public sealed class TimeoutTests
+{
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(60);
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    /// <summary>
+    /// All locks that can be acquired with a timeout, each with its own path. The result is null if another client holds the lock.
+    /// </summary>
+    private static Dictionary<string, Func<ZooClient, TimeSpan, ValueTask<Lease?>>> Kinds => new()
+    {
+        ["lock"] = async static (client, timeout) => await client.Lock("/lock").TryAcquireAsync(timeout, Cancel),
+        ["write"] = async static (client, timeout) => await client.ReadWriteLock("/table").TryAcquireWriteLockAsync(timeout, Cancel),
+        ["read"] = async static (client, timeout) => await client.ReadWriteLock("/page").TryAcquireReadLockAsync(timeout, Cancel),
+        ["semaphore"] = async static (client, timeout) => await client.Semaphore("/lane", permits: 1).TryAcquireAsync(timeout, Cancel),
+        ["election"] = async static (client, timeout) => await client.Election("/master").TryAcquireLeadershipAsync(timeout, Cancel),
+    };
+
+    public static TheoryData<string> Names => [.. Kinds.Keys];
+
+    [Theory, MemberData(nameof(Names))]
+    public async Task A_free_lock_is_acquired_with_any_timeout_and_a_held_one_is_not(string name)
+    {
+        using var ensemble = MemoryEnsemble.Start();
+        // The lock is free only once a release is confirmed, which a busy machine can delay.
+        await using var client = await Connect(ensemble, closeTimeout: TestTimeout);
+        await using var other = await Connect(ensemble, closeTimeout: TestTimeout);
+        var acquire = Kinds[name];
+        foreach (var timeout in (TimeSpan[])[TimeSpan.Zero, TimeSpan.FromTicks(1), TimeSpan.FromMilliseconds(1), Timeout.InfiniteTimeSpan,
+            TimeSpan.MaxValue])
+        {
+            await using var held = await acquire(client, timeout);
+            Assert.True(held?.MayAct, $"{timeout}");
+            if (name == "read")
+                await using (var shared = await acquire(other, TimeSpan.Zero))
+                    Assert.NotNull(shared);
+            else
+                foreach (var brief in (TimeSpan[])[TimeSpan.Zero, TimeSpan.FromMilliseconds(50)])
+                    Assert.Null(await acquire(other, brief));
+            await other.ExistsAsync("/", Cancel);   // its reply follows that of the delete by which the client leaves the queue
+        }
+        // A client that timed out has left the queue, so the next one gets the lock.
+        await using var last = await acquire(other, TimeSpan.Zero);
+        Assert.NotNull(last);
+    }
+
+    [Fact]
+    public async Task AcquireAsync_throws_where_TryAcquireAsync_returns_null_and_names_the_lock()
+    {
+        using var ensemble = MemoryEnsemble.Start();
+        await using var client = await Connect(ensemble);
+        await using var other = await Connect(ensemble);
+        await using (await client.Lock("/x").AcquireAsync(TimeSpan.Zero, Cancel))
+        {
+            var refusal = await Assert.ThrowsAsync<TimeoutException>(() => other.Lock("/x").AcquireAsync(TimeSpan.Zero, Cancel).AsTask());
+            Assert.Contains("/x", refusal.Message, StringComparison.Ordinal);
+        }
+        await using var forEver = await other.Lock("/x").AcquireAsync(Timeout.InfiniteTimeSpan, Cancel);
+        Assert.True(forEver.MayAct);
+        await Assert.ThrowsAsync<ArgumentOutOfRangeException>(
+            () => client.Lock("/x").TryAcquireAsync(TimeSpan.FromSeconds(-1), Cancel).AsTask());
+    }
+
+    [Fact]
+    public async Task Without_a_reply_a_short_timeout_ends_in_a_bounded_time()
+    {
+        using var ensemble = MemoryEnsemble.Start();
+        await using var client = await Connect(ensemble);
+        ensemble.Members[0].Pause();
+        await IsNotAnswered(client);
+        ensemble.Members[0].Kill();
+        while (client.State == SessionState.Connected)
+            await Task.Delay(5, Cancel);
+        await IsNotAnswered(client);
+
+        static async Task IsNotAnswered(ZooClient client)
+        {
+            var error = await Assert.ThrowsAsync<ConnectionLossException>(
+                () => client.Lock("/x").TryAcquireAsync(TimeSpan.Zero, Cancel).AsTask().WaitAsync(TestTimeout, Cancel));
+            Assert.Contains("/x", error.Message, StringComparison.Ordinal);
+        }
+    }
+
+    private static Task<ZooClient> Connect(MemoryEnsemble ensemble, TimeSpan? closeTimeout = null) =>
+        ZooClient.ConnectAsync(new ZooClientOptions
+        {
+            ConnectionString = "member-1",
+            Transport = new MemoryTransport(ensemble),
+            CloseTimeout = closeTimeout ?? TimeSpan.FromMilliseconds(10),
+        }, Cancel).AsTask();
+}

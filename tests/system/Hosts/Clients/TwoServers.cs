@@ -1,0 +1,44 @@
+using Quorate.Tests.EndToEnd.Foreign;
+
+namespace Quorate.Tests.Hosts.Clients;
+
+/// <summary>Tests over TCP that run with Quorate and with the real ZooKeeper, each in its own chroot.</summary>
+public abstract class TwoServers : IAsyncLifetime
+{
+    private readonly IServerFixture _fixture;
+    private ServerProcess _server = null!;
+    private string _root = "";
+
+    private protected TwoServers(IServerFixture fixture) => _fixture = fixture;
+
+    protected static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    protected string Server => _server.Endpoint;
+
+    protected ZooClientOptions Options => new()
+    {
+        ConnectionString = Server + _root,
+        CreateChroot = true,
+        // These tests do not depend on timeouts, so slow machines get enough time.
+        SessionTimeout = TimeSpan.FromSeconds(40),
+        ConnectTimeout = TimeSpan.FromSeconds(60),
+        CloseTimeout = TimeSpan.FromSeconds(60),
+    };
+
+    public async ValueTask InitializeAsync()
+    {
+        _server = await _fixture.Server();
+        _root = "/test-" + Guid.NewGuid().ToString("N");
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        GC.SuppressFinalize(this);
+        return default;
+    }
+
+    protected QuorateConnection Connection() => new(Options);
+
+    protected Task<ZooClient> Connect(TimeSpan? timeout = null) =>
+        ZooClient.ConnectAsync(timeout is { } session ? Options with { SessionTimeout = session } : Options, Cancel).AsTask();
+}

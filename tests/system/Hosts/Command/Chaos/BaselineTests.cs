@@ -1,0 +1,176 @@
+using Quorate.Cli.Chaos;
+
+namespace Quorate.Tests.Hosts.Command;
+
+/// <summary>What quorate chaos learns from its clean runs: the plans, and what must come back.</summary>
+public sealed class BaselineTests
+{
+    private static readonly Ephemeral OfFirst = new("/members/a", 1, Instance: 1), OfSecond = new("/members/b", 2, Instance: 2);
+    private static readonly PathWatch Setting = new(WatcherType.Data, "/setting");
+
+    [Fact]
+    public void Each_kind_of_request_gets_its_faults_once_in_each_stage()
+    {
+        var run = Started().Create(1, "/q/ab12-").Create(1, "/q/cd34-").Call(1, Timeline.RequestOf(OpCode.GetData, "/zookeeper/config"))
+            .Call(2, Timeline.RequestOf(OpCode.GetChildren2, "/q")).Add(1, new RunEvent.Killed(IsForGood: true))
+            .Call(2, Timeline.RequestOf(OpCode.GetChildren, "/q"));
+        var plans = new Baseline([Record(run, [], [])]).Plans;
+        string[] expected =
+        [
+            "silence 1", "silence 2", "outage", "silence at handover", "restart 1", "restart 2", "lost-reply 1 at create /q/*",
+            "lost-request 1 at create /q/*", "lost-reply 2 at getChildren /q", "lost-reply 2 at getChildren /q after handover",
+        ];
+        Assert.Equal(expected, plans.Select(static plan => $"{plan}"));
+        Assert.Equal(plans, expected.Select(Plan.Parse));
+    }
+
+    [Theory, InlineData(""), InlineData("silence"), InlineData("outage 1"), InlineData("restart 0"), InlineData("lost-reply 1")]
+    public void Other_texts_are_no_plans(string text) => Assert.Null(Plan.Parse(text));
+
+    [Fact]
+    public void What_lasts_is_expected_in_each_stage()
+    {
+        var baseline = new Baseline([Record(Started(), [OfFirst, OfSecond], [OfSecond], (2, Setting))]);
+        Assert.Equal(["2 ephemerals in /members", "1 instance watching /setting"], Expected(baseline, 1, 2));
+        Assert.Equal(["1 ephemeral in /members", "1 instance watching /setting"], Expected(baseline, 2));
+    }
+
+    [Fact]
+    public void Another_survivor_need_not_have_what_it_never_had() => Assert.Equal(
+        ["1 ephemeral in /members"], Expected(new([Record(Started(), [OfFirst, OfSecond], [OfSecond], (2, Setting))]), 1));
+
+    [Fact]
+    public void A_random_name_is_neither_expected_nor_a_place_for_a_fault()
+    {
+        var baseline = new Baseline([WithName("red"), WithName("green")]);
+        Assert.Empty(Expected(baseline, 1, 2));
+        Assert.DoesNotContain(baseline.Plans, static plan => plan.Request is not null);
+
+        static CleanRun WithName(string name) => Record(Started().Create(1, $"/{name}/a"), [OfFirst with { Path = $"/{name}/a" }], []);
+    }
+
+    [Fact]
+    public void An_ephemeral_that_the_program_deletes_later_is_not_expected() => Assert.Equal(
+        ["1 ephemeral in /members"], Expected(new([Record(Started().Delete(2, OfSecond.Path), [OfFirst, OfSecond], [])]), 1, 2));
+
+    [Fact]
+    public void A_watch_is_expected_only_if_the_program_sets_it_again_after_its_event()
+    {
+        var run = Started().Add(1, new RunEvent.Notified(WatchEvent.NodeDataChanged, Setting.Path, [Setting]));
+        Assert.Empty(Expected(new([Record(run, [], [], (2, Setting))]), 1, 2));
+        run.Call(1, Timeline.RequestOf(OpCode.GetData, Setting.Path, watches: Setting));
+        Assert.Single(Expected(new([Record(run, [], [], (2, Setting))]), 1, 2));
+    }
+
+    [Fact]
+    public void The_watch_of_a_waiter_is_not_expected() =>
+        Assert.Empty(Expected(new([Record(Started(), [], [], (2, new(WatcherType.Data, "/q/n-0000000001")))]), 1, 2));
+
+    [Fact]
+    public void A_queue_moves_only_if_nothing_stays_in_it()
+    {
+        var run = Started().Create(2, "/members/c").Create(2, "/members/d");
+        Assert.Equal(["/members"], new Baseline([Record(run, [], [])]).Expect([1, 2]).MovingQueues);
+        Assert.Empty(new Baseline([Record(run, [OfFirst], [])]).Expect([1, 2]).MovingQueues);
+    }
+
+    [Fact]
+    public void Ephemerals_that_come_and_do_not_go_are_no_moving_queue()
+    {
+        var run = Started().Create(1, OfFirst.Path).Create(2, OfSecond.Path);
+        Assert.Empty(RecordSamples(run, [], [OfFirst, OfSecond], [OfSecond]).MovingQueues(0));
+    }
+
+    [Fact]
+    public void A_program_that_only_reads_gives_nothing_to_check() =>
+        Assert.False(new Baseline([Record(Started().Call(1, Timeline.RequestOf(OpCode.GetData, "/a")), [], [])]).HasSubject);
+
+    [Fact]
+    public void An_instance_that_registers_during_the_first_stage_has_started_late() =>
+        Assert.True(RecordSamples(Started(), [OfFirst], [OfFirst, OfSecond], [OfSecond]).MayHaveStartedLate());
+
+    [Fact]
+    public void A_program_that_registers_only_after_the_first_stage_has_started_late() =>
+        Assert.True(RecordSamples(Started(), [], [], [OfSecond]).MayHaveStartedLate());
+
+    [Fact]
+    public void A_successor_has_not_started_late() =>
+        Assert.False(RecordSamples(Started(), [OfFirst], [OfFirst], [OfSecond]).MayHaveStartedLate());
+
+    [Fact]
+    public void An_instance_that_joins_a_moving_queue_has_not_started_late()
+    {
+        var run = Started().Create(1, OfFirst.Path).Create(2, OfSecond.Path);
+        Assert.False(RecordSamples(run, [], [OfSecond], [OfSecond]).MayHaveStartedLate());
+    }
+
+    [Fact]
+    public void A_lock_that_was_taken_only_before_the_first_stage_must_stay_free_but_need_not_be_taken_again()
+    {
+        var run = Started().Create(1, "/lock/a").Delete(1, "/lock/a");
+        var record = new CleanRun(run.Events, [Stage(run, turns: 0)]);
+        var expected = new Baseline([record]).Expect([1]);
+        Assert.Equal(["/lock"], expected.MovingQueues);
+        Assert.Empty(expected.RecurringQueues);
+        Assert.True(record.MayShowMoreQueues());
+    }
+
+    [Fact]
+    public void A_lock_that_is_held_for_long_at_the_start_may_be_held_as_long_again()
+    {
+        var run = Started().Create(1, "/init/a").Wait(20).Delete(1, "/init/a");
+        Assert.Equal(20, new Baseline([new(run.Events, [Stage(run, turns: 0)])]).LongestCycle.Seconds);
+    }
+
+    [Theory, InlineData(2, 1, 2, true), InlineData(2, 1, 1, false), InlineData(1, 1, 2, false), InlineData(2, 20, 2, false)]
+    public void A_queue_recurs_if_the_survivor_kept_entering_it_until_the_end(int lastTurns, int idleSeconds, int survivor, bool recurs)
+    {
+        var run = Started();
+        var baseline = new Baseline([new(run.Events, [Stage(run, turns: 2), Stage(run, lastTurns, idleSeconds)])]);
+        Assert.Equal(recurs, baseline.Expect([survivor]).RecurringQueues.ContainsKey("/lock"));
+    }
+
+    [Fact]
+    public void A_data_watch_gets_a_rewrite() =>
+        Assert.Contains(Plan.Parse("rewrite")!, new Baseline([Record(Started(), [], [], (2, Setting))]).Plans);
+
+    [Fact]
+    public void A_watch_is_spent_until_its_own_instance_sets_it_again()
+    {
+        var read = Timeline.RequestOf(OpCode.GetData, Setting.Path, watches: Setting);
+        var run = Started().Add(1, new RunEvent.Notified(WatchEvent.NodeDataChanged, Setting.Path, [Setting])).Call(2, read).Wait(3);
+        Assert.Equal([Holding.Of(Setting)], Record(run, [], []).SpentWatches());
+        Assert.Empty(Record(run.Call(1, read), [], []).SpentWatches());
+    }
+
+    [Fact]
+    public void A_watch_is_not_spent_if_its_znode_or_its_process_is_gone()
+    {
+        var run = Started().Add(2, new RunEvent.Notified(WatchEvent.NodeDeleted, Setting.Path, [Setting]))
+            .Add(1, new RunEvent.Notified(WatchEvent.NodeDataChanged, Setting.Path, [Setting])).Add(1, new RunEvent.Killed(true)).Wait(3);
+        Assert.Empty(Record(run, [], []).SpentWatches());
+    }
+
+    /// <summary>Adds a stage in which instance 2 takes a lock every 5 s, and returns its samples.</summary>
+    private static Sample[] Stage(Timeline run, int turns, int idleSeconds = 1)
+    {
+        var began = run.Now;
+        for (var turn = 0; turn < turns; turn++)
+            run.Wait(5).Create(2, "/lock/b").Delete(2, "/lock/b");
+        return [new(began, [], []), new(run.Wait(idleSeconds).Now, [], [])];
+    }
+
+    private static Timeline Started() => new Timeline().Start(1).Start(2);
+
+    private static IEnumerable<string> Expected(Baseline baseline, params int[] instances) =>
+        baseline.Expect(instances).Least.Select(static least => least.Key.Describe(least.Value));
+
+    /// <summary>Returns a run whose first stage spans all its events.</summary>
+    private static CleanRun Record(Timeline run, Ephemeral[] atFirst, Ephemeral[] afterHandover, params (int, PathWatch)[] watches) => new(
+        run.Events,
+        [[new(default, atFirst, watches), new(run.Now, atFirst, watches)], [new(run.Now * 2, afterHandover, watches)]]);
+
+    /// <summary>Returns a run without watches, whose ephemerals change during the first stage.</summary>
+    private static CleanRun RecordSamples(Timeline run, Ephemeral[] atFirst, Ephemeral[] beforeHandover, Ephemeral[] afterHandover) => new(
+        run.Events, [[new(default, atFirst, []), new(run.Now, beforeHandover, [])], [new(run.Now * 2, afterHandover, [])]]);
+}

@@ -1,0 +1,106 @@
+using CsCheck;
+using Quorate.Cli.Chaos;
+
+namespace Quorate.Tests.Hosts.Command;
+
+/// <summary>When quorate chaos says that two instances acted at once, and when it does not.</summary>
+public sealed class OverlapCheckerTests
+{
+    private readonly Timeline _run = new Timeline().Start(1).Create(1, "/q/a").Start(2).Create(2, "/q/b");
+
+    [Fact]
+    public void A_stale_leader_is_found() => Assert.Equal(
+        "Instance 1 kept acting after instance 2 took over.", Check(_run.Act(1).Disconnect(1).Act(2, 1))?.Detail);
+
+    [Fact]
+    public void A_takeover_is_no_overlap() => Assert.Null(Check(_run.Act(1, 1).Disconnect(1).Act(2, 2)));
+
+    [Fact]
+    public void A_stale_holder_is_found_although_its_successor_has_released_the_lock() =>
+        Assert.NotNull(Check(_run.Act(1).Disconnect(1).Act(2).Delete(2, "/q/b").Act(1)));
+
+    [Fact]
+    public void A_leader_that_has_queued_again_but_goes_on_is_found() => Assert.NotNull(Check(_run.Create(1, "/q/c").Act(1, 2, 1)));
+
+    [Fact]
+    public void A_refused_create_and_other_writes_are_no_claims() => Assert.NotNull(Check(
+        _run.Act(1, 2).Create(1, "/q/b", new(ErrorCode.NodeExists, [])).Call(1, Timeline.RequestOf(OpCode.SetData, "/progress")).Act(1)));
+
+    [Fact]
+    public void A_create_without_a_reply_is_a_claim() =>
+        Assert.Null(Check(_run.Act(1).Disconnect(1).Act(2).Create(1, "/q/c", Reply.Unknown).Act(1)));
+
+    [Fact]
+    public void A_new_process_has_not_acted_yet() => Assert.Null(Check(_run.Act(1, 2).Start(1).Act(1)));
+
+    [Fact]
+    public void A_program_without_ephemerals_claims_by_any_write() => Assert.Null(Check(
+        new Timeline().Start(1).Start(2).Act(1, 2).Call(1, Timeline.RequestOf(OpCode.SetData, "/lease")).Act(1)));
+
+    [Fact]
+    public void Lines_whose_order_is_unknown_prove_nothing()
+    {
+        var lastRead = _run.Act(1).Now;
+        Assert.Null(Check(_run.Act(2).Add(1, new RunEvent.Acted(lastRead, "work"))));
+    }
+
+    [Fact]
+    public void Instances_that_both_print_between_any_two_reads_are_found()
+    {
+        var lastRead = _run.Now;
+        for (var round = 0; round < 10; round++)
+        {
+            var thisRead = _run.Now;
+            _run.Add(1, new RunEvent.Acted(lastRead, "work")).Add(2, new RunEvent.Acted(lastRead, "work"));
+            lastRead = thisRead;
+        }
+        Assert.NotNull(Check(_run));
+    }
+
+    [Theory, InlineData("/lock/n-0000000003"), InlineData("/guard-of-a-semaphore")]
+    public void Work_after_a_failed_attempt_to_lock_is_found(string attempt)
+    {
+        Assert.Null(Check(SecondHoldsLock().Create(1, attempt).Delete(1, attempt).Act(2)));
+        Assert.NotNull(Check(_run.Act(1)));
+    }
+
+    [Fact]
+    public void Work_while_waiting_for_the_lock_is_found() => Assert.NotNull(Check(SecondHoldsLock().Create(1, Turn(3)).Act(1)));
+
+    [Fact]
+    public void A_line_that_comes_just_after_its_turn_is_no_overlap() =>
+        Assert.Null(Check(SecondHoldsLock().Create(1, Turn(3)).Delete(2, Turn(2)).Create(2, Turn(4)).Delete(1, Turn(3)).Act(1)));
+
+    [Fact]
+    public void A_waiter_may_break_the_lock() => Assert.Null(Check(SecondHoldsLock().Create(1, Turn(3)).Delete(1, Turn(2)).Act(1)));
+
+    /// <summary>Each step lets one of three instances queue once more, lets the holder act, or lets it release.</summary>
+    [Fact]
+    public void A_correct_lock_with_many_contenders_in_each_process_has_no_overlap() => Gen.Int[1, 6].Array[0, 60].Sample(static steps =>
+    {
+        var run = new Timeline().Start(1).Start(2).Start(3);
+        Queue<(int Instance, string Path)> queue = [];
+        foreach (var (index, step) in steps.Index())
+            if (step <= 3)
+            {
+                run.Create(step, $"/q/{index:D10}");
+                queue.Enqueue((step, $"/q/{index:D10}"));
+            }
+            else if (step <= 5 && queue.TryPeek(out var holder))
+                run.Act(holder.Instance);
+            else if (queue.TryDequeue(out var released))
+                run.Delete(released.Instance, released.Path);
+        Assert.Null(Check(run));
+    }, iter: 2000, threads: 1);
+
+    private static string Turn(int number) => $"/lock/n-{number:D10}";
+
+    private Timeline SecondHoldsLock() => _run.Create(1, Turn(1)).Act(1).Delete(1, Turn(1)).Create(2, Turn(2)).Act(2);
+
+    private static Finding? Check(Timeline run)
+    {
+        var checker = new OverlapChecker();
+        run.Events.ForEach(checker.Observe);
+        return checker.Finding;
+    }
+}

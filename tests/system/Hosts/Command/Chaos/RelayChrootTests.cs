@@ -1,0 +1,124 @@
+using Quorate.Cli.Chaos;
+
+namespace Quorate.Tests.Hosts.Command;
+
+/// <summary>The relay of quorate chaos moves each path of each frame, and changes nothing else.</summary>
+public sealed class RelayChrootTests
+{
+    private const string Root = "/run-1";
+
+    private static readonly byte[] AnyStat = [.. Enumerable.Repeat((byte)'/', 68)];
+
+    private readonly Chroot _chroot = new(Root);
+
+    public static TheoryData<OpCode> Requests =>
+        [.. Enum.GetValues<OpCode>().Where(static op => Operations.Of(op).Kind is not (OperationKind.None or OperationKind.Membership))];
+
+    [Theory, MemberData(nameof(Requests))]
+    public void Each_request_enters_the_subtree(OpCode op) =>
+        Assert.Equal(Record(Header(op), op, Root).ToArray(), _chroot.Enter(Record(Header(op), op, "").ToArray()).Frame);
+
+    [Theory]
+    [InlineData("/", 0, Root), InlineData("/", 3, $"{Root}/")]
+    [InlineData("/zookeeper/a", 0, $"{Root}/zookeeper/a"), InlineData("a", 0, "a")]
+    public void Special_paths_stay_within_the_subtree_or_stay_invalid(string path, int flags, string moved) => Assert.Equal(
+        Header(OpCode.Create).Text(moved).Null().Acl().Int(flags).ToArray(),
+        _chroot.Enter(Header(OpCode.Create).Text(path).Null().Acl().Int(flags).ToArray()).Frame);
+
+    [Theory, InlineData(OpCode.Reconfig), InlineData((OpCode)108), InlineData(OpCode.Multi)]
+    public void What_could_leave_the_subtree_is_refused(OpCode op) =>
+        Assert.Throws<InvalidDataException>(() => _chroot.Enter(Header(op).Text("/a").ToArray()));
+
+    [Fact]
+    public void Ephemerals_and_watches_are_seen()
+    {
+        Assert.True(Read(OpCode.Multi).CreatesEphemeral);
+        Assert.False(Read(OpCode.CreateTtl).CreatesEphemeral);
+        Assert.Empty(Read(OpCode.MultiRead).Watches);
+        Assert.Equal([new(WatcherType.Children, "/é")], Read(OpCode.GetChildren2).Watches);
+        Assert.Equal([new(WatcherType.Recursive, "/é")], Read(OpCode.AddWatch).Watches);
+        Assert.Equal(4, Read(OpCode.RemoveWatches).Watches.Count);
+        Assert.Equal(
+            [WatcherType.Data, WatcherType.Data, WatcherType.Children, WatcherType.Persistent, WatcherType.Recursive],
+            Read(OpCode.SetWatches2).Watches.Select(static watch => watch.Type));
+
+        Request Read(OpCode op) => _chroot.Enter(Record(Header(op), op, "").ToArray()).Request;
+    }
+
+    [Theory, MemberData(nameof(Requests))]
+    public void Each_reply_leaves_the_subtree(OpCode op) =>
+        Assert.Equal(ReplyTo(op, "").ToArray(), _chroot.Leave(ReplyTo(op, Root).ToArray(), op).Frame);
+
+    [Fact]
+    public void A_multi_has_the_code_of_the_operation_that_has_failed()
+    {
+        var frame = End(Part(Part(Success(), OpCode.Error).Int(0), OpCode.Error).Int((int)ErrorCode.NodeExists)).ToArray();
+        Assert.Equal(ErrorCode.NodeExists, _chroot.Leave(frame, OpCode.Multi).Reply.Error);
+    }
+
+    [Theory, InlineData(Root, "/"), InlineData($"{Root}/a", "/a")]
+    public void A_notification_leaves_the_subtree(string path, string moved)
+    {
+        var left = _chroot.LeaveNotification(Success().Int(4).Int(3).Text(path).ToArray());
+        Assert.Equal(Success().Int(4).Int(3).Text(moved).ToArray(), left.Frame);
+        Assert.Equal(moved, left.Path);
+    }
+
+    private static JuteBytes Header(OpCode op) => new JuteBytes().Int(7).Int((int)op);
+
+    private static JuteBytes Success() => new JuteBytes().Int(7).Long(9).Int(0);
+
+    private static JuteBytes Part(JuteBytes multi, OpCode op) => multi.Int((int)op).Bool(false).Int(-1);
+
+    private static JuteBytes End(JuteBytes multi) => multi.Int(-1).Bool(true).Int(-1);
+
+    private static JuteBytes Parts(JuteBytes multi, string root, params OpCode[] ops) =>
+        End(ops.Aggregate(multi, (bytes, op) => Record(Part(bytes, op), op, root)));
+
+    /// <summary>Writes the record of a request. Its data look like a path, and must not move.</summary>
+    private static JuteBytes Record(JuteBytes bytes, OpCode op, string root)
+    {
+        var path = $"{root}/é";
+        return op switch
+        {
+            OpCode.Create or OpCode.Create2 or OpCode.CreateContainer => bytes.Text(path).Text("/data").Acl().Int(3),
+            OpCode.CreateTtl => bytes.Text(path).Null().Acl().Int(5).Long(1000),
+            OpCode.SetData => bytes.Text(path).Text("/data").Int(-1),
+            OpCode.SetAcl => bytes.Text(path).Acl().Int(-1),
+            OpCode.Delete or OpCode.Check or OpCode.AddWatch => bytes.Text(path).Int(1),
+            OpCode.RemoveWatches or OpCode.CheckWatches => bytes.Text(path).Int(3),
+            OpCode.Exists or OpCode.GetData or OpCode.GetChildren or OpCode.GetChildren2 => bytes.Text(path).Bool(true),
+            OpCode.Multi => Parts(
+                bytes, root, OpCode.Check, OpCode.CreateTtl, OpCode.Create, OpCode.SetData, OpCode.CreateContainer, OpCode.Delete),
+            OpCode.MultiRead => Parts(bytes, root, OpCode.GetData, OpCode.GetChildren),
+            OpCode.SetWatches or OpCode.SetWatches2 =>
+                Enumerable.Repeat(path, op == OpCode.SetWatches ? 3 : 5)
+                    .Aggregate(bytes.Long(9), static (all, each) => all.Int(1).Text(each)),
+            OpCode.Auth => bytes.Int(0).Text("digest").Text("/data"),
+            OpCode.Sasl => bytes.Text("/data"),
+            OpCode.Ping or OpCode.WhoAmI or OpCode.CloseSession => bytes,
+            _ => bytes.Text(path),
+        };
+    }
+
+    private static JuteBytes ReplyTo(OpCode op, string root)
+    {
+        var path = $"{root}/é";
+        switch (op)
+        {
+            case OpCode.Create or OpCode.Sync:
+                return Success().Text(path);
+            case OpCode.Create2 or OpCode.CreateContainer or OpCode.CreateTtl:
+                return Success().Text(path).Raw(AnyStat);
+            case OpCode.GetEphemerals:
+                return Success().Int(2).Text(path).Text($"{path}/b");
+            case OpCode.Multi:
+                var results = Part(Success(), OpCode.Check);
+                Part(results, OpCode.SetData).Raw(AnyStat);
+                Part(results, OpCode.Create2).Text(path).Raw(AnyStat);
+                return End(Part(results, OpCode.Create).Text(path));
+            default:
+                return Success().Text($"{Root}/data");
+        }
+    }
+}

@@ -1,0 +1,45 @@
+using CsCheck;
+using Quorate.Cli.Chaos;
+
+namespace Quorate.Tests.Hosts.Command;
+
+/// <summary>How runs add up to the outcome of a plan, and to the exit code of quorate chaos.</summary>
+/// <remarks>A run is a letter: passed, found, missed its fault, disturbed, or disturbed with a finding (x).</remarks>
+public sealed class TrialTests
+{
+    [Theory]
+    [InlineData("p", "Passed"), InlineData("dxp", "Passed"), InlineData("mp", "Passed")]
+    [InlineData("ff", "Failed"), InlineData("fpdpf", "Failed")]
+    [InlineData("f", "Open"), InlineData("fx", "Open"), InlineData("fp", "Open"), InlineData("d", "Open")]
+    [InlineData("fppp", "Undecided"), InlineData("dddd", "Undecided"), InlineData("xxxx", "Undecided"), InlineData("mm", "Skipped")]
+    public void Runs_add_up(string runs, string outcome) => Assert.Equal(outcome, $"{TrialOf(runs).Outcome}");
+
+    [Fact]
+    public void A_kind_that_another_plan_has_confirmed_needs_no_repeat() =>
+        Assert.Equal(TrialOutcome.Failed, TrialOf("f", FindingKind.Orphan).Outcome);
+
+    [Fact]
+    public void Each_trial_ends_and_passes_only_by_an_undisturbed_run_without_any_finding() =>
+        Gen.Char["pfmdx"].Array[12].Sample(static letters =>
+        {
+            var trial = TrialOf(new string(letters));
+            Assert.NotEqual(TrialOutcome.Open, trial.Outcome);
+            if (trial.Outcome == TrialOutcome.Passed)
+                Assert.Equal('p', Array.Find(letters, static letter => letter is 'p' or 'f'));
+        }, iter: 2000, threads: 1);
+
+    [Theory, InlineData("p p", 0), InlineData("p mm", 0), InlineData("dddd ff", 1), InlineData("p dddd", 3), InlineData("mm", 3)]
+    public void The_exit_code_is_0_only_if_nothing_is_in_doubt(string trials, int code) =>
+        Assert.Equal(code, Trial.ExitCodeOf([.. trials.Split(' ').Select(static runs => TrialOf(runs))]));
+
+    private static Trial TrialOf(string runs, params FindingKind[] known)
+    {
+        var trial = new Trial(Plan.Outage);
+        foreach (var run in runs.TakeWhile(_ => trial.Outcome == TrialOutcome.Open))
+        {
+            Finding[] findings = run is 'f' or 'x' ? [new(FindingKind.Orphan, "")] : [];
+            trial.Add(new(findings, [], HasFault: run != 'm', run is 'd' or 'x' ? "late" : null), known);
+        }
+        return trial;
+    }
+}

@@ -1,0 +1,180 @@
+using System.Threading.Channels;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Quorate.Hosts.Memory;
+using Quorate.Tests.Hosts.Tcp;
+
+namespace Quorate.Tests.Hosts.Extensions;
+
+/// <summary>Leader services in the generic host, in manual time.</summary>
+public sealed class LeaderServiceTests : IDisposable
+{
+    private readonly MemoryEnsemble _ensemble = MemoryEnsemble.Start(new() { Time = new ManualTime(DateTimeOffset.UnixEpoch) });
+    private readonly Channel<Call> _calls = Channel.CreateUnbounded<Call>();
+    private readonly LogLines _log = new();
+    private volatile HealthStatus _database = HealthStatus.Healthy;
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public void Dispose() => _ensemble.Dispose();
+
+    [Fact]
+    public async Task A_host_that_stops_hands_over_only_after_its_service_has_ended()
+    {
+        using var first = await Start();
+        var call = await _calls.Reader.ReadAsync(Cancel);
+        using var second = await Start();
+        var stopping = first.StopAsync(Cancel);
+        await Assert.ThrowsAsync<TaskCanceledException>(() => Task.Delay(TimeSpan.FromMinutes(2), call.Token));
+        _ensemble.Advance(TimeSpan.FromSeconds(1));
+        Assert.True(call.Leadership.MayAct);
+        call.End.SetResult();
+        await stopping;
+        Assert.True(call.Service.IsDisposed);
+        Assert.True((await _calls.Reader.ReadAsync(Cancel)).Leadership.FencingToken > call.Leadership.FencingToken);
+        await _log.Has("Information: Job is giving up /job", Cancel);
+        Assert.DoesNotContain(_log.All, static line => line.Split(':')[0] is "Warning" or "Error");
+    }
+
+    [Fact]
+    public async Task A_leader_that_is_cut_off_is_cancelled_before_its_deadline_and_leads_again_in_a_new_session()
+    {
+        var network = new MemoryTransport(_ensemble);
+        using var host = await Start(network);
+        var call = await _calls.Reader.ReadAsync(Cancel);
+        var client = host.Services.GetRequiredService<QuorateConnection>().Current!;
+        var left = new TaskCompletionSource<TimeSpan>();
+        call.Token.Register(() => left.SetResult(call.Leadership.Handle.Deadline - client.Now));
+        network.CutOff();
+        _ensemble.Advance(TimeSpan.FromSeconds(30));
+        Assert.Equal(1, (await left.Task.WaitAsync(Cancel)).TotalSeconds, tolerance: 0.002);
+        await _log.Has("Warning: Job is still running past the deadline for /job", Cancel);
+        call.End.SetCanceled(call.Token);
+        await _log.Has("Warning: Job no longer leads /job: no server confirmed", Cancel);
+        network.Heal();
+        var next = await AdvanceToNextCall();
+        Assert.NotSame(call.Service, next.Service);
+        Assert.NotSame(client, host.Services.GetRequiredService<QuorateConnection>().Current);
+        Assert.DoesNotContain(_log.All, static line => line.StartsWith("Error", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_service_that_fails_is_logged_and_runs_again()
+    {
+        using var host = await Start();
+        var call = await _calls.Reader.ReadAsync(Cancel);
+        call.End.SetException(new TaskCanceledException("a timeout of its own"));
+        Assert.Contains("a timeout of its own", await _log.Has("Error: Job failed", Cancel), StringComparison.Ordinal);
+        Assert.True(call.Token.IsCancellationRequested);
+        Assert.False(call.Leadership.MayAct);
+        await AdvanceToNextCall();
+    }
+
+    [Fact]
+    public async Task A_host_starts_and_stops_without_servers_and_leads_when_they_come()
+    {
+        _ensemble.Members[0].Kill();
+        using (var early = await Start())
+            await early.StopAsync(Cancel);
+        using var host = await Start();
+        _ensemble.Advance(TimeSpan.FromMinutes(1));
+        _ensemble.Members[0].Restart();
+        await AdvanceToNextCall();
+    }
+
+    [Fact]
+    public async Task A_leader_that_hangs_resigns_at_its_deadline_for_progress_and_is_unhealthy()
+    {
+        using var first = await Start();
+        var call = await _calls.Reader.ReadAsync(Cancel);
+        using var second = await Start();
+        for (var step = 0; step < 3; step++)
+        {
+            call.Leadership.ResignAfter(TimeSpan.FromSeconds(2));
+            _ensemble.Advance(TimeSpan.FromSeconds(1.5));
+        }
+        Assert.False(call.Token.IsCancellationRequested);
+        _ensemble.Advance(TimeSpan.FromSeconds(0.6));
+        Assert.True(call.Token.IsCancellationRequested && call.Leadership.MayAct);
+        await AdvanceToNextCall();
+        Assert.False(call.Leadership.MayAct);
+        Assert.Contains("no progress for 2 s", await _log.Has("Error: Job has resigned from /job", Cancel), StringComparison.Ordinal);
+        Assert.Equal((HealthStatus.Unhealthy, HealthStatus.Healthy), (await HealthOf(first), await HealthOf(second)));
+    }
+
+    [Fact]
+    public async Task A_leader_resigns_when_its_health_check_fails_and_leads_only_after_it_has_recovered()
+    {
+        using var host = await Start(healthCheck: "database");
+        var call = await _calls.Reader.ReadAsync(Cancel);
+        call.Token.Register(() => call.End.SetCanceled(call.Token));
+        _database = HealthStatus.Unhealthy;
+        await AdvanceUntil(_log.Has("Rejoining the election in 2 s", Cancel));
+        Assert.Contains("'database' is unhealthy", await _log.Has("Error: Job failed", Cancel), StringComparison.Ordinal);
+        Assert.False(call.Leadership.MayAct || _calls.Reader.TryPeek(out _));
+        _database = HealthStatus.Degraded;
+        await AdvanceToNextCall();
+        await Assert.ThrowsAsync<InvalidOperationException>(() => Start(healthCheck: "misspelt"));
+    }
+
+    [Fact]
+    public async Task A_candidate_that_fails_in_a_loop_is_unhealthy_until_it_has_led_for_a_while()
+    {
+        using var host = await Start();
+        foreach (var (pause, health) in new[] { (1, HealthStatus.Degraded), (2, HealthStatus.Degraded), (4, HealthStatus.Unhealthy) })
+        {
+            (await AdvanceToNextCall()).End.SetException(new InvalidDataException());
+            await _log.Has($"Rejoining the election in {pause} s", Cancel);
+            Assert.Equal(health, await HealthOf(host));
+        }
+        await AdvanceToNextCall();
+        Assert.Equal(HealthStatus.Unhealthy, await HealthOf(host));
+        _ensemble.Advance(TimeSpan.FromSeconds(33));
+        Assert.Equal(HealthStatus.Healthy, await HealthOf(host));
+    }
+
+    private static async Task<HealthStatus> HealthOf(IHost host) =>
+        (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Cancel)).Entries["quorate_leader:/job"].Status;
+
+    private Task<Call> AdvanceToNextCall() => AdvanceUntil(_calls.Reader.ReadAsync(Cancel).AsTask());
+
+    private async Task<T> AdvanceUntil<T>(Task<T> happening)
+    {
+        var next = happening.WaitAsync(TimeSpan.FromMinutes(2), Cancel);
+        while (await Task.WhenAny(next, Task.Delay(1, Cancel)) != next)
+            _ensemble.Advance(TimeSpan.FromMilliseconds(50));
+        return await next;
+    }
+
+    private async Task<IHost> Start(MemoryTransport? network = null, string? healthCheck = null)
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(new());
+        builder.Logging.AddProvider(new LogLinesProvider(_log));
+        builder.Services.AddSingleton<ClientTransport>(network ?? new(_ensemble)).AddSingleton(_calls);
+        builder.Services.AddLeaderService<Job>("/job", healthCheck: healthCheck);
+        builder.Services.AddHealthChecks().AddCheck("database", () => new(_database));
+        builder.AddQuorateClient("quorate", static options => options.ConnectionString = "member-1");
+        var host = builder.Build();
+        await host.StartAsync(Cancel);
+        return host;
+    }
+
+    /// <summary>A call of the service, which runs until the test ends it.</summary>
+    private sealed record Call(Job Service, Leadership Leadership, TaskCompletionSource End, CancellationToken Token);
+
+    private sealed class Job(Channel<Call> calls) : ILeaderService, IDisposable
+    {
+        public bool IsDisposed { get; private set; }
+
+        public ValueTask LeadAsync(Leadership leadership, CancellationToken cancellationToken)
+        {
+            var call = new Call(this, leadership, new(), cancellationToken);
+            calls.Writer.TryWrite(call);
+            return new(call.End.Task);
+        }
+
+        public void Dispose() => IsDisposed = true;
+    }
+}

@@ -1,0 +1,48 @@
+using Quorate.Hosts.Embedded;
+using Quorate.Tests.Repository.Purity;
+
+namespace Quorate.Tests.Hosts.Health;
+
+/// <summary>The rules use no file, socket, clock or task, and nothing of the folder that collects their facts.</summary>
+public sealed class HealthPurityTests
+{
+    /// <summary>Values from forbidden namespaces, and the id of the thread, which the compiler reads in each iterator.</summary>
+    private static readonly string[] Allowed =
+    [
+        "System.Net.IPAddress", "System.Net.IPEndPoint", "System.Net.Sockets.SocketError", "System.Environment",
+    ];
+
+    [Fact]
+    public void The_rules_use_nothing_forbidden()
+    {
+        using var assembly = new CompiledAssembly(typeof(Problem).Assembly.Location);
+        var health = TypesIn(assembly, "health");
+        Assert.Contains(health, static type => type.Name == nameof(MemberRules));
+        Assert.Empty(ForbiddenIn(assembly, health));
+        Assert.DoesNotContain(assembly.MembersUsedBy(health), static member =>
+            member.StartsWith("System.Environment::", StringComparison.Ordinal)
+            && member != "System.Environment::get_CurrentManagedThreadId");
+    }
+
+    [Fact]
+    public void The_rules_do_not_refer_to_the_collectors()
+    {
+        using var assembly = new CompiledAssembly(typeof(Problem).Assembly.Location);
+        var (health, admin) = (TypesIn(assembly, "health"), TypesIn(assembly, "admin"));
+        Assert.DoesNotContain(assembly.TypeReferences(), pair => health.Contains(pair.From) && admin.Contains(pair.To));
+    }
+
+    [Theory]
+    [InlineData("System.IO.File"), InlineData("System.Threading.Tasks.Task"), InlineData("System.DateTimeOffset::get_UtcNow")]
+    public void The_same_check_finds_what_the_collectors_use(string what)
+    {
+        using var assembly = new CompiledAssembly(typeof(Problem).Assembly.Location);
+        Assert.Contains(what, ForbiddenIn(assembly, TypesIn(assembly, "admin")));
+    }
+
+    private static HashSet<TypeName> TypesIn(CompiledAssembly assembly, string folder) =>
+        [.. assembly.Folders().Where(type => Path.GetFileName(type.Value) == folder).Select(static type => type.Key)];
+
+    private static IEnumerable<string> ForbiddenIn(CompiledAssembly assembly, HashSet<TypeName> types) =>
+        Forbidden.UsedBy(assembly, types).Except(Allowed).Where(static name => !name.StartsWith("System.Linq.", StringComparison.Ordinal));
+}

@@ -1,0 +1,178 @@
+using System.Net.Sockets;
+using System.Text;
+using System.Text.Json;
+using Quorate.Hosts.Embedded;
+using Quorate.Hosts.Tcp;
+using Quorate.Kernel.Consensus;
+using Quorate.Kernel.Members;
+
+namespace Quorate.Tests.Hosts.Health;
+
+/// <summary>Which of several problems a rule chooses, and which changes explain it.</summary>
+public sealed class RuleTests
+{
+    [Theory]
+    [InlineData(SocketError.TryAgain, "name-server-silent"), InlineData(SocketError.HostNotFound, "name-unknown")]
+    [InlineData(SocketError.ConnectionRefused, "member-unreachable")]
+    public void The_error_of_the_last_attempt_decides_and_its_words_do_not(SocketError error, string code)
+    {
+        var failure = LinkFailure.Of(
+            new("host2", 2888), new SocketException((int)error, "no name server responded"), wasEndedByPeer: false);
+        var status = Facts.WithSecond(MemberRules.Unreached(Facts.Absent, failure));
+        Assert.Equal(code, Assert.Single(EnsembleRules.Check(status, null, [])).Code);
+    }
+
+    [Theory]
+    [InlineData("HOST3:2888:3888;[::]:2181", null), InlineData("host3:2888:3888:observer;2181", "lists 1, 2, 3 (observer).")]
+    [InlineData("other:2888:3888;2181", "is not being applied"), InlineData("host3:2888:3888;2182", "is not being applied")]
+    public void Another_role_or_address_in_the_file_of_members_is_a_problem(string third, string? words)
+    {
+        Assert.Equal(ErrorCode.Ok, ServerSpec.Parse($"server.3={third}", out var line));
+        var wanted = Reconfiguration.Apply(new([new(new(1), "host1:2888:3888"), new(new(2), "host2:2888:3888")], []), [line], []);
+        var problem = EnsembleRules.CheckWantedMembers(Facts.Healthy, wanted);
+        Assert.Equal(words is null, problem is null);
+        Assert.Contains(words ?? "", problem?.Detail ?? "", StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Clients_that_just_fit_on_the_other_members_or_have_a_single_server_cause_no_note()
+    {
+        Assert.Null(CapacityRules.CheckLossOfMember(Facts.WithLoads(new(70, 100), new(70, 100), new(60, 100))));
+        Assert.Null(CapacityRules.CheckLossOfMember(Facts.WithLoads(new ClientLoad(70, 100))));
+    }
+
+    [Fact]
+    public void A_leader_that_has_just_lost_its_majority_advises_no_change_of_the_members()
+    {
+        var status = Facts.WithSecond(Facts.Follower with { HasOtherDisk = true });
+        Assert.Contains("members replace", string.Concat(EnsembleRules.Check(status, null, [])), StringComparison.Ordinal);
+        var problems = EnsembleRules.Check(status with { FailuresSurvived = null }, null, []);
+        Assert.Equal(["no-leader", "other-disk"], problems.Select(static problem => problem.Code));
+        Assert.DoesNotMatch("replace|remove", string.Concat(problems));
+    }
+
+    [Theory]
+    [InlineData(false, "link-missing"), InlineData(true, "member-unreachable")]
+    public void A_member_that_keeps_up_with_the_leader_is_not_to_be_started(bool isBehind, string code) =>
+        Assert.Equal(code, MemberRules.Check(Facts.Absent with { IsBehind = isBehind }, Facts.Healthy with { Id = 3 })?.Code);
+
+    [Fact]
+    public void The_full_disk_of_another_member_is_a_problem()
+    {
+        var status = Facts.WithSecond(Facts.Follower with { Host = new(FreeBytes: 1 << 20, null, null) });
+        Assert.True(EnsembleRules.Check(status, null, []) is [{ Code: "disk-space-low", Member: 2 }]);
+    }
+
+    [Theory]
+    [InlineData("""{"code":"of-a-newer-release","severity":"note","detail":"Odd.","nextStep":"Wait."}""", false)]
+    [InlineData("""{"code":"of-a-newer-release","severity":"error","detail":"Odd.","nextStep":"Wait."}""", true)]
+    [InlineData("""null,{},{"code":"of-a-newer-release"}""", true)]
+    public void A_member_passes_on_an_unknown_code_with_the_severity_of_its_sender(string json, bool holdsUpRestart)
+    {
+        var host = HostReporter.Parse(Encoding.UTF8.GetBytes($"{{\"problems\":[{json}]}}"));
+        var problem = Assert.Single(EnsembleRules.Check(Facts.WithSecond(Facts.Follower with { Host = host }), null, []));
+        Assert.True(problem is { Code: "of-a-newer-release", Member: 2 });
+        Assert.Equal(holdsUpRestart, RestartRules.ForbidsRestart(problem));
+    }
+
+    [Fact]
+    public void The_change_that_explains_a_problem_reaches_the_other_members()
+    {
+        var report = HostReporter.Serialize(new(null, null, [HostRules.CheckShortage(ConnectionShortage.Connections)!]));
+        var problem = Assert.Single(MemberRules.ReportedBy(2, HostReporter.Parse(report)!));
+        Assert.False(RestartRules.ForbidsRestart(problem, "maxCnxns"));
+    }
+
+    [Theory]
+    [InlineData(SettingIds.RequiredSchemes, "enforce.auth.enabled", false), InlineData(SettingIds.RequiredSchemes, "or", true)]
+    [InlineData(SettingIds.MemberAuthority, "ssl.quorum.keyStore.location", false)]
+    [InlineData(SettingIds.MemberAuthority, "certificates", true), InlineData("maxSessionTimeout", "tickTime", false)]
+    public void Only_a_key_of_a_setting_explains_that_members_differ_in_it(string id, string changing, bool holdsUpRestart)
+    {
+        var problem = Assert.Single(SettingRules.Differences(Facts.WithSettings(new() { [id] = "a" }, new() { [id] = "b" })));
+        Assert.Equal(holdsUpRestart, RestartRules.ForbidsRestart(problem, changing));
+    }
+
+    [Fact]
+    public void Each_key_that_explains_a_difference_is_a_key_of_the_configuration()
+    {
+        var options = new ServerOptions { Tls = new() { KeyStore = "key" }, Sasl = new() { JaasFile = "jaas" } };
+        string[] ofCertificates = [SettingIds.MemberAuthority, SettingIds.ClientAuthority, "ssl.quorum.crl", "ssl.quorum.enabledProtocols"];
+        var ids = SharedSettings.Of(options, [], []).Keys.Concat(ofCertificates).Append(SettingIds.ClientHost);
+        Assert.DoesNotContain(ids.SelectMany(static id => SettingIds.Describe(id).Keys), static key => ConfigKeys.Find(key) is null);
+    }
+
+    [Fact]
+    public void A_caller_who_may_not_see_settings_gets_no_detail_and_no_code_that_tells_of_them()
+    {
+        var members = Facts.WithSettings(new() { ["skipACL"] = "yes" }, new() { ["skipACL"] = "no" });
+        var status = Facts.WithSecond(Facts.Absent with { Unreached = "host2:2888: Connection refused" });
+        status = status with { Problems = [.. EnsembleRules.Check(status, null, []), .. SettingRules.Differences(members)] };
+        var shown = PrivacyRules.WithoutSettings(status);
+        Assert.True(shown.Problems is [{ Code: "member-unreachable", Member: 2, Detail: "" }, { Code: "further-problems" }]);
+        Assert.DoesNotMatch("skipACL|refused|/data", JsonSerializer.Serialize(shown, ControlJson.Default.ServerStatus));
+    }
+
+    [Fact]
+    public void A_member_whose_line_is_being_changed_need_not_be_at_its_former_address()
+    {
+        MemberStatus moved = new() { Id = 2, PeerAddress = "", ClientAddress = "", IsConnected = true, Mode = "follower" };
+        var problem = MemberRules.Check(moved with { NotReachedBy = [1] }, new() { Id = 1, DataDir = "", Members = [moved] })!;
+        Assert.False(RestartRules.ForbidsRestart(problem, "server.2"));
+        Assert.True(RestartRules.ForbidsRestart(problem, "server.1", "server.22"));
+        problem = MemberRules.Check(moved with { NotReachedBy = [1], IsBehind = true }, new() { Id = 1, DataDir = "", Members = [] })!;
+        Assert.True(RestartRules.ForbidsRestart(problem, "server.2"));
+    }
+
+    [Fact]
+    public void The_advice_to_make_room_names_the_folder_of_the_journal_too() => Assert.Contains(
+        EnsembleRules.Check(
+            new() { Id = 1, DataDir = "/data", DataLogDir = "/journal", Members = [], FreeBytes = 0 }, joinObstacle: null, awaited: []),
+        static problem => problem.Detail.Contains("/journal", StringComparison.Ordinal));
+
+    [Fact]
+    public void Members_that_seem_well_are_not_enough_without_the_answer_of_a_leader()
+    {
+        MemberStatus follower = new() { Id = 1, PeerAddress = "", ClientAddress = "", IsConnected = true, Mode = "follower" };
+        ServerStatus status = new() { Id = 1, Leader = 2, DataDir = "", Members = [follower, follower with { Id = 2 }] };
+        var problem = Assert.Single(EnsembleRules.Check(status, joinObstacle: null, awaited: []));
+        Assert.Equal("no-leader", problem.Code);
+        status = status with { Members = [follower, follower with { Id = 2, Mode = "leader" }], FailuresSurvived = 0 };
+        Assert.Empty(EnsembleRules.Check(status, joinObstacle: null, awaited: []));
+    }
+
+    [Fact]
+    public void The_advice_to_add_an_observer_keeps_its_role()
+    {
+        var observer = new MemberStatus { Id = 4, PeerAddress = "a:1:2", ClientAddress = "", IsObserver = true, IsConnected = true };
+        var status = new ServerStatus { Id = 4, DataDir = "/data", Members = [observer with { Id = 1 }], IsConfiguredAsObserver = true };
+        var problem = EnsembleRules.Check(status, joinObstacle: null, awaited: [])[0];
+        Assert.Contains(":observer;", problem.NextStep, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(4, true), InlineData(3, false)]
+    public void A_member_without_a_report_is_a_problem_unless_its_release_is_older(uint format, bool isProblem)
+    {
+        MemberStatus member = new() { Id = 2, PeerAddress = "", ClientAddress = "", IsConnected = true, Mode = "follower" };
+        ServerStatus status = new() { Id = 1, DataDir = "", Members = [member], Upgrade = new(3, 4, [], [new(2, 3, format)]) };
+        Assert.Equal(isProblem, MemberRules.Check(member, status) is not null);
+    }
+
+    /// <summary>Member 1 leads. Members 2 and 3 are not connected to each other.</summary>
+    [Theory]
+    [InlineData(3, 1, 0, true), InlineData(3, 2, 0, false), InlineData(3, 1, 4, false), InlineData(4, 1, 0, false)]
+    public void A_leader_may_leave_only_if_the_others_can_elect_a_successor(int voters, int leaving, int joining, bool stops)
+    {
+        var members = Enumerable.Range(1, voters).Select(static id => new MemberStatus
+        {
+            Id = id,
+            PeerAddress = "",
+            ClientAddress = "",
+            NotConnectedTo = id is 2 or 3 ? [5 - id] : [],
+            Host = new(null, null, null),
+        });
+        var status = new ServerStatus { Id = 1, Leader = 1, DataDir = "", Members = [.. members] };
+        Assert.Equal(stops, ChangeRules.WouldLoseMajority(status, [leaving], joining == 0 ? [] : [joining]));
+    }
+}

@@ -1,0 +1,306 @@
+using System.Globalization;
+using System.Text;
+using Quorate.Hosts.Memory;
+using Quorate.Tests.Hosts.Clients;
+
+namespace Quorate.Tests.Hosts.Recipes;
+
+/// <summary>
+/// Counter, queue, barriers, groups and cached subtrees while members are killed, paused or isolated, and sessions expire.
+/// </summary>
+[Slow]
+public class CollectionsUnderFaults
+{
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    private static ZooClientOptions At(MemoryEnsemble ensemble) => new()
+    {
+        ConnectionString = "member-1,member-2,member-3",
+        Transport = new MemoryTransport(ensemble),
+        SessionTimeout = TimeSpan.FromSeconds(30),
+    };
+
+    private static Task<ZooClient> Connect(MemoryEnsemble ensemble) => ZooClient.ConnectAsync(At(ensemble), Cancel).AsTask();
+
+    private static byte[] Bytes(int value) => Encoding.ASCII.GetBytes(value.ToString(CultureInfo.InvariantCulture));
+
+    /// <summary>Kills one member after the other, each after some progress, until the work is done.</summary>
+    private static async Task KillMembers(MemoryEnsemble ensemble, Task work)
+    {
+        for (var round = 0; !work.IsCompleted; round++)
+        {
+            var member = ensemble.Members[round % ensemble.Members.Count];
+            member.Kill();
+            await Task.WhenAny(work, Task.Delay(30, Cancel));
+            member.Restart();
+            await Task.WhenAny(work, Task.Delay(300, Cancel));
+        }
+        await work;
+    }
+
+    [Fact]
+    public async Task A_counter_reports_additions_with_unknown_outcome()
+    {
+        using var ensemble = MemoryEnsemble.Start(members: 3);
+        await using var client = await Connect(ensemble);
+        var (known, unknown) = (0, 0);
+        async Task Add()
+        {
+            var counter = new SharedCounter(client, "/n");
+            for (var i = 0; i < 100; i++)
+                try
+                {
+                    await counter.AddAsync(1, Cancel);
+                    Interlocked.Increment(ref known);
+                }
+                catch (UnknownOutcomeException)
+                {
+                    Interlocked.Increment(ref unknown);
+                }
+                catch (ConnectionLossException)
+                {
+                    // The request was not carried out.
+                }
+        }
+        await KillMembers(ensemble, Task.WhenAll([Add(), Add(), Add()]));
+        await using var reader = await Connect(ensemble);
+        Assert.InRange(await new SharedCounter(reader, "/n").GetAsync(Cancel), known, known + unknown);
+    }
+
+    [Fact]
+    public async Task A_queue_returns_no_item_twice_and_loses_only_what_it_reports()
+    {
+        const int Items = 60;
+        using var ensemble = MemoryEnsemble.Start(members: 3);
+        await using var client = await Connect(ensemble);
+        for (var i = 0; i < Items; i++)
+            await new DistributedQueue(client, "/q").EnqueueAsync(Bytes(i), Cancel);
+        var unknown = 0;
+        async Task<List<int>> Take()
+        {
+            await using var taker = await Connect(ensemble);
+            var (queue, taken) = (new DistributedQueue(taker, "/q"), new List<int>());
+            while (true)
+                try
+                {
+                    if (await queue.TryDequeueAsync(Cancel) is not { } item)
+                        return taken;
+                    taken.Add(int.Parse(item, CultureInfo.InvariantCulture));
+                }
+                catch (UnknownOutcomeException)
+                {
+                    Interlocked.Increment(ref unknown);
+                }
+        }
+        Task<List<int>>[] takers = [Take(), Take(), Take()];
+        await KillMembers(ensemble, Task.WhenAll(takers));
+        List<int> all = [.. takers.SelectMany(taker => taker.Result)];
+        Assert.Equal(all.Count, all.Distinct().Count());
+        Assert.InRange(all.Count, Items - unknown, Items);
+    }
+
+    [Fact]
+    public async Task A_client_at_a_barrier_continues_to_wait_when_its_server_fails()
+    {
+        using var ensemble = MemoryEnsemble.Start(members: 3);
+        await using var client = await Connect(ensemble);
+        await new DistributedBarrier(client, "/gate").RaiseAsync(Cancel);
+        await using var waiter = await Connect(ensemble);
+        var waiting = new DistributedBarrier(waiter, "/gate").WaitAsync(Cancel);
+        foreach (var member in ensemble.Members)
+        {
+            member.Kill();
+            Assert.NotNull(await RecipeRetries.Retry(() => waiter.ExistsAsync("/gate", Cancel)));
+            member.Restart();
+        }
+        Assert.False(waiting.IsCompleted);
+        await RecipeRetries.Retry(async () =>
+        {
+            await client.DeleteAsync("/gate", cancellationToken: Cancel);
+            return true;
+        });
+        await waiting;
+    }
+
+    [Fact]
+    public async Task A_double_barrier_works_while_servers_fail()
+    {
+        using var ensemble = MemoryEnsemble.Start(members: 3);
+        var meetings = new BarrierRounds(participants: 3, rounds: 10);
+        async Task Meet()
+        {
+            await using var client = await Connect(ensemble);
+            await meetings.TakePart(client, Cancel);
+        }
+        await KillMembers(ensemble, Task.WhenAll([Meet(), Meet(), Meet()]));
+    }
+
+    [Fact]
+    public async Task A_waiting_client_gets_an_item_although_those_ahead_lost_their_sessions()
+    {
+        using var ensemble = MemoryEnsemble.Start(members: 3);
+        await using var client = await Connect(ensemble);
+        await using var front = await Connect(ensemble);
+        await using var behind = await Connect(ensemble);
+        var lost = new DistributedQueue(front, "/q").DequeueAsync(Cancel);
+        while ((await client.ExistsAsync("/q/line", Cancel))?.NumChildren is not 1)
+            await Task.Delay(5, Cancel);
+        var waiting = new DistributedQueue(behind, "/q").DequeueAsync(Cancel);
+        ensemble.ExpireSession(front.Session);
+        await Assert.ThrowsAsync<SessionExpiredException>(() => lost.AsTask());
+        await new DistributedQueue(client, "/q").EnqueueAsync(Bytes(7), Cancel);
+        Assert.Equal(Bytes(7), await waiting);
+    }
+
+    [Fact]
+    public async Task A_waiting_client_continues_to_wait_when_its_watch_is_removed()
+    {
+        using var ensemble = MemoryEnsemble.Start();
+        await using var client = await Connect(ensemble);
+        await using var other = await Connect(ensemble);
+        var gate = new DistributedBarrier(other, "/gate");
+        await gate.RaiseAsync(Cancel);
+        var through = new DistributedBarrier(client, "/gate").WaitAsync(Cancel).AsTask();
+        await Unwatch(client, "/gate", through);
+        await gate.LiftAsync(Cancel);
+        await through;
+
+        var taking = new DistributedQueue(client, "/q").DequeueAsync(Cancel).AsTask();
+        await Unwatch(client, "/q/items", taking);
+        await new DistributedQueue(other, "/q").EnqueueAsync(Bytes(7), Cancel);
+        Assert.Equal(Bytes(7), await taking);
+
+        var (one, two) = (new DistributedDoubleBarrier(client, "/meet", 2), new DistributedDoubleBarrier(other, "/meet", 2));
+        var entering = one.EnterAsync(Cancel).AsTask();
+        await Unwatch(client, "/meet/ready", entering);
+        await Task.WhenAll(entering, two.EnterAsync(Cancel).AsTask());
+        var leaving = one.LeaveAsync(Cancel).AsTask();
+        await Unwatch(client, "/meet/ready", leaving);
+        await Task.WhenAll(leaving, two.LeaveAsync(Cancel).AsTask());
+    }
+
+    /// <summary>Removes the watch of a waiting client, and the one that it sets next.</summary>
+    private static async Task Unwatch(ZooClient client, string path, Task waiting)
+    {
+        for (var removed = 0; removed < 2;)
+            try
+            {
+                await client.RemoveWatchesAsync(path, WatcherType.Any, Cancel);
+                removed++;
+            }
+            catch (NoWatcherException)
+            {
+                Assert.False(waiting.IsCompleted);
+                await Task.Delay(5, Cancel);
+            }
+    }
+
+    [Fact]
+    public async Task An_item_that_is_being_taken_during_a_cancellation_is_returned()
+    {
+        const int StatBytes = 68;
+        using var given = new CancellationTokenSource();
+        var server = new ScriptedServer
+        {
+            Answer = (xid, op) =>
+            {
+                if (op == OpCode.Delete)
+                    given.Cancel();   // too late: the request has been sent
+                var reply = ScriptedServer.Reply(xid);
+                return op switch
+                {
+                    OpCode.GetChildren2 => reply.Int(1).Text("item-0000000000").Raw(new byte[StatBytes]).ToArray(),
+                    OpCode.GetData => reply.Buffer(Bytes(7)).Raw(new byte[StatBytes]).ToArray(),
+                    _ => reply.ToArray(),
+                };
+            },
+        };
+        var options = new ZooClientOptions { ConnectionString = "played", Transport = server };
+        await using var client = await ZooClient.ConnectAsync(options, Cancel);
+        Assert.Equal(Bytes(7), await new DistributedQueue(client, "/q").DequeueAsync(given.Token));
+    }
+
+    [Fact]
+    public async Task A_member_whose_session_has_ended_joins_the_group_again()
+    {
+        using var ensemble = MemoryEnsemble.Start(members: 3);
+        var wire = new BreakableTransport(new MemoryTransport(ensemble));
+        await using var one = new QuorateConnection(At(ensemble) with { Transport = wire });
+        await using var other = new QuorateConnection(At(ensemble));
+        await using var first = await GroupMembership.JoinAsync(one, "/g", "first", cancellationToken: Cancel);
+        await using var second = await GroupMembership.JoinAsync(other, "/g", "second", cancellationToken: Cancel);
+        wire.Cut();   // so that the client does not reconnect before the assertion
+        ensemble.ExpireSession(one.Current!.Session);
+        await Until(second, "second");
+        wire.Heal();
+        await Until(second, "first", "second");
+    }
+
+    private static async Task Until(GroupMembership group, params string[] names)
+    {
+        await foreach (var members in group.ReadChangesAsync(Cancel))
+            if (members.Select(member => member.Name).SequenceEqual(names))
+                return;
+        Assert.Fail("the group ended");
+    }
+
+    [Fact]
+    public async Task A_cached_subtree_is_correct_after_a_lost_connection_and_after_a_new_session()
+    {
+        using var ensemble = MemoryEnsemble.Start(members: 3);
+        await using var client = await Connect(ensemble);
+        await client.CreateAsync("/t", cancellationToken: Cancel);
+        await using var connection = new QuorateConnection(At(ensemble));
+        await using var cache = await TreeCache.OpenAsync(connection, "/t", cancellationToken: Cancel);
+        for (var round = 0; round < 6; round++)
+        {
+            if (round % 2 == 0)
+                ensemble.Partition(round / 2 + 1);
+            else
+                ensemble.ExpireSession((await connection.GetSessionAsync(Cancel)).Session);
+            var value = Bytes(round);
+            await RecipeRetries.Retry(() => client.SetDataAsync("/t", value, cancellationToken: Cancel));
+            ensemble.Heal();
+            await foreach (var snapshot in cache.ReadSnapshotsAsync(Cancel))
+                if (snapshot["/t"].AsSpan().SequenceEqual(value))
+                    break;
+        }
+    }
+
+    [Fact]
+    public async Task A_cached_subtree_with_too_many_events_is_read_again()
+    {
+        const int Last = 200;
+        using var ensemble = MemoryEnsemble.Start();
+        await using var client = await Connect(ensemble);
+        await client.CreateAsync("/t", cancellationToken: Cancel);
+        await using var connection = new QuorateConnection(At(ensemble) with { MaxQueuedEvents = 2 });
+        await using var cache = await TreeCache.OpenAsync(connection, "/t", cancellationToken: Cancel);
+        await Task.WhenAll(
+            Enumerable.Range(0, Last + 1).Select(i => client.SetDataAsync("/t", Bytes(i), cancellationToken: Cancel).AsTask()));
+        await foreach (var snapshot in cache.ReadSnapshotsAsync(Cancel))
+            if (snapshot["/t"].AsSpan().SequenceEqual(Bytes(Last)))
+                break;
+    }
+
+    [Fact]
+    public async Task Cancelling_without_a_server_leaves_nothing_behind()
+    {
+        using var ensemble = MemoryEnsemble.Start();
+        await using var client = await Connect(ensemble);
+        await using var other = await Connect(ensemble);
+        await new DistributedQueue(other, "/q").EnqueueAsync(Bytes(1), Cancel);
+        await new DistributedQueue(other, "/q").DequeueAsync(Cancel);
+        ensemble.Members[0].Pause();
+        using var timeout = new CancellationTokenSource();
+        var entering = new DistributedDoubleBarrier(client, "/meet", 2, "gone").EnterAsync(timeout.Token);
+        var waiting = new DistributedQueue(client, "/q").DequeueAsync(timeout.Token);
+        await timeout.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => entering.AsTask());
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting.AsTask());
+        ensemble.Members[0].Resume();
+        await client.SyncAsync(Cancel);
+        while ((await other.GetEphemeralsAsync("/", Cancel)).Count + (await client.GetEphemeralsAsync("/", Cancel)).Count > 0)
+            await Task.Delay(5, Cancel);
+    }
+}

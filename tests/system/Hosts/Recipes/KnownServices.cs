@@ -1,0 +1,16 @@
+namespace Quorate.Tests.Hosts.Recipes;
+
+internal static class KnownServices
+{
+    /// <summary>Waits until a registry knows the names of the services.</summary>
+    public static async ValueTask<IReadOnlyList<string>> KnownNames(this ServiceRegistry registry, CancellationToken cancel)
+    {
+        while (true)
+        {
+            var (names, changed) = registry.WatchServices();
+            if (names is not null)
+                return names;
+            await changed.WaitFor(cancel);
+        }
+    }
+}

@@ -1,0 +1,47 @@
+using System.Collections.Concurrent;
+using System.Reflection;
+using Quorate.Hosts.Memory;
+
+namespace Quorate.Tests.Hosts.Recipes;
+
+/// <summary>A census of reachable objects. Unlike the size of the heap, it is not affected by other tests or by the server.</summary>
+internal static class ObjectGraph
+{
+    private const BindingFlags Declared = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
+
+    private static readonly ConcurrentDictionary<Type, FieldInfo[]> Fields = new();
+
+    /// <summary>Returns the number of objects of each type that the roots retain.</summary>
+    public static Dictionary<Type, int> Census(params object[] roots)
+    {
+        var seen = new HashSet<object>(ReferenceEqualityComparer.Instance);
+        var pending = new Stack<object?>(roots);
+        while (pending.TryPop(out var next))
+        {
+            if (next is null || IsShared(next))
+                continue;
+            if (next is ValueType || seen.Add(next))
+                foreach (var part in PartsOf(next))
+                    pending.Push(part);
+        }
+        return seen.CountBy(static one => one.GetType()).ToDictionary();
+    }
+
+    /// <summary>Whether an object leads to the server, or to the rest of the process.</summary>
+    private static bool IsShared(object value) =>
+        value is MemberInfo or Assembly or Thread or ExecutionContext or SynchronizationContext or IServiceProvider
+        || value.GetType().Assembly == typeof(MemoryEnsemble).Assembly
+        || value.GetType().Name == "TimerQueueTimer";
+
+    private static IEnumerable<object?> PartsOf(object value)
+    {
+        if (value is Array array)
+            return MayHoldObjects(array.GetType().GetElementType()!) ? array.Cast<object?>() : [];
+        return Fields.GetOrAdd(value.GetType(), FieldsOf).Select(field => field.GetValue(value));
+    }
+
+    private static FieldInfo[] FieldsOf(Type? type) =>
+        type is null ? [] : [.. type.GetFields(Declared).Where(static one => MayHoldObjects(one.FieldType)), .. FieldsOf(type.BaseType)];
+
+    private static bool MayHoldObjects(Type type) => !(type.IsPrimitive || type.IsEnum || type.IsPointer || type.IsFunctionPointer);
+}

@@ -1,0 +1,87 @@
+using Quorate.Hosts.Memory;
+
+namespace Quorate.Tests.Hosts.Recipes;
+
+/// <summary>A recipe removes its watch, unless another user in the same session needs it.</summary>
+public sealed class SharedWatchTests : IAsyncLifetime
+{
+    private static readonly TimeSpan Hang = TimeSpan.FromMinutes(2);
+
+    private readonly MemoryEnsemble _ensemble = MemoryEnsemble.Start(new() { Time = new ManualTime(DateTimeOffset.UnixEpoch) });
+    private BreakableTransport _network = null!;
+    private ZooClient _client = null!;
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public async ValueTask InitializeAsync()
+    {
+        _network = new(new MemoryTransport(_ensemble));
+        _client = await ZooClient.ConnectAsync(
+            new ZooClientOptions { ConnectionString = "member-1/app", CreateChroot = true, Transport = _network }, Cancel);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _client.DisposeAsync();
+        _ensemble.Dispose();
+    }
+
+    [Fact]
+    public async Task The_last_of_two_recipes_removes_the_watch()
+    {
+        var first = await Watch("/a");
+        var second = await Watch("/a");
+        first.Dispose();
+        Assert.True(await IsWatched("/a"));
+        second.Dispose();
+        Assert.False(await IsWatched("/a"));
+    }
+
+    [Theory]
+    [InlineData("answered"), InlineData("in flight"), InlineData("after the removal")]
+    public async Task The_watch_of_the_application_still_fires(string moment)
+    {
+        var recipe = await Watch("/a");
+        _ensemble.Members[0].Pause();
+        if (moment == "after the removal")
+            recipe.Dispose();
+        var watching = _client.WatchExistsAsync("/a", Cancel);
+        if (moment == "in flight")
+            recipe.Dispose();
+        _ensemble.Members[0].Resume();
+        var (_, changed) = await watching;
+        recipe.Dispose();
+
+        await _client.CreateAsync("/a", cancellationToken: Cancel);
+        Assert.Equal(WatchEvent.NodeCreated, (await changed.WaitAsync(Hang, Cancel)).Kind);
+    }
+
+    [Fact]
+    public async Task A_holder_still_learns_that_its_znode_is_deleted()
+    {
+        await using var lease = await _client.Lock("/lock").AcquireAsync(cancellationToken: Cancel);
+        (await Watch(lease.Path)).Dispose();
+        await _client.DeleteAsync(lease.Path, cancellationToken: Cancel);
+        Assert.Equal(LeaseEndReason.Deleted, lease.EndReason);
+    }
+
+    [Fact]
+    public async Task A_watch_that_is_given_up_during_an_outage_is_removed_after_it()
+    {
+        var recipe = await Watch("/a");
+        _network.Cut();
+        recipe.Dispose();
+        _network.Heal();
+        _ensemble.Advance(TimeSpan.FromSeconds(3));
+        Assert.False(await IsWatched("/a"));
+    }
+
+    private async Task<WatchScope> Watch(string path)
+    {
+        var scope = new WatchScope();
+        await _client.WatchExists(path, scope, Cancel);
+        return scope;
+    }
+
+    private ValueTask<bool> IsWatched(string path) => _client.HasWatchAsync(path, WatcherType.Data, Cancel);
+}

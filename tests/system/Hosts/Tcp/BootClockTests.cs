@@ -1,0 +1,104 @@
+extern alias client;
+
+using System.Globalization;
+using System.Reflection;
+using System.Runtime.InteropServices;
+using client::Quorate.Hosts;
+using Quorate.Hosts.Tcp;
+
+namespace Quorate.Tests.Hosts.Tcp;
+
+/// <summary>
+/// The time of a suspension counts on the client's clock and on the server's (kernel/docs/design/client.md#suspended-computers).
+/// </summary>
+public class BootClockTests
+{
+    private const long Millisecond = 1_000_000, Second = 1000 * Millisecond;
+
+    private long _monotonic = 7 * Second;
+    private long _wall = 1_000_000 * Second;
+
+    private EmulatedBootClock Clock => field ??= new(() => _monotonic, () => _wall);
+
+    /// <summary>The uptime of Linux includes suspensions. It is truncated to hundredths of a second.</summary>
+    [Theory]
+    [InlineData("client")]
+    [InlineData("server")]
+    public void The_clock_shows_how_long_the_computer_has_been_up_including_suspension(string whose)
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "Only Linux tells its uptime in /proc/uptime.");
+        var isOwn = File.ReadAllText("/proc/self/mountinfo").Contains("/proc/uptime", StringComparison.Ordinal);
+        Assert.SkipWhen(isOwn, "This container is told an uptime of its own.");
+        var before = Uptime();
+        var clock = whose == "client"
+            ? TimeSpan.FromSeconds((double)BootTime.Instance.GetTimestamp() / BootTime.Instance.TimestampFrequency)
+            : SystemClock.Instant() - Quorate.Kernel.Instant.Origin;
+        var after = Uptime() + TimeSpan.FromMilliseconds(10);
+        Assert.InRange(clock, before, after);
+    }
+
+    /// <summary>The JIT binds such a function when it optimizes a caller, even in a branch that this system never takes.</summary>
+    [Theory]
+    [InlineData(typeof(BootTime))]
+    [InlineData(typeof(SystemClock))]
+    public void No_native_function_of_a_host_suppresses_the_GC_transition(Type clock) =>
+        Assert.DoesNotContain(
+            clock.Assembly.DefinedTypes.SelectMany(static type => type.DeclaredMethods),
+            static method => method.GetCustomAttribute<SuppressGCTransitionAttribute>() is not null);
+
+    [Fact]
+    public void A_clock_that_stops_during_suspension_is_advanced_when_the_wall_clock_jumps()
+    {
+        Assert.Equal(7 * Second, Clock.Read());
+        Pass(2 * Second);
+        Assert.Equal(9 * Second, Clock.Read());
+        _wall += 3600 * Second;
+        Pass(Second);
+        Assert.Equal(3610 * Second, Clock.Read());
+        Pass(Second);
+        Assert.Equal(3611 * Second, Clock.Read());
+        _wall += 60 * Second;
+        Assert.Equal(3671 * Second, Clock.Read());
+    }
+
+    [Fact]
+    public void A_clock_that_counts_suspension_is_not_changed()
+    {
+        Assert.Equal(7 * Second, Clock.Read());
+        Pass(3600 * Second);
+        Assert.Equal(3607 * Second, Clock.Read());
+    }
+
+    [Fact]
+    public void A_wall_clock_that_is_set_back_has_no_effect_and_hides_no_later_suspension()
+    {
+        Assert.Equal(7 * Second, Clock.Read());
+        _wall -= 86_400 * Second;
+        Pass(Second);
+        Assert.Equal(8 * Second, Clock.Read());
+        _wall += 10 * Second;
+        Assert.Equal(18 * Second, Clock.Read());
+    }
+
+    [Fact]
+    public void A_slewed_wall_clock_is_no_suspension()
+    {
+        Assert.Equal(7 * Second, Clock.Read());
+        for (var minute = 0; minute < 60; minute++)
+        {
+            Pass(60 * Second);
+            _wall += 30 * Millisecond;   // 500 ppm, the maximum at which a correct time service adjusts the clock
+            Clock.Read();
+        }
+        Assert.Equal(3607 * Second, Clock.Read());
+    }
+
+    private void Pass(long nanoseconds)
+    {
+        _monotonic += nanoseconds;
+        _wall += nanoseconds;
+    }
+
+    private static TimeSpan Uptime() =>
+        TimeSpan.FromSeconds(double.Parse(File.ReadAllText("/proc/uptime").Split(' ')[0], CultureInfo.InvariantCulture));
+}

@@ -1,0 +1,220 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Security.Cryptography;
+using Quorate.Hosts.Tcp;
+using Quorate.Tests.EndToEnd.Processes;
+
+namespace Quorate.Tests.Hosts.Tcp;
+
+/// <summary>
+/// The limits on what a server keeps for clients outside of the kernel: beyond them connections are closed, with the reason in the log, and
+/// the reads, deletes and heartbeats of other clients go on.
+/// </summary>
+public sealed class ClientMemoryTests : IDisposable
+{
+    private const int GetData = 4, SetData = 5, Ping = 11, AddWatch = 106;
+    private const int Recursive = 1;
+    private const int Clients = 8, Herd = 56;
+    private const int Length = 1_000_000;
+    private const string SocketsAreFull = "client sockets are using too much memory in total (quorate.maxClientBytes)";
+
+    private readonly TempFolder _folder = new();
+    private readonly LogLines _log = new();
+    private readonly List<Socket> _greedy = [];
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public void Dispose()
+    {
+        _greedy.ForEach(static socket => socket.Dispose());
+        _folder.Dispose();
+    }
+
+    [Fact]
+    public async Task Incomplete_requests_use_a_limited_amount_of_memory()
+    {
+        await using var server = await Start(4 << 20);
+        using var other = await Other(server);
+        for (var i = 0; i < Clients; i++)
+        {
+            var socket = await Greedy(server);
+            await Send(socket, new JuteBytes().Buffer(new byte[Length]).ToArray().AsMemory(..Length));
+        }
+        await _log.Has("partially received requests are using too much memory in total (quorate.maxClientBytes)", Cancel);
+        await GoesOn(other);
+
+        // The incomplete requests still fill the limit. They make room for a client that completes its request.
+        Assert.Equal(0, (await other.Create("/large", new byte[Length], 0, Cancel)).Error);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(Herd)]
+    public async Task Slow_clients_that_ask_for_more_than_the_budget_are_all_served(int znodes)
+    {
+        await using var server = await Start(16 << 20, patience: TimeSpan.FromMinutes(10));
+        using var other = await Other(server);
+        var replyBytes = await AskWithoutReading(server, other, znodes);
+        await GoesOn(other);
+        await Task.WhenAll(_greedy.Select(socket => QuorateServerTests.Exactly(socket, new byte[replyBytes])));
+    }
+
+    [Slow]
+    [Fact]
+    public async Task Clients_that_do_not_read_make_room_for_a_client_that_reads()
+    {
+        await using var server = await Start(24 << 20, patience: TimeSpan.FromSeconds(8));
+        using var other = await Other(server);
+        await AskWithoutReading(server, other, znodes: Herd);
+        Assert.Equal(Length, (await other.Get("/0", Cancel)).Data.Length);
+        await _log.Has("it is not reading", Cancel);
+        await GoesOn(other);
+    }
+
+    /// <summary>Events are sent whether or not a client reads, so they can fill the memory of a server.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(Clients)]
+    public async Task Unread_events_use_a_limited_amount_of_memory(int clients)
+    {
+        await using var server = await Start(4 << 20);
+        using var other = await Other(server);
+        var path = "/" + new string('x', 100_000);
+        Assert.Equal(0, (await other.Create(path, [], 0, Cancel)).Error);
+        for (var i = 0; i < clients; i++)
+        {
+            var watcher = await Greedy(server);
+            await Send(watcher, new JuteBytes().Int(1).Int(AddWatch).Text("/").Int(Recursive).ToFrame());
+            // The first byte of the reply shows that the watch is set.
+            await QuorateServerTests.Exactly(watcher, new byte[1]);
+        }
+        for (var i = 0; !_log.All.Any(static line => line.Contains("it is not reading", StringComparison.Ordinal)); i++)
+        {
+            Assert.True(i < 100, "the server keeps all events");
+            Assert.Equal(0, (await other.Set(path, [], Cancel)).Error);
+        }
+        await GoesOn(other);
+    }
+
+    /// <summary>Each socket takes its whole reply, so the process holds nothing.</summary>
+    [Fact]
+    public async Task Replies_that_lie_in_sockets_count()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "only Linux tells what a socket holds");
+        await using var server = await Start(2 << 20, patience: TimeSpan.FromMinutes(10), frameBytes: 64 << 10);
+        using var other = await Other(server);
+        Assert.Equal(0, (await other.Create("/small", new byte[15_000], 0, Cancel)).Error);
+        var read = new JuteBytes().Int(1).Int(GetData).Text("/small").Bool(false).ToFrame();
+        for (var i = 0; i < Herd; i++)
+            await Send(await Greedy(server), (byte[])[.. read, .. read]);
+        await _log.Has(SocketsAreFull, Cancel);
+        await GoesOn(other);
+    }
+
+    /// <summary>The server stops reading from these clients. It has room for the large receive buffers of a few of them.</summary>
+    [Fact]
+    public async Task Requests_that_lie_in_sockets_are_bounded()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "only Linux tells what a socket holds");
+        const int Budget = 8 << 20;
+        await using var server = await Start(Budget, patience: TimeSpan.FromMinutes(10), frameBytes: 64 << 10);
+        using var other = await Other(server);
+        var read = new JuteBytes().Int(1).Int(GetData).Text("/kept").Bool(false).ToFrame();
+        var reads = Enumerable.Repeat(read, 50_000).SelectMany(static frame => frame).ToArray();
+        for (var i = 0; i < Herd; i++)
+            _ = Send(await Greedy(server), reads);
+        var unread = 0L;
+        for (var before = -1L; unread == 0 || unread != before; await Task.Delay(200, Cancel))
+            (before, unread) = (unread, UnreadBytes(server.Port));
+        Assert.InRange(unread, 1, Budget / 2 + Herd * 2 * SystemBuffers.SmallReceiveBytes);
+        Assert.DoesNotContain(_log.All, static line => line.Contains(SocketsAreFull, StringComparison.Ordinal));
+        await GoesOn(other);
+
+        // The second column has the local address, and the fifth has the bytes in the queues for sending and for receiving.
+        static long UnreadBytes(int port) => File.ReadLines("/proc/net/tcp")
+            .Select(static line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+            .Where(columns => columns[1].EndsWith($":{port:X4}", StringComparison.Ordinal))
+            .Sum(static columns => Convert.ToInt64(columns[4].Split(':')[1], 16));
+    }
+
+    [Fact]
+    public async Task Writers_that_the_server_pauses_keep_their_connections()
+    {
+        const int Writes = 200, ReplyBytes = 4 + 16 + 68;
+        await using var server = await Start(8 << 20, patience: TimeSpan.FromMinutes(10), frameBytes: 64 << 10);
+        using var other = await Other(server);
+        var write = new JuteBytes().Int(1).Int(SetData).Text("/kept").Buffer(new byte[2000]).Int(-1).ToFrame();
+        var writes = Enumerable.Repeat(write, Writes).SelectMany(static frame => frame).ToArray();
+        var writers = new List<Socket>();
+        for (var i = 0; i < Herd; i++)
+            writers.Add(await Greedy(server));
+        await Task.WhenAll(writers.SelectMany(writer =>
+            (Task[])[Send(writer, writes), QuorateServerTests.Exactly(writer, new byte[Writes * ReplyBytes])]));
+    }
+
+    private async Task<RunningServer> Start(long budget, TimeSpan? patience = null, int? frameBytes = null) => await RunningServer.Start(
+        _folder.Path, Cancel, options => options with
+        {
+            Limits = options.Limits with { ClientBytes = budget, FrameBytes = frameBytes ?? options.Limits.FrameBytes },
+            Settings = options.Settings with
+            {
+                MaxSessionTimeout = 4 * patience ?? options.Settings.MaxSessionTimeout,
+                FlowControlTimeoutMax = TimeSpan.MaxValue,
+            },
+        }, _log);
+
+    /// <summary>Lets a herd of clients ask for large znodes with different data. Returns the bytes of each reply.</summary>
+    private async Task<int> AskWithoutReading(RunningServer server, RawClient writer, int znodes)
+    {
+        for (var i = 0; i < znodes; i++)
+            Assert.Equal(0, (await writer.Create($"/{i}", RandomNumberGenerator.GetBytes(Length), 0, Cancel)).Error);
+        var reply = (await writer.Get("/0", Cancel)).Frame;
+        for (var i = 0; i < Herd; i++)
+            await Send(await Greedy(server), new JuteBytes().Int(1).Int(GetData).Text($"/{i % znodes}").Bool(false).ToFrame());
+        return reply.Length;
+    }
+
+    private static async Task<RawClient> Other(RunningServer server)
+    {
+        var other = await RawClient.Connect(server.Port, 40_000, Cancel);
+        Assert.Equal(0, (await other.Create("/kept", "data"u8.ToArray(), 0, Cancel)).Error);
+        Assert.Equal(0, (await other.Create("/gone", [], 0, Cancel)).Error);
+        return other;
+    }
+
+    private static async Task GoesOn(RawClient other)
+    {
+        Assert.Equal(0, (await other.Call(Ping, new(), Cancel, xid: -2)).Error);
+        Assert.Equal("data"u8.ToArray(), (await other.Get("/kept", Cancel)).Data);
+        Assert.Equal(0, (await other.Delete("/gone", Cancel)).Error);
+    }
+
+    /// <summary>Opens a session on a socket with small buffers, so that the system holds little of what is not read.</summary>
+    private async Task<Socket> Greedy(RunningServer server)
+    {
+        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)
+        {
+            ReceiveBufferSize = 4096,
+            SendBufferSize = 64 << 10,
+        };
+        _greedy.Add(socket);
+        await socket.ConnectAsync(IPAddress.Loopback, server.Port, Cancel);
+        await Send(socket, new JuteBytes().Int(0).Long(0).Int(40_000).Long(0).Buffer(new byte[16]).Bool(false).ToFrame());
+        await QuorateServerTests.Exactly(socket, new byte[41]);
+        return socket;
+    }
+
+    /// <summary>Sends bytes, unless the server has closed the connection.</summary>
+    private static async Task Send(Socket socket, ReadOnlyMemory<byte> bytes)
+    {
+        try
+        {
+            while (!bytes.IsEmpty)
+                bytes = bytes[await socket.SendAsync(bytes, Cancel)..];
+        }
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
+        {
+            // It has.
+        }
+    }
+}

@@ -1,0 +1,261 @@
+using System.Buffers.Binary;
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using CsCheck;
+using Microsoft.Extensions.Logging.Abstractions;
+using Quorate.Hosts.Tcp;
+using Quorate.Kernel;
+
+
+namespace Quorate.Tests.Hosts.Tcp;
+
+/// <summary>The sockets of .NET, as on Windows and macOS.</summary>
+public sealed class PortableClientSocketTests() : ClientSocketTests(isPolled: false);
+
+/// <summary>Sockets that the kernel thread polls, as on Linux.</summary>
+public sealed class PolledClientSocketTests() : ClientSocketTests(isPolled: true);
+
+/// <summary>Real sockets. The test replaces the kernel thread.</summary>
+public abstract class ClientSocketTests : IDisposable
+{
+    private const int FrameBytesMax = 10_000;
+
+    private readonly Socket _listener = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+    private readonly Mailbox<QueuedInput> _mailbox;
+    private readonly Socket _client = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+    private readonly ClientSocket _socket;
+    private readonly TaskCompletionSource _gone = new();
+    private readonly QueuedInput[] _one = new QueuedInput[1];
+
+    protected ClientSocketTests(bool isPolled)
+    {
+        Assert.SkipWhen(isPolled && !OperatingSystem.IsLinux(), "epoll needs Linux");
+        _mailbox = new(64, 1 << 20, isPolled ? new() : null);
+        _listener.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        _listener.Listen();
+        _client.Connect(_listener.LocalEndPoint!);
+        _client.NoDelay = true;
+        var accepted = _listener.Accept();
+        var services = new ClientServices(_mailbox, new(1000, 100_000, 1_000_000), FrameBytesMax, NullLogger.Instance);
+        var remote = (IPEndPoint)accepted.RemoteEndPoint!;
+        var transport = isPolled ? new PolledTransport(accepted, _mailbox.Poller!) : new PlainTransport(accepted);
+        _socket = new(transport, remote, default, services) { Ended = _gone.SetResult };
+        _ = _socket.Run();
+    }
+
+    public void Dispose()
+    {
+        _client.Dispose();
+        _listener.Dispose();
+        GC.SuppressFinalize(this);
+    }
+
+    [Fact]
+    public void The_first_input_has_the_address_of_the_client()
+    {
+        var input = Next();
+        Assert.Equal(InputKind.ClientOpened, input.Kind);
+        var origin = ClientOrigin.Read(input.Bytes);
+        Assert.Equal("127.0.0.1", Encoding.UTF8.GetString(origin.Address));
+        Assert.Equal(_client.LocalEndPoint!.ToString(), Encoding.UTF8.GetString(origin.Endpoint));
+    }
+
+    [Fact]
+    public void The_thread_that_receives_mntr_does_not_count_the_descriptors()
+    {
+        using var client = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        client.Connect(_listener.LocalEndPoint!);
+        client.Send("mntr"u8);
+        var accepted = _listener.Accept();
+        accepted.Poll(-1, SelectMode.SelectRead);
+        var mailbox = new Mailbox<QueuedInput>(64, 1 << 20);
+        var services = new ClientServices(mailbox, new(1000, 100_000, 1_000_000), FrameBytesMax, NullLogger.Instance);
+        // Only this thread could count now. It receives the word, since that has arrived.
+        lock (FileDescriptors.Counting)
+        {
+            _ = new ClientSocket(new PlainTransport(accepted), (IPEndPoint)accepted.RemoteEndPoint!, default, services).Run();
+            Assert.Equal(1, mailbox.Count);   // ClientOpened
+        }
+    }
+
+    [Fact]
+    public void Frames_arrive_whole_and_in_order_however_the_stream_is_divided()
+    {
+        Assert.Equal(InputKind.ClientOpened, Next().Kind);
+        var number = 0;
+        Gen.Select(Gen.Int[1, 9_000].Array[1, 12], Gen.Int[1, 5_000].Array[1, 20]).Sample((lengths, cuts) =>
+        {
+            var stream = new List<byte>();
+            foreach (var length in lengths)
+                stream.AddRange(Frame(length, (byte)(number + stream.Count)));
+            var bytes = stream.ToArray();
+            var sending = Task.Run(() =>
+            {
+                for (var (at, cut) = (0, 0); at < bytes.Length; cut++)
+                    at += _client.Send(bytes.AsSpan(at, Math.Min(cuts[cut % cuts.Length], bytes.Length - at)));
+            });
+            var received = new List<byte>();
+            while (received.Count < bytes.Length)
+            {
+                var input = Next();
+                Assert.Equal(InputKind.ClientFrame, input.Kind);
+                AssertWhole(input.Bytes);
+                received.AddRange(input.Bytes);
+            }
+            Assert.Equal(bytes, received);
+            sending.GetAwaiter().GetResult();
+            number++;
+        }, iter: 50, threads: 1);
+    }
+
+    [Fact]
+    public void Many_frames_received_together_are_one_input()
+    {
+        Assert.Equal(InputKind.ClientOpened, Next().Kind);
+        _client.Send([.. Frame(10, 1), .. Frame(20, 2), .. Frame(30, 3)]);
+        Assert.Equal(72, Next().Length);
+    }
+
+    [Fact]
+    public async Task A_four_letter_word_is_an_input_of_its_own_and_is_answered_after_the_client_has_closed()
+    {
+        Assert.Equal(InputKind.ClientOpened, Next().Kind);
+        _client.Send("ruok"u8);
+        _client.Shutdown(SocketShutdown.Send);
+        var input = Next();
+        Assert.Equal((InputKind.ClientFourLetterWord, "ruok"), (input.Kind, Encoding.ASCII.GetString(input.Bytes)));
+        Assert.Equal(InputKind.ClientClosed, Next().Kind);
+
+        _socket.Output.Append("imok"u8);
+        _socket.Close();
+        Assert.Equal("imok", Encoding.ASCII.GetString(ReadAll()));
+        await _gone.Task.WaitAsync(TimeSpan.FromSeconds(60), TestContext.Current.CancellationToken);
+    }
+
+    [Theory]
+    [InlineData(-1)]
+    [InlineData(0)]
+    [InlineData(FrameBytesMax + 1)]
+    [InlineData(int.MaxValue)]
+    public void An_invalid_length_ends_the_connection_after_the_frames_before_it(int length)
+    {
+        Assert.Equal(InputKind.ClientOpened, Next().Kind);
+        var bad = new byte[4];
+        BinaryPrimitives.WriteInt32BigEndian(bad, length);
+        _client.Send([.. Frame(10, 1), .. bad]);
+        Assert.Equal(InputKind.ClientFrame, Next().Kind);
+        Assert.Equal(InputKind.ClientClosed, Next().Kind);
+        _socket.Close();
+        Assert.Empty(ReadAll());
+    }
+
+    [Fact]
+    public void A_held_connection_is_not_read_until_it_is_released()
+    {
+        Assert.Equal(InputKind.ClientOpened, Next().Kind);
+        _socket.SetPaused(PauseReasons.Kernel, true);
+        // A receive was pending already, so its frames still arrive.
+        _client.Send(Frame(10, 1));
+        Assert.Equal(InputKind.ClientFrame, Next().Kind);
+        _socket.SetPaused(PauseReasons.QueuedRequests, true);
+        _client.Send(Frame(10, 2));
+        Assert.Equal(0, _mailbox.Take(_one, TimeSpan.FromMilliseconds(50)));
+        _socket.SetPaused(PauseReasons.Kernel, false);
+        Assert.Equal(0, _mailbox.Take(_one, TimeSpan.FromMilliseconds(50)));
+        _socket.SetPaused(PauseReasons.QueuedRequests, false);
+        Assert.Equal(InputKind.ClientFrame, Next().Kind);
+    }
+
+    [Fact]
+    public void Received_bytes_that_wait_to_be_processed_are_limited()
+    {
+        Assert.Equal(InputKind.ClientOpened, Next().Kind);
+        var sending = Task.Run(() =>
+        {
+            for (var i = 0; i < 1000; i++)
+                _client.Send(Frame(1000, (byte)i));
+        }, TestContext.Current.CancellationToken);
+        var waiting = new List<QueuedInput>();
+        var timeout = Environment.TickCount64 + 60_000;
+        int count;
+        do
+        {
+            count = _mailbox.Take(_one, TimeSpan.FromMilliseconds(300));
+            waiting.AddRange(_one.AsSpan(0, count));
+        }
+        while (count > 0 || (Weight() < 64 << 10 && Environment.TickCount64 < timeout));
+        Assert.InRange(Weight(), 64 << 10, 128 << 10);
+        Assert.False(sending.IsCompleted && waiting.Sum(input => input.Length) == 1000 * 1004);
+        var received = waiting.Sum(input => input.Length);
+        waiting.ForEach(input => _socket.Processed(input.MemorySize));
+        while (received < 1000 * 1004)
+            received += Next().Length;
+        Assert.Equal(1000 * 1004, received);
+
+        int Weight() => waiting.Sum(input => input.MemorySize);
+    }
+
+    [Fact]
+    public async Task After_a_close_further_input_is_dropped_and_the_end_is_reported_once()
+    {
+        Assert.Equal(InputKind.ClientOpened, Next().Kind);
+        _socket.SetPaused(PauseReasons.Kernel, true);
+        _socket.Output.Append("bye"u8);
+        _socket.Close();
+        Assert.Equal("bye", Encoding.ASCII.GetString(ReadAll()));
+        _client.Dispose();
+        Assert.Equal(InputKind.ClientClosed, Next().Kind);
+        await _gone.Task.WaitAsync(TimeSpan.FromSeconds(60), TestContext.Current.CancellationToken);
+        Assert.Equal(0, _mailbox.Take(_one, TimeSpan.Zero));
+    }
+
+    [Fact]
+    public async Task A_broken_connection_is_released_when_the_kernel_knows_of_its_end()
+    {
+        Assert.Equal(InputKind.ClientOpened, Next().Kind);
+        _client.LingerState = new(true, 0);
+        _client.Dispose();
+        Assert.Equal(InputKind.ClientClosed, Next().Kind);
+        Assert.False(_gone.Task.IsCompleted);
+        _socket.Close();
+        await _gone.Task.WaitAsync(TimeSpan.FromSeconds(60), TestContext.Current.CancellationToken);
+    }
+
+    /// <summary>Returns the next input and processes it at once.</summary>
+    private QueuedInput Next()
+    {
+        for (var timeout = Environment.TickCount64 + 60_000; Environment.TickCount64 < timeout;)
+        {
+            if (_mailbox.Take(_one, TimeSpan.FromMilliseconds(100)) == 0)
+                continue;
+            if (_one[0].Kind != InputKind.ClientOpened)
+                _socket.Processed(_one[0].MemorySize);
+            return _one[0];
+        }
+        throw new TimeoutException("no mail came");
+    }
+
+    private byte[] ReadAll()
+    {
+        var read = new List<byte>();
+        var buffer = new byte[100];
+        while (_client.Receive(buffer) is > 0 and var count)
+            read.AddRange(buffer.AsSpan(0, count));
+        return [.. read];
+    }
+
+    private static byte[] Frame(int length, byte filling)
+    {
+        var frame = new byte[4 + length];
+        BinaryPrimitives.WriteInt32BigEndian(frame, length);
+        frame.AsSpan(4).Fill(filling);
+        return frame;
+    }
+
+    private static void AssertWhole(ReadOnlySpan<byte> frames)
+    {
+        while (!frames.IsEmpty)
+            frames = frames[(4 + BinaryPrimitives.ReadInt32BigEndian(frames))..];
+    }
+}

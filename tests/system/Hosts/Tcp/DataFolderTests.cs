@@ -1,0 +1,148 @@
+using System.Globalization;
+using Quorate.Hosts.Tcp;
+
+namespace Quorate.Tests.Hosts.Tcp;
+
+public class DataFolderTests
+{
+    [Fact]
+    public void A_missing_folder_is_created()
+    {
+        using var folder = new TempFolder();
+        using var data = new DataFolder(folder["a/b"], folder["log"]);
+        Assert.True(Directory.Exists(folder["a/b"]));
+        Assert.True(Directory.Exists(folder["log"]));
+    }
+
+    [Fact]
+    public void A_link_to_a_volume_that_is_not_mounted_is_refused_without_the_advice_to_start_elsewhere()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "needs links");
+        using var folder = new TempFolder();
+        File.CreateSymbolicLink(folder["data"], folder["volume"]);
+        var refusal = Assert.Throws<StartRefusedException>(() => new DataFolder(folder["data"], folder["data"]));
+        Assert.Contains("Mount its device", refusal.Message, StringComparison.Ordinal);
+        Directory.CreateDirectory(folder["volume"]);
+        using var data = new DataFolder(folder["data"], folder["data"]);
+    }
+
+    [Fact]
+    public void A_second_server_is_refused_with_the_process_that_uses_the_folder()
+    {
+        using var folder = new TempFolder();
+        using var first = new DataFolder(folder.Path, folder.Path);
+        var refusal = Assert.Throws<StartRefusedException>(() => new DataFolder(folder.Path, folder.Path));
+        var holder = Environment.ProcessId.ToString(CultureInfo.InvariantCulture);
+        Assert.Contains($"is in use by another server, process {holder}.", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_folder_stays_locked_when_its_files_are_deleted()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "only Linux locks the folder itself");
+        using var folder = new TempFolder();
+        using (new DataFolder(folder["a"], folder["log"]))
+        {
+            Array.ForEach(Directory.GetFiles(folder.Path, "*", SearchOption.AllDirectories), File.Delete);
+            Assert.NotNull(DataFolder.HolderOf(folder["a"]));
+            foreach (var (data, log) in ((string, string)[])[("a", "a"), ("b", "log")])
+                Assert.Matches(
+                    "is in use", Assert.Throws<StartRefusedException>(() => new DataFolder(folder[data], folder[log])).Message);
+        }
+        Assert.Null(DataFolder.HolderOf(folder["a"]));
+    }
+
+    /// <summary>After umount -l, too, the path leads to an empty folder.</summary>
+    [Fact]
+    public void No_file_is_created_in_a_folder_that_has_taken_the_place_of_the_locked_one()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "only Linux locks the folder itself");
+        using var folder = new TempFolder();
+        using var data = new DataFolder(folder["a"], folder["a"]);
+        using var files = new DiskFiles(data.Path, data.LogPath, 0, TimeSpan.MaxValue, new LogLines()) { Folders = data };
+        Directory.Move(folder["a"], folder["b"]);
+        Directory.CreateDirectory(folder["a"]);
+        Assert.Equal(Kernel.DiskOutcome.Failed, files.Write(new(Kernel.DiskFileKind.Journal, 1), 0, [new byte[1]]));
+        Assert.Empty(Directory.GetFiles(folder["a"]));
+    }
+
+    [Fact]
+    public void A_log_folder_is_locked_too()
+    {
+        using var folder = new TempFolder();
+        using var first = new DataFolder(folder["a"], folder["log"]);
+        var refusal = Assert.Throws<StartRefusedException>(() => new DataFolder(folder["b"], folder["log"]));
+        Assert.StartsWith("dataLogDir=", refusal.Message, StringComparison.Ordinal);
+        using var free = new DataFolder(folder["b"], folder["b"]);
+    }
+
+    [Fact]
+    public void A_folder_is_free_again_when_its_server_has_ended()
+    {
+        using var folder = new TempFolder();
+        new DataFolder(folder.Path, folder.Path).Dispose();
+        new DataFolder(folder.Path, folder.Path).Dispose();
+    }
+
+    [Theory]
+    [InlineData("data")]
+    [InlineData("log")]
+    public void ZooKeepers_data_is_never_served_as_an_empty_tree(string where)
+    {
+        using var folder = new TempFolder();
+        Directory.CreateDirectory(folder[$"{where}/version-2"]);
+        File.WriteAllText(folder[$"{where}/version-2/log.1"], "");
+        var refusal = Assert.Throws<StartRefusedException>(() => new DataFolder(folder["data"], folder["log"]));
+        var command = $"quorate import {DataFolder.Quoted(folder["data"])} --dataLogDir {DataFolder.Quoted(folder["log"])}";
+        Assert.EndsWith(command, refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("volume", "volume/quorate"), InlineData("volume/data", "volume"), InlineData("volume", "volume/version-2")]
+    public async Task A_server_does_not_begin_empty_one_level_from_ZooKeepers_data(string ofZooKeeper, string dataDir)
+    {
+        using var folder = new TempFolder();
+        Directory.CreateDirectory(folder[$"{ofZooKeeper}/version-2"]);
+        folder.Write($"{ofZooKeeper}/version-2/snapshot.0", "");
+        var cancel = TestContext.Current.CancellationToken;
+
+        var refusal = await Assert.ThrowsAsync<StartRefusedException>(() => RunningServer.Start(folder[dataDir], cancel));
+
+        var command = $"quorate import {DataFolder.Quoted(folder[ofZooKeeper])} --to {DataFolder.Quoted(folder[dataDir])}";
+        Assert.Contains(command, refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("deliberately start with an empty tree, rename version-2", refusal.Message, StringComparison.Ordinal);
+        Directory.Move(folder[$"{ofZooKeeper}/version-2"], folder[$"{ofZooKeeper}/former"]);
+        await using var server = await RunningServer.Start(folder[dataDir], cancel);
+    }
+
+    [Fact]
+    public void ZooKeepers_data_nearby_stop_neither_an_import_nor_a_folder_with_data_nor_a_sibling()
+    {
+        using var folder = new TempFolder();
+        Directory.CreateDirectory(folder["volume/version-2"]);
+        folder.Write("volume/version-2/log.1", "");
+        DataFolder.Fresh(folder["volume/quorate"], "import", source: folder["volume"]).Dispose();
+        folder.Write("volume/quorate/superblock", "");
+        DataFolder.RefuseDataNearby(folder["volume/quorate"], folder["volume/quorate"], isMember: false);
+        DataFolder.RefuseDataNearby(folder["sibling"], folder["sibling"], isMember: false);
+    }
+
+    [Fact]
+    public void An_imported_folder_is_accepted_although_ZooKeepers_files_are_still_there()
+    {
+        using var folder = new TempFolder();
+        Directory.CreateDirectory(folder["version-2"]);
+        folder.Write("version-2/snapshot.0", "");
+        folder.Write("superblock", "");
+        using var data = new DataFolder(folder.Path, folder.Path);
+    }
+
+    [Fact]
+    public void A_folder_that_cannot_be_created_is_refused()
+    {
+        using var folder = new TempFolder();
+        folder.Write("file", "");
+        var refusal = Assert.Throws<StartRefusedException>(() => new DataFolder(folder["file/data"], folder["file/data"]));
+        Assert.Contains("cannot be created", refusal.Message, StringComparison.Ordinal);
+    }
+}

@@ -1,0 +1,50 @@
+using System.Runtime.InteropServices;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Microsoft.Extensions.Hosting;
+using Quorate.Hosts.Embedded;
+using Quorate.Hosts.Tcp;
+
+namespace Quorate.Tests.Hosts.Tcp;
+
+/// <summary>A server inside an application leaves alone what belongs to the whole process.</summary>
+public sealed class EmbeddedServerTests
+{
+    [Fact]
+    public Task Options_for_a_JVM_in_the_environment_are_not_read() => OwnProcess.Run(static () =>
+    {
+        Environment.SetEnvironmentVariable("JAVA_TOOL_OPTIONS", "-Dzookeeper.audit.enable=true");
+        var builder = Host.CreateEmptyApplicationBuilder(new());
+        Assert.Null(Record.Exception(builder.AddQuorateServer));
+        return Task.CompletedTask;
+    });
+
+    [Fact]
+    public async Task The_TLS_contexts_of_the_process_are_screened_only_on_request()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux() && NativeLibrary.TryLoad("libssl.so.3", out _), "requires OpenSSL 3");
+        await OwnProcess.Run(static async () =>
+        {
+            await StartWithTls(screens: false);
+            Assert.False(ChainScreen.IsInstalled);
+            await StartWithTls(screens: true);
+            Assert.True(ChainScreen.IsInstalled);
+        });
+    }
+
+    /// <summary>Makes its own certificate, because <see cref="Certificates"/> installs the screen.</summary>
+    private static async Task StartWithTls(bool screens)
+    {
+        using var folder = new TempFolder();
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using var certificate = new CertificateRequest("CN=localhost", key, HashAlgorithmName.SHA256)
+            .CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(90));
+        var keyStore = folder.Write("key.pem", $"{certificate.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}\n");
+        await using var server = await RunningServer.Start(folder["data"], TestContext.Current.CancellationToken, options => options with
+        {
+            SecureClients = new("127.0.0.1", 0, "secureClientPort"),
+            Tls = new() { KeyStore = keyStore, Clients = ClientCertificates.None },
+            ScreensCertificates = screens,
+        });
+    }
+}

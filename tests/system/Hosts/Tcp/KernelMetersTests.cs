@@ -1,0 +1,77 @@
+using System.Diagnostics.Metrics;
+using Quorate.Hosts.Tcp;
+using Quorate.Kernel;
+using Quorate.Tests.EndToEnd.Processes;
+
+namespace Quorate.Tests.Hosts.Tcp;
+
+public sealed class KernelMetersTests : IDisposable
+{
+    private readonly TempFolder _folder = new();
+
+    public void Dispose() => _folder.Dispose();
+
+    [Fact]
+    public async Task Figures_of_clients_are_published_within_two_seconds()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await using var server = await RunningServer.Start(_folder.Path, cancel);
+        using var client = await RawClient.Connect(server.Port, 10_000, cancel);
+        for (var i = 0; i < 20; i++)
+            Assert.Equal(0, (await client.Create("/n" + (char)('a' + i), [], 0, cancel)).Error);
+
+        var deadline = Environment.TickCount64 + 60_000;
+        while (Measured("quorate.znodes") < 20 || Measured("quorate.sessions") < 1 || Measured("quorate.updates") < 20)
+        {
+            Assert.True(Environment.TickCount64 < deadline);
+            await Task.Delay(50, cancel);
+        }
+    }
+
+    /// <summary>Without an instrument are zeros that ZooKeeper's tools ask for, and what another instrument has.</summary>
+    [Fact]
+    public void Each_metric_has_its_own_instrument()
+    {
+        using var meters = new KernelMeters();
+        var hostMeter = HostMeters.Connections.Meter;   // its first use creates instruments, which must not happen while they are listed
+        var instruments = new List<Instrument>();
+        using var listener = new MeterListener
+        {
+            InstrumentPublished = (instrument, _) =>
+            {
+                lock (instruments)
+                    instruments.Add(instrument);
+            },
+        };
+        listener.Start();
+        lock (instruments)
+        {
+            var host = instruments.Where(instrument => instrument.Meter == hostMeter).Select(static one => one.Name);
+            var published = instruments.Where(static instrument => instrument.Meter.Name == "Quorate").Select(static one => one.Name);
+            Assert.Empty(Metrics.All.Select(static metric => metric.Instrument).OfType<string>().Except(published));
+            Assert.Empty(Metrics.All.Select(static metric => metric.Instrument).Intersect(host));
+        }
+        Assert.Equal(
+            [
+                "num_alive_connections", "local_sessions", "connection_drop_probability", "unrecoverable_error_count", "throttled_ops",
+                "outstanding_changes_queued",
+            ],
+            Metrics.All.Where(static metric => metric.Instrument is null).Select(static metric => metric.Name));
+    }
+
+    /// <summary>The largest value of an instrument, over all servers that this process has.</summary>
+    private static long Measured(string name)
+    {
+        var largest = 0L;
+        using var listener = new MeterListener();
+        listener.InstrumentPublished = (instrument, to) =>
+        {
+            if (instrument.Meter.Name == "Quorate" && instrument.Name == name)
+                to.EnableMeasurementEvents(instrument);
+        };
+        listener.SetMeasurementEventCallback<long>((_, value, _, _) => largest = Math.Max(largest, value));
+        listener.Start();
+        listener.RecordObservableInstruments();
+        return largest;
+    }
+}

@@ -1,0 +1,98 @@
+using System.Net;
+using System.Net.Sockets;
+using Quorate.Hosts.Tcp;
+using Quorate.Kernel;
+
+namespace Quorate.Tests.Hosts.Tcp;
+
+/// <summary>Real sockets that share four large receive buffers, in virtual time.</summary>
+public sealed class LargeReceiveBuffersTests : IDisposable
+{
+    private const int Much = LargeReceiveBuffers.BusyBytes, Little = 5000, Ethernet = 1460, Jumbo = 8960;
+    private const int SegmentSizeOption = 2;
+
+    private readonly LargeReceiveBuffers _buffers = new(capacity: 4);
+    private readonly List<(Socket Client, Socket Accepted, LargeReceiveBuffers.Claim Claim)> _sockets = [];
+
+    public LargeReceiveBuffersTests() => Assert.SkipUnless(OperatingSystem.IsLinux(), "receive buffers are limited only on Linux");
+
+    private IEnumerable<int> Large =>
+        Enumerable.Range(0, _sockets.Count).Where(i => _sockets[i].Accepted.ReceiveBufferSize > SystemBuffers.SmallReceiveBytes);
+
+    public void Dispose()
+    {
+        foreach (var (client, accepted, _) in _sockets)
+        {
+            client.Dispose();
+            accepted.Dispose();
+        }
+    }
+
+    [Fact]
+    public void A_busy_client_takes_the_buffer_of_one_that_sends_little()
+    {
+        Connect(5, Ethernet);
+        Receive(0, Much, periods: 2);
+        Receive(1, Little, periods: 2);
+        Receive(4, Little, periods: 2);
+        Assert.Equal([0, 1, 2, 3], Large);
+        Receive(4, Little, periods: 2);
+        Assert.Equal([0, 2, 3, 4], Large);
+    }
+
+    [Fact]
+    public void A_busy_client_keeps_its_buffer_until_it_releases_it()
+    {
+        Connect(5, Ethernet);
+        for (var i = 0; i < 5; i++)
+            Receive(i, Much, periods: 2);
+        Assert.Equal([0, 1, 2, 3], Large);
+        _buffers.Release(_sockets[0].Claim);
+        Receive(4, Little, periods: 2);
+        Assert.Contains(4, Large);
+    }
+
+    [Fact]
+    public void A_buffer_with_unread_requests_is_not_taken()
+    {
+        Connect(5, Ethernet);
+        _sockets[0].Client.Send(new byte[Little]);
+        Assert.True(_sockets[0].Accepted.Poll(TimeSpan.FromMinutes(1), SelectMode.SelectRead));
+        Receive(4, Much, periods: 2);
+        Receive(4, Much, periods: 2);
+        Assert.Equal([0, 2, 3, 4], Large);
+    }
+
+    [Fact]
+    public void Clients_with_large_segments_keep_their_buffers_and_leave_a_quarter()
+    {
+        Connect(4, Jumbo);
+        Connect(2, Ethernet);
+        Assert.Equal([0, 1, 2, 4], Large);
+        Receive(5, Much, periods: 2);
+        Assert.Equal([0, 1, 2, 5], Large);
+        _buffers.Release(_sockets[0].Claim);
+        Receive(3, Little, periods: 2);
+        Assert.Contains(3, Large);
+    }
+
+    /// <summary>Connects clients, each of which sends a little.</summary>
+    private void Connect(int count, int segmentBytes)
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        for (var i = 0; i < count; i++)
+        {
+            var client = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+            client.SetRawSocketOption((int)ProtocolType.Tcp, SegmentSizeOption, BitConverter.GetBytes(segmentBytes));
+            client.Connect(listener.LocalEndpoint);
+            var accepted = listener.AcceptSocket();
+            SystemBuffers.KeepReceiveBufferSmall(accepted);
+            _sockets.Add((client, accepted, new(new(accepted))));
+            Receive(_sockets.Count - 1, Little, periods: 0);
+        }
+    }
+
+    private void Receive(int socket, int bytes, int periods) =>
+        _buffers.Request(_sockets[socket].Claim, bytes, Instant.Origin + periods * LargeReceiveBuffers.Period);
+}

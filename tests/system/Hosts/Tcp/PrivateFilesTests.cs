@@ -1,0 +1,149 @@
+using Quorate.Hosts.Embedded;
+using Quorate.Hosts.Tcp;
+using Quorate.Kernel;
+
+namespace Quorate.Tests.Hosts.Tcp;
+
+/// <summary>Only the owner can read the data, and the log names secrets that other users can read.</summary>
+public sealed class PrivateFilesTests : IDisposable
+{
+    private const UnixFileMode Others = (UnixFileMode)0b111_111;
+
+    private readonly TempFolder _folder = new();
+
+    public PrivateFilesTests() => Assert.SkipWhen(OperatingSystem.IsWindows(), "files get the permissions of their folder");
+
+    public void Dispose() => _folder.Dispose();
+
+    /// <summary>Returns the paths in a folder, itself included, on which other users have any permission.</summary>
+    internal static string[] OpenToOthers(string folder) =>
+        [.. Directory.EnumerateFileSystemEntries(folder, "*", SearchOption.AllDirectories).Append(folder)
+            .Where(static path => !OperatingSystem.IsWindows() && (File.GetUnixFileMode(path) & Others) != 0)];
+
+    [Theory]
+    [InlineData("ssl.trustStore.location"), InlineData("ssl.quorum.trustStore.location"), InlineData("quorate.digestFile")]
+    public void Credentials_that_every_user_can_change_get_a_warning(string key)
+    {
+        var file = _folder.Write("file", "");
+        SetMode(file, UnixFileMode.UserRead | UnixFileMode.OtherWrite);
+        Assert.Contains("can modify this file", SecretExposure.Check(new(key, file, "zoo.cfg:1"), ".")?.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_server_creates_private_folders_and_files()
+    {
+        var (data, logs) = (_folder["new/data"], _folder["new/logs"]);
+        await using (await RunningServer.Start(data, TestContext.Current.CancellationToken, options => options with { DataLogDir = logs }))
+            Assert.Empty(OpenToOthers(_folder["new"]));
+        Assert.NotEmpty(Directory.GetFiles(logs, "journal-*"));
+        Assert.Empty(OpenToOthers(_folder["new"]));
+    }
+
+    [Fact]
+    public async Task A_folder_that_others_can_read_is_made_private_at_the_start_and_the_log_says_so()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        var data = _folder["data"];
+        await using (await RunningServer.Start(data, cancel))
+            Assert.Empty(OpenToOthers(data));
+        foreach (var file in Directory.GetFiles(data))
+            SetMode(file, (UnixFileMode)0b110_100_100);
+        SetMode(data, (UnixFileMode)0b111_101_101);
+        var log = new LogLines();
+        await using (await RunningServer.Start(data, cancel, log: log))
+            Assert.Empty(OpenToOthers(data));
+        Assert.Contains($"Warning: dataDir={data}: other users", await log.Has("other users", cancel), StringComparison.Ordinal);
+        log = new();
+        await using (await RunningServer.Start(data, cancel, log: log))
+            Assert.DoesNotContain(log.All, line => line.Contains("other users", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_folder_that_is_open_on_purpose_stays_open_and_its_files_are_private()
+    {
+        SetMode(_folder.Path, (UnixFileMode)0b1_111_111_111);
+        SetMode(_folder.Write("superblock", ""), (UnixFileMode)0b110_100_100);
+        Assert.Contains("can create files there", PrivateFiles.Tighten(_folder.Path, "dataDir")?.Text, StringComparison.Ordinal);
+        Assert.Equal([_folder.Path], OpenToOthers(_folder.Path));
+    }
+
+    [Fact]
+    public void A_file_stays_open_while_its_handle_is_used()
+    {
+        var handle = PrivateFiles.Open(_folder["file"], FileMode.CreateNew, FileShare.ReadWrite).SafeFileHandle;
+        GC.Collect();
+        GC.WaitForPendingFinalizers();
+        RandomAccess.Write(handle, "a"u8, 0);
+        handle.Dispose();
+        Assert.Equal("a", File.ReadAllText(_folder["file"]));
+    }
+
+    [Theory]
+    [InlineData("quorate.peerSecret", "0123456789abcdef", "set quorate.peerSecretFile")]
+    [InlineData("ssl.keyStore.password", "secret", "set ssl.keyStore.passwordPath")]
+    public void A_secret_on_the_command_line_causes_a_warning(string key, string value, string remedy)
+    {
+        foreach (var option in (string?[])[null, "--set"])
+        {
+            var note = Assert.Single(new ZooConfig().AddOption(key, value, option).Build().Notes,
+                note => note.Text.Contains("command line", StringComparison.Ordinal));
+            Assert.Contains(remedy, note.Text, StringComparison.Ordinal);
+            Assert.DoesNotContain(value, note.Text, StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
+    public void A_secret_that_others_can_read_causes_a_warning()
+    {
+        var secret = _folder.Write("secret", "0123456789abcdef");
+        var config = _folder.Write(
+            "zoo.cfg", $"dataDir={PropertiesFile.Quote(_folder.Path)}\nclientPort=2181\n"
+            + $"quorate.peerSecretFile={PropertiesFile.Quote(secret)}\nssl.keyStore.password=x\n");
+        foreach (var (others, warnings) in new[] { (UnixFileMode.OtherRead, 2), (UnixFileMode.None, 0) })
+        {
+            SetMode(secret, UnixFileMode.UserRead | others);
+            SetMode(config, UnixFileMode.UserRead | others);
+            var notes = new ZooConfig().AddFile(config).Build().Notes;
+            Assert.Equal(warnings, notes.Count(static note => note.Text.Contains("every user", StringComparison.Ordinal)));
+        }
+    }
+
+    [Fact]
+    public void A_server_starts_only_with_the_log_folder_that_has_its_journal()
+    {
+        var (data, logs, other) = (_folder["data"], _folder["logs"], _folder["other"]);
+        new DataFolder(data, logs).Dispose();
+        _folder.Write("data/superblock", "");
+        var journal = DiskFiles.NameOf(new(DiskFileKind.Journal, 1));
+        _folder.Write($"logs/{journal}", "");
+        foreach (var wrong in (string[])[data, other])
+        {
+            var refusal = Assert.Throws<StartRefusedException>(() => new DataFolder(data, wrong));
+            Assert.Contains($"is in {logs}, not in {wrong}. Set dataLogDir={logs}", refusal.Message, StringComparison.Ordinal);
+        }
+        new DataFolder(data, logs).Dispose();
+        foreach (var file in (string[])[journal, "quorate.journal-id"])
+            File.Copy(_folder[$"logs/{file}"], _folder[$"other/{file}"]);
+        new DataFolder(data, other).Dispose();
+        Assert.Throws<StartRefusedException>(() => new DataFolder(data, logs));   // this copy is outdated from now on
+        Directory.Delete(other, recursive: true);                                  // as if the device were not mounted
+        Assert.Throws<StartRefusedException>(() => new DataFolder(data, data));
+        var lost = Assert.Throws<StartRefusedException>(() => new DataFolder(data, other));
+        Assert.Contains($"no longer in {other}. Mount", lost.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void An_empty_data_folder_accepts_no_journal_of_another_server()
+    {
+        new DataFolder(_folder["data"], _folder["logs"]).Dispose();
+        _folder.Write("data/superblock", "");
+        new DataFolder(_folder["empty"], _folder["logs"]).Dispose();
+        new DataFolder(_folder["data"], _folder["logs"]).Dispose();
+    }
+
+    private static void SetMode(string path, UnixFileMode mode)
+    {
+        if (!OperatingSystem.IsWindows())
+            File.SetUnixFileMode(path, mode);
+    }
+}

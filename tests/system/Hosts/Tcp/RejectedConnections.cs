@@ -1,0 +1,31 @@
+using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
+
+namespace Quorate.Tests.Hosts.Tcp;
+
+/// <summary>The metric connection_rejected of a running server.</summary>
+internal static class RejectedConnections
+{
+    private const string Key = "zk_connection_rejected\t";
+
+    /// <summary>Reads it with mntr. Returns null if the server refuses this connection.</summary>
+    public static async Task<int?> Ask(int port, CancellationToken cancel)
+    {
+        using var client = new TcpClient();
+        await client.ConnectAsync(IPAddress.Loopback, port, cancel);
+        try
+        {
+            await client.GetStream().WriteAsync("mntr"u8.ToArray(), cancel);
+            using var reader = new StreamReader(client.GetStream());
+            while (await reader.ReadLineAsync(cancel) is { } line)
+                if (line.StartsWith(Key, StringComparison.Ordinal))
+                    return int.Parse(line[Key.Length..], CultureInfo.InvariantCulture);
+        }
+        catch (IOException)
+        {
+            // A socket that is closed with unread bytes resets the connection.
+        }
+        return null;
+    }
+}

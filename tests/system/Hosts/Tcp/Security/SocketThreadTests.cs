@@ -1,0 +1,194 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.Tracing;
+using System.Net;
+using System.Net.Sockets;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using Quorate.Hosts.Tcp;
+
+namespace Quorate.Tests.Hosts.Tcp;
+
+/// <summary>As in the command quorate, sockets continue on the thread that polls them. What can block must leave that thread.</summary>
+[Slow]
+public sealed class SocketThreadTests
+{
+    /// <summary>An answer of OCSP that has only the status tryLater.</summary>
+    private static readonly byte[] TryLater = [0x30, 3, 0x0a, 1, 3];
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Handshakes_of_TLS_and_requests_of_operators_leave_the_thread_that_polls_sockets()
+    {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "all sockets continue on the thread pool there");
+        await OwnProcess.Run(static async () =>
+        {
+            await ContinueSocketsInline();
+            await using var port = new TlsPort();
+            var elsewhere = new ConcurrentQueue<string>();
+            await port.Start();
+            port.Log.Written = line =>
+            {
+                if (Thread.CurrentThread is { IsThreadPoolThread: false, Name: not "quorate gate" })
+                    elsewhere.Enqueue(line);
+            };
+            using var control = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+            await control.ConnectAsync(new UnixDomainSocketEndPoint(port.Folder["data/quorate.sock"]), Cancel);
+
+            using var others = new Certificates("CN=others");
+            Assert.False(await port.Serves(TlsPort.As(others.Issue("CN=stranger"))));
+            var refusal = await port.Log.Has("CN=stranger was not issued by a trusted CA", Cancel);
+            await control.SendAsync("backup\n"u8.ToArray(), Cancel);   // only now, so that the server has had to wait for it
+            var backup = await port.Log.Has("Creating a backup at an operator's request", Cancel);
+
+            Assert.Empty(elsewhere.Intersect([refusal, backup]));
+        });
+    }
+
+    [Fact]
+    public async Task A_step_of_SASL_leaves_the_thread_that_has_received_it()
+    {
+        using var folder = new TempFolder();
+        var mailbox = new Mailbox<QueuedInput>(64, 1 << 20);
+        var (log, exchange) = (new LogLines(), new ThreadOfExchange());
+        var users = new SaslOptions { JaasFile = folder.Write("jaas", "Server { Digest required user_bob=pw; };") };
+        var exchanges = new SaslExchanges(users, 1, mailbox, log);
+        var services = new ClientServices(mailbox, new(1000, 1000, 1000), 1000, log);
+        var client = new ClientSocket(new FakeTransport(), new(IPAddress.Loopback, 1), default, services) { Sasl = exchange };
+        var receiver = new Thread(() => exchanges.TryBegin(client, new JuteBytes().Int(1).Int(102).Buffer([]).ToFrame().AsSpan(4)));
+        receiver.Start();
+        Assert.NotSame(receiver, await exchange.Found.Task.WaitAsync(Cancel));
+    }
+
+    /// <summary>A name server can be silent for longer than the pool can spare a thread.</summary>
+    [Fact]
+    public Task The_lookup_of_the_name_of_a_client_has_a_thread_of_its_own() => OwnProcess.Run(static async () =>
+    {
+        await using var port = new TlsPort();
+        await port.Start("ssl.clientHostnameVerification=true");
+        using var lookups = new LookupThreads();
+        await port.Serves(TlsPort.As(port.Authority.Issue("CN=client", "elsewhere")));
+        Assert.Equal([false], lookups.AreOfPool.Distinct());
+    });
+
+    [Fact]
+    public async Task A_revocation_list_is_read_on_the_thread_pool()
+    {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "all sockets continue on the thread pool there");
+        await OwnProcess.Run(static () => AnswersAreReadOnPool(
+            static url => CertificateRevocationListBuilder.BuildCrlDistributionPointExtension([url]), [], "it is not a revocation list"));
+    }
+
+    [Fact]
+    public async Task An_answer_of_OCSP_is_read_on_the_thread_pool()
+    {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "all sockets continue on the thread pool there");
+        await OwnProcess.Run(static () => AnswersAreReadOnPool(
+            static url => new X509AuthorityInformationAccessExtension([url], null), TryLater, "it rejected the request"));
+    }
+
+    /// <summary>The status first tries the addresses of the other members, and then reads files.</summary>
+    [Fact]
+    public async Task The_status_of_a_member_reads_files_on_a_thread_of_its_own()
+    {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "all sockets continue on the thread pool there");
+        await OwnProcess.Run(static async () =>
+        {
+            await ContinueSocketsInline();
+            using var folder = new TempFolder();
+            await using var members = new ConfiguredMembers();
+            var secret = folder.Write("secret", "the-secret-of-the-members\n");
+            foreach (var id in (int[])[1, 2])
+                members.Configure(id, members.Line(1), members.Line(2), $"quorate.peerSecretFile={secret}");
+            await members.Start(1, 2);
+            await members.Serves(members.Clients[1]);
+            var areShared = new ConcurrentQueue<bool>();
+            members.Log(1).Written = line =>
+            {
+                if (line.Contains("the files have changed", StringComparison.Ordinal))
+                    areShared.Enqueue(Thread.CurrentThread is { IsThreadPoolThread: true } or { Name: ".NET Sockets" });
+            };
+            for (var i = 0; i < 10; i++)   // the regular look at the files may come first
+            {
+                File.AppendAllText(secret, $"# change {i}\n");
+                await members.Server(1).Operators!.Status();
+            }
+            Assert.Equal([false], areShared.Distinct());
+        });
+    }
+
+    /// <summary>The exception for a useless answer shows which thread reads the answers of an authority.</summary>
+    private static async Task AnswersAreReadOnPool(Func<string, X509Extension> pointTo, byte[] answer, string fault)
+    {
+        await ContinueSocketsInline();
+        var areOfPool = new ConcurrentQueue<bool>();
+        AppDomain.CurrentDomain.FirstChanceException += (_, thrown) =>
+        {
+            if (thrown.Exception is FormatException && thrown.Exception.Message == fault)
+                areOfPool.Enqueue(Thread.CurrentThread.IsThreadPoolThread);
+        };
+        using var web = new TcpListener(IPAddress.Loopback, 0);
+        web.Start();
+        using var authority = new Certificates();
+        authority.Extensions.Add(pointTo($"http://{web.LocalEndpoint}/"));
+        X509Certificate2[] chain = [authority.Issue("CN=client"), authority.Authority];
+        byte[] reply = [.. Encoding.ASCII.GetBytes($"HTTP/1.1 200 OK\r\nContent-Length: {answer.Length}\r\n\r\n"), .. answer];
+        for (var i = 0; i < 20; i++)   // an answer that is there before the question has ended needs no socket thread
+        {
+            var checking = Revocation.FindFault(chain, 1, ageMax: null, queryTimeout: default, isDoubtEnough: true, Cancel);
+            using var asker = web.AcceptSocket();
+            asker.Receive(new byte[1024]);
+            asker.Send(reply);
+            await checking;
+            await Task.Yield();
+        }
+        Assert.Equal([true], areOfPool.Distinct());
+    }
+
+    /// <summary>Sets the variable that .NET reads at the first socket of a process, and checks that it has had its effect.</summary>
+    private static async Task ContinueSocketsInline()
+    {
+        Environment.SetEnvironmentVariable("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS", "1");
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        var accepting = AcceptsOnPool();
+        using var client = new TcpClient();
+        await client.ConnectAsync((IPEndPoint)listener.LocalEndpoint, Cancel);
+        Assert.False(await accepting);
+        await Task.Yield();
+
+        async Task<bool> AcceptsOnPool()
+        {
+            using var accepted = await listener.AcceptSocketAsync(Cancel).ConfigureAwait(false);
+            return Thread.CurrentThread.IsThreadPoolThread;
+        }
+    }
+
+    private sealed class ThreadOfExchange : ISaslExchange
+    {
+        public TaskCompletionSource<Thread> Found { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public SaslAnswer Evaluate(ReadOnlySpan<byte> token)
+        {
+            Found.SetResult(Thread.CurrentThread);
+            return new([]);
+        }
+    }
+
+    private sealed class LookupThreads : EventListener
+    {
+        public ConcurrentQueue<bool> AreOfPool { get; } = new();
+
+        protected override void OnEventSourceCreated(EventSource eventSource)
+        {
+            if (eventSource.Name == "System.Net.NameResolution")
+                EnableEvents(eventSource, EventLevel.Informational);
+        }
+
+        protected override void OnEventWritten(EventWrittenEventArgs eventData)
+        {
+            if (eventData.EventName == "ResolutionStart")
+                AreOfPool.Enqueue(Thread.CurrentThread.IsThreadPoolThread);
+        }
+    }
+}

@@ -1,0 +1,29 @@
+using System.Security.Cryptography.X509Certificates;
+using Quorate.Hosts.Tcp;
+
+namespace Quorate.Tests.Hosts.Tcp;
+
+public class SubjectNameTests
+{
+    /// <summary>Names in OpenSSL's encoding, and the result of X500Principal.getName() in Java 17.</summary>
+    [Theory]
+    [InlineData(
+        "MIGEMQswCQYDVQQGEwJERTEPMA0GA1UECAwGQmF5ZXJuMR0wGwYDVQQKDBRNw7xsbGVyLCBTw7ZobmUgJiBDbzEMMAoGA1UECwwDeD15MSEwDQY"
+        + "DVQQDDAZjbGllbnQwEAYKCZImiZPyLGQBAQwCdTExFDASBgkqhkiG9w0BCQEWBWFAYi5j",
+        @"1.2.840.113549.1.9.1=#16056140622e63,CN=client+UID=u1,OU=x\=y,O=Müller\, Söhne & Co,ST=Bayern,C=DE")]
+    [InlineData(
+        "MG8xEzARBgoJkiaJk/IsZAEZFgNvcmcxFzAVBgoJkiaJk/IsZAEZFgdleGFtcGxlMQ0wCwYDVQQHDARIZXJlMRYwFAYDVQQDDA0gI2xlYWQgdHJ"
+        + "haWwgMQswCQYDVQQFEwIxMjELMAkGA1UEDAwCRHI=",
+        @"2.5.4.12=#0c024472,2.5.4.5=#13023132,CN=\ \#lead trail\ ,L=Here,DC=example,DC=org")]
+    [InlineData("MCQxFjAUBgNVBAoMDWE8Yj5jO2QiZVxmI2cxCjAIBgNVBAMMAXg=", @"CN=x,O=a\<b\>c\;d\""e\\f\#g")]
+    [InlineData("MA0xCzAJBgNVBAMSAjEy", "CN=#12023132")]
+    public void A_name_has_the_format_of_Java(string encoded, string text) =>
+        Assert.Equal(text, SubjectName.Text(new X500DistinguishedName(Convert.FromBase64String(encoded))));
+
+    /// <summary>A BMPString with the bytes of "root", two names in Latin-1, and ASCII in a BMPString, which stays as in Java.</summary>
+    [Theory]
+    [InlineData("1e04726f6f74", "CN=#1e04726f6f74"), InlineData("14044dfc6c6c", "CN=#14044dfc6c6c")]
+    [InlineData("14044df66c6c", "CN=#14044df66c6c"), InlineData("1e0400610062", @"CN=\00a\00b")]
+    public void A_name_in_a_legacy_encoding_does_not_read_as_another(string value, string text) =>
+        Assert.Equal(text, SubjectName.Text(new X500DistinguishedName(Convert.FromHexString($"300f310d300b0603550403{value}"))));
+}

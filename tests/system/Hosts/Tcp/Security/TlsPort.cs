@@ -1,0 +1,84 @@
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
+using Quorate.Hosts.Embedded;
+using Quorate.Hosts.Tcp;
+
+namespace Quorate.Tests.Hosts.Tcp;
+
+/// <summary>A server in this process that has the TLS settings of a zoo.cfg, and clients for it.</summary>
+internal sealed class TlsPort : IAsyncDisposable
+{
+    private RunningServer? _server;
+
+    public TempFolder Folder { get; } = new();
+
+    public Certificates Authority { get; } = new();
+
+    public LogLines Log { get; } = new();
+
+    public RunningServer Server => _server!;
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public void Trust(params X509Certificate2[] anchors) =>
+        Folder.Write("trust.pem", string.Join('\n', anchors.Select(static anchor => anchor.ExportCertificatePem())));
+
+    public async Task Start(string settings = "")
+    {
+        Folder.Write("server.pem", Certificates.Pem(Authority.Issue("CN=server")));
+        if (!File.Exists(Folder["trust.pem"]))
+            Trust(Authority.Authority);
+        var read = new ZooConfig().AddFile(Folder.Write("zoo.cfg", $"""
+            dataDir=data
+            secureClientPort=1
+            ssl.keyStore.location={PropertiesFile.Quote(Folder["server.pem"])}
+            ssl.trustStore.location={PropertiesFile.Quote(Folder["trust.pem"])}
+            {settings}
+            """)).Build();
+        _server = await RunningServer.Start(
+            Folder["data"], Cancel, it => it with { SecureClients = new("127.0.0.1", 0, "secureClientPort"), Tls = read.Tls }, Log);
+    }
+
+    /// <summary>Returns the options of a client that accepts every server.</summary>
+    public static SslClientAuthenticationOptions As(X509Certificate2 own, params X509Certificate2[] intermediates) => new()
+    {
+        TargetHost = "localhost",
+        ClientCertificateContext = Certificates.ContextOf(own, intermediates),
+        RemoteCertificateValidationCallback = static (_, certificate, _, _) => certificate is not null,
+    };
+
+    public Task<bool> Serves(SslClientAuthenticationOptions client) => Serves(Server.SecurePort, client);
+
+    /// <summary>Returns whether a port answers a client, which uses TLS if it has options.</summary>
+    public static async Task<bool> Serves(int port, SslClientAuthenticationOptions? client)
+    {
+        using var tcp = new TcpClient();
+        await tcp.ConnectAsync("127.0.0.1", port, Cancel);
+        await using Stream stream = client is null ? tcp.GetStream() : new SslStream(tcp.GetStream());
+        try
+        {
+            if (stream is SslStream secure)
+                await secure.AuthenticateAsClientAsync(client!, Cancel);
+            await stream.WriteAsync("srvr"u8.ToArray(), Cancel);
+            return await stream.ReadAsync(new byte[1], Cancel) > 0;
+        }
+        catch (Exception e) when (e is AuthenticationException or IOException)
+        {
+            return false;
+        }
+    }
+
+    public ValueTask<ZooClient> Connect(SslClientAuthenticationOptions client) => ZooClient.ConnectAsync(
+        new ZooClientOptions { ConnectionString = $"localhost:{Server.SecurePort}", Tls = client, CloseTimeout = TimeSpan.FromSeconds(1) },
+        Cancel);
+
+    public async ValueTask DisposeAsync()
+    {
+        if (_server is not null)
+            await _server.DisposeAsync();
+        Authority.Dispose();
+        Folder.Dispose();
+    }
+}

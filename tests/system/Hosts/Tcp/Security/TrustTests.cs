@@ -1,0 +1,185 @@
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Quorate.Hosts.Tcp;
+
+namespace Quorate.Tests.Hosts.Tcp;
+
+/// <summary>Which clients a port with TLS accepts: by the trust store, the cipher suites, and the names in their certificates.</summary>
+public sealed class TrustTests : IAsyncDisposable
+{
+    private readonly TlsPort _port;
+
+    public TrustTests()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "needs TLS 1.3, and OpenSSL's rules for chains and cipher suites");
+        _port = new();
+    }
+
+    public ValueTask DisposeAsync() => _port.DisposeAsync();
+
+    [Fact]
+    public async Task An_issuing_authority_is_trusted_without_its_root_and_its_siblings_are_not()
+    {
+        using Certificates ours = new("CN=ours", _port.Authority), theirs = new("CN=theirs", _port.Authority);
+        using var namesake = new Certificates("CN=ours");
+        _port.Trust(ours.Authority);
+        await _port.Start();
+        Assert.True(await _port.Serves(TlsPort.As(ours.Issue("CN=client"))));
+        Assert.True(await _port.Serves(TlsPort.As(ours.Issue("CN=client"), ours.Authority, _port.Authority.Authority)));
+        Assert.False(await _port.Serves(TlsPort.As(theirs.Issue("CN=client"), theirs.Authority, _port.Authority.Authority)));
+        Assert.False(await _port.Serves(TlsPort.As(_port.Authority.Issue("CN=client"), ours.Authority)));
+        Assert.False(await _port.Serves(TlsPort.As(namesake.Issue("CN=forged"))));
+        Assert.False(await _port.Serves(TlsPort.As(namesake.Issue("CN=forged"), namesake.Authority)));
+    }
+
+    [Theory]
+    [InlineData(SslProtocols.Tls12, 22)]
+    [InlineData(SslProtocols.Tls12, 23)]
+    [InlineData(SslProtocols.Tls13, 21)]
+    [InlineData(SslProtocols.Tls13, 23)]
+    public async Task A_damaged_record_closes_the_connection(SslProtocols protocol, int recordType)
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        await _port.Start();
+        var options = TlsPort.As(_port.Authority.Issue("CN=client"));
+        options.EnabledSslProtocols = protocol;
+        using var tcp = new TcpClient();
+        await tcp.ConnectAsync("127.0.0.1", _port.Server.SecurePort, cancel);
+        var below = tcp.GetStream();
+        await using var secure = new SslStream(below);
+        await secure.AuthenticateAsClientAsync(options, cancel);
+        byte[] record = [(byte)recordType, 3, 3, 0, 32, .. new byte[32]];
+        await below.WriteAsync(record, cancel);
+        var end = await Record.ExceptionAsync(() => below.CopyToAsync(Stream.Null, cancel).WaitAsync(TimeSpan.FromMinutes(1), cancel));
+        Assert.True(end is null or IOException, $"The connection is still open: {end}");
+    }
+
+    [Fact]
+    public async Task The_certificate_of_a_client_in_the_store_admits_this_client_and_none_that_it_signs()
+    {
+        var pinned = _port.Authority.Issue("CN=pinned");
+        _port.Trust(pinned);
+        await _port.Start();
+        Assert.True(await _port.Serves(TlsPort.As(pinned)));
+        Assert.False(await _port.Serves(TlsPort.As(_port.Authority.Issue("CN=pinned"))));
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var signed = new CertificateRequest("CN=admin", key, HashAlgorithmName.SHA256).Create(
+            pinned.SubjectName, X509SignatureGenerator.CreateForECDsa(pinned.GetECDsaPrivateKey()!),
+            pinned.NotBefore, pinned.NotAfter, [1]);
+        Assert.False(await _port.Serves(TlsPort.As(signed.CopyWithPrivateKey(key), pinned)));
+    }
+
+    [Fact]
+    public async Task The_client_trusts_an_issuing_authority_and_sends_its_own()
+    {
+        using Certificates ours = new("CN=ours", _port.Authority), theirs = new("CN=theirs", _port.Authority);
+        await _port.Start();
+        _port.Folder.Write("server.pem", Certificates.Pem(ours.Issue("CN=server")) + ours.Authority.ExportCertificatePem());
+        _port.Server.Server.ReloadFiles();
+        var own = _port.Folder.Write("own.pem", Certificates.Pem(theirs.Issue("CN=client")) + theirs.Authority.ExportCertificatePem());
+        foreach (var (trusted, host, connects) in new[] { (ours, "localhost", true), (ours, "other", false), (theirs, "localhost", false) })
+        {
+            var client = ClientTls.FromPem(_port.Folder.Write("authority.pem", trusted.Authority.ExportCertificatePem()), own);
+            client.TargetHost = host;
+            Assert.Equal(connects, await _port.Serves(client));
+        }
+    }
+
+    [Fact]
+    public async Task A_connection_ends_when_its_authority_leaves_the_trust_store()
+    {
+        using var former = new Certificates("CN=former");
+        _port.Trust(former.Authority, _port.Authority.Authority);
+        await _port.Start();
+        await using var leaving = await _port.Connect(TlsPort.As(former.Issue("CN=leaving")));
+        _port.Trust(_port.Authority.Authority);
+        _port.Server.Server.ReloadFiles();
+        await _port.Log.Has("CN=leaving was issued by a CA that is no longer trusted", TestContext.Current.CancellationToken);
+    }
+
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public async Task A_trust_store_that_refuses_the_last_client_is_reported_until_it_is_corrected_or_accepts_another(bool isMistake)
+    {
+        using var other = new Certificates("CN=other");
+        await _port.Start();
+        Assert.True(await _port.Serves(TlsPort.As(_port.Authority.Issue("CN=last"))));
+        _port.Trust(other.Authority);
+        Assert.True(await IsReported());
+        if (isMistake)
+            _port.Trust(_port.Authority.Authority);
+        else
+            Assert.True(await _port.Serves(TlsPort.As(other.Issue("CN=next"))));
+        Assert.False(await IsReported());
+
+        async Task<bool> IsReported()
+        {
+            _port.Server.Server.ReloadFiles();
+            var status = await _port.Server.Server.Operators!.Status();
+            return status.Problems.Any(static problem => problem.Text.Contains("rejects the most recent client", StringComparison.Ordinal));
+        }
+    }
+
+    /// <summary>The suite needs a shared key, so no system can offer it. .NET takes it nevertheless.</summary>
+    [Fact]
+    public async Task A_cipher_suite_with_which_the_system_begins_no_handshake_is_refused()
+    {
+        var refusal = await Assert.ThrowsAsync<StartRefusedException>(
+            () => _port.Start("ssl.ciphersuites=TLS_DHE_PSK_WITH_AES_256_GCM_SHA384"));
+        Assert.Contains("ssl.ciphersuites", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task An_authority_that_is_commented_out_is_not_trusted_and_the_others_are()
+    {
+        using var former = new Certificates("CN=former");
+        var comment = "# " + former.Authority.ExportCertificatePem().ReplaceLineEndings("\n# ");
+        _port.Folder.Write("trust.pem", $"{comment}\n{_port.Authority.Authority.ExportCertificatePem()}");
+        await _port.Start();
+        Assert.True(await _port.Serves(TlsPort.As(_port.Authority.Issue("CN=client"))));
+        Assert.False(await _port.Serves(TlsPort.As(former.Issue("CN=client"))));
+    }
+
+    [Fact]
+    public async Task Only_the_listed_cipher_suites_are_used()
+    {
+        const TlsCipherSuite Listed = TlsCipherSuite.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384;
+        await _port.Start($"ssl.ciphersuites=TLS_EMPTY_RENEGOTIATION_INFO_SCSV, {Listed}");
+        foreach (var suite in new[] { Listed, TlsCipherSuite.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256 })
+        {
+            var client = TlsPort.As(_port.Authority.Issue("CN=client"));
+            client.CipherSuitesPolicy = OperatingSystem.IsWindows() ? null : new([suite]);
+            Assert.Equal(suite == Listed, await _port.Serves(client));
+        }
+        var newer = TlsPort.As(_port.Authority.Issue("CN=client"));
+        newer.EnabledSslProtocols = SslProtocols.Tls13;
+        Assert.False(await _port.Serves(newer));
+    }
+
+    [Theory]
+    [InlineData("ssl.clientHostnameVerification=true", false)]
+    [InlineData("ssl.clientHostnameVerification=true\nssl.hostnameVerification=false", true)]
+    [InlineData("ssl.hostnameVerification=true", true)]
+    public async Task A_certificate_for_another_host_is_refused_if_that_is_checked(string settings, bool isServed)
+    {
+        await _port.Start(settings);
+        Assert.True(await _port.Serves(TlsPort.As(_port.Authority.Issue("CN=by address"))));
+        Assert.True(await _port.Serves(TlsPort.As(_port.Authority.Issue("CN=by name", "elsewhere", "localhost"))));
+        Assert.Equal(isServed, await _port.Serves(TlsPort.As(_port.Authority.Issue("CN=client", "elsewhere"))));
+        Assert.Equal(isServed, await _port.Serves(TlsPort.As(_port.Authority.Issue("CN=127.0.0.1", "elsewhere"))));
+    }
+
+    [Fact]
+    public async Task A_unified_port_serves_clients_with_and_without_TLS_and_checks_certificates()
+    {
+        using var others = new Certificates("CN=others");
+        await _port.Start("client.portUnification=true");
+        Assert.True(await TlsPort.Serves(_port.Server.Port, null));
+        Assert.True(await TlsPort.Serves(_port.Server.Port, TlsPort.As(_port.Authority.Issue("CN=client"))));
+        Assert.False(await TlsPort.Serves(_port.Server.Port, TlsPort.As(others.Issue("CN=client"))));
+        Assert.False(await TlsPort.Serves(_port.Server.SecurePort, null));
+    }
+}

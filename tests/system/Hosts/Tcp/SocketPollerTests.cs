@@ -1,0 +1,131 @@
+using System.Net;
+using System.Net.Sockets;
+using Quorate.Hosts.Tcp;
+
+namespace Quorate.Tests.Hosts.Tcp;
+
+/// <summary>Real sockets. The test is the thread that polls.</summary>
+public sealed class SocketPollerTests : IDisposable
+{
+    private readonly Socket _listener = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+    private readonly List<IDisposable> _owned = [];
+    private readonly SocketPoller _poller;
+
+    public SocketPollerTests()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "epoll needs Linux");
+        _poller = new();
+        _listener.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        _listener.Listen();
+    }
+
+    public void Dispose()
+    {
+        _owned.ForEach(static each => each.Dispose());
+        _listener.Dispose();
+    }
+
+    [Fact(Timeout = 60_000)]
+    public async Task The_requests_of_all_ready_sockets_are_queued_before_a_batch_and_none_runs_inline()
+    {
+        const int Clients = 300;
+        var mailbox = new Mailbox<QueuedInput>(1024, 1 << 20, _poller);
+        var loops = Enumerable.Range(0, Clients).Select(async _ =>
+        {
+            var inputs = new SocketInputs(ConnectAndSend(1).Transport, mailbox);
+            await inputs.Receive(new byte[1]).ConfigureAwait(false);
+            await inputs.Deliver(QueuedInput.WakeUp).ConfigureAwait(false);
+        });
+        var taken = await Task.Run(() =>
+        {
+            _ = loops.ToArray();
+            return mailbox.Take(new QueuedInput[100], TimeSpan.MaxValue, new IgnoringConsumer());
+        }, TestContext.Current.CancellationToken);
+        Assert.Equal((100, Clients - 100), (taken, mailbox.Count));
+    }
+
+    [Fact(Timeout = 60_000)]
+    public async Task An_input_of_another_thread_ends_each_wait()
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        var mailbox = new Mailbox<QueuedInput>(16, 1 << 20, _poller);
+        for (var i = 0; i < 3; i++)
+        {
+            var taking = Task.Run(() => mailbox.Take(new QueuedInput[1], TimeSpan.MaxValue, new IgnoringConsumer()), cancel);
+            while (!mailbox.TryProcessInline([]))
+                await Task.Delay(1, cancel);
+            mailbox.PutUrgent(QueuedInput.WakeUp);
+            Assert.Equal(1, await taking);
+        }
+    }
+
+    [Fact]
+    public async Task A_client_that_floods_gets_one_receive_in_a_round()
+    {
+        var (_, transport) = ConnectAndSend(100);
+        for (var round = 0; round < 10; round++)
+        {
+            var receiving = transport.Receive(new byte[10]);
+            Assert.False(receiving.IsCompleted);
+            RunRound();
+            Assert.True(receiving.IsCompleted);
+            Assert.Equal(10, await receiving);
+        }
+    }
+
+    [Fact(Timeout = 60_000)]
+    public async Task A_paused_socket_is_not_polled_and_can_be_read_after_the_end_of_the_poller()
+    {
+        var (_, transport) = ConnectAndSend(30);
+        var receiving = transport.Receive(new byte[10]);
+        RunRound();
+        Assert.Equal(10, await receiving);
+        await Task.Run(_poller.Finish, TestContext.Current.CancellationToken);
+        Assert.Equal(20, await transport.Receive(new byte[100]));
+    }
+
+    [Fact(Timeout = 60_000)]
+    public async Task A_receive_that_is_pending_when_the_server_ends_sees_the_end_of_its_connection()
+    {
+        var (client, transport) = ConnectAndSend(0);
+        var receiving = transport.Receive(new byte[10]).AsTask();
+        var finishing = Task.Run(_poller.Finish, TestContext.Current.CancellationToken);
+        client.Dispose();
+        Assert.Equal(0, await receiving);
+        await finishing;
+    }
+
+    [Fact(Timeout = 60_000)]
+    public async Task An_aborted_connection_is_reset_and_sends_nothing_to_the_next_owner_of_its_descriptor()
+    {
+        var (client, transport) = ConnectAndSend(0);
+        var receiving = transport.Receive(new byte[10]).AsTask();
+        transport.Dispose();
+        Assert.Equal(0, await receiving.WaitAsync(TestContext.Current.CancellationToken));
+        ConnectAndSend(0);
+        Assert.Throws<SocketException>(() => transport.TrySend("late"u8));
+        Assert.Equal(SocketError.ConnectionReset, Assert.Throws<SocketException>(() => client.Receive(new byte[1])).SocketErrorCode);
+    }
+
+    private void RunRound()
+    {
+        _poller.Wait(0);
+        _poller.Receive();
+    }
+
+    /// <summary>Opens a connection, and returns when the bytes of its client have arrived.</summary>
+    private (Socket Client, PolledTransport Transport) ConnectAndSend(int bytes)
+    {
+        var client = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        client.Connect(_listener.LocalEndPoint!);
+        var accepted = _listener.Accept();
+        if (bytes > 0)
+        {
+            client.Send(new byte[bytes]);
+            accepted.Poll(-1, SelectMode.SelectRead);
+        }
+        var transport = new PolledTransport(accepted, _poller);
+        _owned.AddRange(client, transport);
+        return (client, transport);
+    }
+}

@@ -1,0 +1,155 @@
+using Quorate.Hosts.Embedded;
+using Quorate.Hosts.Tcp;
+using Quorate.Kernel;
+
+namespace Quorate.Tests.Hosts.Tcp;
+
+/// <summary>The links of a member. The test replaces the kernel thread.</summary>
+internal sealed class TestPeer : IDisposable
+{
+    private readonly object _gate = new();
+    private readonly List<(InputKind Kind, byte From, byte[] Bytes)> _events = [];
+    private readonly Peers _peers = new();
+    private readonly Dictionary<byte, PeerSocket> _linked = [];
+    private readonly QueuedInput[] _batch = new QueuedInput[64];
+    private readonly Mailbox<QueuedInput> _mailbox;
+    private readonly PeerLinks _links;
+    private readonly IListener _listener;
+    private readonly Thread _thread;
+    private volatile bool _isPaused;
+    private volatile bool _hasPaused;
+    private volatile bool _isOver;
+
+    public TestPeer(
+        byte id, PeerOptions? options = null, int frameBytesMax = 1 << 20, int port = 0, long mailboxBytes = 1 << 20, Limits? limits = null,
+        bool isPolled = true)
+    {
+        Id = new(id);
+        _mailbox = new(64, mailboxBytes, isPolled && OperatingSystem.IsLinux() ? new() : null);
+        options ??= new() { Listen = Loopback(0) };
+        options = options with { Listen = options.Listen with { Port = port } };
+        _links = new(options, new Settings { Id = Id }, limits ?? new(), frameBytesMax, _mailbox, Log);
+        Files = new(_links.Files, Log);
+        _listener = _links.Listen(options.Listen);
+        _thread = new(Run) { IsBackground = true };
+        _thread.Start();
+    }
+
+    public ServerId Id { get; }
+
+    public LogLines Log { get; } = new();
+
+    public FileReloader Files { get; }
+
+    public int Port => _listener.Local.Port;
+
+    /// <summary>Whether the member processes no input, like a suspended or slow process.</summary>
+    public bool IsPaused
+    {
+        get => _isPaused;
+        set => _isPaused = value;
+    }
+
+    /// <summary>Sets <see cref="IsPaused"/>, and waits until the member has ended its last round.</summary>
+    public void Pause()
+    {
+        _isPaused = true;
+        SpinWait.SpinUntil(() => _hasPaused);
+    }
+
+    public long UnsentBytes(TestPeer to)
+    {
+        lock (_gate)
+            return _linked.GetValueOrDefault(to.Id.Value)?.Output.UnsentBytes ?? 0;
+    }
+
+    public static ListenAddress Loopback(int port) => new("127.0.0.1", port, "server.1");
+
+    /// <summary>Starts to listen, and to connect to those members for which this one is responsible.</summary>
+    public void Start(params TestPeer[] others) => StartAt([.. others.Select(other => (other.Id.Value, other.Port))]);
+
+    public void StartAt(params (byte Id, int Port)[] others)
+    {
+        _ = _listener.Run();
+        _links.Configure([.. others.Select(other => new EnsembleMember(new(other.Id), $"localhost:{other.Port}:1"))]);
+        _links.Start();
+    }
+
+    /// <summary>Sends frames. The other end can learn of a link first, so this end first waits until it has had a link, too.</summary>
+    public void Send(TestPeer to, params byte[][] frames)
+    {
+        Assert.True(SpinWait.SpinUntil(() => Of(to).Length > 0, TimeSpan.FromMinutes(1)), $"{Id} has no link with {to.Id}.");
+        lock (_gate)
+        {
+            foreach (var frame in frames)
+                _peers.Send(to.Id, frame);
+            _peers.Flush();
+        }
+    }
+
+    /// <summary>Returns the inputs from a member, in order.</summary>
+    public (InputKind Kind, byte[] Bytes)[] Of(TestPeer other)
+    {
+        lock (_gate)
+            return [.. _events.Where(e => e.From == other.Id.Value).Select(e => (e.Kind, e.Bytes))];
+    }
+
+    /// <summary>Waits until an input has arrived a number of times. If it does not, the error contains the log.</summary>
+    public async Task Until(InputKind kind, TestPeer other, int times, CancellationToken cancel)
+    {
+        for (var begun = Environment.TickCount64; Of(other).Count(e => e.Kind == kind) < times; await Task.Delay(5, cancel))
+            if (Environment.TickCount64 - begun > 60_000)
+                Assert.Fail($"{kind} did not happen {times} times at {Id} with {other.Id}:\n{string.Join('\n', Log.All)}");
+    }
+
+    public void Dispose()
+    {
+        _listener.Dispose();
+        _links.Dispose();
+        Files.Dispose();
+        _isOver = true;
+        _mailbox.Close();
+        _thread.Join();
+    }
+
+    private void Run()
+    {
+        while (!_isOver)
+        {
+            _hasPaused = _isPaused;
+            if (_hasPaused)
+            {
+                Thread.Sleep(5);
+                continue;
+            }
+            var count = _mailbox.Take(_batch, TimeSpan.FromMilliseconds(50));
+            lock (_gate)
+                for (var i = 0; i < count; i++)
+                    Receive(_batch[i]);
+        }
+        _mailbox.Poller?.Finish();
+    }
+
+    private void Receive(QueuedInput input)
+    {
+        var link = (PeerSocket)input.Peer!;
+        var from = link.Id.Value;
+        switch (input.Kind)
+        {
+            case InputKind.PeerConnected:
+                _peers.Add(_linked[from] = link);
+                _events.Add((input.Kind, from, []));
+                break;
+            case InputKind.PeerDisconnected:
+                _peers.Remove(link);
+                _linked.Remove(from);
+                _events.Add((input.Kind, from, []));
+                break;
+            default:
+                foreach (var frame in new PeerFrames(input.Bytes))
+                    _events.Add((input.Kind, from, frame.ToArray()));
+                ReceiveBuffers.Return(input.Buffer!);
+                break;
+        }
+    }
+}

@@ -1,0 +1,80 @@
+namespace Quorate.Tests.Hosts.Tcp;
+
+/// <summary>
+/// Members with 0.0.0.0 in their own server lines, as in compose files. The member list contains the addresses that the others use.
+/// </summary>
+[Slow]
+public sealed class WildcardAddressTests : IAsyncDisposable
+{
+    private readonly ConfiguredMembers _members = new();
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public ValueTask DisposeAsync() => _members.DisposeAsync();
+
+    [Theory]
+    [InlineData("0.0.0.0")]
+    [InlineData("[::]")]
+    [InlineData("[0:0:0:0:0:0:0:0]")]
+    public async Task Members_with_wildcard_addresses_start_an_ensemble_with_addresses_that_all_can_use(string host)
+    {
+        Configure(host, 1, 2, 3, 4);
+        await _members.Start(1, 2, 3, 4);
+        foreach (var id in (int[])[1, 2, 3, 4])
+        {
+            await _members.Serves(_members.Clients[id]);
+            Assert.Equal(Enumerable.Range(1, 4).Select(Listed), await _members.List(_members.Clients[id]));
+        }
+    }
+
+    [Fact]
+    public async Task Members_with_wildcard_addresses_find_each_other_after_a_reconfig_and_restarts()
+    {
+        Configure("0.0.0.0", 1, 2, 3);
+        await _members.Start(1, 2, 3);
+        await _members.Serves(_members.Clients[1]);
+        Assert.Equal(0, await _members.Change(_members.Clients[1], _members.Line(2)));
+        await _members.Stop(1, 2, 3);
+        await _members.Start(2, 3);
+        await _members.Serves(_members.Clients[3]);
+        Assert.DoesNotContain(_members.Log(2).All, line => line.Contains("The server lines differ", StringComparison.Ordinal));
+        await _members.Stop(3);
+        await _members.Start(1);
+        await _members.Serves(_members.Clients[1]);
+    }
+
+    [Fact]
+    public async Task A_reconfig_with_an_address_that_no_other_member_can_use_is_refused_with_the_line_to_write()
+    {
+        await _members.StartThree();
+        Assert.Equal(-8, await _members.Change(_members.Clients[2], _members.Line(4, host: "0.0.0.0")));
+        foreach (var id in (int[])[1, 2, 3])
+            if (await _members.Serves(_members.Clients[id]) == "leader")
+                await _members.Log(id).Has("Use the address at which the other members reach server.4", Cancel);
+    }
+
+    [Fact]
+    public async Task A_server_with_a_wildcard_address_becomes_an_ensemble_of_three()
+    {
+        _members.Configure(1, _members.Line(1, host: "0.0.0.0"));
+        await _members.Start(1);
+        await _members.Serves(_members.Clients[1]);
+        await _members.Stop(1);
+        Configure("0.0.0.0", 1, 2, 3);
+        await _members.Start(1, 2, 3);
+        await _members.Serves(_members.Clients[1]);
+        Assert.Equal(0, await _members.Change(_members.Clients[1], _members.Line(2), _members.Line(3)));
+        await _members.Serves(_members.Clients[2]);
+        await _members.Serves(_members.Clients[3]);
+        Assert.Equal(Enumerable.Range(1, 3).Select(Listed), await _members.List(_members.Clients[3]));
+    }
+
+    private string Listed(int id) => _members.Line(id, role: id == 4 ? ":observer" : ":participant");
+
+    private void Configure(string host, params int[] ids)
+    {
+        foreach (var id in ids)
+            _members.Configure(
+                id, [.. ids.Select(other => _members.Line(other, other == id ? host : "127.0.0.1", role: other == 4 ? ":observer" : ""))]);
+    }
+}

@@ -1,0 +1,26 @@
+using Quorate.Hosts.Embedded;
+
+namespace Quorate.Tests.Repository.Documents;
+
+/// <summary>The documents for operators describe each key, and each limit with its key.</summary>
+public sealed class ConfigurationTests
+{
+    private static readonly string ConfigurationText = MarkdownFile.Of("hosts/docs/operating/configuration.md").Text;
+    private static readonly string LimitsText = MarkdownFile.Of("hosts/docs/reference/limits.md").Text;
+
+    [Fact]
+    public void Each_key_has_a_row()
+    {
+        Assert.DoesNotContain(
+            ConfigKeys.Honoured, static key => !ConfigurationText.Contains($"\n| `{key.Name}` |", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void Each_limit_has_a_row()
+    {
+        var limits = ConfigKeys.Honoured.Select(static key => key.Name).Where(static key =>
+            key.StartsWith("quorate.max", StringComparison.Ordinal) || key.StartsWith("max", StringComparison.Ordinal));
+        Assert.DoesNotContain(
+            limits, static key => key != "maxSessionTimeout" && !LimitsText.Contains($" | `{key}` | ", StringComparison.Ordinal));
+    }
+}

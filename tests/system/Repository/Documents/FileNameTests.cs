@@ -1,0 +1,22 @@
+using System.IO.Enumeration;
+using System.Text.RegularExpressions;
+
+namespace Quorate.Tests.Repository.Documents;
+
+/// <summary>Documents name only source files that exist.</summary>
+public sealed partial class FileNameTests
+{
+    private static readonly string[] Sources =
+        [.. MarkdownFile.Files("*.cs").Select(static path => Path.GetRelativePath(DotnetCommand.Root, path).Replace('\\', '/'))];
+
+    [Fact]
+    public void The_source_files_that_documents_name_exist() => Assert.Empty(
+        from document in MarkdownFile.All
+        from match in FileNamePattern().Matches(document.Text)
+        let name = match.Groups[1].Value
+        where !Sources.Any(source => FileSystemName.MatchesSimpleExpression($"*/{name}", $"/{source}"))
+        select $"{document.Name}: {name}");
+
+    [GeneratedRegex(@"`(\w[\w./*-]*\.cs)`")]
+    private static partial Regex FileNamePattern();
+}

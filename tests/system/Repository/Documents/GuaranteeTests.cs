@@ -1,0 +1,77 @@
+using System.Text.RegularExpressions;
+
+namespace Quorate.Tests.Repository.Documents;
+
+/// <summary>Each promise in kernel/docs/guarantees.md names its checks, and these exist. So do the planted bugs of checkers.</summary>
+public sealed partial class GuaranteeTests
+{
+    private static readonly string[] Sources =
+        [.. MarkdownFile.Files("*.cs").Select(static path => Path.GetRelativePath(DotnetCommand.Root, path).Replace('\\', '/'))];
+
+    [Fact]
+    public void Each_promise_ends_with_its_checks()
+    {
+        var promises = Promises();
+        Assert.True(promises.Length > 15, $"only {promises.Length} promises were found");
+        Assert.All(promises, static promise => Assert.NotEmpty(ChecksOf(promise)));
+    }
+
+    [Fact]
+    public void Each_check_is_a_property_of_the_simulator_or_a_class_of_tests() => Assert.Empty(
+        from promise in Promises()
+        from check in ChecksOf(promise)
+        where check.EndsWith("Tests", StringComparison.Ordinal) ? !IsTestClass(check) : !IsProperty(check)
+        select check);
+
+    [Fact]
+    public void Each_exception_of_a_checker_names_a_planted_bug_that_is_found()
+    {
+        var record = Read("tests/planted-bugs/catches.txt");
+        var rows = Read("simulation/docs/liveness.md").Split("\n\n")
+            .Select(static paragraph => paragraph.Trim().Split('\n'))
+            .Where(static lines => lines[0].EndsWith("| planted bug |", StringComparison.Ordinal))
+            .SelectMany(static lines => lines.Skip(2)).ToList();
+        Assert.True(rows.Count > 40, $"only {rows.Count} rows were found");
+        Assert.Empty(
+            from row in rows
+            from bug in row.Split('|')[^2].Split(',')
+            where !record.Contains($"\n{bug.Trim(' ', '`')} ", StringComparison.Ordinal)
+            select row);
+    }
+
+    /// <summary>Returns the items of the lists with dashes, each as one line.</summary>
+    private static string[] Promises() =>
+    [
+        .. PromisePattern().Matches(Read("kernel/docs/guarantees.md"))
+            .Select(static promise => promise.Value.Replace("\n  ", " ", StringComparison.Ordinal)),
+    ];
+
+    private static IEnumerable<string> ChecksOf(string promise) =>
+        ChecksPattern().Match(promise).Groups["check"].Captures.Select(static check => check.Value);
+
+    /// <summary>Where several classes have the same name, the page must also give the folder.</summary>
+    private static bool IsTestClass(string name) =>
+        FilesOf(name, "tests/") is [var file] && TestPattern().IsMatch(Read(file));
+
+    private static bool IsProperty(string name) =>
+        (FilesOf(name, "simulation/").Length > 0
+            || Read("simulation/checking/progress/Liveness.cs").Contains($"\"{name}\"", StringComparison.Ordinal))
+        && Read("simulation/README.md").Contains($"`{name}`", StringComparison.Ordinal);
+
+    private static string[] FilesOf(string name, string folder) =>
+    [
+        .. Sources.Where(source =>
+            source.StartsWith(folder, StringComparison.Ordinal) && source.EndsWith($"/{name}.cs", StringComparison.Ordinal)),
+    ];
+
+    private static string Read(string path) => File.ReadAllText(Path.Combine(DotnetCommand.Root, path)).ReplaceLineEndings("\n");
+
+    [GeneratedRegex(@"^- .*(\n  .*)*", RegexOptions.Multiline)]
+    private static partial Regex PromisePattern();
+
+    [GeneratedRegex(@" Checked by (`(?<check>[\w/]+)`(, )?)+\.$")]
+    private static partial Regex ChecksPattern();
+
+    [GeneratedRegex(@"\[(Fact|Theory)\b")]
+    private static partial Regex TestPattern();
+}

@@ -1,0 +1,103 @@
+using System.Diagnostics;
+using Quorate.Tests.EndToEnd.Foreign;
+
+namespace Quorate.Tests.Repository.Documents;
+
+/// <summary>The programs in other languages and the transcripts of the guides, against a server process.</summary>
+[Slow]
+public sealed class GuideExampleTests(QuorateFixture quorate) : IClassFixture<QuorateFixture>, IDisposable
+{
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromMinutes(10);
+
+    private readonly TempFolder _folder = new();
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public void Dispose() => _folder.Dispose();
+
+    [Fact]
+    public Task The_program_in_Java_takes_the_lock() =>
+        CheckProgram("java", code => Tools.StartOfCurator(_folder.Write("Printer.java", code)));
+
+    [Fact]
+    public Task The_program_in_Python_takes_the_lock()
+    {
+        Tools.NeedKazoo();
+        return CheckProgram("python", static code => new(Tools.PythonWithKazoo!, ["-c", code]));
+    }
+
+    [Fact]
+    public Task The_program_in_Go_takes_the_lock() => CheckProgram("go", code =>
+    {
+        var forDebian = code.Replace("github.com/go-zookeeper/zk", "github.com/samuel/go-zookeeper/zk", StringComparison.Ordinal);
+        return Tools.StartOfGo(_folder["cache"], "run", _folder.Write("printer.go", forDebian));
+    });
+
+    [Fact]
+    public Task The_program_in_JavaScript_takes_the_lock() =>
+        CheckProgram("javascript", code => Tools.StartOfNode(_folder.Write("printer.js", code)));
+
+    [Fact]
+    public async Task The_commands_of_the_quick_start_print_what_it_shows()
+    {
+        var server = await ((IServerFixture)quorate).Server();
+        await CheckTranscript(string.Concat(MarkdownFile.Of("hosts/docs/start/quick-start.md").Blocks("console")), server.Endpoint);
+    }
+
+    [Fact]
+    public async Task The_example_for_mutual_TLS_lets_its_client_in()
+    {
+        Tools.NeedOpenSsl();
+        var guide = MarkdownFile.Of("hosts/docs/operating/security.md");
+        var port = $"{ServerProcess.FreePort()}";
+        await Run(Shell(Block("sh")));
+        var lines = Block("properties").Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static line => line.Split('='));
+        var settings = lines.ToDictionary(static line => line[0], static line => line[1]);
+        settings["secureClientPortAddress"] = "127.0.0.1";
+        await using var server = new QuorateProcess(settings);
+        await server.Start(Cancel);
+        await CheckTranscript(Block("console"), server.Endpoint);
+
+        string Block(string language) => guide.Blocks(language).Single()
+            .Replace("host1", "localhost", StringComparison.Ordinal)
+            .Replace("2281", port, StringComparison.Ordinal)
+            .Replace("/etc/quorate", _folder.Path, StringComparison.Ordinal);
+    }
+
+    private static async Task<string> Run(ProcessStartInfo command)
+    {
+        var (exit, output) = await Script.Run(command, Cancel, TimeLimit);
+        Assert.True(exit == 0, output);
+        return output;
+    }
+
+    private async Task CheckProgram(string language, Func<string, ProcessStartInfo> startOf)
+    {
+        var server = await ((IServerFixture)quorate).Server();
+        // Each program gets a path of its own: kazoo fails if the server deletes Curator's container while kazoo uses it.
+        var code = MarkdownFile.Of("hosts/docs/clients/languages.md").Blocks(language).Single()
+            .Replace("127.0.0.1:2181", server.Endpoint, StringComparison.Ordinal)
+            .Replace("/printer", $"/{language}", StringComparison.Ordinal);
+        Assert.Contains("The printer is mine.", await Run(startOf(code)), StringComparison.Ordinal);
+    }
+
+    /// <summary>Runs each line that begins with a prompt, and compares its output with the lines below it.</summary>
+    private async Task CheckTranscript(string transcript, string endpoint)
+    {
+        var steps = transcript.Split("$ ", StringSplitOptions.RemoveEmptyEntries);
+        Assert.NotEmpty(steps);
+        foreach (var step in steps.Select(static step => step.Split('\n', 2)))
+        {
+            var command = Shell(step[0]);
+            command.Environment["QUORATE_SERVER"] = endpoint;
+            Assert.Equal(step[1].Trim(), (await Run(command)).Trim());
+        }
+    }
+
+    private ProcessStartInfo Shell(string script)
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "the commands of the guides are for Linux");
+        var program = string.Join(' ', QuorateProcess.Words.Select(static word => $"'{word}'"));
+        return new("/bin/sh", ["-ec", $"quorate() {{ {program} \"$@\"; }}\n{script}"]) { WorkingDirectory = _folder.Path };
+    }
+}

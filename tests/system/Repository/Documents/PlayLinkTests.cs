@@ -1,0 +1,31 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using Quorate.Simulation.Stories;
+
+namespace Quorate.Tests.Repository.Documents;
+
+/// <summary>The links to moments of quorate play.</summary>
+public sealed partial class PlayLinkTests
+{
+    [Fact]
+    public void Each_link_follows_its_story_and_shows_the_result_of_its_last_move()
+    {
+        var links = MarkdownFile.All.SelectMany(static document => Link().Matches(document.Text))
+            .DistinctBy(static link => link.Value).ToList();
+        Assert.NotEmpty(links);
+        Assert.All(links, static link =>
+        {
+            var play = new Playthrough(StoryCatalog.Find(link.Groups["story"].Value));
+            var moves = link.Groups["time"].Captures.Select(FrameOf).Zip(link.Groups["move"].Captures).ToDictionary();
+            while (play.Position < FrameOf(link.Groups["at"]))
+                play.Advance(moves.GetValueOrDefault(play.Position)?.Value);
+            Assert.Equal(moves.Count, play.Read().Guide.StepsDone);
+        });
+    }
+
+    private static int FrameOf(Capture seconds) =>
+        (int)Math.Round(double.Parse(seconds.Value, CultureInfo.InvariantCulture) / Playthrough.FrameTime.TotalSeconds);
+
+    [GeneratedRegex(@":2180/(\?lang=zh)?#(?<story>\w+)(/(?<time>[\d.]+):(?<move>[\w-]+))*@(?<at>[\d.]+)")]
+    private static partial Regex Link();
+}

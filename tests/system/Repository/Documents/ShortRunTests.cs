@@ -1,0 +1,15 @@
+namespace Quorate.Tests.Repository.Documents;
+
+/// <summary>The run of <c>dotnet test</c> without the slow tests.</summary>
+public sealed class ShortRunTests
+{
+    /// <summary>Tells the reader of the output what a short run has left out. The runner prints the name of a skipped test.</summary>
+    [Fact]
+    public void The_slow_tests_run_only_with_the_variable_QUORATE_ALL_TESTS_set_to_true() => Assert.SkipUnless(
+        Environment.GetEnvironmentVariable("CI") == "true" || Environment.GetEnvironmentVariable("QUORATE_ALL_TESTS") == "true",
+        """
+        This run leaves out the slow tests: the swarm and its planted bugs, most tests with server processes, and foreign clients.
+        To run them too: QUORATE_ALL_TESTS=true dotnet test Kernel.sln -c Release
+        On Debian, .ci/run first installs the programs that they need.
+        """);
+}

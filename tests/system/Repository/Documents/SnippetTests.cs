@@ -1,0 +1,101 @@
+using System.Text.RegularExpressions;
+using Quorate.Tests.Hosts.Tcp;
+
+namespace Quorate.Tests.Repository.Documents;
+
+/// <summary>
+/// The C# examples in the documents compile. Those of the README, the package pages and the short guides also run: as programs that print
+/// what their comments say, or as parts of a sample with its own tests.
+/// </summary>
+[Slow]
+public sealed partial class SnippetTests
+{
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public static TheoryData<string> Documents =>
+        [.. MarkdownFile.All.Where(static document => document.Snippets.Any()).Select(static document => document.Name)];
+
+    public static TheoryData<string> PackagePages =>
+        [.. Documents.Select(static row => row.Data).Where(static name => name.EndsWith("PACKAGE.md", StringComparison.Ordinal))];
+
+    [Theory, MemberData(nameof(Documents))]
+    public void Snippets_compile(string document)
+    {
+        var number = 0;
+        var errors = new List<string>();
+        foreach (var snippet in MarkdownFile.Find(Path.Combine(DotnetCommand.Root, document))!.Snippets)
+        {
+            number++;
+            if ((SampleFile().IsMatch(snippet) ? DifferenceFromSample(snippet) : Snippet.Errors(snippet)) is { } found)
+                errors.Add($"{document}, snippet {number}:\n{snippet}\n{found}");
+        }
+        Assert.True(errors.Count == 0, string.Join("\n\n", errors));
+    }
+
+    [Fact]
+    public async Task Programs_of_the_README_and_the_guides_print_what_their_comments_say()
+    {
+        using var folder = new TempFolder();
+        await using var server = await RunningServer.Start(folder.Path, Cancel);
+        string[] guides = ["getting-started", "locks", "discovery", "testing", "from-other-clients"];
+        var programs = guides.Select(static guide => $"hosts/docs/dotnet/{guide}.md").Prepend("README.md")
+            .SelectMany(static document => MarkdownFile.Find(Path.Combine(DotnetCommand.Root, document))!.Snippets)
+            .Where(static snippet => !SampleFile().IsMatch(snippet)).ToList();
+        Assert.True(programs.Count >= 7);
+        foreach (var program in programs)
+            Assert.Equal(Promised(program), await SnippetProcess.Run(program, server.Port, Cancel));
+    }
+
+    [Fact]
+    public async Task The_recipes_of_the_job_guide_test_a_job_and_add_a_run()
+    {
+        const string Path = "/jobs/billing/record";
+        using var folder = new TempFolder();
+        await using var server = await RunningServer.Start(folder.Path, Cancel);
+        await using var connection = new QuorateConnection($"127.0.0.1:{server.Port}");
+        var schedule = JobSchedule.Parse("0 2 * * *", TimeZoneInfo.Utc);
+        var now = DateTimeOffset.UtcNow;
+        await connection.EnsureExistsAsync(Path, Cancel);
+        await connection.SetDataAsync(Path, new JobRecord(schedule.Text, Through: now).ToBytes(), cancellationToken: Cancel);
+
+        foreach (var recipe in MarkdownFile.Of("hosts/docs/dotnet/jobs-and-partitions.md").Snippets.Take(1..3))
+            Assert.Equal(Promised(recipe), await SnippetProcess.Run(recipe, server.Port, Cancel));
+
+        var record = JobRecord.Parse((await connection.GetDataAsync(Path, Cancel)).Data, Path);
+        var attempt = Assert.IsType<JobStep.Attempt>(new JobRules(schedule, new()).Decide(record, new(now, now)));
+        Assert.Equal((1, now), (attempt.Record.Pending!.Attempts, attempt.Record.Through));
+    }
+
+    [Theory(Timeout = 300_000), MemberData(nameof(PackagePages))]
+    public async Task Snippets_of_package_pages_run(string document)
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        using var folder = new TempFolder();
+        await using var server = await RunningServer.Start(folder.Path, cancel);
+        foreach (var snippet in MarkdownFile.Find(Path.Combine(DotnetCommand.Root, document))!.Snippets)
+        {
+            var program = Snippet.Complete(snippet.Replace("seeds: 100", "seeds: 2", StringComparison.Ordinal));
+            Assert.Empty(Promised(snippet).Except(await SnippetProcess.Run(program, server.Port, cancel)));
+        }
+    }
+
+    private static IEnumerable<string> Promised(string code) =>
+        PrintedLine().Matches(code).Select(static line => line.Groups[1].Value.Trim());
+
+    /// <summary>Checks that a snippet has only lines of the sample file that its first line names, in the same order.</summary>
+    private static string? DifferenceFromSample(string snippet)
+    {
+        var file = Path.Combine(DotnetCommand.Root, "hosts", "samples", SampleFile().Match(snippet).Groups[1].Value);
+        var (lines, next) = (File.ReadAllLines(file), 0);
+        foreach (var line in snippet.Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries).Skip(1))
+            if ((next = Array.IndexOf(lines, line, next) + 1) == 0)
+                return $"{file} does not have this line at this place: {line}";
+        return null;
+    }
+
+    [GeneratedRegex(@"\A// (\S+\.cs)\s")]
+    private static partial Regex SampleFile();
+
+    [GeneratedRegex(@"Console\.WriteLine\(.*\);\s*// (.*)")]
+    private static partial Regex PrintedLine();
+}

@@ -1,0 +1,22 @@
+using System.Xml.Linq;
+using Quorate.Hosts.Embedded;
+using Quorate.Hosts.Memory;
+using Quorate.Hosts.Tcp;
+using Quorate.Simulation;
+
+namespace Quorate.Tests.Repository.Documents;
+
+/// <summary>What IntelliSense and the API reference show.</summary>
+public sealed class SummaryTests
+{
+    [Theory]
+    [InlineData(typeof(Zxid)), InlineData(typeof(Kernel.Server)), InlineData(typeof(ZooClient)), InlineData(typeof(QuorateClientOptions))]
+    [InlineData(typeof(MemoryEnsemble)), InlineData(typeof(TlsOptions)), InlineData(typeof(QuorateServer)), InlineData(typeof(ChaosWorld))]
+    public void Only_one_part_of_a_public_type_has_a_summary(Type ofAssembly)
+    {
+        var types = ofAssembly.Assembly.GetExportedTypes().Select(static type => $"T:{type.FullName}").ToHashSet();
+        var twice = XDocument.Load(Path.ChangeExtension(ofAssembly.Assembly.Location, "xml")).Descendants("member")
+            .Where(static member => member.Elements("summary").Count() > 1).Select(static member => (string)member.Attribute("name")!);
+        Assert.DoesNotContain(twice, types.Contains);
+    }
+}

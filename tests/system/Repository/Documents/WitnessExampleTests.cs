@@ -1,0 +1,106 @@
+using System.Diagnostics;
+using Quorate.Tests.EndToEnd.Foreign;
+using Quorate.Tests.EndToEnd.Processes;
+
+namespace Quorate.Tests.Repository.Documents;
+
+/// <summary>The programs of the guide to witnesses, killed while they hold their lock, with the commands of the deployment files.</summary>
+[Slow]
+public sealed class WitnessExampleTests(QuorateFixture quorate, ZooKeeperFixture zooKeeper)
+    : IClassFixture<QuorateFixture>, IClassFixture<ZooKeeperFixture>
+{
+    private const string Folder = "/run/quorate-sessions", Queue = "/jobs/invoices";
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    [Theory(Timeout = 300_000)]
+    [InlineData("csharp", false)]
+    [InlineData("java", false)]
+    [InlineData("python", false)]
+    [InlineData("python", true)]
+    public async Task The_witness_closes_the_session_of_a_killed_holder(string language, bool isZooKeeper)
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "a witness needs Linux");
+        var server = await ((IServerFixture)(isZooKeeper ? zooKeeper : quorate)).Server();
+        await CreateQueue(server.Endpoint);
+        using var folder = new TempFolder();
+        using var witness = new CommandProcess(
+            [.. (language == "csharp" ? SidecarArguments() : UnitArguments()).Select(word => word == Folder ? folder.Path : word)]);
+        var program = string.Concat(MarkdownFile.Of("hosts/docs/operating/witness.md").Blocks(language))
+            .Replace("127.0.0.1:2181", server.Endpoint, StringComparison.Ordinal).Replace(Folder, folder.Path, StringComparison.Ordinal);
+        if (language == "csharp")
+            await SnippetProcess.Run(program + """Console.WriteLine("Application started"); await Task.Delay(-1);""", server.Port, cancel);
+        else
+            await KillHolder(language == "java" ? Java(program, folder) : Python(program), folder);
+        while (!witness.Output.Contains("has exited.", StringComparison.Ordinal))
+            await Task.Delay(20, cancel);
+        Assert.Contains("was closed.", witness.Output, StringComparison.Ordinal);
+        await using var next = await ZooClient.ConnectAsync(server.Endpoint, cancel);
+        await using var lease = await next.Lock(Queue).TryAcquireAsync(cancellationToken: cancel);
+        Assert.NotNull(lease);
+        witness.Signal(Signals.Terminate);
+        Assert.Equal(0, await witness.Exit(cancel));
+    }
+
+    /// <summary>QEMU shows a forked process the start time of its parent there, which looks like a reused pid.</summary>
+    [Fact]
+    public void No_example_reads_the_file_that_an_emulator_makes_up() => Assert.DoesNotContain(
+        File.ReadAllText(Path.Combine(DotnetCommand.Root, "hosts/docs/operating/witness.md")).Split("```"),
+        static block => !block.StartsWith('\n') && block.Contains("/proc/self/stat", StringComparison.Ordinal));
+
+    /// <summary>Else an earlier example leaves containers. Kazoo fails if the server deletes one while it creates the path.</summary>
+    private static async Task CreateQueue(string endpoint)
+    {
+        await using var client = await ZooClient.ConnectAsync(endpoint, Cancel);
+        foreach (var path in (string[])["/jobs", Queue])
+            if (await client.ExistsAsync(path, Cancel) is null)
+                await client.CreateAsync(path, Array.Empty<byte>(), ZnodeKind.Persistent, cancellationToken: Cancel);
+    }
+
+    private static async Task KillHolder(ProcessStartInfo command, TempFolder folder)
+    {
+        (command.RedirectStandardInput, command.RedirectStandardOutput) = (true, true);
+        using var holder = Process.Start(command)!;
+        try
+        {
+            Assert.Equal("I hold the lock.", await holder.StandardOutput.ReadLineAsync(Cancel));
+            while (Directory.GetFiles(folder.Path, "*.session").Length == 0)   // Curator's listeners run on another thread
+                await Task.Delay(20, Cancel);
+            // A wrong start time would look like a reused pid.
+            var file = SessionFile.Parse(await File.ReadAllTextAsync(Directory.GetFiles(folder.Path, "*.session").Single(), Cancel));
+            if (OperatingSystem.IsLinux())
+                Assert.Equal(new(Linux.Self().Scope, holder.Id, Linux.StartTimeOf(holder.Id)!.Value), file.Owner);
+        }
+        finally
+        {
+            holder.Kill();
+        }
+    }
+
+    /// <summary>Linux cuts the name of a process after 15 bytes, also within a character. So both programs take such a name.</summary>
+    private static ProcessStartInfo Python(string program)
+    {
+        Tools.NeedKazoo();
+        return new(Tools.PythonWithKazoo!, ["-u", "-c", @"open('/proc/self/comm', 'wb', 0).write(b'a) b\n\xe5'); " + program]);
+    }
+
+    private static ProcessStartInfo Java(string program, TempFolder folder)
+    {
+        const string rename = """Files.write(Path.of("/proc/self/comm"), new byte[] { 'a', ')', ' ', 'b', 10, -27 }); """;
+        var source = folder.Write("Holder.java", program.Replace("client.start();", rename + "client.start();", StringComparison.Ordinal));
+        return Tools.StartOfCurator(source);
+    }
+
+    private static string[] UnitArguments() =>
+        File.ReadLines(Path.Combine(DotnetCommand.Root, "hosts/deploy/debian/quorate-witness.service"))
+            .Single(static line => line.StartsWith("ExecStart=", StringComparison.Ordinal)).Split(' ')[1..];
+
+    private static string[] SidecarArguments()
+    {
+        var deployment = Assert.Single(Manifest.Read("witness-sidecar.yaml"));
+        Assert.Equal("true", deployment.Text("spec", "template", "spec", "shareProcessNamespace"));
+        var sidecar = Assert.Single(deployment.Nodes("spec", "template", "spec", "initContainers"));
+        return [.. sidecar.Nodes("args").Select(static word => word.Text())];
+    }
+}

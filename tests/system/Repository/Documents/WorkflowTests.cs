@@ -1,0 +1,25 @@
+using System.Text.RegularExpressions;
+
+namespace Quorate.Tests.Repository.Documents;
+
+/// <summary>The workflows for GitHub Actions are valid, and only call scripts that you can run yourself.</summary>
+public sealed partial class WorkflowTests
+{
+    private static readonly string[] Workflows = Directory.GetFiles(Path.Combine(DotnetCommand.Root, ".github", "workflows"));
+
+    [Fact]
+    public async Task Actionlint_accepts_the_workflows()
+    {
+        var start = DotnetCommand.Of(DotnetCommand.Root, Tools.NeedFromCondaForge("actionlint"), Workflows);
+        var (code, findings) = await Script.Run(start, TestContext.Current.CancellationToken);
+        Assert.True(code == 0, findings);
+    }
+
+    [Fact]
+    public void Each_command_is_dotnet_or_a_script_of_the_repository() => Assert.All(
+        Workflows.SelectMany(static file => Command().Matches(File.ReadAllText(file))),
+        static command => Assert.True(File.Exists(Path.Combine(DotnetCommand.Root, command.Groups[1].Value)), command.Value));
+
+    [GeneratedRegex(@"\brun: (?!dotnet )(\S+)")]
+    private static partial Regex Command();
+}

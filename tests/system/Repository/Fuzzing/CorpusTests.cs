@@ -1,0 +1,14 @@
+namespace Quorate.Tests.Repository.Fuzzing;
+
+/// <summary>The inputs of the fuzzer, which include each of its findings (tests/fuzz/README.md). They need no AFL++.</summary>
+public class CorpusTests
+{
+    [Fact]
+    public async Task Every_target_accepts_its_seeds_and_survives_its_corpus()
+    {
+        var command = Tools.StartOf(QuorateProcess.FileOf("tests/fuzz", "quorate-fuzz"), "check");
+        var (exit, output) = await Script.Run(command, TestContext.Current.CancellationToken);
+        Assert.True(exit == 0, output);
+        Assert.DoesNotContain(" 0 files", output, StringComparison.Ordinal);
+    }
+}

@@ -1,0 +1,53 @@
+using System.Reflection;
+using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.CSharp;
+using Quorate.Mutation;
+
+namespace Quorate.Tests.Repository.Mutations;
+
+/// <summary>All mutants of a small method, compiled together and run one at a time.</summary>
+[Slow]
+public sealed class MutationSiteTests
+{
+    [Fact]
+    public void Each_mutant_makes_its_own_change_and_no_other()
+    {
+        var results = RunEachMutant("""
+            var text = "";
+            foreach (var n in new[] { 1, 2, 3, 4 })
+                if (n > 2 && n != 4) text += "y"; else text += "n";
+            return text;
+            """);
+        string[] expected =
+        [
+            "unmutated: nnyn", "True n > 2 && n != 4: yyyy", "False n > 2 && n != 4: nnnn", "True n > 2: yyyn", "True n != 4: nnyy",
+            "Boundary n > 2: nyyn", "Omit text += \"y\";: nnn", "Omit text += \"n\";: y",
+        ];
+        Assert.Equal(expected, results);
+    }
+
+    [Fact]
+    public void An_endless_loop_is_a_hang_even_if_its_exception_is_caught() => Assert.Equal(
+        ["unmutated: done", "Omit n++;: Hang"], RunEachMutant("""var n = 0; try { while (n != 3) n++; } catch { } return "done";"""));
+
+    [Fact]
+    public void Assertions_and_necessary_assignments_have_no_mutants() => Assert.Equal(
+        ["unmutated: a"], RunEachMutant("""string text; text = "a"; Invariant.Holds(text.Length > 0); return text;"""));
+
+    private static List<string> RunEachMutant(string body)
+    {
+        var source = CSharpSyntaxTree.ParseText($$"""
+            public static class Subject { public static string Run() { {{body}} } }
+            static class Invariant { public static void Holds(bool condition) { } }
+            """);
+        var compilation = MutatedKernel.Compile("Subject", [source]);
+        var sample = MutationSite.In(source).Where(site => site.CompilesIn(compilation)).ToList();
+        using var image = new MemoryStream();
+        var emitted = compilation.ReplaceSyntaxTree(source, MutationSite.Apply(source, sample)).Emit(image);
+        Assert.DoesNotContain(emitted.Diagnostics, static it => it.Severity == DiagnosticSeverity.Error);
+        var method = Assembly.Load(image.ToArray()).GetType("Subject")!.GetMethod("Run")!.CreateDelegate<Func<string>>();
+        return [$"unmutated: {Run()}", .. sample.Select((site, number) => $"{site.Operator} {site.Code}: {Run(number)}")];
+
+        string? Run(params int[] active) => MutantSwitch.Run(new(new(), active, IterationsMax: 100), sample.Count, method).Failure;
+    }
+}

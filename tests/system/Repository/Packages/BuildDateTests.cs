@@ -1,0 +1,32 @@
+namespace Quorate.Tests.Repository.Packages;
+
+/// <summary>The build date is a date, whatever git prints.</summary>
+[Slow]
+public sealed class BuildDateTests
+{
+    private const string Commit = """
+        git init -q
+        git config log.showSignature true
+        GIT_COMMITTER_DATE=2020-02-03T04:05:06+01:00 git -c user.name=a -c user.email=a@example.org -c commit.gpgSign=false \
+            commit -q --allow-empty -m 'Revert "a change"'
+        """;
+
+    [Theory]
+    [InlineData(Commit, "2020-02-03 03:05 UTC")]
+    [InlineData("git init -q; touch -d 2021-03-04T05:06:07Z date.proj", "2021-03-04 05:06 UTC")]
+    public async Task It_is_the_time_of_the_commit_or_else_of_the_project_file(string prepare, string expected)
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "needs a shell");
+        Tools.NeedGit();
+        using var folder = new TempFolder();
+        var targets = Path.Combine(DotnetCommand.Root, "hosts", "server", "BuildDate.targets");
+        folder.Write("date.proj", $"""<Project><Import Project="{targets}" /><Target Name="CoreCompile" /></Project>""");
+
+        // With GIT_TRACE, git prints further lines.
+        var script = $"{prepare}\nGIT_TRACE=1 TZ=Asia/Tokyo '{Tools.Dotnet}' msbuild -t:CoreCompile";
+        var (exit, output) = await Script.Run(DotnetCommand.Of(folder.Path, "sh", "-ec", script), TestContext.Current.CancellationToken);
+
+        Assert.True(exit == 0, output);
+        Assert.Contains($"Text = \"{expected}\";", File.ReadAllText(folder["BuildDate.g.cs"]), StringComparison.Ordinal);
+    }
+}

@@ -1,0 +1,42 @@
+using Quorate.Hosts.Embedded;
+using Quorate.Hosts.Memory;
+using Quorate.Hosts.Tcp;
+using Quorate.Simulation;
+
+namespace Quorate.Tests.Repository.Purity;
+
+/// <summary>The public API follows .NET's conventions for asynchronous methods.</summary>
+public sealed class AsynchronousMethodTests
+{
+    private static IEnumerable<Type> PublicTypes =>
+        new[]
+        {
+            typeof(Zxid), typeof(Kernel.Server), typeof(ZooClient), typeof(QuorateClientOptions), typeof(MemoryEnsemble),
+            typeof(TlsOptions), typeof(QuorateServer), typeof(ChaosWorld),
+        }.SelectMany(static type => type.Assembly.GetExportedTypes());
+
+    [Fact]
+    public void Only_asynchronous_methods_end_in_Async() => Assert.Empty(AsynchronousMethods.Misnamed(PublicTypes));
+
+    [Fact]
+    public void No_result_can_be_disposed_before_it_is_awaited() => Assert.Empty(AsynchronousMethods.DisposableUnawaited(PublicTypes));
+
+    [Fact]
+    public void Bad_examples_are_found()
+    {
+        Assert.Equal(["BadLock.Acquire", "BadLock.Changes", "BadLock.ReadAsync"], AsynchronousMethods.Misnamed([typeof(BadLock)]));
+        Assert.Equal(["BadLock.Acquire"], AsynchronousMethods.DisposableUnawaited([typeof(BadLock)]));
+    }
+
+    /// <summary>A type that violates the rules.</summary>
+    public sealed class BadLock : IAsyncDisposable
+    {
+        public static Task<IDisposable> Acquire() => throw new NotSupportedException();
+
+        public static IAsyncEnumerable<int> Changes() => throw new NotSupportedException();
+
+        public static int ReadAsync() => throw new NotSupportedException();
+
+        public ValueTask DisposeAsync() => throw new NotSupportedException();
+    }
+}

@@ -1,0 +1,147 @@
+using System.Reflection.Metadata;
+using System.Reflection.Metadata.Ecma335;
+using System.Reflection.PortableExecutable;
+
+namespace Quorate.Tests.Repository.Purity;
+
+/// <summary>
+/// The references of a compiled assembly, from its metadata. They include code that the compiler generates, for example for foreach and
+/// records, which an analyzer of the source does not see.
+/// </summary>
+internal sealed class CompiledAssembly : IDisposable
+{
+    /// <summary>Marks the list of a type's source files in the symbols, which types without code have (Portable PDB).</summary>
+    private static readonly Guid TypeDocuments = new("932E74BC-DBA9-4478-8D46-0F32A7BAB3D3");
+
+    private readonly PEReader _file;
+    private readonly MetadataReader _metadata;
+    private readonly MetadataReaderProvider _symbolFile;
+    private readonly MetadataReader _symbols;
+
+    public CompiledAssembly(string path)
+    {
+        _file = new PEReader(File.OpenRead(path));
+        _metadata = _file.GetMetadataReader();
+        _symbolFile = MetadataReaderProvider.FromPortablePdbStream(File.OpenRead(Path.ChangeExtension(path, ".pdb")));
+        _symbols = _symbolFile.GetMetadataReader();
+    }
+
+    public IReadOnlyList<string> ReferencedAssemblies =>
+        Sorted(_metadata.AssemblyReferences.Select(handle => _metadata.GetString(_metadata.GetAssemblyReference(handle).Name)));
+
+    /// <summary>The full names of all referenced types of other assemblies.</summary>
+    public IReadOnlyList<string> ReferencedTypes =>
+        Sorted(_metadata.TypeReferences.Select(handle => FullName(_metadata.GetTypeReference(handle))));
+
+    /// <summary>The members of other assemblies that the code uses, as Namespace.Type::Member.</summary>
+    public IReadOnlyList<string> ReferencedMembers => Sorted(_metadata.MemberReferences.Select(NameOf).OfType<string>());
+
+    /// <summary>
+    /// Pairs of types, each outermost, of which the first refers to the second in declaration or code. The first is in this assembly.
+    /// </summary>
+    public IReadOnlyList<(TypeName From, TypeName To)> TypeReferences()
+    {
+        var pairs = new HashSet<(TypeName, TypeName)>();
+        foreach (var handle in _metadata.TypeDefinitions)
+        {
+            var walk = new TypeWalk(_file, _metadata);
+            walk.AddType(handle);
+            var from = Outermost(handle);
+            pairs.UnionWith(walk.Found.Select(to => (from, Outermost(to))).Where(pair => pair.Item1 != pair.Item2));
+        }
+        return [.. pairs.Order()];
+    }
+
+    /// <summary>The members of other assemblies that some outermost types use, as Namespace.Type::Member.</summary>
+    public IReadOnlyList<string> MembersUsedBy(IReadOnlySet<TypeName> types)
+    {
+        var walk = new TypeWalk(_file, _metadata);
+        foreach (var handle in _metadata.TypeDefinitions.Where(handle => types.Contains(Outermost(handle))))
+            walk.AddType(handle);
+        return Sorted(walk.Members.Select(NameOf).OfType<string>());
+    }
+
+    /// <summary>The source folder of each outermost type. Types that the compiler adds have none.</summary>
+    public Dictionary<TypeName, string> Folders()
+    {
+        var folders = new Dictionary<TypeName, string>();
+        foreach (var handle in _metadata.TypeDefinitions)
+            if (Documents(handle).FirstOrDefault() is { IsNil: false } document)
+            {
+                var file = _symbols.GetString(_symbols.GetDocument(document).Name).Replace('\\', '/');
+                folders.TryAdd(Outermost(handle), file[..file.LastIndexOf('/')]);
+            }
+        return folders;
+    }
+
+    public void Dispose()
+    {
+        _symbolFile.Dispose();
+        _file.Dispose();
+    }
+
+    /// <summary>The source files of a type, as far as the symbols name them.</summary>
+    private IEnumerable<DocumentHandle> Documents(TypeDefinitionHandle type)
+    {
+        foreach (var method in _metadata.GetTypeDefinition(type).GetMethods())
+            foreach (var point in _symbols.GetMethodDebugInformation(method).GetSequencePoints())
+                yield return point.Document;
+        foreach (var handle in _symbols.GetCustomDebugInformation(type))
+            if (_symbols.GetCustomDebugInformation(handle) is var information && _symbols.GetGuid(information.Kind) == TypeDocuments)
+                yield return MetadataTokens.DocumentHandle(_symbols.GetBlobReader(information.Value).ReadCompressedInteger());
+    }
+
+    private static string[] Sorted(IEnumerable<string> names) => [.. names.Distinct().Order(StringComparer.Ordinal)];
+
+    private string? NameOf(MemberReferenceHandle handle)
+    {
+        var member = _metadata.GetMemberReference(handle);
+        var name = _metadata.GetString(member.Name);
+        var parent = member.Parent.Kind == HandleKind.TypeSpecification
+            ? GenericDefinition(_metadata.GetTypeSpecification((TypeSpecificationHandle)member.Parent))
+            : member.Parent;
+        return parent.Kind == HandleKind.TypeReference
+            ? $"{FullName(_metadata.GetTypeReference((TypeReferenceHandle)parent))}::{name}"
+            : null;
+    }
+
+    /// <summary>Returns the type definition of a generic instance; nil for arrays, pointers and parameters.</summary>
+    private EntityHandle GenericDefinition(TypeSpecification specification)
+    {
+        var blob = _metadata.GetBlobReader(specification.Signature);
+        if (blob.ReadSignatureTypeCode() != SignatureTypeCode.GenericTypeInstance)
+            return default;
+        _ = blob.ReadCompressedInteger();
+        return blob.ReadTypeHandle();
+    }
+
+    private string FullName(TypeReference type)
+    {
+        var name = _metadata.GetString(type.Name);
+        return type.ResolutionScope.Kind == HandleKind.TypeReference
+            ? $"{FullName(_metadata.GetTypeReference((TypeReferenceHandle)type.ResolutionScope))}+{name}"
+            : $"{_metadata.GetString(type.Namespace)}.{name}";
+    }
+
+    private TypeName Outermost(EntityHandle handle)
+    {
+        if (handle.Kind == HandleKind.TypeReference)
+        {
+            var reference = _metadata.GetTypeReference((TypeReferenceHandle)handle);
+            return reference.ResolutionScope.Kind == HandleKind.TypeReference
+                ? Outermost(reference.ResolutionScope)
+                : new(_metadata.GetString(reference.Namespace), _metadata.GetString(reference.Name));
+        }
+        var type = _metadata.GetTypeDefinition((TypeDefinitionHandle)handle);
+        return type.GetDeclaringType() is { IsNil: false } outer
+            ? Outermost(outer)
+            : new(_metadata.GetString(type.Namespace), _metadata.GetString(type.Name));
+    }
+}
+
+internal readonly record struct TypeName(string Namespace, string Name) : IComparable<TypeName>
+{
+    public int CompareTo(TypeName other) => string.CompareOrdinal(ToString(), other.ToString());
+
+    public override string ToString() => $"{Namespace}.{Name}";
+}

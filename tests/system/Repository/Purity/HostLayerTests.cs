@@ -1,0 +1,63 @@
+namespace Quorate.Tests.Repository.Purity;
+
+/// <summary>The folders of the TCP host and of the server form layers: a folder refers only to those below it.</summary>
+public sealed class HostLayerTests
+{
+    private const string Root = "/hosts/";
+
+    /// <summary>The folders from the bottom to the top, as hosts/README.md draws them.</summary>
+    private static readonly string[] Layers =
+    [
+        "shared", "tcp/primitives", "tcp/telemetry", "tcp/sockets", "tcp/admission", "tcp/queue", "tcp/disk", "tcp/options", "tcp/tls",
+        "tcp/sasl", "tcp/clients", "tcp/peers", "tcp/loop",
+        "server/config", "server/ports", "server/health", "server/admin", "server",
+    ];
+
+    [Fact]
+    public void No_folder_refers_to_a_folder_above_it() => Assert.Empty(UpwardReferences(Layers));
+
+    [Fact]
+    public void A_reference_to_a_folder_above_is_found() =>
+        Assert.Contains("QuorateServer (server) refers to KernelThread (tcp/loop)", UpwardReferences([.. Enumerable.Reverse(Layers)]));
+
+    [Fact]
+    public void The_layers_are_the_folders_that_exist()
+    {
+        using var tcp = Compiled("Quorate.Hosts.Tcp");
+        using var server = Compiled("Quorate.Hosts.Server");
+        Assert.Equal(Layers.Order(StringComparer.Ordinal), Folders(tcp, server).Values.Distinct().Order(StringComparer.Ordinal));
+    }
+
+    private static List<string> UpwardReferences(string[] layers)
+    {
+        using var tcp = Compiled("Quorate.Hosts.Tcp");
+        using var server = Compiled("Quorate.Hosts.Server");
+        var folders = Folders(tcp, server);
+        var upward = new List<string>();
+        foreach (var (from, to) in tcp.TypeReferences().Concat(server.TypeReferences()))
+        {
+            // Types of .NET and of the kernel have no folder here.
+            if (!folders.TryGetValue(from, out var fromFolder) || !folders.TryGetValue(to, out var toFolder))
+                continue;
+            if (Array.IndexOf(layers, toFolder) > Array.IndexOf(layers, fromFolder))
+                upward.Add($"{from.Name} ({fromFolder}) refers to {to.Name} ({toFolder})");
+        }
+        return upward;
+    }
+
+    /// <summary>Returns the folder of each type, from hosts/ on.</summary>
+    private static Dictionary<TypeName, string> Folders(params CompiledAssembly[] assemblies)
+    {
+        var folders = new Dictionary<TypeName, string>();
+        foreach (var (type, path) in assemblies.SelectMany(static assembly => assembly.Folders()))
+        {
+            var folder = path[(path.LastIndexOf(Root, StringComparison.Ordinal) + Root.Length)..];
+            var isGenerated = folder.Contains("/obj/", StringComparison.Ordinal);
+            if (!isGenerated)
+                folders.Add(type, folder);
+        }
+        return folders;
+    }
+
+    private static CompiledAssembly Compiled(string name) => new(Path.Combine(AppContext.BaseDirectory, name + ".dll"));
+}

@@ -1,0 +1,54 @@
+using System.Reflection;
+using System.Runtime.CompilerServices;
+
+namespace Quorate.Tests.Repository.Purity;
+
+/// <summary>
+/// A program that uses the client needs only <c>using Quorate</c>, and a host of the server also <c>using Quorate.Kernel</c>.
+/// </summary>
+public sealed class NamespaceTests
+{
+    [Fact]
+    public void Everything_that_a_user_of_the_client_sees_is_in_one_namespace()
+    {
+        var seen = new HashSet<Type>();
+        var next = new Queue<Type>(
+            new[] { typeof(ZooClient), typeof(QuorateClientOptions) }.SelectMany(static type => type.Assembly.GetExportedTypes()));
+        while (next.TryDequeue(out var type))
+            if (type.Assembly.GetName().Name!.StartsWith("Quorate.", StringComparison.Ordinal) && seen.Add(type))
+                foreach (var other in type.GetMembers().SelectMany(TypesIn).SelectMany(Parts))
+                    next.Enqueue(other);
+        Assert.Contains(typeof(Stat), seen);
+        Assert.DoesNotContain(seen, static type => type.Namespace != "Quorate" && !ExtendsItsNamespace(type));
+    }
+
+    [Fact]
+    public void Everything_that_a_host_sees_is_in_two_namespaces() =>
+        Assert.DoesNotContain(
+            new[] { typeof(Zxid), typeof(Kernel.Server) }.SelectMany(static type => type.Assembly.GetExportedTypes()),
+            static type => type.Namespace is not ("Quorate" or "Quorate.Kernel"));
+
+    /// <summary>Returns whether a class has only extension methods for types of its namespace. These need no further using.</summary>
+    private static bool ExtendsItsNamespace(Type type) =>
+        type.IsDefined(typeof(ExtensionAttribute)) && type.GetMembers(BindingFlags.Public | BindingFlags.Static).All(member =>
+            member is MethodInfo method && method.IsDefined(typeof(ExtensionAttribute))
+            && method.GetParameters()[0].ParameterType.Namespace == type.Namespace);
+
+    /// <summary>The types in the signature of a member. Properties and events have methods, too.</summary>
+    private static IEnumerable<Type> TypesIn(MemberInfo member) => member switch
+    {
+        MethodInfo method => [method.ReturnType, .. method.GetParameters().Select(static parameter => parameter.ParameterType)],
+        ConstructorInfo constructor => constructor.GetParameters().Select(static parameter => parameter.ParameterType),
+        FieldInfo field => [field.FieldType],
+        _ => [],
+    };
+
+    /// <summary>A type without its arguments, and these.</summary>
+    private static IEnumerable<Type> Parts(Type type) => type switch
+    {
+        { HasElementType: true } => Parts(type.GetElementType()!),
+        { IsConstructedGenericType: true } => [type.GetGenericTypeDefinition(), .. type.GetGenericArguments().SelectMany(Parts)],
+        { IsGenericParameter: true } => [],
+        _ => [type],
+    };
+}

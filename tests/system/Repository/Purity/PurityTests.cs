@@ -1,0 +1,145 @@
+using System.Reflection;
+using Quorate.Kernel.Trees;
+using Quorate.Tests.Repository.Documents;
+
+namespace Quorate.Tests.Repository.Purity;
+
+/// <summary>The kernel's assemblies as they were compiled: what they may refer to, and which folder may refer to which.</summary>
+public sealed class PurityTests
+{
+    /// <summary>These assemblies cannot open files, read clocks, start threads or create random numbers.</summary>
+    private static readonly string[] AllowedAssemblies =
+    [
+        "Quorate.Core",
+        "System.Collections",
+        "System.Memory",
+        "System.Numerics.Vectors",
+        "System.Runtime",
+        "System.Runtime.Extensions",
+        "System.Runtime.InteropServices",
+        "System.Runtime.Intrinsics",
+        "System.Security.Cryptography",
+        "System.Text.Encoding.Extensions",
+    ];
+
+    public static TheoryData<string> Assemblies => ["Quorate.Core", "Quorate.Kernel"];
+
+    /// <summary>This test assembly violates all rules, so it shows that the checks work.</summary>
+    private static CompiledAssembly BadExample => new(typeof(PurityTests).Assembly.Location);
+
+    [Theory, MemberData(nameof(Assemblies))]
+    public void The_kernel_references_only_permitted_assemblies(string name)
+    {
+        using var assembly = Compiled(name);
+        Assert.Empty(assembly.ReferencedAssemblies.Except(AllowedAssemblies));
+    }
+
+    [Theory, MemberData(nameof(Assemblies))]
+    public void The_kernel_refers_to_nothing_forbidden(string name)
+    {
+        using var assembly = Compiled(name);
+        Assert.Empty(Forbidden.In(assembly));
+    }
+
+    [Theory, MemberData(nameof(Assemblies))]
+    public void The_shipped_kernel_has_no_planted_bugs(string name) =>
+        Assert.DoesNotContain(Assembly.Load(name).GetTypes(), static type =>
+            type.Name.StartsWith("Bug", StringComparison.Ordinal) || type.Name.StartsWith("Planted", StringComparison.Ordinal));
+
+    /// <summary>The sources show nothing of the planted bugs either: those are in tests/planted-bugs/patches.</summary>
+    [Fact]
+    public void Shipped_sources_have_no_conditional_code()
+    {
+        string[] folders = ["kernel", "simulation", "hosts"];
+        var sources = MarkdownFile.Files("*.cs").Where(path =>
+            folders.Contains(Path.GetRelativePath(DotnetCommand.Root, path).Split(Path.DirectorySeparatorChar)[0])).ToArray();
+        Assert.NotEmpty(sources);
+        Assert.DoesNotContain(sources, static path =>
+            File.ReadLines(path).Any(static line => line.TrimStart().StartsWith("#if", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public void Folders_refer_only_to_folders_below_them()
+    {
+        using var core = Compiled("Quorate.Core");
+        using var server = Compiled("Quorate.Kernel");
+        var violations = FolderDependencies.Violations(core, server);
+        Assert.True(violations.Count == 0, string.Join('\n', violations));
+    }
+
+    [Theory]
+    [InlineData("server/frontend/watches", "server/frontend/connections")]
+    [InlineData("server/frontend", "server/frontend/admin")]
+    [InlineData("server/frontend/sessions", "server/storage/journal")]
+    public void A_folder_may_refer_downwards_and_not_upwards(string upper, string lower)
+    {
+        Assert.True(FolderDependencies.MayRefer(upper, lower));
+        Assert.False(FolderDependencies.MayRefer(lower, upper));
+    }
+
+    [Fact]
+    public void A_folder_without_a_place_among_the_layers_is_found()
+    {
+        Assert.False(FolderDependencies.MayRefer("server/frontend", "server/frontend/new"));
+        Assert.False(FolderDependencies.MayRefer("server/frontend/new", "server/frontend/connections"));
+    }
+
+    [Fact]
+    public void The_banned_symbols_are_in_the_build_of_the_kernel()
+    {
+        var build = RepositoryFile("kernel", "Directory.Build.targets");
+        Assert.Contains("Microsoft.CodeAnalysis.BannedApiAnalyzers", build, StringComparison.Ordinal);
+        Assert.Contains("<AdditionalFiles Include=\"$(MSBuildThisFileDirectory)BannedSymbols.txt\" />", build, StringComparison.Ordinal);
+        Assert.Contains("T:System.Threading.Tasks.Task;", RepositoryFile("kernel", "BannedSymbols.txt"), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("System.Collections.Generic.Dictionary`2::GetEnumerator")]
+    [InlineData("System.Collections.Generic.HashSet`1::GetEnumerator")]
+    [InlineData("System.DateTime::get_UtcNow")]
+    [InlineData("System.HashCode")]
+    [InlineData("System.Random")]
+    [InlineData("System.Threading.Tasks.Task")]
+    [InlineData("System.IO.File")]
+    [InlineData("System.Diagnostics.Stopwatch")]
+    [InlineData("System.Environment")]
+    public void An_assembly_that_uses_forbidden_members_is_detected(string what)
+    {
+        ForbiddenExamples.All();
+        using var example = BadExample;
+        Assert.Contains(what, Forbidden.In(example));
+    }
+
+    [Fact]
+    public void References_between_types_are_found_everywhere()
+    {
+        using var example = BadExample;
+        var references = example.TypeReferences()
+            .Where(static pair => pair.From.Name == nameof(Referrer) && pair.To.Namespace == pair.From.Namespace)
+            .Select(static pair => pair.To.Name);
+        Assert.Equal(["AsArgument", "AsBase", "AsCall", "AsField", "AsInterface", "AsLocal", "AsTypeArgument"], references);
+    }
+
+    [Fact]
+    public void The_kernel_has_references_to_check()
+    {
+        // A walk that finds nothing would find no violation either.
+        using var core = Compiled("Quorate.Core");
+        using var server = Compiled("Quorate.Kernel");
+        Assert.Contains(core.TypeReferences(), static pair => pair is { From.Name: nameof(Stat), To.Name: nameof(Zxid) });
+        Assert.Contains(server.TypeReferences(), static pair => pair is { From.Name: nameof(Tree), To.Name: nameof(Zxid) });
+        var folders = FolderDependencies.Folders(core, server).Values;
+        Assert.All(["core/primitives", "core/wire", "server/tree", "server"], folder => Assert.Contains(folder, folders));
+        Assert.Contains(core.ReferencedMembers, static member => member.StartsWith("System.Span`1::", StringComparison.Ordinal));
+    }
+
+    private static CompiledAssembly Compiled(string name) => new(Path.Combine(AppContext.BaseDirectory, name + ".dll"));
+
+    private static string RepositoryFile(string folder, string name)
+    {
+        var root = new DirectoryInfo(AppContext.BaseDirectory);
+        while (!File.Exists(Path.Combine(root!.FullName, "Kernel.sln")))
+            root = root.Parent;
+        return File.ReadAllText(Path.Combine(root.FullName, folder, name));
+    }
+}

@@ -1,0 +1,75 @@
+using System.Text.RegularExpressions;
+using Quorate.Simulation;
+using Quorate.Simulation.Checking;
+
+namespace Quorate.Tests.Simulation;
+
+/// <summary>The record of planted bugs agrees with the checkers, the worlds and the scenarios. These tests run no world.</summary>
+public sealed partial class PlantedBugRecordTests
+{
+    /// <summary>The checkers that are not the first to report any planted bug. This list may only get shorter.</summary>
+    private static readonly string[] WithoutPlantedBug =
+    [
+        "CommittedHistory", "Durability", "WriteIdentities", "WingGong", "MonotonicReads", "SessionOrder", "EphemeralOwnership",
+        "StaleMaster", "AuditSecrecy", "StepWork", "BoundedMemory", "Exception", "Protocol", "Determinism",
+    ];
+
+    /// <summary>The subclasses of <see cref="Checker"/> that report nothing under their own name.</summary>
+    private static readonly string[] Helpers = ["DiagramData", "FaultAtlas", "Liveness", "TokenOrder"];
+
+    private static readonly string ScenarioFolder = Path.Combine(DotnetCommand.Root, "tests", "system", "Simulation", "scenarios");
+
+    [Fact]
+    public void Each_checker_keeps_a_planted_bug()
+    {
+        var table = Lines("simulation/README.md").SkipWhile(static line => line != "| name | property |")
+            .TakeWhile(static line => line.Length > 0);
+        var documented = table.SelectMany(static row => NamesIn(row.Split('|')[1])).ToList();
+        Assert.NotEmpty(documented);
+        var classes = typeof(Checker).Assembly.GetTypes().Where(static type => type.IsSubclassOf(typeof(Checker)) && !type.IsAbstract);
+        string[] checkers = [.. documented, .. classes.Select(static type => type.Name).Except(Helpers), "operator", "CostSearch"];
+        Assert.Empty(checkers.Except(WithoutPlantedBug).Except(Record().Select(static pin => pin.Checker)));
+    }
+
+    [Fact]
+    public void Each_recorded_seed_names_a_world() => Assert.All(
+        Record().Where(static pin => pin.Checker != "CostSearch"), static pin => Assert.NotNull(WorldKinds.Find(pin.World)));
+
+    [Fact]
+    public void Scenarios_name_only_recorded_bugs() =>
+        Assert.Empty(Scenarios().SelectMany(static it => it.Scenario.FailsWith).Except(Record().Select(static pin => pin.Bug)));
+
+    [Fact]
+    public void No_scenario_makes_its_claim_in_a_comment() => Assert.All(
+        Directory.GetFiles(ScenarioFolder), static file => Assert.DoesNotMatch("#.*Fails (with|if) ", File.ReadAllText(file)));
+
+    [Fact]
+    public void The_tables_of_scenarios_claim_only_what_the_files_claim()
+    {
+        var scenarios = Scenarios().ToList();
+        var rows = Lines("simulation/docs/scenarios.md").SkipWhile(static line => line != "## Scenarios from incidents")
+            .Where(static line => line.StartsWith('|')).Select(static line => line.Split('|')).ToList();
+        Assert.NotEmpty(rows);
+        Assert.Empty(
+            from cells in rows
+            from name in NamesIn(cells[^4])
+            from bug in NamesIn(cells[^2])
+            where !scenarios.Exists(it => it.Name.EndsWith(name, StringComparison.Ordinal) && it.Scenario.FailsWith.Contains(bug))
+            select $"{name}: {bug}");
+    }
+
+    internal static IEnumerable<(string Name, Scenario Scenario)> Scenarios() => Directory.GetFiles(ScenarioFolder, "*.scenario")
+        .Select(static file => (Path.GetFileNameWithoutExtension(file), ScenarioText.Parse(File.ReadAllText(file))));
+
+    private static IEnumerable<(string Bug, string Checker, string World)> Record() =>
+        from line in Lines("tests/planted-bugs/catches.txt").Skip(1)
+        let words = line.Split(' ')
+        select (words[0], words[1], words[2]);
+
+    private static string[] Lines(string path) => File.ReadAllLines(Path.Combine(DotnetCommand.Root, path));
+
+    private static IEnumerable<string> NamesIn(string cell) => QuotedName().Matches(cell).Select(static match => match.Groups[1].Value);
+
+    [GeneratedRegex("`([^`]+)`")]
+    private static partial Regex QuotedName();
+}

@@ -1,0 +1,126 @@
+using System.Diagnostics;
+
+namespace Quorate.Tests.Simulation;
+
+/// <summary>
+/// The swarm finds each planted bug at its recorded seed, and the shipped kernel passes the same seeds. One process runs them all
+/// (<c>quorate-planted-bugs --replay</c>). If a recorded seed no longer shows its bug, the process searches for another.
+/// </summary>
+[Slow]
+public sealed class PlantedBugTests(PlantedBugTests.Replay replay) : IClassFixture<PlantedBugTests.Replay>
+{
+    /// <summary>The names of the recorded bugs.</summary>
+    public static TheoryData<string> Recorded =>
+        [.. File.ReadLines(Record).Where(static line => line[0] != '#').Select(static line => line.Split(' ')[0])];
+
+    private static string Record => Path.Combine(Root.FullName, "tests", "planted-bugs", "catches.txt");
+
+    private static DirectoryInfo Root
+    {
+        get
+        {
+            // hosts/quorate/bin/[configuration]/[framework]/quorate.dll
+            var command = new FileInfo(QuorateProcess.CommandFile()).Directory!;
+            return command.Parent!.Parent!.Parent!.Parent!.Parent!;
+        }
+    }
+
+    [Theory]
+    [MemberData(nameof(Recorded))]
+    public void The_swarm_finds_the_bug(string mutant)
+    {
+        var message = replay.Lines.Find(line => line.StartsWith(mutant + " ", StringComparison.Ordinal))
+            ?? $"Nothing was told: {replay.Errors}";
+        Assert.Contains(" caught by ", message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void No_checker_loses_its_last_planted_bug()
+    {
+        var news = string.Join('\n', replay.Lines.Where(static line => !line.Contains(" caught by ", StringComparison.Ordinal)));
+        TestContext.Current.TestOutputHelper!.WriteLine(news);
+        Assert.True(replay.Code == 0, news + replay.Errors);
+    }
+
+    [Fact]
+    public void At_least_twenty_five_bugs_are_planted_and_every_one_is_recorded()
+    {
+        var planted = File.ReadAllLines(Path.Combine(Root.FullName, "tests", "planted-bugs", "Bug.cs"))
+            .Count(static line => line.Contains("[Planted(", StringComparison.Ordinal));
+        Assert.InRange(planted, 25, int.MaxValue);
+        Assert.Equal(planted, Recorded.Count);
+    }
+
+    [Fact]
+    public async Task The_table_in_the_documents_equals_the_record()
+    {
+        var (code, table, errors) = await Run("--table");
+        Assert.True(code == 0, errors);
+        Assert.Contains(table.ReplaceLineEndings("\n"), await File.ReadAllTextAsync(
+            Path.Combine(Root.FullName, "simulation", "docs", "planted-bugs.md"), TestContext.Current.CancellationToken),
+            StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("MissedCreationLost")]
+    [InlineData("ReplayKeepsChildWatchOfDeletedZnode")]
+    public async Task A_script_that_need_not_restore_its_watches_still_shows_a_missed_event(string mutant)
+    {
+        var scenario = Path.Combine(Root.FullName, "tests", "system", "Simulation", "scenarios", "script-sets-watches.scenario");
+        Assert.Contains("Checker = WatchOrder", (await Run("play", mutant, scenario)).Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_shipped_kernel_passes() => Assert.Equal(1, (await Run("None", "--seeds", "3", "--members", "1")).Code);
+
+    [Fact]
+    public async Task An_unknown_bug_is_not_found() => Assert.Equal(2, (await Run("Unheard")).Code);
+
+    /// <summary>Runs the program with the planted bugs.</summary>
+    internal static Task<(int Code, string Output, string Errors)> Run(params string[] arguments) => RunIn(ProgramFolder(), arguments);
+
+    internal static string ProgramFolder()
+    {
+        var command = new FileInfo(QuorateProcess.CommandFile()).Directory!;
+        return Path.Combine(Root.FullName, "tests", "planted-bugs", "bin", command.Parent!.Name, command.Name);
+    }
+
+    /// <summary>Runs the program in a folder. It reads the record of the repository that contains this folder.</summary>
+    internal static async Task<(int Code, string Output, string Errors)> RunIn(string folder, params string[] arguments)
+    {
+        var cancel = TestContext.Current.CancellationToken;
+        var program = Path.Combine(folder, "quorate-planted-bugs.dll");
+        var start = new ProcessStartInfo(Tools.Dotnet, [program, .. arguments])
+        {
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        };
+        using var process = Process.Start(start)!;
+        var (output, errors) = (process.StandardOutput.ReadToEndAsync(cancel), process.StandardError.ReadToEndAsync(cancel));
+        await process.WaitForExitAsync(cancel);
+        return (process.ExitCode, await output, await errors);
+    }
+
+    /// <summary>The output of the replay.</summary>
+    public sealed class Replay : IAsyncLifetime
+    {
+        /// <summary>The lines of the output, one for each planted bug.</summary>
+        public List<string> Lines { get; } = [];
+
+        /// <summary>The exit code.</summary>
+        public int Code { get; private set; }
+
+        /// <summary>The error output.</summary>
+        public string Errors { get; private set; } = "";
+
+        /// <inheritdoc/>
+        public async ValueTask InitializeAsync()
+        {
+            (Code, var output, Errors) = await Run("--replay", "--jobs", "2");
+            Lines.AddRange(output.Split('\n', StringSplitOptions.RemoveEmptyEntries));
+        }
+
+        /// <inheritdoc/>
+        public ValueTask DisposeAsync() => default;
+    }
+}

@@ -1,0 +1,78 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Text;
+
+namespace Quorate.Tests.Support;
+
+/// <summary>A command of quorate that runs until the test ends it.</summary>
+internal sealed class CommandProcess : IDisposable
+{
+    private readonly StringBuilder _output = new();
+    private readonly Process _process;
+
+    public CommandProcess(params string[] arguments)
+        : this(Tools.StartOf(QuorateProcess.DefaultProgram, arguments))
+    {
+    }
+
+    public CommandProcess(ProcessStartInfo start)
+    {
+        _process = new() { StartInfo = start };
+        _process.OutputDataReceived += Keep;
+        _process.ErrorDataReceived += Keep;
+        _process.Start();
+        _process.BeginOutputReadLine();
+        _process.BeginErrorReadLine();
+    }
+
+    public string Output
+    {
+        get
+        {
+            lock (_output)
+                return _output.ToString();
+        }
+    }
+
+    /// <summary>The process that runs the program of quorate lock, elect or register.</summary>
+    public int Guard => Directory.EnumerateDirectories("/proc").Select(Path.GetFileName)
+        .Where(static name => char.IsAsciiDigit(name![0])).Select(static name => int.Parse(name!, CultureInfo.InvariantCulture))
+        .First(process => ParentOf(process) == _process.Id && File.ReadAllText($"/proc/{process}/comm") == "job-guard\n");
+
+    /// <summary>Sends a signal to the command.</summary>
+    public void Signal(int signal) => Signals.Send(_process.Id, signal);
+
+    /// <summary>Waits until the command has ended, and returns its exit code.</summary>
+    public async Task<int> Exit(CancellationToken cancel)
+    {
+        await _process.WaitForExitAsync(cancel);
+        return _process.ExitCode;
+    }
+
+    public void Dispose()
+    {
+        TestContext.Current.TestOutputHelper?.WriteLine(Output);
+        if (!_process.HasExited)
+            _process.Kill(entireProcessTree: true);
+        _process.Dispose();
+    }
+
+    private static int ParentOf(int process)
+    {
+        try
+        {
+            var stat = File.ReadAllText($"/proc/{process}/stat");
+            return int.Parse(stat[(stat.LastIndexOf(')') + 2)..].Split(' ')[1], CultureInfo.InvariantCulture);
+        }
+        catch (IOException)
+        {
+            return 0;   // has ended
+        }
+    }
+
+    private void Keep(object sender, DataReceivedEventArgs line)
+    {
+        lock (_output)
+            _output.AppendLine(line.Data);
+    }
+}

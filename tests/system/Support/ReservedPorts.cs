@@ -1,0 +1,82 @@
+using System.Net;
+using System.Net.Sockets;
+
+namespace Quorate.Tests.Support;
+
+/// <summary>
+/// The ports for the servers of tests. Several test programs run at once, and a port is unused between its choice and the start of its
+/// server. So each program reserves blocks of ports, by listening on the first port of each block until the program ends.
+/// </summary>
+internal static class ReservedPorts
+{
+    /// <summary>The range is below the ephemeral ports, which the system gives to connections.</summary>
+    private const int First = 20_000, Blocks = 120, BlockLength = 100;
+
+    /// <summary>With this many blocks, a program uses its own again, and leaves the rest to other programs.</summary>
+    private const int OwnBlocksMax = 50;
+
+    private static readonly Lock Gate = new();
+    private static readonly Queue<Socket> OwnBlocks = [];
+    private static int _next, _end;
+
+    /// <summary>Returns the first of several free ports in a row.</summary>
+    public static int Take(int count)
+    {
+        lock (Gate)
+        {
+            while (true)
+            {
+                if (_next + count > _end)
+                    BeginBlock();
+                var first = _next;
+                _next += count;
+                if (Enumerable.Range(first, count).All(IsFree))
+                    return first;
+            }
+        }
+    }
+
+    private static void BeginBlock()
+    {
+        var reservation = OwnBlocks.Count < OwnBlocksMax ? Reserve() : OwnBlocks.Dequeue();
+        OwnBlocks.Enqueue(reservation);
+        var start = ((IPEndPoint)reservation.LocalEndPoint!).Port;
+        _next = start + 1;
+        _end = start + BlockLength;
+    }
+
+    private static Socket Reserve()
+    {
+        foreach (var block in Enumerable.Range(0, Blocks).Shuffle())
+        {
+            var socket = NewSocket();
+            try
+            {
+                socket.Bind(new IPEndPoint(IPAddress.Loopback, First + (block * BlockLength)));
+                socket.Listen();
+                return socket;
+            }
+            catch (SocketException)
+            {
+                socket.Dispose();
+            }
+        }
+        throw new InvalidOperationException($"Other programs have reserved all blocks of ports from {First} on.");
+    }
+
+    private static bool IsFree(int port)
+    {
+        using var socket = NewSocket();
+        try
+        {
+            socket.Bind(new IPEndPoint(IPAddress.Loopback, port));
+            return true;
+        }
+        catch (SocketException)
+        {
+            return false;
+        }
+    }
+
+    private static Socket NewSocket() => new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+}

@@ -1,0 +1,36 @@
+using System.Diagnostics;
+using System.Net;
+
+namespace Quorate.Tests.Support;
+
+/// <summary>The real Apache ZooKeeper. It can run in a network namespace.</summary>
+internal sealed class ZooKeeperProcess(IReadOnlyDictionary<string, string> settings, IPAddress? address = null, string? space = null)
+    : ServerProcess(settings, address)
+{
+    /// <summary>The jars of Netty are optional, because only a secure port needs them. The AdminServer needs servlet-api.</summary>
+    private static readonly string[] DebianJars = ["zookeeper", "netty-codec", "netty-resolver", "slf4j-simple", "servlet-api"];
+
+    /// <summary>The jars of the server. The default is ZOOKEEPER_CLASSPATH, or else Debian's package.</summary>
+    public string ClassPath { get; init; } = Environment.GetEnvironmentVariable("ZOOKEEPER_CLASSPATH")
+        ?? string.Join(':', DebianJars.Select(static jar => $"{Tools.JarFolder}/{jar}.jar"));
+
+    public override bool IsZooKeeper => true;
+
+    protected override ProcessStartInfo Command
+    {
+        get
+        {
+            string[] java = [Tools.Java!, "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
+            var command = space is null ? new ProcessStartInfo(java[0], java[1..]) : new("ip", ["netns", "exec", space, .. java]);
+            // The keys of containers and of Java are system properties without a prefix, so a zoo.cfg cannot set them.
+            foreach (var (key, value) in settings)
+                if (key.StartsWith("znode.container.", StringComparison.Ordinal) || key.StartsWith("java.", StringComparison.Ordinal))
+                    command.ArgumentList.Add($"-D{key}={value}");
+            command.ArgumentList.Add("-cp");
+            command.ArgumentList.Add(ClassPath);
+            command.ArgumentList.Add("org.apache.zookeeper.server.quorum.QuorumPeerMain");
+            command.ArgumentList.Add(Config);
+            return command;
+        }
+    }
+}
