@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 namespace Quorate.Bench.Soak;
 
 /// <summary>The long-lived application of bench/soak/run. It reports through report.json in its working directory.</summary>
-internal sealed class SoakApplication(QuorateConnection connection, ServiceRegistry registry, ZooClientOptions options) : BackgroundService
+internal sealed class SoakApplication(QuorateConnection connection, ServiceRegistry registry, QuorateOptions options) : BackgroundService
 {
     public const string Verb = "soak-application";
 
@@ -42,7 +42,7 @@ internal sealed class SoakApplication(QuorateConnection connection, ServiceRegis
             client.ServicesCacheDirectory = "cache";
             client.ServicesCacheMaxAge = TimeSpan.FromMinutes(1);
         });
-        builder.Services.AddSingleton(transport).AddSingleton(new ZooClientOptions { ConnectionString = servers, Transport = transport })
+        builder.Services.AddSingleton(transport).AddSingleton(new QuorateOptions { ConnectionString = servers, Transport = transport })
             .AddSingleton<SoakApplication>().AddHostedService(static services => services.GetRequiredService<SoakApplication>())
             .AddQuorateServiceInstance("application").AddQuorateServiceEndpointProvider().AddScheduledJob<Job>("/job", "*/5 * * * * *");
         await builder.Build().RunAsync();
@@ -79,7 +79,7 @@ internal sealed class SoakApplication(QuorateConnection connection, ServiceRegis
                 await step(n, late.Token);
                 Count(_done, name);
             }
-            catch (Exception problem) when (problem is ZooException or OperationCanceledException)
+            catch (Exception problem) when (problem is QuorateException or OperationCanceledException)
             {
                 Count(_failed, $"{name}: {problem.GetType().Name}");
             }
@@ -105,7 +105,7 @@ internal sealed class SoakApplication(QuorateConnection connection, ServiceRegis
         if (_identity is not null && identity != _identity)
             Count(_done, "renewed certificate");
         _identity = identity;
-        await ZooClient.CloseSessionAsync(options, session.Session, session.SessionPassword, cancellationToken: cancel);
+        await QuorateSession.CloseSessionAsync(options, session.Session, session.SessionPassword, cancellationToken: cancel);
     }
 
     private async Task Report(CancellationToken cancel)

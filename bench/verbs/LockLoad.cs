@@ -27,10 +27,10 @@ internal sealed class LockLoad(bool hasFreshKeys)
 
     private async Task Measure(int port, int sessions, int workers, int warmUpSeconds, int seconds)
     {
-        var options = new ZooClientOptions { ConnectionString = $"127.0.0.1:{port}", SessionTimeout = TimeSpan.FromSeconds(40) };
-        var clients = new ZooClient[sessions];
+        var options = new QuorateOptions { ConnectionString = $"127.0.0.1:{port}", SessionTimeout = TimeSpan.FromSeconds(40) };
+        var clients = new QuorateSession[sessions];
         for (var i = 0; i < sessions; i++)
-            clients[i] = await ZooClient.ConnectAsync(options);
+            clients[i] = await QuorateSession.ConnectAsync(options);
         var working = Task.WhenAll(Enumerable.Range(0, workers).Select(worker => Work(clients[worker % sessions])));
         await Task.Delay(TimeSpan.FromSeconds(warmUpSeconds));
         Console.WriteLine("measuring");
@@ -45,7 +45,7 @@ internal sealed class LockLoad(bool hasFreshKeys)
         Console.WriteLine(rate.ToString(CultureInfo.InvariantCulture));
     }
 
-    private async Task Work(ZooClient client)
+    private async Task Work(QuorateSession client)
     {
         while (!_isOver)
         {

@@ -8,8 +8,8 @@ internal static class RoundTripWriter
     public static async Task<int> Run(string[] args)
     {
         var timeout = TimeSpan.FromMilliseconds(int.Parse(args[2], CultureInfo.InvariantCulture));
-        var options = new ZooClientOptions { ConnectionString = args[0], SessionTimeout = timeout };
-        await using var client = await ZooClient.ConnectAsync(options);
+        var options = new QuorateOptions { ConnectionString = args[0], SessionTimeout = timeout };
+        await using var client = await QuorateSession.ConnectAsync(options);
         await client.CreateAsync($"{args[1]}/session", "x"u8.ToArray(), ZnodeKind.Ephemeral);
         for (var number = 0L; ; number++)
         {
@@ -18,7 +18,7 @@ internal static class RoundTripWriter
                 await client.CreateAsync(string.Create(CultureInfo.InvariantCulture, $"{args[1]}/{number}"), "x"u8.ToArray());
                 Console.WriteLine(number);
             }
-            catch (ZooException e) when (e is ConnectionLossException or UnknownOutcomeException)
+            catch (QuorateException e) when (e is ConnectionLossException or UnknownOutcomeException)
             {
                 // The write may or may not have happened.
             }

@@ -7,54 +7,55 @@ public sealed partial class QuorateConnection
 
     /// <summary>The timeout as a timer accepts it. An invalid one is left to the attempt to open a session, which names it.</summary>
     internal TimeSpan RequestTimeout =>
-        Options.RequestTimeout > TimeSpan.Zero ? ZooClientOptions.Counted(Options.RequestTimeout) : Timeout.InfiniteTimeSpan;
+        Options.RequestTimeout > TimeSpan.Zero ? QuorateOptions.Counted(Options.RequestTimeout) : Timeout.InfiniteTimeSpan;
 
-    /// <inheritdoc cref="ZooClient.CreateAsync"/>
+    /// <inheritdoc cref="QuorateSession.CreateAsync"/>
     public ValueTask<CreatedZnode> CreateAsync(
         string path, ReadOnlyMemory<byte> data = default, ZnodeKind kind = ZnodeKind.Persistent, IReadOnlyList<AclRule>? acl = null,
         TimeSpan? timeToLive = null, CancellationToken cancellationToken = default) =>
         Request(OpCode.Create, path, client => client.CreateAsync(path, data, kind, acl, timeToLive, cancellationToken), cancellationToken);
 
-    /// <inheritdoc cref="ZooClient.EnsureExistsAsync"/>
+    /// <inheritdoc cref="QuorateSession.EnsureExistsAsync"/>
     public ValueTask EnsureExistsAsync(string path, CancellationToken cancellationToken = default) =>
         RequestPlain(OpCode.Create, path, client => client.EnsureExistsAsync(path, cancellationToken), cancellationToken);
 
-    /// <inheritdoc cref="ZooClient.DeleteAsync"/>
-    public ValueTask DeleteAsync(string path, int version = ZooClient.AnyVersion, CancellationToken cancellationToken = default) =>
+    /// <inheritdoc cref="QuorateSession.DeleteAsync"/>
+    public ValueTask DeleteAsync(string path, int version = QuorateSession.AnyVersion, CancellationToken cancellationToken = default) =>
         RequestPlain(OpCode.Delete, path, client => client.DeleteAsync(path, version, cancellationToken), cancellationToken);
 
-    /// <inheritdoc cref="ZooClient.ExistsAsync"/>
+    /// <inheritdoc cref="QuorateSession.ExistsAsync"/>
     public ValueTask<Stat?> ExistsAsync(string path, CancellationToken cancellationToken = default) =>
         Request(OpCode.Exists, path, client => client.ExistsAsync(path, cancellationToken), cancellationToken);
 
-    /// <inheritdoc cref="ZooClient.GetDataAsync"/>
+    /// <inheritdoc cref="QuorateSession.GetDataAsync"/>
     public ValueTask<ZnodeData> GetDataAsync(string path, CancellationToken cancellationToken = default) =>
         Request(OpCode.GetData, path, client => client.GetDataAsync(path, cancellationToken), cancellationToken);
 
-    /// <inheritdoc cref="ZooClient.SetDataAsync"/>
+    /// <inheritdoc cref="QuorateSession.SetDataAsync"/>
     public ValueTask<Stat> SetDataAsync(
-        string path, ReadOnlyMemory<byte> data, int version = ZooClient.AnyVersion, CancellationToken cancellationToken = default) =>
+        string path, ReadOnlyMemory<byte> data, int version = QuorateSession.AnyVersion, CancellationToken cancellationToken = default) =>
         Request(OpCode.SetData, path, client => client.SetDataAsync(path, data, version, cancellationToken), cancellationToken);
 
-    /// <inheritdoc cref="ZooClient.GetChildrenAsync"/>
+    /// <inheritdoc cref="QuorateSession.GetChildrenAsync"/>
     public ValueTask<ZnodeChildren> GetChildrenAsync(string path, CancellationToken cancellationToken = default) =>
         Request(OpCode.GetChildren, path, client => client.GetChildrenAsync(path, cancellationToken), cancellationToken);
 
-    /// <inheritdoc cref="ZooClient.SyncAsync"/>
+    /// <inheritdoc cref="QuorateSession.SyncAsync"/>
     public ValueTask SyncAsync(CancellationToken cancellationToken = default) =>
         RequestPlain(OpCode.Sync, null, client => client.SyncAsync(cancellationToken), cancellationToken);
 
-    /// <inheritdoc cref="ZooClient.WatchAsync"/>
+    /// <inheritdoc cref="QuorateSession.WatchAsync"/>
     /// <remarks>The watch lasts only as long as its session. Use a <see cref="TreeCache"/> to track changes across sessions.</remarks>
     public ValueTask<ZnodeWatch> WatchAsync(string path, bool isRecursive = false, CancellationToken cancellationToken = default) =>
         Request(OpCode.AddWatch, path, client => client.WatchAsync(path, isRecursive, cancellationToken), cancellationToken);
 
-    /// <inheritdoc cref="ZooClient.Transaction"/>
-    public ZooTransaction Transaction() => new(new(this), _chroot);
+    /// <inheritdoc cref="QuorateSession.Transaction"/>
+    public QuorateTransaction Transaction() => new(new(this), _chroot);
 
-    internal async ValueTask<T> Request<T>(OpCode op, string? path, Func<ZooClient, ValueTask<T>> send, CancellationToken cancellationToken)
+    internal async ValueTask<T> Request<T>(
+        OpCode op, string? path, Func<QuorateSession, ValueTask<T>> send, CancellationToken cancellationToken)
     {
-        var calledAt = ZooClient.NowOf(Time);
+        var calledAt = QuorateSession.NowOf(Time);
         while (true)
         {
             var client = LiveSession() ?? await WaitForSession(op, path, calledAt, cancellationToken).ConfigureAwait(IsSimulated);
@@ -71,7 +72,7 @@ public sealed partial class QuorateConnection
     }
 
     /// <summary>Waits for a session until the request times out. A write that does so takes the other waiting writes with it.</summary>
-    private async Task<ZooClient> WaitForSession(OpCode op, string? path, Instant calledAt, CancellationToken cancellationToken)
+    private async Task<QuorateSession> WaitForSession(OpCode op, string? path, Instant calledAt, CancellationToken cancellationToken)
     {
         var isWrite = Operations.Changes(op);
         var gap = isWrite ? Volatile.Read(ref _gap).Token : CancellationToken.None;
@@ -98,11 +99,12 @@ public sealed partial class QuorateConnection
     {
         if (RequestTimeout == Timeout.InfiniteTimeSpan)
             return RequestTimeout;
-        var now = ZooClient.NowOf(Time);
+        var now = QuorateSession.NowOf(Time);
         return Instant.Later(calledAt + RequestTimeout, now) - now;
     }
 
-    private async ValueTask RequestPlain(OpCode op, string? path, Func<ZooClient, ValueTask> send, CancellationToken cancellationToken) =>
+    private async ValueTask RequestPlain(
+        OpCode op, string? path, Func<QuorateSession, ValueTask> send, CancellationToken cancellationToken) =>
         await Request(op, path, async client =>
         {
             await send(client).ConfigureAwait(IsSimulated);

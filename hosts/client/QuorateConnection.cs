@@ -7,7 +7,7 @@ namespace Quorate;
 /// <remarks>
 /// Reads and writes wait for a session, and fail like <see cref="GetSessionAsync"/> if none can be opened. If the session is lost before a
 /// request is executed, the request is sent in the next session. A write is never applied twice. Concurrent calls may execute in any order.
-/// <see cref="ZooClientOptions.RequestTimeout"/> is measured from the start of the call, across sessions.
+/// <see cref="QuorateOptions.RequestTimeout"/> is measured from the start of the call, across sessions.
 /// <para>
 /// Ephemeral znodes and watches do not outlive their session, so recreate them for each session that <see cref="GetSessionsAsync"/> yields.
 /// For a write that requires a lock, use <see cref="Lease.Transaction"/>.
@@ -20,16 +20,16 @@ public sealed partial class QuorateConnection : IAsyncDisposable
 
     private readonly Lock _gate = new();
     private readonly string _chroot;
-    private readonly Func<ZooClient, CancellationToken, ValueTask>? _prepare;
+    private readonly Func<QuorateSession, CancellationToken, ValueTask>? _prepare;
     private readonly CancellationTokenSource _disposing = new();
     private readonly SeededRandom _random;
     private SessionNode _session = new(null);
-    private TaskCompletionSource<ZooClient> _attempt = NewAttempt();
+    private TaskCompletionSource<QuorateSession> _attempt = NewAttempt();
     private Task? _loop;
     private bool _isDisposed;
 
     /// <summary>A session, and a signal for the next one. A link would let a slow reader retain all later sessions.</summary>
-    private sealed record SessionNode(ZooClient? Client)
+    private sealed record SessionNode(QuorateSession? Client)
     {
         public TaskCompletionSource<bool> Next { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
@@ -37,10 +37,10 @@ public sealed partial class QuorateConnection : IAsyncDisposable
     /// <summary>Initializes a new instance of the <see cref="QuorateConnection"/> class without connecting.</summary>
     /// <param name="options">The options to use for each session.</param>
     /// <param name="prepare">
-    /// A callback that prepares each new session before it is used, for example by calling <see cref="ZooClient.AddAuthAsync"/>.
+    /// A callback that prepares each new session before it is used, for example by calling <see cref="QuorateSession.AddAuthAsync"/>.
     /// </param>
     /// <exception cref="ArgumentException">The connection string is malformed.</exception>
-    public QuorateConnection(ZooClientOptions options, Func<ZooClient, CancellationToken, ValueTask>? prepare = null)
+    public QuorateConnection(QuorateOptions options, Func<QuorateSession, CancellationToken, ValueTask>? prepare = null)
     {
         ArgumentNullException.ThrowIfNull(options);
         var servers = ConnectionString.Parse(options.ConnectionString);
@@ -54,26 +54,26 @@ public sealed partial class QuorateConnection : IAsyncDisposable
     /// <summary>
     /// Initializes a new instance of the <see cref="QuorateConnection"/> class with the specified servers and default options.
     /// </summary>
-    /// <inheritdoc cref="QuorateConnection(ZooClientOptions, Func{ZooClient, CancellationToken, ValueTask})"/>
+    /// <inheritdoc cref="QuorateConnection(QuorateOptions, Func{QuorateSession, CancellationToken, ValueTask})"/>
     public QuorateConnection(string connectionString)
-        : this(new ZooClientOptions { ConnectionString = connectionString }) { }
+        : this(new QuorateOptions { ConnectionString = connectionString }) { }
 
     /// <summary>
     /// Occurs when the session state changes or a new session starts. Handlers must return quickly. Any exceptions they throw are passed to
-    /// <see cref="ZooClientOptions.CallbackFailed"/>.
+    /// <see cref="QuorateOptions.CallbackFailed"/>.
     /// </summary>
     public event Action<SessionState>? StateChanged;
 
     /// <summary>
     /// Occurs when an attempt to open a session fails. The connection retries automatically. Handlers must return quickly. Any exceptions
-    /// they throw are passed to <see cref="ZooClientOptions.CallbackFailed"/>.
+    /// they throw are passed to <see cref="QuorateOptions.CallbackFailed"/>.
     /// </summary>
     public event Action<Exception>? AttemptFailed;
 
     /// <summary>
     /// Gets the most recently opened session, which may no longer be alive, or <see langword="null"/> if none has been opened.
     /// </summary>
-    public ZooClient? Current => Volatile.Read(ref _session).Client;
+    public QuorateSession? Current => Volatile.Read(ref _session).Client;
 
     /// <summary>Gets the clock and timers that the sessions use.</summary>
     public TimeProvider Time => Options.Transport!.Time;
@@ -87,7 +87,7 @@ public sealed partial class QuorateConnection : IAsyncDisposable
     /// <summary>The application's callbacks, also for services built on this connection.</summary>
     internal Callbacks Callbacks { get; }
 
-    internal ZooClientOptions Options { get; }
+    internal QuorateOptions Options { get; }
 
     /// <summary>Starts connecting in the background. Subsequent calls have no effect.</summary>
     /// <exception cref="ObjectDisposedException">The connection has been disposed.</exception>
@@ -104,9 +104,9 @@ public sealed partial class QuorateConnection : IAsyncDisposable
     /// <exception cref="ConnectionLossException">The attempt failed. The connection retries automatically.</exception>
     /// <exception cref="ArgumentException">The chroot does not exist, or an option is invalid.</exception>
     /// <exception cref="ObjectDisposedException">The connection has been disposed.</exception>
-    public async ValueTask<ZooClient> GetSessionAsync(CancellationToken cancellationToken = default)
+    public async ValueTask<QuorateSession> GetSessionAsync(CancellationToken cancellationToken = default)
     {
-        Task<ZooClient> attempt;
+        Task<QuorateSession> attempt;
         lock (_gate)
         {
             if (LiveSession() is { } client)
@@ -118,7 +118,7 @@ public sealed partial class QuorateConnection : IAsyncDisposable
 
     /// <summary>Yields the current session, followed by each session that replaces it.</summary>
     /// <exception cref="ObjectDisposedException">The connection has been disposed, which terminates the enumeration.</exception>
-    public async IAsyncEnumerable<ZooClient> GetSessionsAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
+    public async IAsyncEnumerable<QuorateSession> GetSessionsAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         SessionNode session;
         lock (_gate)
@@ -167,7 +167,7 @@ public sealed partial class QuorateConnection : IAsyncDisposable
     internal QuorateConnection AcceptingReadOnly() => new(Options with { AcceptsReadOnly = true, Seed = NewRandom().Next() }, _prepare);
 
     /// <summary>Begins to connect, and returns the current session; null if there is none, or it has ended.</summary>
-    private ZooClient? LiveSession()
+    private QuorateSession? LiveSession()
     {
         Open();
         return Current is { Ended.IsCompleted: false } client ? client : null;
@@ -202,10 +202,10 @@ public sealed partial class QuorateConnection : IAsyncDisposable
         }
     }
 
-    private async Task<ZooClient> Open(CancellationToken stopping)
+    private async Task<QuorateSession> Open(CancellationToken stopping)
     {
         var options = Options with { Seed = NewRandom().Next(), CallerClosesPredecessors = true, LinkFailed = fault => _lastFault = fault };
-        var client = await ZooClient.ConnectAsync(options, stopping).ConfigureAwait(IsSimulated);
+        var client = await QuorateSession.ConnectAsync(options, stopping).ConfigureAwait(IsSimulated);
         try
         {
             if (_prepare is not null)
@@ -221,10 +221,10 @@ public sealed partial class QuorateConnection : IAsyncDisposable
         return client;
     }
 
-    private void Publish(ZooClient client)
+    private void Publish(QuorateSession client)
     {
         SessionNode former;
-        TaskCompletionSource<ZooClient> attempt;
+        TaskCompletionSource<QuorateSession> attempt;
         var session = new SessionNode(client);
         lock (_gate)
         {
@@ -244,7 +244,7 @@ public sealed partial class QuorateConnection : IAsyncDisposable
 
     private void Report(Exception problem)
     {
-        TaskCompletionSource<ZooClient> attempt;
+        TaskCompletionSource<QuorateSession> attempt;
         lock (_gate)
         {
             attempt = _attempt;
@@ -255,5 +255,5 @@ public sealed partial class QuorateConnection : IAsyncDisposable
         Callbacks.Call(AttemptFailed, problem);
     }
 
-    private static TaskCompletionSource<ZooClient> NewAttempt() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private static TaskCompletionSource<QuorateSession> NewAttempt() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 }

@@ -5,7 +5,7 @@ using System.Net;
 namespace Quorate.Hosts.Memory;
 
 /// <summary>
-/// Connects a <see cref="ZooClient"/> to an in-memory cluster. The host name <c>member-2</c> refers to member 2; the port is ignored.
+/// Connects a <see cref="QuorateSession"/> to an in-memory cluster. The host name <c>member-2</c> refers to member 2; the port is ignored.
 /// </summary>
 /// <remarks>To partition a single client from the cluster, give it its own transport and call <see cref="CutOff"/>.</remarks>
 public sealed class MemoryTransport : ClientTransport

@@ -87,11 +87,11 @@ internal static class CommandLines
         .Replace(" (AddAuthAsync)", "", StringComparison.Ordinal)
         .Replace("(AddAuthAsync adds", "(QUORATE_AUTH, or addauth in the shell, adds", StringComparison.Ordinal)
         .Replace(", or let the client do it: CreateChroot = true", " without the chroot: quorate create PATH", StringComparison.Ordinal)
-        .Replace(" and ZooClientOptions.MaxRequestBytes", "", StringComparison.Ordinal)
+        .Replace(" and QuorateOptions.MaxRequestBytes", "", StringComparison.Ordinal)
         .Replace("TLS, or neither.", "TLS, or neither. With TLS, the server may require a trusted client certificate (--tls-cert); "
             + "check its log.", StringComparison.Ordinal)
-        .Replace(" (ZooClientOptions.RequestTimeout)", "", StringComparison.Ordinal)
-        .Replace("(ZooClientOptions.ConnectTimeout)", "(--wait)", StringComparison.Ordinal);
+        .Replace(" (QuorateOptions.RequestTimeout)", "", StringComparison.Ordinal)
+        .Replace("(QuorateOptions.ConnectTimeout)", "(--wait)", StringComparison.Ordinal);
 
     /// <summary>Exit code 1 of simulate and chaos means a finding, and that of a job is its program's. They fail with others.</summary>
     private static int FailureOf(ParseResult parsed, int usual) => parsed.CommandResult.Command.Name switch

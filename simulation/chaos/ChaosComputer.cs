@@ -18,7 +18,7 @@ public sealed class ChaosComputer
     public string Name { get; }
 
     /// <summary>
-    /// Gets the machine's clocks and timers. Your code must use this provider, or the equivalent <see cref="ZooClient.Time"/>, for all
+    /// Gets the machine's clocks and timers. Your code must use this provider, or the equivalent <see cref="QuorateSession.Time"/>, for all
     /// timestamps and delays.
     /// </summary>
     public TimeProvider Time => Started.Time;
@@ -62,12 +62,12 @@ public sealed class ChaosComputer
         _run.WorldThread.HasApplications = true;
     }
 
-    /// <summary>Opens a session, as <see cref="ZooClient.ConnectAsync(ZooClientOptions, CancellationToken)"/> does.</summary>
-    public ValueTask<ZooClient> ConnectAsync(ChaosEnsemble ensemble, CancellationToken cancellationToken = default) =>
-        ZooClient.ConnectAsync(Options(ensemble), cancellationToken);
+    /// <summary>Opens a session, as <see cref="QuorateSession.ConnectAsync(QuorateOptions, CancellationToken)"/> does.</summary>
+    public ValueTask<QuorateSession> ConnectAsync(ChaosEnsemble ensemble, CancellationToken cancellationToken = default) =>
+        QuorateSession.ConnectAsync(Options(ensemble), cancellationToken);
 
     /// <summary>Creates options for a client on this machine. Customize them using a <c>with</c> expression, as in production.</summary>
-    public ZooClientOptions Options(ChaosEnsemble ensemble)
+    public QuorateOptions Options(ChaosEnsemble ensemble)
     {
         ArgumentNullException.ThrowIfNull(ensemble);
         var life = Started.Running ?? throw new InvalidOperationException($"{Name} is off.");

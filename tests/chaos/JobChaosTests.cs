@@ -199,7 +199,7 @@ public class JobChaosTests
                 {
                     return JsonNode.Parse((await connection.GetDataAsync("/job/record", cancellationToken)).Data)!;
                 }
-                catch (ZooException problem) when (problem.IsTransient)
+                catch (QuorateException problem) when (problem.IsTransient)
                 {
                     await Task.Delay(Seconds(0.1), cancellationToken);
                 }

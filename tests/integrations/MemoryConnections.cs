@@ -5,7 +5,7 @@ namespace Quorate.Tests.Integrations;
 /// <summary>Connections to an ensemble in memory, with sessions that outlast a slow machine.</summary>
 internal static class MemoryConnections
 {
-    public static QuorateConnection Over(MemoryTransport transport, string servers = "member-1") => new(new ZooClientOptions
+    public static QuorateConnection Over(MemoryTransport transport, string servers = "member-1") => new(new QuorateOptions
     {
         ConnectionString = servers,
         Transport = transport,

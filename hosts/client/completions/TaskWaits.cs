@@ -22,7 +22,7 @@ internal static class TaskWaits
 
     /// <summary>
     /// Waits for the first change of a watched znode until the caller cancels. If the watch is removed
-    /// (<see cref="ZooClient.RemoveWatchesAsync"/>), the wait ends as well, so that the caller reads again and sets a new watch.
+    /// (<see cref="QuorateSession.RemoveWatchesAsync"/>), the wait ends as well, so that the caller reads again and sets a new watch.
     /// </summary>
     public static async Task WaitForChange(this Task changed, CancellationToken cancellationToken)
     {

@@ -7,7 +7,7 @@ internal static class ClientErrors
     public static string Describe(OpCode op, string? path) => path is null ? op.ToString() : $"{op} on {path}";
 
     /// <summary>Creates the exception for an error that a server returned.</summary>
-    public static ZooException Of(ErrorCode error, OpCode op, string? path, bool isSequential = false) => error switch
+    public static QuorateException Of(ErrorCode error, OpCode op, string? path, bool isSequential = false) => error switch
     {
         ErrorCode.NoNode => new NoNodeException(op, path),
         ErrorCode.NodeExists => new NodeExistsException(op, path, isSequential),
@@ -35,7 +35,7 @@ internal static class ClientErrors
     };
 
     /// <summary>Creates the exception for a request without a reply.</summary>
-    public static ZooException Unanswered(
+    public static QuorateException Unanswered(
         RequestOutcome outcome, ErrorCode error, OpCode op, string? path, SessionState state, string lastFault)
     {
         if (outcome == RequestOutcome.Unknown)
@@ -55,9 +55,9 @@ internal static class ClientErrors
     }
 
     /// <summary>Creates the exception for a request that has timed out. The cause is empty, or sentences after a space.</summary>
-    public static ZooException TimedOut(RequestOutcome outcome, OpCode op, string? path, TimeSpan timeout, string cause)
+    public static QuorateException TimedOut(RequestOutcome outcome, OpCode op, string? path, TimeSpan timeout, string cause)
     {
-        var what = $"{Describe(op, path)} timed out after {timeout.TotalSeconds:0.###} s (ZooClientOptions.RequestTimeout)";
+        var what = $"{Describe(op, path)} timed out after {timeout.TotalSeconds:0.###} s (QuorateOptions.RequestTimeout)";
         return outcome == RequestOutcome.Unknown
             ? new UnknownOutcomeException(ErrorCode.ConnectionLoss, op, path, $"{what}, but had already been sent") { IsTimeout = true }
             : new ConnectionLossException(op, path, $"{what}, and had no effect.{cause}") { IsTimeout = true };
@@ -71,7 +71,7 @@ internal static class ClientErrors
         };
 
     /// <summary>Creates the exception for a transaction whose lock or leadership ended first.</summary>
-    public static ZooException LockLost(RequestOutcome outcome, ClientOperation operation)
+    public static QuorateException LockLost(RequestOutcome outcome, ClientOperation operation)
     {
         var path = operation.RequiredLock!.Path;
         return outcome == RequestOutcome.Unknown
@@ -91,13 +91,13 @@ internal static class ClientErrors
         + (connection.LastError?.Message ?? "Check that the servers are running."));
 
     /// <summary>Creates the exception for a request that this client refused to send.</summary>
-    public static ZooException OfThisClient(ErrorCode error, OpCode op, string? path) => error switch
+    public static QuorateException OfThisClient(ErrorCode error, OpCode op, string? path) => error switch
     {
         ErrorCode.ThrottledOp => new TooManyRequestsException(op, path,
-            "this client has too many pending requests or bytes, or watches too many paths (ZooClientOptions.MaxOutstandingRequests)"),
+            "this client has too many pending requests or bytes, or watches too many paths (QuorateOptions.MaxOutstandingRequests)"),
         ErrorCode.BadArguments => new(error, op, path,
             $"{Describe(op, path)} was not sent: it is larger than the servers accept. Send less data, or raise the servers' "
-            + "jute.maxbuffer and ZooClientOptions.MaxRequestBytes."),
+            + "jute.maxbuffer and QuorateOptions.MaxRequestBytes."),
         _ => Of(error, op, path),
     };
 
@@ -106,7 +106,7 @@ internal static class ClientErrors
     /// <param name="op">The operation that was requested.</param>
     /// <param name="path">The path of the znode; null if the operation has none.</param>
     /// <param name="what">What ended with the session.</param>
-    public static ZooException SessionOver(SessionState state, OpCode op, string? path = null, string what = "")
+    public static QuorateException SessionOver(SessionState state, OpCode op, string? path = null, string what = "")
     {
         var after = (path is null ? "" : $", and {what} at {path} ended with it") + ". Continue in a new session.";
         return state switch
@@ -118,22 +118,22 @@ internal static class ClientErrors
     }
 
     /// <summary>Creates the exception for a reply that cannot be decoded.</summary>
-    public static ZooException Undecodable(OpCode op, string? path, Exception? cause)
+    public static QuorateException Undecodable(OpCode op, string? path, Exception? cause)
     {
         var reason = $"Cannot decode the server's response to {Describe(op, path)}";
         return Operations.Changes(op)
             ? new UnknownOutcomeException(ErrorCode.MarshallingError, op, path, reason, cause)
-            : new ZooException(ErrorCode.MarshallingError, op, path, $"{reason}.", cause);
+            : new QuorateException(ErrorCode.MarshallingError, op, path, $"{reason}.", cause);
     }
 
     /// <summary>Creates the exception for a request that was outstanding when the client failed with an internal error.</summary>
-    public static ZooException Interrupted(OpCode op, string? path, Exception cause) => Operations.Changes(op)
+    public static QuorateException Interrupted(OpCode op, string? path, Exception cause) => Operations.Changes(op)
         ? new UnknownOutcomeException(ErrorCode.SystemError, op, path,
             $"The client failed with an internal error during {Describe(op, path)}; create a new client", cause)
         : ClientFailed(op, path, cause);
 
     /// <summary>Creates the exception for a request after the client has failed with an internal error.</summary>
-    public static ZooException ClientFailed(OpCode op, string? path, Exception cause) => new(ErrorCode.SystemError, op, path,
+    public static QuorateException ClientFailed(OpCode op, string? path, Exception cause) => new(ErrorCode.SystemError, op, path,
         $"{Describe(op, path)} was not executed: the client failed with an internal error. Create a new client.", cause);
 
     /// <summary>Describes why the client disconnected from a server.</summary>

@@ -9,7 +9,7 @@ public sealed class DistributedBarrier
     /// <summary>Initializes a new instance of the <see cref="DistributedBarrier"/> class that is bound to a single session.</summary>
     /// <param name="client">The session to use.</param>
     /// <param name="path">The path of the barrier znode. The znode is persistent, so the barrier outlives the session.</param>
-    public DistributedBarrier(ZooClient client, string path) => (_sessions, _path) = (new(client), ZnodePath.Checked(path));
+    public DistributedBarrier(QuorateSession client, string path) => (_sessions, _path) = (new(client), ZnodePath.Checked(path));
 
     /// <summary>
     /// Initializes a new instance of the <see cref="DistributedBarrier"/> class whose operations wait for a session and resume in a new one
@@ -59,7 +59,7 @@ public sealed class DistributedBarrier
     /// Waits until the barrier is lifted. Completes only after a server confirms that the znode does not exist; a watch event alone is not
     /// enough (simulation/docs/incidents.md#s-54-barrier-passed-on-an-unrelated-event).
     /// </summary>
-    /// <exception cref="SessionExpiredException">The <see cref="ZooClient"/> session has expired or been closed.</exception>
+    /// <exception cref="SessionExpiredException">The <see cref="QuorateSession"/> session has expired or been closed.</exception>
     public ValueTask WaitAsync(CancellationToken cancellationToken = default) => new(_sessions.Run(async client =>
     {
         using var watches = new WatchScope();

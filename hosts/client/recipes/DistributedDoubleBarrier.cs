@@ -13,7 +13,7 @@ namespace Quorate;
 /// <param name="path">The path of the barrier znode.</param>
 /// <param name="participants">The number of clients that start together.</param>
 /// <param name="name">A unique name for this client. By default, one is generated.</param>
-public sealed class DistributedDoubleBarrier(ZooClient client, string path, int participants, string? name = null)
+public sealed class DistributedDoubleBarrier(QuorateSession client, string path, int participants, string? name = null)
 {
     private const string Ready = "ready";
 
@@ -125,7 +125,7 @@ public sealed class DistributedDoubleBarrier(ZooClient client, string path, int 
     private Task End(int version, CancellationToken cancellationToken) =>
         Try(client.Transaction().Check(path, version).Delete(_ready), cancellationToken);
 
-    private static async Task Try(ZooTransaction transaction, CancellationToken cancellationToken)
+    private static async Task Try(QuorateTransaction transaction, CancellationToken cancellationToken)
     {
         try
         {

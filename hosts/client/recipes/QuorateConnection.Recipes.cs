@@ -2,22 +2,22 @@ namespace Quorate;
 
 public sealed partial class QuorateConnection
 {
-    /// <inheritdoc cref="ZooClient.Election"/>
+    /// <inheritdoc cref="QuorateSession.Election"/>
     /// <remarks>
     /// A contender keeps waiting while the servers are unreachable. If its session is lost, it rejoins at the back of the queue in the next
     /// session. A lease never outlives the session in which it was acquired.
     /// </remarks>
     public LeaderElection Election(string path, LeaseOptions? options = null) => new(Queue(path, options));
 
-    /// <inheritdoc cref="ZooClient.Lock"/>
+    /// <inheritdoc cref="QuorateSession.Lock"/>
     /// <inheritdoc cref="Election" path="/remarks"/>
     public DistributedLock Lock(string path, LeaseOptions? options = null) => new(Queue(path, options));
 
-    /// <inheritdoc cref="ZooClient.ReadWriteLock"/>
+    /// <inheritdoc cref="QuorateSession.ReadWriteLock"/>
     /// <inheritdoc cref="Election" path="/remarks"/>
     public DistributedReadWriteLock ReadWriteLock(string path, LeaseOptions? options = null) => new(Queue(path, options));
 
-    /// <inheritdoc cref="ZooClient.Semaphore"/>
+    /// <inheritdoc cref="QuorateSession.Semaphore"/>
     /// <inheritdoc cref="Election" path="/remarks"/>
     public DistributedSemaphore Semaphore(string path, int permits, LeaseOptions? options = null) => new(Queue(path, options), permits);
 

@@ -14,7 +14,7 @@ internal static class RecipeRetries
             {
                 return await CallTime.WithoutTimeout(ask).ConfigureAwait(IsSimulated);
             }
-            catch (ZooException lost) when (lost.Code == ErrorCode.ConnectionLoss)
+            catch (QuorateException lost) when (lost.Code == ErrorCode.ConnectionLoss)
             {
                 // Retry: the next attempt waits for the connection.
             }
@@ -22,7 +22,7 @@ internal static class RecipeRetries
 
     /// <summary>Returns the children of a znode that need not exist, and watches for their first change.</summary>
     public static async Task<Watched<IReadOnlyList<string>>> WatchChildrenOrCreation(
-        this ZooClient client, string path, WatchScope? scope, CancellationToken cancellationToken)
+        this QuorateSession client, string path, WatchScope? scope, CancellationToken cancellationToken)
     {
         while (true)
             try
@@ -39,7 +39,7 @@ internal static class RecipeRetries
     }
 
     /// <summary>Deletes a znode that only this session deletes. It may be gone already.</summary>
-    public static async Task Remove(this ZooClient client, string path, CancellationToken cancellationToken)
+    public static async Task Remove(this QuorateSession client, string path, CancellationToken cancellationToken)
     {
         while (true)
             try
@@ -52,7 +52,7 @@ internal static class RecipeRetries
             {
                 return;
             }
-            catch (ZooException lost) when (lost.Code == ErrorCode.ConnectionLoss)
+            catch (QuorateException lost) when (lost.Code == ErrorCode.ConnectionLoss)
             {
                 // The outcome is unknown. The next attempt finds out.
             }
@@ -62,7 +62,7 @@ internal static class RecipeRetries
     /// Deletes an ephemeral znode of this session that is no longer needed. Its create request may have been cancelled and may still be
     /// carried out. The caller need not wait: without a connection the znode is deleted after the reconnect, or when the session ends.
     /// </summary>
-    public static async Task Abandon(this ZooClient client, string path)
+    public static async Task Abandon(this QuorateSession client, string path)
     {
         try
         {
@@ -70,7 +70,7 @@ internal static class RecipeRetries
                 && stat.EphemeralOwner == client.Session)
                 await client.Remove(path, CancellationToken.None).ConfigureAwait(IsSimulated);
         }
-        catch (Exception problem) when (problem is ZooException or ObjectDisposedException)
+        catch (Exception problem) when (problem is QuorateException or ObjectDisposedException)
         {
             // The session has ended, and the znode with it.
         }
@@ -78,7 +78,7 @@ internal static class RecipeRetries
 
     /// <summary>Creates an ephemeral znode. It also succeeds if an attempt of this session with an unknown outcome has made it.</summary>
     /// <exception cref="NodeExistsException">Another session owns a znode at the path.</exception>
-    public static async Task<Stat> CreateOwn(this ZooClient client, string path, CancellationToken cancellationToken)
+    public static async Task<Stat> CreateOwn(this QuorateSession client, string path, CancellationToken cancellationToken)
     {
         while (true)
             try
@@ -95,7 +95,7 @@ internal static class RecipeRetries
                     throw;
                 return stat;
             }
-            catch (ZooException lost) when (lost.Code == ErrorCode.ConnectionLoss)
+            catch (QuorateException lost) when (lost.Code == ErrorCode.ConnectionLoss)
             {
                 // The outcome is unknown. The next attempt finds out.
             }
@@ -103,7 +103,7 @@ internal static class RecipeRetries
 
     /// <summary>Creates a znode. Missing ancestors become containers, which the servers delete some time after their last child.</summary>
     public static async Task<CreatedZnode> CreateBelowContainers(
-        this ZooClient client, string path, ReadOnlyMemory<byte> data, ZnodeKind kind, CancellationToken cancellationToken)
+        this QuorateSession client, string path, ReadOnlyMemory<byte> data, ZnodeKind kind, CancellationToken cancellationToken)
     {
         while (true)
             try
@@ -117,7 +117,7 @@ internal static class RecipeRetries
     }
 
     /// <summary>Returns the names of the children; an empty list if the znode does not exist.</summary>
-    public static async Task<IReadOnlyList<string>> ListOrNone(this ZooClient client, string path, CancellationToken cancellationToken)
+    public static async Task<IReadOnlyList<string>> ListOrNone(this QuorateSession client, string path, CancellationToken cancellationToken)
     {
         try
         {

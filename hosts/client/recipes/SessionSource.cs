@@ -3,9 +3,9 @@ namespace Quorate;
 /// <summary>The sessions in which a recipe works: the single session of a client, or all sessions of a connection.</summary>
 internal sealed class SessionSource
 {
-    private readonly ZooClient? _client;
+    private readonly QuorateSession? _client;
 
-    public SessionSource(ZooClient client) => _client = client ?? throw new ArgumentNullException(nameof(client));
+    public SessionSource(QuorateSession client) => _client = client ?? throw new ArgumentNullException(nameof(client));
 
     public SessionSource(QuorateConnection connection) => Connection = connection ?? throw new ArgumentNullException(nameof(connection));
 
@@ -19,7 +19,7 @@ internal sealed class SessionSource
     /// <summary>Runs an operation of a recipe. On a connection, it starts again in the next session if its session ends.</summary>
     /// <param name="operation">The operation. If it fails because its session has ended, it must have left no lasting change.</param>
     /// <param name="cancellationToken">Cancels the wait for a session.</param>
-    public Task<T> Run<T>(Func<ZooClient, Task<T>> operation, CancellationToken cancellationToken) =>
+    public Task<T> Run<T>(Func<QuorateSession, Task<T>> operation, CancellationToken cancellationToken) =>
         _client is null ? RunAcrossSessions(operation, cancellationToken) : operation(_client);
 
     /// <summary>Runs an operation as <see cref="Run"/> does, but one that waits for no lock or event, and so can time out.</summary>
@@ -30,7 +30,7 @@ internal sealed class SessionSource
     /// </param>
     /// <param name="cancellationToken">Cancels the call.</param>
     public async Task<T> Call<T>(
-        OpCode op, string path, Func<ZooClient, CancellationToken, Task<T>> operation, CancellationToken cancellationToken)
+        OpCode op, string path, Func<QuorateSession, CancellationToken, Task<T>> operation, CancellationToken cancellationToken)
     {
         var timeout = _client?.RequestTimeout ?? Connection!.RequestTimeout;
         using var late = new CancellationTokenSource(timeout, Time);
@@ -47,10 +47,10 @@ internal sealed class SessionSource
     }
 
     /// <summary>Sends a request of the application. Unlike <see cref="Run"/>, it fails if an attempt to open a session does.</summary>
-    public ValueTask<T> Request<T>(OpCode op, string path, Func<ZooClient, ValueTask<T>> send, CancellationToken cancellationToken) =>
+    public ValueTask<T> Request<T>(OpCode op, string path, Func<QuorateSession, ValueTask<T>> send, CancellationToken cancellationToken) =>
         _client is null ? Connection!.Request(op, path, send, cancellationToken) : send(_client);
 
-    private async Task<T> RunAcrossSessions<T>(Func<ZooClient, Task<T>> operation, CancellationToken cancellationToken)
+    private async Task<T> RunAcrossSessions<T>(Func<QuorateSession, Task<T>> operation, CancellationToken cancellationToken)
     {
         await foreach (var client in Connection!.GetSessionsAsync(cancellationToken).ConfigureAwait(IsSimulated))
             try

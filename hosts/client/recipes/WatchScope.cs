@@ -3,9 +3,9 @@ namespace Quorate;
 /// <summary>The lifetime of a recipe's one-shot watches. Not thread-safe.</summary>
 internal sealed class WatchScope : IDisposable
 {
-    private readonly HashSet<(ZooClient Client, ZooClient.WatchKey Key)> _watches = [];
+    private readonly HashSet<(QuorateSession Client, QuorateSession.WatchKey Key)> _watches = [];
 
-    public void Add(ZooClient client, ZooClient.WatchKey key)
+    public void Add(QuorateSession client, QuorateSession.WatchKey key)
     {
         if (_watches.Add((client, key)))
             client.AddWatchUser(key);

@@ -2,7 +2,7 @@ namespace Quorate;
 
 /// <summary>The instant from which the timeout of a request counts, where that is not the call of its method.</summary>
 /// <remarks>
-/// Connections and recipes make their requests with the public methods of <see cref="ZooClient"/>. These submit a request before they
+/// Connections and recipes make their requests with the public methods of <see cref="QuorateSession"/>. These submit a request before they
 /// return, so a variable of the thread can carry the instant, and the methods need no internal twins. It does not flow across an await.
 /// </remarks>
 internal static class CallTime

@@ -58,7 +58,7 @@ internal sealed class ClientOperation<T>(OperationPool<T> pool) : ClientOperatio
     private ReplyReader<T> _reader = null!;
     private CancellationTokenRegistration _registration;
     private CancellationToken _cancel;
-    private ZooClient? _client;
+    private QuorateSession? _client;
     private Exception? _problem;
     private T _result = default!;
     private ErrorCode _accepted;
@@ -91,7 +91,7 @@ internal sealed class ClientOperation<T>(OperationPool<T> pool) : ClientOperatio
     }
 
     /// <summary>Lets <paramref name="cancel"/> end the caller's wait. Returns the token for the caller's ValueTask.</summary>
-    public short Register(ZooClient client, CancellationToken cancel)
+    public short Register(QuorateSession client, CancellationToken cancel)
     {
         if (cancel.CanBeCanceled)
         {

@@ -59,10 +59,10 @@ public static class ClientTelemetry
     }
 
     internal static string? ErrorType(Exception problem) =>
-        problem is ZooException refusal ? refusal.Code.ToString() : problem.GetType().FullName;
+        problem is QuorateException refusal ? refusal.Code.ToString() : problem.GetType().FullName;
 
     /// <summary>Whether an exception is an answer that correct programs expect, such as that a znode exists already.</summary>
-    private static bool IsExpected(Exception problem) => problem is OperationCanceledException or ZooException
+    private static bool IsExpected(Exception problem) => problem is OperationCanceledException or QuorateException
     {
         Code: ErrorCode.NoNode or ErrorCode.NodeExists or ErrorCode.BadVersion or ErrorCode.NotEmpty or ErrorCode.NoWatcher,
     };
@@ -74,7 +74,7 @@ public static class ClientTelemetry
 
         public void Fail(Exception problem)
         {
-            _status = (problem as ZooException)?.Code.ToString();
+            _status = (problem as QuorateException)?.Code.ToString();
             activity?.SetTag("db.response.status_code", _status);
             if (IsExpected(problem))
                 return;

@@ -19,7 +19,7 @@ internal sealed class SessionWitness
     private static readonly TimeSpan ClosingTimeout = TimeSpan.FromSeconds(5);
 
     private readonly string _folder;
-    private readonly ZooClientOptions _options;
+    private readonly QuorateOptions _options;
     private readonly IReadOnlyList<ServerAddress> _servers;
     private readonly (string Scheme, byte[] Credential)[] _identities;
     private readonly Action<string> _log;
@@ -29,18 +29,18 @@ internal sealed class SessionWitness
     private HashSet<(string Path, Linux.FileStatus Status)> _seen = [];
 
     /// <summary>Creates a witness, and its folder if that does not exist.</summary>
-    /// <param name="folder">The <see cref="ZooClientOptions.SessionFolder"/> of the clients.</param>
+    /// <param name="folder">The <see cref="QuorateOptions.SessionFolder"/> of the clients.</param>
     /// <param name="options">
-    /// TLS, and in <see cref="ZooClientOptions.ConnectTimeout"/> how long to try to close a session. The files of other users may lead only
+    /// TLS, and in <see cref="QuorateOptions.ConnectTimeout"/> how long to try to close a session. The files of other users may lead only
     /// to the servers of the connection string; those of this user may lead to any.
     /// </param>
-    /// <param name="identities">Arguments for <see cref="ZooClient.AddAuthAsync"/>, for servers that demand an identity.</param>
+    /// <param name="identities">Arguments for <see cref="QuorateSession.AddAuthAsync"/>, for servers that demand an identity.</param>
     /// <param name="log">Gets a line for each file that is ignored and each process that has ended, on any thread.</param>
     /// <exception cref="IOException">The folder cannot be created, or /proc does not show this process.</exception>
     /// <exception cref="UnauthorizedAccessException">This user may not create or list the folder.</exception>
     /// <exception cref="ArgumentException">An option is invalid.</exception>
     public SessionWitness(
-        string folder, ZooClientOptions options, IEnumerable<(string Scheme, byte[] Credential)> identities, Action<string> log)
+        string folder, QuorateOptions options, IEnumerable<(string Scheme, byte[] Credential)> identities, Action<string> log)
     {
         ArgumentNullException.ThrowIfNull(options);
         _folder = Path.GetFullPath(folder);

@@ -72,7 +72,7 @@ internal sealed class WatchedSession : IDisposable
 
     /// <summary>Closes the session of a dead owner after its lock delay, and deletes the file. Returns the result in words.</summary>
     public async Task<string> CloseAsync(
-        ZooClientOptions options, IEnumerable<(string Scheme, byte[] Credential)> identities, CancellationToken cancellationToken)
+        QuorateOptions options, IEnumerable<(string Scheme, byte[] Credential)> identities, CancellationToken cancellationToken)
     {
         await Task.Delay(File.LockDelay, cancellationToken).ConfigureAwait(false);
         // Only a look after the death shows that the owner has not deleted the file, to hand its session to another process.
@@ -81,7 +81,7 @@ internal sealed class WatchedSession : IDisposable
         try
         {
             options = options with { ConnectionString = string.Join(',', File.Servers) };
-            var closed = await ZooClient.CloseSessionAsync(options, File.Session, File.Password, identities, cancellationToken)
+            var closed = await QuorateSession.CloseSessionAsync(options, File.Session, File.Password, identities, cancellationToken)
                 .ConfigureAwait(false);
             SessionFile.Delete(_path);
             return closed ? "was closed." : "had already ended.";
@@ -91,7 +91,7 @@ internal sealed class WatchedSession : IDisposable
             SessionFile.Delete(_path);   // each further attempt would renew the session
             return "is left to expire: the servers reject the witness's credentials. Give it a credential they accept.";
         }
-        catch (ZooException e)
+        catch (QuorateException e)
         {
             return $"could not be closed. {e.Message}";
         }

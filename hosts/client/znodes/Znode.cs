@@ -41,7 +41,7 @@ public readonly record struct AclRule(Permissions Permissions, string Scheme, st
 /// <summary>Represents an identity associated with a session.</summary>
 /// <param name="Scheme">The authentication scheme.</param>
 /// <param name="Id">The ID. For the digest scheme, this is just the user name.</param>
-public readonly record struct ZooIdentity(string Scheme, string Id);
+public readonly record struct QuorateIdentity(string Scheme, string Id);
 
 /// <summary>Represents a change to a watched znode.</summary>
 /// <param name="Kind">The kind of change.</param>

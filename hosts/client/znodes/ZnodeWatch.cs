@@ -10,16 +10,16 @@ namespace Quorate;
 /// <remarks>
 /// Consume the watch with <c>await foreach</c>, one consumer at a time. The enumeration completes when the watch is disposed. It throws
 /// <see cref="SessionExpiredException"/> if the session expires or is closed, and <see cref="TooManyRequestsException"/> if more than
-/// <see cref="ZooClientOptions.MaxQueuedEvents"/> events are queued; reread the znodes if that happens. No further events are reported
-/// after <see cref="ZooClient.RemoveWatchesAsync"/>.
+/// <see cref="QuorateOptions.MaxQueuedEvents"/> events are queued; reread the znodes if that happens. No further events are reported
+/// after <see cref="QuorateSession.RemoveWatchesAsync"/>.
 /// </remarks>
 public sealed class ZnodeWatch : IAsyncEnumerable<ZnodeEvent>, IAsyncDisposable
 {
-    private readonly ZooClient _client;
+    private readonly QuorateSession _client;
     private readonly Channel<ZnodeEvent> _events = Channel.CreateUnbounded<ZnodeEvent>();
     private readonly int _eventsMax;
 
-    internal ZnodeWatch(ZooClient client, string path, string absolute, bool isRecursive, int eventsMax) =>
+    internal ZnodeWatch(QuorateSession client, string path, string absolute, bool isRecursive, int eventsMax) =>
         (_client, Path, Absolute, IsRecursive, _eventsMax) = (client, path, absolute, isRecursive, eventsMax);
 
     /// <summary>Gets the path of the znode.</summary>
@@ -64,7 +64,7 @@ public sealed class ZnodeWatch : IAsyncEnumerable<ZnodeEvent>, IAsyncDisposable
     {
         if (_events.Reader.Count >= _eventsMax)
             _events.Writer.TryComplete(new TooManyRequestsException(
-                OpCode.AddWatch, Path, $"the watch's consumer is {_eventsMax} events behind (ZooClientOptions.MaxQueuedEvents)"));
+                OpCode.AddWatch, Path, $"the watch's consumer is {_eventsMax} events behind (QuorateOptions.MaxQueuedEvents)"));
         else
             _events.Writer.TryWrite(what);
     }

@@ -27,7 +27,7 @@ internal static partial class ConnectionLog
         }
     }
 
-    private static void LogState(ILogger logger, SessionState state, ZooClient? client)
+    private static void LogState(ILogger logger, SessionState state, QuorateSession? client)
     {
         var session = client?.Session ?? SessionId.None;
         switch (state)

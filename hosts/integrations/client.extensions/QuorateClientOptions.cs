@@ -20,16 +20,16 @@ public sealed class QuorateClientOptions
     /// <summary>Gets or sets the timeout for each attempt to open a session.</summary>
     public TimeSpan ConnectTimeout { get; set; } = TimeSpan.FromSeconds(30);
 
-    /// <inheritdoc cref="ZooClientOptions.RequestTimeout"/>
+    /// <inheritdoc cref="QuorateOptions.RequestTimeout"/>
     public TimeSpan RequestTimeout { get; set; } = TimeSpan.FromSeconds(30);
 
     /// <summary>Gets or sets a value indicating whether to create the chroot if it does not exist.</summary>
     public bool CreateChroot { get; set; }
 
-    /// <inheritdoc cref="ZooClientOptions.SessionFolder"/>
+    /// <inheritdoc cref="QuorateOptions.SessionFolder"/>
     public string? SessionFolder { get; set; }
 
-    /// <inheritdoc cref="ZooClientOptions.LockDelay"/>
+    /// <inheritdoc cref="QuorateOptions.LockDelay"/>
     public TimeSpan LockDelay { get; set; }
 
     /// <summary>Gets or sets the znode under which services are registered.</summary>
@@ -126,7 +126,7 @@ public sealed class QuorateClientOptions
     /// <param name="callbackFailed">Receives the exceptions of callbacks.</param>
     internal QuorateConnection Connect(ClientTransport? transport, Action<Exception>? callbackFailed = null)
     {
-        var options = new ZooClientOptions
+        var options = new QuorateOptions
         {
             ConnectionString = ConnectionString,
             SessionTimeout = SessionTimeout,

@@ -58,7 +58,7 @@ internal sealed class MembershipTable(QuorateConnection connection, string root,
             await client.SyncAsync(cancel);
             if (await client.ExistsAsync(TablePath(clusterId), cancel) is not null)
                 foreach (var row in await RowPaths(client, TablePath(clusterId), cancel))
-                    await DeleteRow(client, row, ZooClient.AnyVersion, cancel);
+                    await DeleteRow(client, row, QuorateSession.AnyVersion, cancel);
         },
         cancellationToken);
 
@@ -80,7 +80,7 @@ internal sealed class MembershipTable(QuorateConnection connection, string root,
     public Task DeleteMembershipTableEntries(string clusterId) => DeleteMembershipTableEntriesAsync(clusterId, default);
 
     /// <summary>Reads the rows of a single version of the table: the version is the same before and after the reads.</summary>
-    private async Task<MembershipTableData> Read(ZooClient client, SiloAddress? only, CancellationToken cancel)
+    private async Task<MembershipTableData> Read(QuorateSession client, SiloAddress? only, CancellationToken cancel)
     {
         // The server of this client may lack a change that another silo has already announced.
         await client.SyncAsync(cancel);
@@ -94,7 +94,7 @@ internal sealed class MembershipTable(QuorateConnection connection, string root,
         }
     }
 
-    private static async Task<Row?> TryReadRow(ZooClient client, string path, CancellationToken cancel)
+    private static async Task<Row?> TryReadRow(QuorateSession client, string path, CancellationToken cancel)
     {
         try
         {
@@ -108,14 +108,14 @@ internal sealed class MembershipTable(QuorateConnection connection, string root,
         }
     }
 
-    private ZooTransaction Change(ZooClient client, TableVersion next) =>
+    private QuorateTransaction Change(QuorateSession client, TableVersion next) =>
         client.Transaction().SetData(Table, JsonSerializer.SerializeToUtf8Bytes(next.Version), VersionOf(next.VersionEtag));
 
-    private static Task<bool> DeleteRow(ZooClient client, string path, int version, CancellationToken cancel) =>
+    private static Task<bool> DeleteRow(QuorateSession client, string path, int version, CancellationToken cancel) =>
         TryCommit(client.Transaction().Delete(HeartbeatPath(path)).Delete(path, version), cancel);
 
     /// <summary>Commits a transaction. Returns false if another silo has changed its znodes first.</summary>
-    private static async Task<bool> TryCommit(ZooTransaction transaction, CancellationToken cancel)
+    private static async Task<bool> TryCommit(QuorateTransaction transaction, CancellationToken cancel)
     {
         try
         {
@@ -128,7 +128,7 @@ internal sealed class MembershipTable(QuorateConnection connection, string root,
         }
     }
 
-    private Task<bool> RunIdempotent(Func<ZooClient, CancellationToken, Task> operation, CancellationToken cancellationToken) => Run(
+    private Task<bool> RunIdempotent(Func<QuorateSession, CancellationToken, Task> operation, CancellationToken cancellationToken) => Run(
         async (client, cancel) =>
         {
             await operation(client, cancel);
@@ -141,7 +141,7 @@ internal sealed class MembershipTable(QuorateConnection connection, string root,
     /// report a conflict with itself. Orleans then reads the table again.
     /// </summary>
     private async Task<T> Run<T>(
-        Func<ZooClient, CancellationToken, Task<T>> operation, CancellationToken cancellationToken, bool isIdempotent = false)
+        Func<QuorateSession, CancellationToken, Task<T>> operation, CancellationToken cancellationToken, bool isIdempotent = false)
     {
         using var late = new CancellationTokenSource(OperationTimeout, connection.Time);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
@@ -152,7 +152,7 @@ internal sealed class MembershipTable(QuorateConnection connection, string root,
                 {
                     return await operation(await connection.GetSessionAsync(ended.Token), ended.Token);
                 }
-                catch (ZooException error) when (
+                catch (QuorateException error) when (
                     error.IsTransient || error is SessionExpiredException || (isIdempotent && error is UnknownOutcomeException))
                 {
                     await Task.Delay(RetryPause, connection.Time, ended.Token);
@@ -167,7 +167,7 @@ internal sealed class MembershipTable(QuorateConnection connection, string root,
         }
     }
 
-    private static async Task<IEnumerable<string>> RowPaths(ZooClient client, string table, CancellationToken cancel) =>
+    private static async Task<IEnumerable<string>> RowPaths(QuorateSession client, string table, CancellationToken cancel) =>
         (await client.GetChildrenAsync(table, cancel)).Names.Select(name => $"{table}/{name}");
 
     private string TablePath(string clusterId) => $"{root.TrimEnd('/')}/{Uri.EscapeDataString(clusterId)}";

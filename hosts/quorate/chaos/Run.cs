@@ -67,7 +67,7 @@ internal sealed class Run(ChaosOptions options, Testbed testbed) : IRelayOwner
             throw new StartRefusedException(
                 $"The program's ACLs hide its ephemerals. Use digest authentication, or allow reads. {e.Message}", e);
         }
-        catch (ZooException e)
+        catch (QuorateException e)
         {
             Log.IsClosed = false;
             Log.Disturb($"the server failed: {e.Message.TrimEnd('.')}");

@@ -2,7 +2,7 @@ namespace Quorate.Cli.Chaos;
 
 /// <summary>The subtree of one run, and a session that looks at it without passing a relay.</summary>
 /// <remarks>It logs in as the program does, so that it can read and remove znodes that the program has protected.</remarks>
-internal sealed class Subtree(ZooClient client, string root) : IAsyncDisposable
+internal sealed class Subtree(QuorateSession client, string root) : IAsyncDisposable
 {
     private const int RequestsAtOnce = 64;
 
@@ -18,8 +18,8 @@ internal sealed class Subtree(ZooClient client, string root) : IAsyncDisposable
     /// <param name="cancel">Cancels the wait for the server.</param>
     public static async Task<Subtree> Create(IPEndPoint server, string root, IEnumerable<string> chroots, CancellationToken cancel)
     {
-        var options = new ZooClientOptions { ConnectionString = $"{server}", SessionTimeout = TimeSpan.FromSeconds(30) };
-        var subtree = new Subtree(await ZooClient.ConnectAsync(options, cancel).AsTask(), root);
+        var options = new QuorateOptions { ConnectionString = $"{server}", SessionTimeout = TimeSpan.FromSeconds(30) };
+        var subtree = new Subtree(await QuorateSession.ConnectAsync(options, cancel).AsTask(), root);
         try
         {
             foreach (var path in chroots.Concat(["/zookeeper/config", "/zookeeper/quota"]))
@@ -85,7 +85,7 @@ internal sealed class Subtree(ZooClient client, string root) : IAsyncDisposable
             await UseCredentials();
             await Remove(root);
         }
-        catch (ZooException)
+        catch (QuorateException)
         {
         }
         await client.DisposeAsync().AsTask();

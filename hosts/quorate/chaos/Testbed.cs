@@ -13,7 +13,7 @@ internal sealed class Testbed : IAsyncDisposable
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("quorate-chaos-");
     private readonly string _root = $"/quorate-chaos-{RandomNumberGenerator.GetHexString(12, lowercase: true)}";
     private IHost? _host;
-    private ZooClient? _client;
+    private QuorateSession? _client;
     private int _runs;
     private int _lastPort = RandomNumberGenerator.GetInt32(Ports);
 
@@ -26,10 +26,10 @@ internal sealed class Testbed : IAsyncDisposable
         try
         {
             Server = upstream is null ? await StartServer(cancel) : await Find(upstream, cancel);
-            _client = await ZooClient.ConnectAsync($"{Server}", cancel).AsTask();
+            _client = await QuorateSession.ConnectAsync($"{Server}", cancel).AsTask();
             await _client.CreateAsync(_root, cancellationToken: CancellationToken.None).AsTask();
         }
-        catch (Exception e) when (upstream is not null && e is ZooException or SocketException)
+        catch (Exception e) when (upstream is not null && e is QuorateException or SocketException)
         {
             throw new StartRefusedException($"--upstream {upstream.Host}:{upstream.Port} cannot be used: {e.Message}", e);
         }
@@ -99,7 +99,7 @@ internal sealed class Testbed : IAsyncDisposable
         return new(addresses.MinBy(static address => address.AddressFamily != AddressFamily.InterNetwork)!, upstream.Port);
     }
 
-    private async Task RemoveRoot(ZooClient client)
+    private async Task RemoveRoot(QuorateSession client)
     {
         try
         {
@@ -109,7 +109,7 @@ internal sealed class Testbed : IAsyncDisposable
         {
             // The server has refused to create it.
         }
-        catch (ZooException e)
+        catch (QuorateException e)
         {
             await Console.Error.WriteLineAsync($"quorate: {_root} was left behind on the upstream server. Delete it manually. {e.Message}");
         }

@@ -33,7 +33,7 @@ internal static class Acl
 
     /// <summary>Replaces the list, and returns it as the server has stored it.</summary>
     private static async Task<IReadOnlyList<AclRule>> Replace(
-        ZooClient client, string path, AclRule[] rules, DataOutput output, CancellationToken cancel)
+        QuorateSession client, string path, AclRule[] rules, DataOutput output, CancellationToken cancel)
     {
         await client.SetAclAsync(path, rules, cancellationToken: cancel);
         output.Changes = $"replaced the ACL of {path}";

@@ -8,7 +8,7 @@ internal static class Ancestors
 
     /// <summary>Commits the missing ancestors of a path and the operations that follow them. Returns the last result.</summary>
     public static async Task<TransactionResult> CommitWith(
-        ZooClient client, string path, Action<ZooTransaction> addOperations, CancellationToken cancel)
+        QuorateSession client, string path, Action<QuorateTransaction> addOperations, CancellationToken cancel)
     {
         for (var attempt = 1; ; attempt++)
         {
@@ -31,7 +31,7 @@ internal static class Ancestors
     }
 
     /// <summary>Returns the ancestors that do not exist, from the top.</summary>
-    private static async Task<Stack<string>> Missing(ZooClient client, string path, CancellationToken cancel)
+    private static async Task<Stack<string>> Missing(QuorateSession client, string path, CancellationToken cancel)
     {
         var missing = new Stack<string>();
         for (var end = path.LastIndexOf('/'); end > 0; end = path.LastIndexOf('/', end - 1))
@@ -43,7 +43,7 @@ internal static class Ancestors
         return missing;
     }
 
-    private static async Task<bool> Exists(ZooClient client, string path, CancellationToken cancel)
+    private static async Task<bool> Exists(QuorateSession client, string path, CancellationToken cancel)
     {
         try
         {

@@ -42,7 +42,7 @@ internal static class Create
             });
     }
 
-    private static async Task<CreatedZnode> Send(ZooClient client, Request request, bool createsParents, CancellationToken cancel)
+    private static async Task<CreatedZnode> Send(QuorateSession client, Request request, bool createsParents, CancellationToken cancel)
     {
         var (path, data, kind, acl, timeToLive) = request;
         try
@@ -72,7 +72,7 @@ internal static class Create
         };
 
     /// <summary>Keeps the session, and with it the znode, until the command is interrupted or another client deletes the znode.</summary>
-    private static async Task UntilInterrupted(ZooClient client, string path, CancellationToken cancel)
+    private static async Task UntilInterrupted(QuorateSession client, string path, CancellationToken cancel)
     {
         await using var watch = await client.WatchAsync(path, cancellationToken: cancel);
         while (await client.ExistsAsync(path, cancel) is not null)

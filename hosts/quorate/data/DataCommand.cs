@@ -28,7 +28,7 @@ internal static class DataCommand
     /// <param name="symbols">The arguments and options, besides those of the session.</param>
     /// <param name="run">The work.</param>
     public static Command Create(
-        string name, string description, Symbol[] symbols, Func<ZooClient, ParseResult, DataOutput, CancellationToken, Task> run)
+        string name, string description, Symbol[] symbols, Func<QuorateSession, ParseResult, DataOutput, CancellationToken, Task> run)
     {
         var command = new Command(name, description + ExitCodes);
         symbols.OfType<Argument>().ToList().ForEach(command.Add);
@@ -57,7 +57,7 @@ internal static class DataCommand
             {
                 return output.Changes is null ? code : CommandLines.Fail($"The command was interrupted after it {output.Changes}.", code);
             }
-            catch (Exception e) when (e is ZooException or ArgumentException or StartRefusedException)
+            catch (Exception e) when (e is QuorateException or ArgumentException or StartRefusedException)
             {
                 return Fail(e, hasSession, output.Changes);
             }

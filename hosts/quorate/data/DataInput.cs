@@ -25,7 +25,7 @@ internal sealed class DataInput
     /// A server does not tell its jute.maxbuffer. It closes the connection of a longer request, and the outcome of a write would then be
     /// unknown. So a read of the same length goes first.
     /// </remarks>
-    public static async Task CheckLength(ZooClient client, string path, byte[] data, CancellationToken cancel)
+    public static async Task CheckLength(QuorateSession client, string path, byte[] data, CancellationToken cancel)
     {
         var length = Encoding.UTF8.GetByteCount(path) + data.Length + SetDataExtraBytes;
         if (length <= UsualRequestBytes)
@@ -40,7 +40,7 @@ internal sealed class DataInput
                 $"Nothing was written to {path}: the server closed the connection, which happens when a request exceeds jute.maxbuffer. "
                 + $"The data is {data.Length} bytes long. Reduce its size, or raise jute.maxbuffer on all servers.");
         }
-        catch (ZooException)
+        catch (QuorateException)
         {
             // The write meets the same refusal, and its message has the right path.
         }

@@ -13,7 +13,7 @@ internal static class Delete
             async (client, parsed, output, cancel) =>
             {
                 var name = parsed.GetValue(path)!;
-                var expected = parsed.GetValue(version) ?? ZooClient.AnyVersion;
+                var expected = parsed.GetValue(version) ?? QuorateSession.AnyVersion;
                 var count = 1;
                 if (parsed.GetValue(recursive))
                     count = await new SubtreeDeletion(client, name, expected, output, cancel).Run();

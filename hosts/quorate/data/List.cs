@@ -16,7 +16,7 @@ internal static class List
                 new Listing(client, output, parsed.GetValue(tree), parsed.GetValue(stat), cancel).Show(parsed.GetValue(path)!));
     }
 
-    private sealed class Listing(ZooClient client, DataOutput output, bool isTree, bool withStat, CancellationToken cancel)
+    private sealed class Listing(QuorateSession client, DataOutput output, bool isTree, bool withStat, CancellationToken cancel)
     {
         public async Task Show(string path)
         {

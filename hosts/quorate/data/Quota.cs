@@ -48,7 +48,7 @@ internal static class Quota
     }
 
     private static async Task SetLimits(
-        ZooClient client, string path, string folder, (string Key, long? Value)[] wanted, CancellationToken cancel)
+        QuorateSession client, string path, string folder, (string Key, long? Value)[] wanted, CancellationToken cancel)
     {
         if (await client.ExistsAsync(path, cancel) is null)
             throw new NoNodeException(OpCode.Exists, path);
@@ -65,7 +65,7 @@ internal static class Quota
             await client.SetDataAsync(folder + LimitsName, text, cancellationToken: cancel);
     }
 
-    private static async Task Show(ZooClient client, string folder, DataOutput output, CancellationToken cancel)
+    private static async Task Show(QuorateSession client, string folder, DataOutput output, CancellationToken cancel)
     {
         if (await client.ExistsAsync(folder + LimitsName, cancel) is null)
             throw new StartRefusedException($"{folder[Folder.Length..]} has no quota.");

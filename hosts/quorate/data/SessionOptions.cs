@@ -42,7 +42,7 @@ internal sealed class SessionOptions
         "The client's private key, if it is in a separate file.");
 
     /// <summary>The session of quorate shell, in which its commands run; null outside of it.</summary>
-    public static ZooClient? Shared { get; set; }
+    public static QuorateSession? Shared { get; set; }
 
     public SessionOptions(Command command)
     {
@@ -72,7 +72,7 @@ internal sealed class SessionOptions
 
     /// <summary>Returns the options of a client.</summary>
     /// <exception cref="ArgumentException">A file for TLS cannot be used.</exception>
-    public ZooClientOptions OptionsOf(ParseResult parsed) => new()
+    public QuorateOptions OptionsOf(ParseResult parsed) => new()
     {
         ConnectionString = parsed.GetValue(_folder) is null ? parsed.GetValue(_server)! : LocalServer,   // not the variable's chroot
         ConnectTimeout = TimeSpan.FromSeconds(parsed.GetValue(_wait)),
@@ -85,12 +85,12 @@ internal sealed class SessionOptions
     };
 
     /// <summary>Opens a session with the default timeout.</summary>
-    public ValueTask<ZooClient> ConnectAsync(ParseResult parsed, CancellationToken cancel) =>
+    public ValueTask<QuorateSession> ConnectAsync(ParseResult parsed, CancellationToken cancel) =>
         ConnectAsync(parsed, OptionsOf(parsed).SessionTimeout, cancel);
 
-    public async ValueTask<ZooClient> ConnectAsync(ParseResult parsed, TimeSpan timeout, CancellationToken cancel)
+    public async ValueTask<QuorateSession> ConnectAsync(ParseResult parsed, TimeSpan timeout, CancellationToken cancel)
     {
-        var client = await ZooClient.ConnectAsync(OptionsOf(parsed) with { SessionTimeout = timeout }, cancel);
+        var client = await QuorateSession.ConnectAsync(OptionsOf(parsed) with { SessionTimeout = timeout }, cancel);
         try
         {
             await Authenticate(client, parsed, cancel);
@@ -104,7 +104,7 @@ internal sealed class SessionOptions
     }
 
     /// <summary>Gives a session the identities.</summary>
-    public async ValueTask Authenticate(ZooClient client, ParseResult parsed, CancellationToken cancel)
+    public async ValueTask Authenticate(QuorateSession client, ParseResult parsed, CancellationToken cancel)
     {
         foreach (var (scheme, credential) in IdentitiesOf(parsed))
             await client.AddAuthAsync(scheme, credential, cancel);

@@ -16,7 +16,7 @@ internal static class Set
                 var bytes = await data.ReadAsync(parsed, cancel)
                     ?? throw new StartRefusedException("No data given. Specify DATA, --file FILE, or - for standard input.");
                 await DataInput.CheckLength(client, name, bytes, cancel);
-                var stat = await client.SetDataAsync(name, bytes, parsed.GetValue(version) ?? ZooClient.AnyVersion, cancel);
+                var stat = await client.SetDataAsync(name, bytes, parsed.GetValue(version) ?? QuorateSession.AnyVersion, cancel);
                 output.Changes = $"set the data of {name}";
                 output.Result($"{name} is now at version {stat.Version}.", name, stat);
             });

@@ -6,7 +6,7 @@ namespace Quorate.Cli.Data;
 /// any of them. After that, only another client or a failure can stop the deletion halfway. A huge subtree is read, checked
 /// and deleted in portions, because neither a reply nor the memory beside a full server could hold all its names.
 /// </remarks>
-internal sealed class SubtreeDeletion(ZooClient client, string root, int version, DataOutput output, CancellationToken cancel)
+internal sealed class SubtreeDeletion(QuorateSession client, string root, int version, DataOutput output, CancellationToken cancel)
 {
     private const int DeletesPerTransaction = 500;
     private const int PathBytesPerTransaction = 256 << 10;
@@ -142,7 +142,7 @@ internal sealed class SubtreeDeletion(ZooClient client, string root, int version
     private async Task Commit(List<string> batch)
     {
         var transaction = client.Transaction();
-        if (version != ZooClient.AnyVersion)
+        if (version != QuorateSession.AnyVersion)
             transaction.Check(root, version);
         foreach (var path in batch)
             transaction.Delete(path, VersionOf(path));
@@ -153,7 +153,7 @@ internal sealed class SubtreeDeletion(ZooClient client, string root, int version
         {
             await transaction.CommitAsync(cancel);
         }
-        catch (ZooException e) when (e is not UnknownOutcomeException)
+        catch (QuorateException e) when (e is not UnknownOutcomeException)
         {
             output.Changes = before;
             throw;
@@ -162,7 +162,7 @@ internal sealed class SubtreeDeletion(ZooClient client, string root, int version
         output.Changes = $"deleted {ReportRows.Count(_deleted, "znode")} in {root}";
     }
 
-    private int VersionOf(string path) => path == root ? version : ZooClient.AnyVersion;
+    private int VersionOf(string path) => path == root ? version : QuorateSession.AnyVersion;
 
     /// <summary>The paths to delete next, each after its descendants.</summary>
     private sealed class Portion

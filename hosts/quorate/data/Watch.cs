@@ -22,7 +22,7 @@ internal static class Watch
             });
     }
 
-    private static async Task<byte[]?> Read(ZooClient client, ZnodeEvent change, CancellationToken cancel)
+    private static async Task<byte[]?> Read(QuorateSession client, ZnodeEvent change, CancellationToken cancel)
     {
         if (change.Kind is not (WatchEvent.NodeCreated or WatchEvent.NodeDataChanged))
             return null;

@@ -87,12 +87,12 @@ internal sealed class DnsCommand
         {
             return 0;
         }
-        catch (Exception e) when ((e as SocketException ?? e.InnerException) is SocketException cause && e is not ZooException)
+        catch (Exception e) when ((e as SocketException ?? e.InnerException) is SocketException cause && e is not QuorateException)
         {
             return CommandLines.Fail(
                 $"Cannot listen on {parsed.GetValue(opening)}: {cause.Message}. Choose another address with {opening.Name}.", Refused);
         }
-        catch (Exception e) when (e is ZooException or ArgumentException or StartRefusedException)
+        catch (Exception e) when (e is QuorateException or ArgumentException or StartRefusedException)
         {
             return CommandLines.Fail(e.Reason(), Refused);
         }

@@ -34,7 +34,7 @@ internal sealed class ServiceDirectory(ServiceRegistry registry, Dictionary<stri
     public NameIndex Elections { get; } = new([.. elections.Keys]);
 
     /// <summary>Follows every service, so that it is known when its first query comes during an outage.</summary>
-    /// <exception cref="ZooException">A server has refused to list the services.</exception>
+    /// <exception cref="QuorateException">A server has refused to list the services.</exception>
     public async Task Follow(CancellationToken stop)
     {
         List<ServiceView> views = [];
@@ -94,7 +94,7 @@ internal sealed class ServiceDirectory(ServiceRegistry registry, Dictionary<stri
         {
             return Interlocked.Increment(ref _waiting) > WaitingMax ? null : await ask(timeout.Token);
         }
-        catch (Exception e) when (e is ZooException or OperationCanceledException or ObjectDisposedException)
+        catch (Exception e) when (e is QuorateException or OperationCanceledException or ObjectDisposedException)
         {
             return null;
         }

@@ -52,7 +52,8 @@ internal sealed class Job : IAsyncDisposable
     }
 
     /// <summary>Names the session that the guard closes if this process is killed.</summary>
-    public void Guard(ZooClient client) => _link.Send("session", client.Session.Value, Convert.ToHexString(client.SessionPassword.Span));
+    public void Guard(QuorateSession client) =>
+        _link.Send("session", client.Session.Value, Convert.ToHexString(client.SessionPassword.Span));
 
     /// <inheritdoc cref="Supervisor.Checked"/>
     public void Checked(bool isHealthy) => _link.Send("checked", isHealthy);
@@ -70,7 +71,7 @@ internal sealed class Job : IAsyncDisposable
     /// <param name="held">The lease under which it runs, if any.</param>
     /// <returns>Its exit code, and <see cref="Supervisor.WasStopped"/>.</returns>
     public async Task<(int Code, bool WasStopped)> Run(
-        string[] command, JobTimes times, SignalRelay signals, (Lease Lease, ZooClient Client)? held = null)
+        string[] command, JobTimes times, SignalRelay signals, (Lease Lease, QuorateSession Client)? held = null)
     {
         ContinueGuard();
         await Task.WhenAny(_ready.Task, _guardEnded.Task).WaitAsync(signals.Interrupted);

@@ -20,7 +20,7 @@ internal static class JobCommands
         124 (no message): --timeout elapsed before the program's turn.
         """;
 
-    private delegate ValueTask<Lease?> Acquire(ZooClient client, string path, TimeSpan timeout, CancellationToken cancel);
+    private delegate ValueTask<Lease?> Acquire(QuorateSession client, string path, TimeSpan timeout, CancellationToken cancel);
 
     public static Command Lock() => Command(
         "lock", "Runs a program while holding a lock, in request order.",
@@ -99,7 +99,7 @@ internal static class JobCommands
                     JobOptions.Print($"lost {path}: the program was stopped and is waiting for its next turn.");
                     timeout = Timeout.InfiniteTimeSpan;
                 }
-                catch (ZooException e) when (e is ConnectionLossException or SessionExpiredException or UnknownOutcomeException)
+                catch (QuorateException e) when (e is ConnectionLossException or SessionExpiredException or UnknownOutcomeException)
                 {
                     if (Remaining(timeout, waited) == TimeSpan.Zero)
                         throw;
@@ -109,7 +109,7 @@ internal static class JobCommands
         }
 
         /// <summary>Acquires the lease; null after the timeout. During the first wait, tells a terminal who holds it.</summary>
-        private async Task<Lease?> WaitForTurn(ZooClient client, TimeSpan timeout, CancellationToken cancel)
+        private async Task<Lease?> WaitForTurn(QuorateSession client, TimeSpan timeout, CancellationToken cancel)
         {
             var acquiring = acquire(client, path, timeout, cancel).AsTask();
             if (!_reportsWait || timeout == TimeSpan.Zero)
@@ -128,7 +128,7 @@ internal static class JobCommands
         }
 
         /// <summary>Returns how the first contender describes itself; null if it is this one, or none is known.</summary>
-        private async Task<string?> ReadHolder(ZooClient client)
+        private async Task<string?> ReadHolder(QuorateSession client)
         {
             const string Unnamed = "another client";
             try
@@ -141,7 +141,7 @@ internal static class JobCommands
                 var name = first.Data[..Math.Min(first.Data.Length, HolderBytesMax)];
                 return name.IsEmpty ? Unnamed : Encoding.UTF8.GetString(name.Span);
             }
-            catch (ZooException e)
+            catch (QuorateException e)
             {
                 return e.Code == ErrorCode.NoAuth ? Unnamed : null;   // the wait itself reports any error that matters
             }

@@ -89,7 +89,7 @@ internal sealed class JobGuard : IDisposable
         command.SetAction(async (parsed, cancel) =>
         {
             var guard = new JobGuard(parsed.GetValue(socket), parsed.GetRequiredValue(job), (id, password) =>
-                ZooClient.CloseSessionAsync(options.OptionsOf(parsed), id, password, options.IdentitiesOf(parsed), cancel));
+                QuorateSession.CloseSessionAsync(options.OptionsOf(parsed), id, password, options.IdentitiesOf(parsed), cancel));
             guard.Run();
             guard.Dispose();   // not after a failure: the last resort has to act then
             await guard._closing;
@@ -231,7 +231,7 @@ internal sealed class JobGuard : IDisposable
             await _close(id, password);
             Post(["withdrawn"]);
         }
-        catch (Exception e) when (e is ZooException or ArgumentException or StartRefusedException)
+        catch (Exception e) when (e is QuorateException or ArgumentException or StartRefusedException)
         {
             JobOptions.Print(e.Message);
         }

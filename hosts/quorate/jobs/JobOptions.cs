@@ -37,7 +37,7 @@ internal sealed class JobOptions
             {
                 return InterruptSignal.Signalled + signals.Signal;
             }
-            catch (Exception e) when (e is ZooException or ArgumentException or StartRefusedException or Win32Exception)
+            catch (Exception e) when (e is QuorateException or ArgumentException or StartRefusedException or Win32Exception)
             {
                 return Fail(e.Reason());
             }

@@ -393,11 +393,11 @@ internal static class MembersCommand
             await client.ReconfigAsync(change, cancel);
             return true;
         }
-        catch (ZooException e) when (e.Code is ErrorCode.NewConfigNoQuorum or ErrorCode.ReconfigInProgress)
+        catch (QuorateException e) when (e.Code is ErrorCode.NewConfigNoQuorum or ErrorCode.ReconfigInProgress)
         {
             return false;
         }
-        catch (ZooException e) when (e.Code == ErrorCode.BadArguments)
+        catch (QuorateException e) when (e.Code == ErrorCode.BadArguments)
         {
             throw new ArgumentException($"The membership was not changed because {ExplainBadChange(change, voters)}", e);
         }

@@ -45,7 +45,7 @@ internal static class OperatorCommand
             {
                 return code;
             }
-            catch (Exception e) when (e is ZooException or ArgumentException or StartRefusedException)
+            catch (Exception e) when (e is QuorateException or ArgumentException or StartRefusedException)
             {
                 return CommandLines.Fail(e.Reason(), e is StartRefusedException ? Unanswered : Refused);
             }

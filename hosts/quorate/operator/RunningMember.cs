@@ -112,8 +112,8 @@ internal sealed class RunningMember(string folder, TimeSpan waitMax) : IDisposab
 
     /// <summary>Opens a session as the operator of the server, who may do everything.</summary>
     /// <exception cref="ConnectionLossException">The ensemble opened no session.</exception>
-    public ValueTask<ZooClient> OpenSession(CancellationToken cancel) => ZooClient.ConnectAsync(
-        new ZooClientOptions
+    public ValueTask<QuorateSession> OpenSession(CancellationToken cancel) => QuorateSession.ConnectAsync(
+        new QuorateOptions
         {
             ConnectionString = "localhost",   // the transport connects to the socket instead
             ConnectTimeout = ConnectTimeout,

@@ -28,7 +28,7 @@ internal static partial class ShellCommand
             {
                 return await Run(root, session, parsed);
             }
-            catch (Exception e) when (e is ZooException or ArgumentException or StartRefusedException)
+            catch (Exception e) when (e is QuorateException or ArgumentException or StartRefusedException)
             {
                 return CommandLines.Fail(e.Reason(), 2);
             }
@@ -95,13 +95,13 @@ internal static partial class ShellCommand
             ? root.Parse([words[0], .. ofShell, .. rest], CommandLines.Literal) : line);
     }
 
-    private static async Task AddAuth(ZooClient client, string scheme, string credential)
+    private static async Task AddAuth(QuorateSession client, string scheme, string credential)
     {
         try
         {
             await client.AddAuthAsync(scheme, Encoding.UTF8.GetBytes(credential));
         }
-        catch (ZooException e)
+        catch (QuorateException e)
         {
             await Console.Error.WriteLineAsync($"quorate: {e.Reason()}");
             if (e is AuthFailedException)

@@ -14,7 +14,7 @@ internal static class ZnodeCompletion
         {
             return Task.Run(() => Find(session, context)).GetAwaiter().GetResult();
         }
-        catch (Exception e) when (e is ZooException or ArgumentException or OperationCanceledException)
+        catch (Exception e) when (e is QuorateException or ArgumentException or OperationCanceledException)
         {
             return [];
         }

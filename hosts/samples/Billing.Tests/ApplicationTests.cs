@@ -67,7 +67,7 @@ public sealed class ApplicationTests : IDisposable
     [Fact]
     public async Task Settings_come_from_the_ensemble_of_the_test()
     {
-        await using var client = await ZooClient.ConnectAsync(_ensemble.ConnectionString, _timeout.Token);
+        await using var client = await QuorateSession.ConnectAsync(_ensemble.ConnectionString, _timeout.Token);
         await client.EnsureExistsAsync("/billing/settings", cancellationToken: _timeout.Token);
         await client.CreateAsync("/billing/settings/Currency", "EUR"u8.ToArray(), cancellationToken: _timeout.Token);
         await using var application = Application();

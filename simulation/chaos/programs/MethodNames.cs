@@ -65,7 +65,7 @@ internal static class MethodNames
     }
 
     private static bool IsTheirs(Type type) =>
-        type.Assembly != typeof(MethodNames).Assembly && type.Assembly != typeof(ZooClient).Assembly
+        type.Assembly != typeof(MethodNames).Assembly && type.Assembly != typeof(QuorateSession).Assembly
         && type.Assembly != typeof(Kernel.Server).Assembly && type.Assembly != typeof(Zxid).Assembly
         && type.Assembly != typeof(FencingScope).Assembly && type.Namespace is var space
         && !(space is "System" || space?.StartsWith("System.", StringComparison.Ordinal) == true);

@@ -1,6 +1,6 @@
 namespace Quorate.Simulation.Programs;
 
-/// <summary>Connects a <see cref="ZooClient"/> to the members of its simulated world. The host <c>member-2</c> is member 2.</summary>
+/// <summary>Connects a <see cref="QuorateSession"/> to the members of its simulated world. The host <c>member-2</c> is member 2.</summary>
 internal sealed class ProgramTransport(ProgramComputer computer, ProgramRun life) : ClientTransport
 {
     private const string Prefix = "member-";

@@ -12,7 +12,7 @@ async Task BeCandidate(string servers, string name)
 {
     void Say(string what) => Console.WriteLine($"{name} (PID {Environment.ProcessId}): {what}");
 
-    await using var connection = new QuorateConnection(new ZooClientOptions
+    await using var connection = new QuorateConnection(new QuorateOptions
     {
         ConnectionString = servers,
         SessionTimeout = TimeSpan.FromSeconds(4),
@@ -29,7 +29,7 @@ async Task BeCandidate(string servers, string name)
                     await Work(await election.AcquireLeadershipAsync(), Say);
                 }
             }
-            catch (ZooException problem)
+            catch (QuorateException problem)
             {
                 Say($"starts again: {problem.Message}");
                 await Task.Delay(200);
@@ -47,7 +47,7 @@ async Task Work(Leadership master, Action<string> say)
             say($"wrote {number} with token {master.FencingToken}");
             await Task.Delay(500);
         }
-        catch (ZooException problem) when (problem is TransactionFailedException or ConnectionLossException or UnknownOutcomeException)
+        catch (QuorateException problem) when (problem is TransactionFailedException or ConnectionLossException or UnknownOutcomeException)
         {
             say($"could not write: {problem.Message}");
             await Task.Delay(200);

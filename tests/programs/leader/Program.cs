@@ -9,7 +9,7 @@ await using var sql = new NpgsqlConnection(database);
 await sql.OpenAsync();
 
 await using var connection = new QuorateConnection(
-    new ZooClientOptions { ConnectionString = servers, SessionTimeout = TimeSpan.FromSeconds(4) });
+    new QuorateOptions { ConnectionString = servers, SessionTimeout = TimeSpan.FromSeconds(4) });
 var token = await Lead();
 using var scope = FencingScope.Begin(token);
 Console.WriteLine(token);
@@ -24,7 +24,7 @@ async Task<long> Lead()
             var client = await connection.GetSessionAsync();
             return (await client.Election("/billing").AcquireLeadershipAsync()).FencingToken;
         }
-        catch (ZooException error)
+        catch (QuorateException error)
         {
             Console.Error.WriteLine(error.Message);   // on a slow machine, the short session can expire
         }

@@ -28,7 +28,7 @@ internal sealed class ReadOnlyMembers(QuorateConnection main)
                     {
                         return [];
                     }
-                    catch (ZooException lost) when (lost is ConnectionLossException or SessionExpiredException)
+                    catch (QuorateException lost) when (lost is ConnectionLossException or SessionExpiredException)
                     {
                         break;   // again, with this session if it still exists
                     }
@@ -43,7 +43,7 @@ internal sealed class ReadOnlyMembers(QuorateConnection main)
         }
     }
 
-    private static async Task<Dictionary<string, byte[]>> List(ZooClient client, string path, bool hasData, CancellationToken cancel)
+    private static async Task<Dictionary<string, byte[]>> List(QuorateSession client, string path, bool hasData, CancellationToken cancel)
     {
         var names = (await client.GetChildrenAsync(path, cancel).ConfigureAwait(IsSimulated)).Names;
         if (!hasData)

@@ -42,7 +42,7 @@ internal sealed class ListFallback : IDisposable
     }
 
     /// <summary>Reports, once until the next list, that the last list stays in use.</summary>
-    public void Refused(ZooException refusal)
+    public void Refused(QuorateException refusal)
     {
         if (!Interlocked.Exchange(ref _isRefused, true))
             Report($"{refusal.Message} Callers keep the last list until it can be read again.");
@@ -69,7 +69,7 @@ internal sealed class ListFallback : IDisposable
             if (saved is null || list.Count > 0)
                 Offer(list);
         }
-        catch (Exception problem) when (problem is OperationCanceledException or ZooException or ObjectDisposedException)
+        catch (Exception problem) when (problem is OperationCanceledException or QuorateException or ObjectDisposedException)
         {
             // A majority has answered, or will refuse the list as well.
         }

@@ -59,7 +59,7 @@ public sealed partial class ServiceRegistry
     /// <see langword="true"/>, or immediately if the registry is already tracking the service.
     /// </summary>
     /// <exception cref="ArgumentException">The service name is not a valid znode name.</exception>
-    /// <exception cref="ZooException">A server rejected a request.</exception>
+    /// <exception cref="QuorateException">A server rejected a request.</exception>
     public async ValueTask<ServiceView> DiscoverAsync(string service, CancellationToken cancellationToken = default)
     {
         var view = GetView(service);
@@ -141,7 +141,7 @@ public sealed partial class ServiceRegistry
     private async Task FollowNames()
     {
         Activity.Current = null;   // the list outlives the operation that first asked for it
-        ZooClient? followed = null;
+        QuorateSession? followed = null;
         using var fallback = new ListFallback(
             this, _root, hasData: false, list => UseNames(list.Keys), () => followed is { State: SessionState.Connected });
         try
@@ -166,7 +166,7 @@ public sealed partial class ServiceRegistry
                     {
                         break;
                     }
-                    catch (ZooException refusal) when (_names is { Value: not null })
+                    catch (QuorateException refusal) when (_names is { Value: not null })
                     {
                         fallback.Refused(refusal);
                         await Task.Delay(TreeCache.RefusalPause, connection.Time).ConfigureAwait(IsSimulated);

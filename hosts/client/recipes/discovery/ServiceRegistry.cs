@@ -37,7 +37,7 @@ public sealed partial class ServiceRegistry(QuorateConnection connection, string
     /// The service name or ID is not a valid znode name, the weight is out of range, or an endpoint is unusable. An endpoint is unusable if
     /// it is relative, has an unspecified address (0.0.0.0), or has a loopback address (localhost) when the servers are remote.
     /// </exception>
-    /// <exception cref="ZooException">A server rejected a request.</exception>
+    /// <exception cref="QuorateException">A server rejected a request.</exception>
     /// <exception cref="NotSupportedException">The layout is <see cref="ServiceLayout.Dubbo"/>.</exception>
     public async ValueTask<ServiceRegistration> RegisterAsync(ServiceInstance instance, CancellationToken cancellationToken = default)
     {

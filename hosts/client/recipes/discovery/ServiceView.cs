@@ -73,7 +73,7 @@ public sealed class ServiceView : IAsyncDisposable
     /// Yields the current instances, followed by the updated list whenever the instances or suspects change. A slow consumer may skip
     /// intermediate lists but always receives the latest.
     /// </summary>
-    /// <exception cref="ZooException">A server rejected the initial read.</exception>
+    /// <exception cref="QuorateException">A server rejected the initial read.</exception>
     public async IAsyncEnumerable<IReadOnlyList<ServiceInstance>> ReadChangesAsync(
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {

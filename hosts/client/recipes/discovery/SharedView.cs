@@ -54,7 +54,7 @@ internal sealed class SharedView : TreeCache.IObserver, IDisposable
     /// <summary>Whether the view remembers instances that have vanished. Only these are affected by <see cref="Reused"/>.</summary>
     public bool HasUnlisted => _hasUnlisted;
 
-    private Instant Now => ZooClient.NowOf(_registry.Connection.Time);
+    private Instant Now => QuorateSession.NowOf(_registry.Connection.Time);
 
     public void Start()
     {
@@ -111,7 +111,7 @@ internal sealed class SharedView : TreeCache.IObserver, IDisposable
         Use(list, snapshot);
     }
 
-    bool TreeCache.IObserver.Tolerates(ZooException refusal)
+    bool TreeCache.IObserver.Tolerates(QuorateException refusal)
     {
         if (!Latest.Value.IsKnown)
             return false;

@@ -18,7 +18,7 @@ public sealed class GroupMembership : IAsyncDisposable
     /// <param name="data">The data to share with other members.</param>
     /// <param name="cancellationToken">A token to cancel the operation.</param>
     /// <exception cref="ArgumentException">The path is invalid, or the name is not a valid znode name.</exception>
-    /// <exception cref="ZooException">A server rejected a request.</exception>
+    /// <exception cref="QuorateException">A server rejected a request.</exception>
     public static async ValueTask<GroupMembership> JoinAsync(
         QuorateConnection connection, string path, string name, ReadOnlyMemory<byte> data = default,
         CancellationToken cancellationToken = default)

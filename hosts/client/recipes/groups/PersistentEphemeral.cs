@@ -15,7 +15,7 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
     private readonly TaskCompletionSource _created = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Task _loop;
     private Task _changed = Task.CompletedTask;
-    private ZooException? _refusal;
+    private QuorateException? _refusal;
     private volatile Revision _newest;
 
     /// <summary>Data for the znode. Revisions that follow each other before any is written share <paramref name="Written"/>.</summary>
@@ -101,7 +101,7 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
     }
 
     /// <summary>Keeps the znode registered in one session, until that has ended or this is disposed.</summary>
-    private async Task Keep(ZooClient client)
+    private async Task Keep(QuorateSession client)
     {
         var revision = _newest;
         var registration = new Registration(client.Session, revision.Data);
@@ -156,19 +156,19 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
     }
 
     /// <summary>Sends the requests of the registration, and passes the outcomes to it.</summary>
-    private async Task Ask(ZooClient client, Registration registration, WatchScope watches)
+    private async Task Ask(QuorateSession client, Registration registration, WatchScope watches)
     {
         try
         {
             var (stat, data) = await CallTime.WithoutTimeout(() => Perform(client, registration, watches)).ConfigureAwait(IsSimulated);
             registration.Answered(RequestOutcome.Answered, stat is null ? ErrorCode.NoNode : ErrorCode.Ok, stat.GetValueOrDefault(), data);
         }
-        catch (ZooException loss) when (loss.Code == ErrorCode.ConnectionLoss)
+        catch (QuorateException loss) when (loss.Code == ErrorCode.ConnectionLoss)
         {
             registration.Answered(
                 loss is UnknownOutcomeException ? RequestOutcome.Unknown : RequestOutcome.NotExecuted, loss.Code, default, default);
         }
-        catch (ZooException refusal) when (refusal is not (SessionExpiredException or AuthFailedException))
+        catch (QuorateException refusal) when (refusal is not (SessionExpiredException or AuthFailedException))
         {
             if (refusal.Code == ErrorCode.ThrottledOp)
                 await Task.Delay(OverloadPause, client.Time).ConfigureAwait(IsSimulated);
@@ -177,7 +177,7 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
         }
     }
 
-    private async Task<(Stat? Stat, byte[]? Data)> Perform(ZooClient client, Registration registration, WatchScope watches)
+    private async Task<(Stat? Stat, byte[]? Data)> Perform(QuorateSession client, Registration registration, WatchScope watches)
     {
         switch (registration.Request)
         {

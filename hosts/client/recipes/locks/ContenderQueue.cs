@@ -50,7 +50,7 @@ internal sealed class ContenderQueue(SessionSource sessions, string path, LeaseO
             }
         }
 
-        Task<ContenderHandle?> Join(ZooClient client)
+        Task<ContenderHandle?> Join(QuorateSession client)
         {
             var left = timeout - sessions.Time.GetElapsedTime(begun);
             var contender = new ContenderHandle(client, Path, kind.Mode, _options, left < TimeSpan.Zero ? TimeSpan.Zero : left);
@@ -64,6 +64,6 @@ internal sealed class ContenderQueue(SessionSource sessions, string path, LeaseO
     /// so the servers have as long to open a session as a contender gives them to answer.
     /// </summary>
     private TimeSpan SessionWait(TimeSpan? timeout) => timeout is { } waitMax && sessions.Connection is { } connection
-        ? ZooClientOptions.Counted(new(Math.Max(waitMax.Ticks, connection.Options.SessionTimeout.Ticks / 3)))
+        ? QuorateOptions.Counted(new(Math.Max(waitMax.Ticks, connection.Options.SessionTimeout.Ticks / 3)))
         : Timeout.InfiniteTimeSpan;
 }

@@ -10,8 +10,8 @@ public sealed partial class LeaderElection
     /// point during the call. A crashed leader is still reported until its session expires or is closed.
     /// </summary>
     /// <exception cref="ConnectionLossException">No majority responded within one third of the session timeout.</exception>
-    /// <exception cref="ZooException">
-    /// The <see cref="ZooClient"/> session has expired or been closed, or the service rejected a request.
+    /// <exception cref="QuorateException">
+    /// The <see cref="QuorateSession"/> session has expired or been closed, or the service rejected a request.
     /// </exception>
     public async ValueTask<ElectedLeader?> GetLeaderAsync(CancellationToken cancellationToken = default)
     {
@@ -33,8 +33,8 @@ public sealed partial class LeaderElection
     /// Yields the leader as soon as a majority confirms it, followed by each change. A slow consumer may skip intermediate leaders. The
     /// status becomes unconfirmed when the client detects connection loss, which can take two thirds of the session timeout.
     /// </summary>
-    /// <exception cref="ZooException">
-    /// The <see cref="ZooClient"/> session has expired or been closed, or the service rejected a request.
+    /// <exception cref="QuorateException">
+    /// The <see cref="QuorateSession"/> session has expired or been closed, or the service rejected a request.
     /// </exception>
     public async IAsyncEnumerable<LeaderStatus> WatchLeaderAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
@@ -53,7 +53,7 @@ public sealed partial class LeaderElection
             yield return new(leader, IsConfirmed: false);
         }
 
-        async Task<(ZooClient, ElectedLeader?, Task)> Confirm(ZooClient client, WatchScope watches)
+        async Task<(QuorateSession, ElectedLeader?, Task)> Confirm(QuorateSession client, WatchScope watches)
         {
             while (true)
                 try
@@ -61,19 +61,19 @@ public sealed partial class LeaderElection
                     var (leader, changed) = await WatchLeader(client, watches, cancellationToken).ConfigureAwait(IsSimulated);
                     return (client, leader, changed);
                 }
-                catch (ZooException passing) when (IsPassing(passing))
+                catch (QuorateException passing) when (IsPassing(passing))
                 {
                     await Task.Delay(RefusalPause, client.Time, cancellationToken).ConfigureAwait(IsSimulated);
                 }
         }
     }
 
-    private static bool IsPassing(ZooException problem) =>
+    private static bool IsPassing(QuorateException problem) =>
         problem.Code is ErrorCode.ConnectionLoss or ErrorCode.NotReadOnly or ErrorCode.ThrottledOp;
 
     /// <summary>Waits for a change of the queue, and reads the leader again. Returns null if the connection is lost first.</summary>
     private async Task<Watched<ElectedLeader?>?> NextWhileConnected(
-        ZooClient client, Task changed, WatchScope watches, CancellationToken cancellationToken)
+        QuorateSession client, Task changed, WatchScope watches, CancellationToken cancellationToken)
     {
         var lost = new TaskCompletionSource();
         void Lose(SessionState state)
@@ -92,7 +92,7 @@ public sealed partial class LeaderElection
             return await reading.ConfigureAwait(IsSimulated);
         }
         catch (Exception end) when (!cancellationToken.IsCancellationRequested && (
-            end is OperationCanceledException or SessionExpiredException || (end is ZooException problem && IsPassing(problem))))
+            end is OperationCanceledException or SessionExpiredException || (end is QuorateException problem && IsPassing(problem))))
         {
             return null;
         }
@@ -108,13 +108,13 @@ public sealed partial class LeaderElection
         }
     }
 
-    private async Task<Watched<ElectedLeader?>> WatchLeader(ZooClient client, WatchScope watches, CancellationToken cancellationToken)
+    private async Task<Watched<ElectedLeader?>> WatchLeader(QuorateSession client, WatchScope watches, CancellationToken cancellationToken)
     {
         var (_, changed) = await client.WatchChildrenOrCreation(Path, watches, cancellationToken).ConfigureAwait(IsSimulated);
         return new(await ReadLeader(client, cancellationToken).ConfigureAwait(IsSimulated), changed);
     }
 
-    private async ValueTask<ElectedLeader?> ReadLeader(ZooClient client, CancellationToken cancellationToken)
+    private async ValueTask<ElectedLeader?> ReadLeader(QuorateSession client, CancellationToken cancellationToken)
     {
         await client.SyncAsync(cancellationToken).ConfigureAwait(IsSimulated);
         while (true)

@@ -3,7 +3,7 @@ namespace Quorate;
 /// <summary>Represents a leader election in which candidates lead one at a time, in request order.</summary>
 /// <remarks>
 /// An election created by <see cref="QuorateConnection.Election"/> continues across sessions. One created by
-/// <see cref="ZooClient.Election"/> is bound to that client's session.
+/// <see cref="QuorateSession.Election"/> is bound to that client's session.
 /// </remarks>
 public sealed partial class LeaderElection : IAsyncDisposable
 {
@@ -25,8 +25,8 @@ public sealed partial class LeaderElection : IAsyncDisposable
     /// </summary>
     /// <exception cref="InvalidOperationException">Another call is already waiting.</exception>
     /// <exception cref="OperationCanceledException">The operation was cancelled, or the election was disposed.</exception>
-    /// <exception cref="ZooException">
-    /// The <see cref="ZooClient"/> session has expired or been closed, or the service rejected a request.
+    /// <exception cref="QuorateException">
+    /// The <see cref="QuorateSession"/> session has expired or been closed, or the service rejected a request.
     /// </exception>
     public async ValueTask<Leadership> AcquireLeadershipAsync(CancellationToken cancellationToken = default) =>
         (await Campaign(timeout: null, cancellationToken).ConfigureAwait(IsSimulated))!;
@@ -141,7 +141,7 @@ public sealed partial class LeaderElection : IAsyncDisposable
             await Task.Delay(Timeout.InfiniteTimeSpan, leadership.Handle.Client.Time, cancellation.Token).ConfigureAwait(IsSimulated);
         }
         catch (Exception end) when (
-            end is OperationCanceledException or ZooException && (cancellation.Token.IsCancellationRequested || !leadership.MayAct))
+            end is OperationCanceledException or QuorateException && (cancellation.Token.IsCancellationRequested || !leadership.MayAct))
         {
             // These are the usual ways in which work learns that its leadership is over.
         }

@@ -56,10 +56,10 @@ public abstract class Lease : IAsyncDisposable
     /// Creates a transaction that fails with no effect if the lease has ended by the time the service executes it. The transaction does not
     /// wait for a reply past <see cref="Deadline"/>.
     /// </summary>
-    public ZooTransaction Transaction() => Handle.Transaction();
+    public QuorateTransaction Transaction() => Handle.Transaction();
 
     /// <summary>
-    /// Releases the lease. Waits up to <see cref="ZooClientOptions.CloseTimeout"/> for the service to confirm, then retries in the
+    /// Releases the lease. Waits up to <see cref="QuorateOptions.CloseTimeout"/> for the service to confirm, then retries in the
     /// background. The next contender waits until the release succeeds or the session expires or is closed.
     /// </summary>
     public ValueTask DisposeAsync()

@@ -27,7 +27,7 @@ public sealed record LeaseOptions
     /// </summary>
     public IReadOnlyList<AclRule>? Acl { get; init; }
 
-    internal ContenderSettings Settings(ZooClient client, string path, LockMode mode, TimeSpan? timeout)
+    internal ContenderSettings Settings(QuorateSession client, string path, LockMode mode, TimeSpan? timeout)
     {
         var acl = new Arena(64);
         if (Acl is not null)

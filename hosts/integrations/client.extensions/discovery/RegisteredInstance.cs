@@ -91,7 +91,7 @@ internal sealed partial class RegisteredInstance(
         {
             await _registration!.UpdateAsync(own, _stopping.Token).ConfigureAwait(false);
         }
-        catch (ZooException refusal)
+        catch (QuorateException refusal)
         {
             NotRegistered(refusal.Message);
         }

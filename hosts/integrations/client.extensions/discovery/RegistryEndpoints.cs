@@ -92,7 +92,7 @@ internal sealed partial class RegistryEndpoints(
         async Task Fire()
         {
             await happening.WaitAsync(disposing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (happening.Exception?.InnerException is ZooException refusal)
+            if (happening.Exception?.InnerException is QuorateException refusal)
                 Refused(refusal.Message);
             if (!happening.IsCompletedSuccessfully)
                 await Task.Delay(RefusalPause, disposing).ConfigureAwait(false);

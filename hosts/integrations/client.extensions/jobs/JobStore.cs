@@ -9,7 +9,7 @@ internal sealed class JobStore(JobDefinition job, Leadership leadership)
     private int? _version;
 
     /// <summary>The session of the leadership. It has seen the end of the previous leadership, and so all writes under it.</summary>
-    private ZooClient Client => leadership.Handle.Client;
+    private QuorateSession Client => leadership.Handle.Client;
 
     /// <summary>Returns the record; null before the first start of the job.</summary>
     public async Task<JobRecord?> Read(CancellationToken cancellationToken)
@@ -52,12 +52,12 @@ internal sealed class JobStore(JobDefinition job, Leadership leadership)
         }
     }
 
-    private ZooTransaction Replace(ZooTransaction write, JobRecord record) => _version is { } version
+    private QuorateTransaction Replace(QuorateTransaction write, JobRecord record) => _version is { } version
         ? write.SetData(job.RecordPath, record.ToBytes(), version)
         : write.Create(job.RecordPath, record.ToBytes(), acl: job.Options.Lease?.Acl);
 
     /// <summary>Carries out a single write. Returns null after a conflict.</summary>
-    private async Task<TransactionResult?> TryCommit(Func<ZooTransaction, ZooTransaction> add, CancellationToken cancellationToken)
+    private async Task<TransactionResult?> TryCommit(Func<QuorateTransaction, QuorateTransaction> add, CancellationToken cancellationToken)
     {
         try
         {
@@ -78,7 +78,7 @@ internal sealed class JobStore(JobDefinition job, Leadership leadership)
             {
                 return await request().ConfigureAwait(false);
             }
-            catch (ZooException lost) when (lost is UnknownOutcomeException or { IsTransient: true } && leadership.MayAct)
+            catch (QuorateException lost) when (lost is UnknownOutcomeException or { IsTransient: true } && leadership.MayAct)
             {
                 await Task.Delay(RetryPause, Client.Time, cancellationToken).ConfigureAwait(false);
             }

@@ -53,7 +53,7 @@ internal sealed class Flink(string hosts) : Application(nodes: 2)
     /// <summary>Reads the address that the leader has published, because a JobManager that stands by answers as if it led.</summary>
     protected override async Task<int?> Leader()
     {
-        await using var client = await ZooClient.ConnectAsync(hosts, Cancel);
+        await using var client = await QuorateSession.ConnectAsync(hosts, Cancel);
         var published = await client.GetDataAsync("/flink/default/leader/rest_server/connection_info", Cancel);
         var address = Encoding.Latin1.GetString(published.Data);
         return await FirstNode(node => Task.FromResult(address.Contains($":{_firstPort + node}", StringComparison.Ordinal)));

@@ -85,8 +85,8 @@ public sealed class CommandTlsTests(TlsAuthority authority) : IClassFixture<TlsA
             return;
         }
         await using var server = await SecureServer.Start(authority, cancel, ("maxSessionTimeout", "600000"), ("quorate.closed", "true"));
-        await using var client = await ZooClient.ConnectAsync(
-            new ZooClientOptions
+        await using var client = await QuorateSession.ConnectAsync(
+            new QuorateOptions
             {
                 ConnectionString = server.Endpoint,
                 SessionTimeout = TimeSpan.FromMinutes(10),

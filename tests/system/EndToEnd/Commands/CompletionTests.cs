@@ -29,7 +29,7 @@ public sealed class CompletionTests : IAsyncLifetime
         Tools.NeedShell(shell);
         var cancel = TestContext.Current.CancellationToken;
         string[] names = [.. Escaped, .. Expanding];
-        await using (var client = await ZooClient.ConnectAsync(_server.Endpoint, cancel))
+        await using (var client = await QuorateSession.ConnectAsync(_server.Endpoint, cancel))
             foreach (var name in names)
                 await client.CreateAsync(name, cancellationToken: cancel);
 
@@ -46,7 +46,7 @@ public sealed class CompletionTests : IAsyncLifetime
         Tools.NeedShell("bash");
         const string name = "/db 1:5432=a@b;touch ran";
         string[] beginnings = [@"/db\", @"/db\ 1:", @"/db\ 1:54", @"/db\ 1:5432=", @"/db\ 1:5432=a@", @"/db\ 1:5432=a@b\;t"];
-        await using (var client = await ZooClient.ConnectAsync(_server.Endpoint, TestContext.Current.CancellationToken))
+        await using (var client = await QuorateSession.ConnectAsync(_server.Endpoint, TestContext.Current.CancellationToken))
             await client.CreateAsync(name, cancellationToken: TestContext.Current.CancellationToken);
 
         await Type("bash --norc -i", ["source <(quorate completion bash)", .. beginnings.Select(Completing)]);
@@ -59,7 +59,7 @@ public sealed class CompletionTests : IAsyncLifetime
     {
         Tools.NeedShell("zsh");
         string[] names = ["/1`mark`", @"/2\;mark", "/3;mark"];
-        await using (var client = await ZooClient.ConnectAsync(_server.Endpoint, TestContext.Current.CancellationToken))
+        await using (var client = await QuorateSession.ConnectAsync(_server.Endpoint, TestContext.Current.CancellationToken))
             foreach (var name in names)
                 await client.CreateAsync(name, cancellationToken: TestContext.Current.CancellationToken);
         const string setup = "mark() { touch ran }; bindkey -e; autoload compinit; compinit -uD; source <(quorate completion zsh)";

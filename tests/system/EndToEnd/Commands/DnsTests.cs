@@ -28,7 +28,7 @@ public sealed partial class DnsTests : IAsyncLifetime
     {
         Tools.NeedDig();
         await _server.Start(Cancel);
-        _connection = new(new ZooClientOptions { ConnectionString = _server.Endpoint, SessionTimeout = TimeSpan.FromSeconds(60) });
+        _connection = new(new QuorateOptions { ConnectionString = _server.Endpoint, SessionTimeout = TimeSpan.FromSeconds(60) });
         _registry = new(_connection);
     }
 
@@ -169,7 +169,7 @@ public sealed partial class DnsTests : IAsyncLifetime
     {
         var cancel = TestContext.Current.CancellationToken;
         string[] session = ["--server", _server.Endpoint, "--auth", "digest:bob:secret"];
-        await using var client = await ZooClient.ConnectAsync(_server.Endpoint, cancel);
+        await using var client = await QuorateSession.ConnectAsync(_server.Endpoint, cancel);
         await client.AddAuthAsync("digest", "bob:secret"u8.ToArray(), cancel);
         await client.CreateAsync("/billing", acl: AclRule.Creator, cancellationToken: cancel);
         using var elected = new CommandProcess(["elect", "/billing", "--url", "http://10.0.0.7:8080", .. session, "--", "sleep", "600"]);
@@ -183,7 +183,7 @@ public sealed partial class DnsTests : IAsyncLifetime
     public async Task Instances_that_vanish_together_are_kept_only_on_request(bool keeps)
     {
         var cancel = TestContext.Current.CancellationToken;
-        await using var client = await ZooClient.ConnectAsync(_server.Endpoint, cancel);
+        await using var client = await QuorateSession.ConnectAsync(_server.Endpoint, cancel);
         await Register("orders", "http://10.0.0.7:8080");
         foreach (var host in (string[])["10.0.0.8", "10.0.0.9"])
             await client.CreateAsync(
@@ -227,7 +227,7 @@ public sealed partial class DnsTests : IAsyncLifetime
         await using var first = await _registry.RegisterAsync(
             At("orders", urls[0]) with { Metadata = new Dictionary<string, string> { ["build-id"] = "7" } }, cancel);
         // A service that the name server may not read must not hide the others from Prometheus.
-        await using var owner = await ZooClient.ConnectAsync(_server.Endpoint, cancel);
+        await using var owner = await QuorateSession.ConnectAsync(_server.Endpoint, cancel);
         await owner.AddAuthAsync("digest", "bob:secret"u8.ToArray(), cancel);
         await owner.CreateAsync("/services/secret", acl: AclRule.Creator, cancellationToken: cancel);
         using var dns = Start("--http", $"127.0.0.1:{targets}");

@@ -12,9 +12,9 @@ public sealed class HistoryTests
         await using var server = new QuorateProcess(new Dictionary<string, string> { ["snapCount"] = "20" });
         await server.Start(cancel);
         var tokens = new List<long>();
-        await using (var second = await ZooClient.ConnectAsync(server.Endpoint, cancel))
+        await using (var second = await QuorateSession.ConnectAsync(server.Endpoint, cancel))
         {
-            await using (var first = await ZooClient.ConnectAsync(server.Endpoint, cancel))
+            await using (var first = await QuorateSession.ConnectAsync(server.Endpoint, cancel))
             {
                 await using (var held = await first.Lock("/jobs/lock").AcquireAsync(cancellationToken: cancel))
                 {

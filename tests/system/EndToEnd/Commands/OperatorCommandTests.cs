@@ -113,7 +113,7 @@ public sealed class OperatorCommandTests
         await using var server = new QuorateProcess(ServerSettings.LongSessions);
         await server.Start(cancel);
         Assert.Equal(0, (await Run(server, "log-level", "error")).Code);
-        await (await ZooClient.ConnectAsync(server.Endpoint, cancel)).DisposeAsync();
+        await (await QuorateSession.ConnectAsync(server.Endpoint, cancel)).DisposeAsync();
         var quiet = server.Output.Length;
         using (var client = await RawClient.Connect(server.Port, 4000, cancel))
             await client.Create("no path", [], 0, cancel);
@@ -159,9 +159,9 @@ public sealed class OperatorCommandTests
         var cancel = TestContext.Current.CancellationToken;
         await using var server = new QuorateProcess(ServerSettings.LongSessions);
         await server.Start(cancel);
-        var options = new ZooClientOptions { ConnectionString = server.Endpoint, SessionTimeout = TimeSpan.FromMilliseconds(Timeout) };
-        await using var idle = await ZooClient.ConnectAsync(options, cancel);
-        await using var client = await ZooClient.ConnectAsync(options, cancel);
+        var options = new QuorateOptions { ConnectionString = server.Endpoint, SessionTimeout = TimeSpan.FromMilliseconds(Timeout) };
+        await using var idle = await QuorateSession.ConnectAsync(options, cancel);
+        await using var client = await QuorateSession.ConnectAsync(options, cancel);
         await client.CreateAsync("/a ü", cancellationToken: cancel);
         await client.CreateAsync("/a ü/small", kind: ZnodeKind.Ephemeral, cancellationToken: cancel);
         var large = await client.CreateAsync("/a ü/large", new byte[1000], ZnodeKind.Ephemeral, cancellationToken: cancel);

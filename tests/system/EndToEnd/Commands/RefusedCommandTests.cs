@@ -12,7 +12,7 @@ public sealed class RefusedCommandTests : IAsyncLifetime
         ["quorate.maxPathLevels"] = "8",
     });
 
-    private ZooClient _client = null!;
+    private QuorateSession _client = null!;
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
@@ -70,7 +70,7 @@ public sealed class RefusedCommandTests : IAsyncLifetime
         _server.Configure("quorate.maxListBytes", "20000");
         await Start();
         await CreateChildren("/app/leak", 10_600);
-        await Assert.ThrowsAnyAsync<ZooException>(async () => await _client.GetChildrenAsync("/app/leak", Cancel));
+        await Assert.ThrowsAnyAsync<QuorateException>(async () => await _client.GetChildrenAsync("/app/leak", Cancel));
 
         var (code, output, errors) = await Run("delete -r /app");
         Assert.Matches(@"^Deleted 10\d{3} of 10602 znodes\.\n$", errors);
@@ -108,8 +108,8 @@ public sealed class RefusedCommandTests : IAsyncLifetime
     private async ValueTask Start()
     {
         await _server.Start(Cancel);
-        _client = await ZooClient.ConnectAsync(
-            new ZooClientOptions { ConnectionString = _server.Endpoint, SessionTimeout = TimeSpan.FromMinutes(1) }, Cancel);
+        _client = await QuorateSession.ConnectAsync(
+            new QuorateOptions { ConnectionString = _server.Endpoint, SessionTimeout = TimeSpan.FromMinutes(1) }, Cancel);
     }
 
     private async Task AssertRefused(string line, string reason)

@@ -10,15 +10,15 @@ public sealed class RegisterTests(JobShell shell) : IClassFixture<JobShell>, IAs
     private readonly string _service = $"s{Guid.NewGuid():N}";
     private readonly int _port = ServerProcess.FreePort();
     private readonly TempFolder _folder = new();
-    private ZooClient _client = null!;
+    private QuorateSession _client = null!;
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     public async ValueTask InitializeAsync()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "requires signals and /proc");
-        _client = await ZooClient.ConnectAsync(
-            new ZooClientOptions { ConnectionString = shell.Endpoint, SessionTimeout = TimeSpan.FromSeconds(60) }, Cancel);
+        _client = await QuorateSession.ConnectAsync(
+            new QuorateOptions { ConnectionString = shell.Endpoint, SessionTimeout = TimeSpan.FromSeconds(60) }, Cancel);
     }
 
     public async ValueTask DisposeAsync()

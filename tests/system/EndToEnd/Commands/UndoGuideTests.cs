@@ -22,7 +22,7 @@ public sealed class UndoGuideTests : IAsyncDisposable
         var cancel = TestContext.Current.CancellationToken;
         Tools.NeedJq();
         await _server.Start(cancel);
-        await using var client = await ZooClient.ConnectAsync(_server.Endpoint, cancel);
+        await using var client = await QuorateSession.ConnectAsync(_server.Endpoint, cancel);
         await client.AddAuthAsync("digest", "bob:secret"u8.ToArray(), cancel);
         byte[] data = [0, 255, 10];
         await client.CreateAsync("/app", cancellationToken: cancel);
@@ -67,7 +67,7 @@ public sealed class UndoGuideTests : IAsyncDisposable
         await Follow(blocks: 3.., zxid);
         _server.Configure("dataDir", $"{_server.Data}-new");
         await _server.Start(cancel);
-        await using var client = await ZooClient.ConnectAsync(_server.Endpoint, cancel);
+        await using var client = await QuorateSession.ConnectAsync(_server.Endpoint, cancel);
         await using var held = await client.Lock("/lock").AcquireAsync(cancellationToken: cancel);
         Assert.NotNull(await client.ExistsAsync("/kept", cancel));
         Assert.True(held.FencingToken >> 32 > Convert.ToInt64(zxid, 16) >> 32);

@@ -20,7 +20,7 @@ internal static class Attempts
             await work(timeout.Token);
             return null;
         }
-        catch (Exception problem) when (problem is IOException or ZooException or TimeoutException or OperationCanceledException)
+        catch (Exception problem) when (problem is IOException or QuorateException or TimeoutException or OperationCanceledException)
         {
             return problem;
         }

@@ -79,8 +79,8 @@ internal sealed class FaultyEnsemble(FaultOptions options, RecordedHistory histo
     }
 
     /// <summary>Opens a session that uses a given member only, or all of them. The timeout is in milliseconds.</summary>
-    public ValueTask<ZooClient> Connect(FaultyMember? only, int timeout, CancellationToken cancel) => ZooClient.ConnectAsync(
-        new ZooClientOptions
+    public ValueTask<QuorateSession> Connect(FaultyMember? only, int timeout, CancellationToken cancel) => QuorateSession.ConnectAsync(
+        new QuorateOptions
         {
             ConnectionString = only?.Server.Endpoint ?? string.Join(',', Members.Select(member => member.Server.Endpoint)),
             SessionTimeout = TimeSpan.FromMilliseconds(timeout),

@@ -5,14 +5,14 @@ internal sealed class LeaseWorkload(RecordedHistory history)
 {
     public const string LockPath = "/lock", ElectionPath = "/election";
 
-    public async Task Lock(string name, ZooClient client, CancellationToken cancel)
+    public async Task Lock(string name, QuorateSession client, CancellationToken cancel)
     {
         await client.EnsureExistsAsync(Result(LockPath), cancel);
         await using var lease = await client.Lock(LockPath).AcquireAsync(cancellationToken: cancel);
         await Hold(name, LockPath, lease, writes: 1, cancel);
     }
 
-    public async Task Lead(string name, ZooClient client, CancellationToken cancel)
+    public async Task Lead(string name, QuorateSession client, CancellationToken cancel)
     {
         await client.EnsureExistsAsync(Result(ElectionPath), cancel);
         await using var election = client.Election(ElectionPath);

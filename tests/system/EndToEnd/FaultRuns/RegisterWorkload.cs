@@ -15,7 +15,7 @@ internal sealed class RegisterWorkload(RecordedHistory history, bool syncs)
     public int Count => Volatile.Read(ref _spent) / Budget + 1;
 
     /// <summary>Reads the current register, and mostly writes it afterwards.</summary>
-    public async Task Step(string name, ZooClient client, CancellationToken cancel)
+    public async Task Step(string name, QuorateSession client, CancellationToken cancel)
     {
         var read = await Read(name, client, Count, Random.Shared.Next(2) == 0 ? AccessKind.Read : AccessKind.LocalRead, cancel);
         await Task.Delay(Random.Shared.Next(100), cancel);
@@ -25,7 +25,7 @@ internal sealed class RegisterWorkload(RecordedHistory history, bool syncs)
     }
 
     /// <summary>Reads a register. They are numbered from 1.</summary>
-    public async Task<Access> Read(string name, ZooClient client, int register, AccessKind kind, CancellationToken cancel)
+    public async Task<Access> Read(string name, QuorateSession client, int register, AccessKind kind, CancellationToken cancel)
     {
         var call = history.Now;
         var read = new Access($"/register-{register}", kind, 0) { Session = client.Session.Value };
@@ -48,7 +48,7 @@ internal sealed class RegisterWorkload(RecordedHistory history, bool syncs)
     /// Writes a new value. Errors that promise that nothing was changed are not recorded. If such a write takes effect, the checker finds a
     /// version that no write explains.
     /// </summary>
-    private async Task Write(string name, ZooClient client, string path, int? expected, CancellationToken cancel)
+    private async Task Write(string name, QuorateSession client, string path, int? expected, CancellationToken cancel)
     {
         var value = Interlocked.Increment(ref _lastValue);
         var write = new Access(path, AccessKind.Written, value, Expected: expected) { Session = client.Session.Value };
@@ -57,10 +57,10 @@ internal sealed class RegisterWorkload(RecordedHistory history, bool syncs)
         {
             var stat = expected == Access.Absent
                 ? (await client.CreateAsync(path, data, cancellationToken: cancel)).Stat
-                : await client.SetDataAsync(path, data, expected ?? ZooClient.AnyVersion, cancel);
+                : await client.SetDataAsync(path, data, expected ?? QuorateSession.AnyVersion, cancel);
             write = write with { Version = stat.Version };
         }
-        catch (ZooException problem) when (problem is BadVersionException or NodeExistsException or NoNodeException)
+        catch (QuorateException problem) when (problem is BadVersionException or NodeExistsException or NoNodeException)
         {
             write = write with { Kind = AccessKind.Refused };
         }

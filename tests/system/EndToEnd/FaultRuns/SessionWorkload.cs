@@ -43,7 +43,7 @@ internal sealed class SessionWorkload(FaultyEnsemble ensemble, RecordedHistory h
     }
 
     /// <summary>Lists the ephemeral znodes. Creates their parent if it is missing.</summary>
-    public async Task<Listing> List(string name, ZooClient client, CancellationToken cancel)
+    public async Task<Listing> List(string name, QuorateSession client, CancellationToken cancel)
     {
         var call = history.Now;
         await client.SyncAsync(cancel);

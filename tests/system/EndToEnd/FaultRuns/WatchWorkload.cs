@@ -8,7 +8,7 @@ internal sealed class WatchWorkload(FaultyEnsemble ensemble, RecordedHistory his
     private const string Path = "/watched";
     private const int SetWatchesXid = -8;
 
-    public static async Task Change(ZooClient client, CancellationToken cancel)
+    public static async Task Change(QuorateSession client, CancellationToken cancel)
     {
         await client.EnsureExistsAsync(Path, cancel);
         for (var burst = Random.Shared.Next(1, 4); burst > 0; burst--)

@@ -77,7 +77,7 @@ internal sealed class Workloads(FaultyEnsemble ensemble, FaultOptions options, R
 
     /// <summary>Repeats a step. Opens a new session when a session has ended, and after a random time.</summary>
     private Task InSessions(
-        string name, FaultyMember? only, Func<string, ZooClient, CancellationToken, Task> step, CancellationToken stop) =>
+        string name, FaultyMember? only, Func<string, QuorateSession, CancellationToken, Task> step, CancellationToken stop) =>
         Repeat(async connecting =>
         {
             await using var client = await ensemble.Connect(only, SessionTimeout(), connecting);

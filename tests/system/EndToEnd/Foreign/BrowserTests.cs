@@ -9,7 +9,7 @@ public sealed partial class BrowserTests : IAsyncLifetime
 {
     private readonly int _port = ServerProcess.FreePort();
     private readonly QuorateProcess _server;
-    private ZooClient? _client;
+    private QuorateSession? _client;
 
     public BrowserTests() =>
         _server = new(new Dictionary<string, string> { ["admin.serverPort"] = $"{_port}", ["4lw.commands.whitelist"] = "ruok,mntr" });
@@ -20,7 +20,7 @@ public sealed partial class BrowserTests : IAsyncLifetime
     {
         Tools.NeedChromium();
         await _server.Start(Cancel);
-        _client = await ZooClient.ConnectAsync(_server.Endpoint, Cancel);
+        _client = await QuorateSession.ConnectAsync(_server.Endpoint, Cancel);
     }
 
     public async ValueTask DisposeAsync()

@@ -118,7 +118,7 @@ internal sealed class LiteralOperator : IAsyncDisposable
             return socket;
         });
         await using var client =
-            await ZooClient.ConnectAsync(new ZooClientOptions { ConnectionString = "localhost", Transport = control }, Cancel);
+            await QuorateSession.ConnectAsync(new QuorateOptions { ConnectionString = "localhost", Transport = control }, Cancel);
         EnsembleServer[] joining = [.. lines.Select(static line => new EnsembleServer(line["server.".Length] - '0', line.Split('=')[1]))];
         return await Record.ExceptionAsync(async () => await client.ReconfigAsync(new() { Joining = joining }, Cancel)) is null;
     });

@@ -231,7 +231,7 @@ public sealed partial class AlertTests
 
     private static async Task Write(ServerProcess member, int count)
     {
-        await using var client = await ZooClient.ConnectAsync(member.Endpoint, Cancel);
+        await using var client = await QuorateSession.ConnectAsync(member.Endpoint, Cancel);
         await client.CreateAsync("/n", Array.Empty<byte>(), cancellationToken: Cancel);
         await Parallel.ForAsync(
             0, count, new ParallelOptions { MaxDegreeOfParallelism = 500, CancellationToken = Cancel },

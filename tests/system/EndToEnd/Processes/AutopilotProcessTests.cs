@@ -32,8 +32,8 @@ public sealed class AutopilotProcessTests : IAsyncDisposable
         WriteCertificates();
         await Scale(1);
         var first = _servers[0];
-        await using var client = await ZooClient.ConnectAsync(
-            new ZooClientOptions { ConnectionString = first.Endpoint, SessionTimeout = TimeSpan.FromMinutes(1) }, cancel);
+        await using var client = await QuorateSession.ConnectAsync(
+            new QuorateOptions { ConnectionString = first.Endpoint, SessionTimeout = TimeSpan.FromMinutes(1) }, cancel);
         await client.CreateAsync("/held", "yes"u8.ToArray(), ZnodeKind.Ephemeral, cancellationToken: cancel);
 
         _files.Write("members-1", "");

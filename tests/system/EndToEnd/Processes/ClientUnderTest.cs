@@ -52,7 +52,7 @@ internal sealed partial record ClientUnderTest(string Name, Func<string, TimeSpa
 
     private static async Task<TimeSpan> Net(string servers, TimeSpan session, CancellationToken cancel)
     {
-        var options = new ZooClientOptions
+        var options = new QuorateOptions
         {
             ConnectionString = servers,
             SessionTimeout = session,
@@ -60,7 +60,7 @@ internal sealed partial record ClientUnderTest(string Name, Func<string, TimeSpa
             Seed = SeedThatBeginsWithTheFirst(),
         };
         var began = Stopwatch.GetTimestamp();
-        await using var client = await ZooClient.ConnectAsync(options, cancel);
+        await using var client = await QuorateSession.ConnectAsync(options, cancel);
         await client.CreateAsync("/arrival-", kind: ZnodeKind.EphemeralSequential, cancellationToken: cancel);
         return Stopwatch.GetElapsedTime(began);
     }

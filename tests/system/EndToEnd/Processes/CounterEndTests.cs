@@ -20,7 +20,7 @@ public sealed class CounterEndTests
         var (code, _, errors) = await QuorateProcess.Run(cancel, "import", theirs.Path, "--to", quorate.Data, "--trust-snapshot");
         Assert.True(code == 0, errors);
         await quorate.Start(cancel);
-        await using var client = await ZooClient.ConnectAsync($"127.0.0.1:{quorate.Port}", cancel);
+        await using var client = await QuorateSession.ConnectAsync($"127.0.0.1:{quorate.Port}", cancel);
 
         var counter = new SharedCounter(client, "/sum");
         await Task.WhenAll(Enumerable.Range(0, 10).Select(_ => counter.AddAsync(1, cancel).AsTask()));

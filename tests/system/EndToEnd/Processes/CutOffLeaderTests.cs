@@ -20,7 +20,7 @@ public sealed class CutOffLeaderTests : IAsyncLifetime
     [Fact(Timeout = 300_000)]
     public async Task A_program_stops_and_is_a_candidate_again()
     {
-        await using (var client = await ZooClient.ConnectAsync(_server.Endpoint, TestContext.Current.CancellationToken))
+        await using (var client = await QuorateSession.ConnectAsync(_server.Endpoint, TestContext.Current.CancellationToken))
             await client.EnsureExistsAsync("/batch/done", Cancel);
         using var wire = new CuttableConnection(_server.Port);
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
@@ -87,7 +87,7 @@ public sealed class CutOffLeaderTests : IAsyncLifetime
     {
         public Func<Task> Batch { get; set; } = static () => Task.CompletedTask;
 
-        public ZooClient? Client { get; private set; }
+        public QuorateSession? Client { get; private set; }
 
         public bool IsInBatch { get; private set; }
 
@@ -100,7 +100,7 @@ public sealed class CutOffLeaderTests : IAsyncLifetime
         public async Task Run(string servers, CancellationToken ending)
         {
             await using var connection =
-                new QuorateConnection(new ZooClientOptions { ConnectionString = servers, SessionTimeout = TimeSpan.FromSeconds(4) });
+                new QuorateConnection(new QuorateOptions { ConnectionString = servers, SessionTimeout = TimeSpan.FromSeconds(4) });
             try
             {
                 await foreach (var client in connection.GetSessionsAsync(ending))
@@ -112,7 +112,7 @@ public sealed class CutOffLeaderTests : IAsyncLifetime
                             Client = client;
                             await Work(leadership, ending);
                         }
-                        catch (ZooException problem)
+                        catch (QuorateException problem)
                         {
                             TestContext.Current.TestOutputHelper?.WriteLine(problem.Message);
                         }

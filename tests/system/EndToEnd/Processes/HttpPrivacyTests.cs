@@ -15,7 +15,7 @@ public sealed class HttpPrivacyTests
     public async Task Commands_list_only_paths_that_every_client_may_read()
     {
         await using var server = await Start();
-        await using var client = await ZooClient.ConnectAsync(server.Endpoint, Cancel);
+        await using var client = await QuorateSession.ConnectAsync(server.Endpoint, Cancel);
         AclRule[] restricted = [new(Permissions.All, "ip", "127.0.0.1")];
         await client.CreateAsync("/folder", acl: restricted, cancellationToken: Cancel);
         foreach (var (path, acl) in ((string, AclRule[]?)[])[("/public", null), ("/secret", restricted), ("/folder/secret", null)])

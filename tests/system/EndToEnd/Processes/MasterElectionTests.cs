@@ -20,8 +20,8 @@ public sealed partial class MasterElectionTests
         await trio.Start(cancel);
         var servers = string.Join(',', trio.Members.Select(static member => member.Endpoint));
         var timeout = TimeSpan.FromSeconds(60);
-        var options = new ZooClientOptions { ConnectionString = servers, SessionTimeout = timeout, ConnectTimeout = timeout };
-        await using var client = await ZooClient.ConnectAsync(options, cancel);
+        var options = new QuorateOptions { ConnectionString = servers, SessionTimeout = timeout, ConnectTimeout = timeout };
+        await using var client = await QuorateSession.ConnectAsync(options, cancel);
         using var first = new ElectionCopy(servers, "copy-1");
         await trio.Until(() => first.Output().Contains("wrote 2 ", StringComparison.Ordinal), "the first copy works", cancel);
         using var second = new ElectionCopy(servers, "copy-2");
@@ -59,7 +59,7 @@ public sealed partial class MasterElectionTests
     }
 
     /// <summary>Returns the tokens with which the ledger is written, in order, until the cancellation.</summary>
-    private static async Task<List<long>> Tokens(ZooClient client, CancellationToken until)
+    private static async Task<List<long>> Tokens(QuorateSession client, CancellationToken until)
     {
         var tokens = new List<long>();
         while (!until.IsCancellationRequested)
@@ -74,7 +74,7 @@ public sealed partial class MasterElectionTests
     private static int WritesUnder(long token, ElectionCopy copy) => Regex.Count(copy.Output(), $"wrote [0-9]+ with token {token}\\b");
 
     /// <summary>Returns the token of the last write to the ledger.</summary>
-    private static async Task<long> Token(ZooClient client, CancellationToken cancel) =>
+    private static async Task<long> Token(QuorateSession client, CancellationToken cancel) =>
         TokenIn((await client.GetDataAsync("/batch-ledger", cancel)).Data);
 
     private static long TokenIn(byte[] ledger) =>

@@ -49,8 +49,8 @@ public sealed class RollingUpgradeTests : IAsyncDisposable
         await _members.StartThree();
         await WriteThroughAll();
         var servers = string.Join(',', Ids.Select(id => $"127.0.0.1:{_members.Clients[id]}"));
-        await using var owner = await ZooClient.ConnectAsync(
-            new ZooClientOptions { ConnectionString = servers, SessionTimeout = TimeSpan.FromMilliseconds(Timeout) }, Cancel);
+        await using var owner = await QuorateSession.ConnectAsync(
+            new QuorateOptions { ConnectionString = servers, SessionTimeout = TimeSpan.FromMilliseconds(Timeout) }, Cancel);
         await owner.CreateAsync("/session", kind: ZnodeKind.Ephemeral, cancellationToken: Cancel);
         await Install(New, Ids);
         await Install(Old, Ids);

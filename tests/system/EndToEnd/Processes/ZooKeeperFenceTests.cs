@@ -19,7 +19,7 @@ public sealed class ZooKeeperFenceTests
         await trio.Start(Cancel);
         var leader = await trio.Leader(Cancel);
         var (follower, third) = (trio.Others(leader)[0], trio.Others(leader)[1]);
-        await using var client = await ZooClient.ConnectAsync(new ZooClientOptions
+        await using var client = await QuorateSession.ConnectAsync(new QuorateOptions
         {
             ConnectionString = follower.Endpoint,
             SessionTimeout = TimeSpan.FromSeconds(10),

@@ -11,11 +11,11 @@ public sealed class AbandonedCallTests : IAsyncLifetime
     private readonly MemoryEnsemble _ensemble = MemoryEnsemble.Start(new() { Time = new ManualTime(DateTimeOffset.UnixEpoch) });
     private MemoryTransport _transport = null!;
     private QuorateConnection _connection = null!;
-    private ZooClient _client = null!;
+    private QuorateSession _client = null!;
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    private ZooClientOptions Options => new()
+    private QuorateOptions Options => new()
     {
         ConnectionString = "member-1",
         Transport = _transport,
@@ -121,7 +121,7 @@ public sealed class AbandonedCallTests : IAsyncLifetime
     {
         await new DistributedQueue(_client, "/queue").EnqueueAsync("item"u8.ToArray(), Cancel);
         var transport = new CutAtDelete(_transport);
-        await using var taker = await ZooClient.ConnectAsync(Options with { Transport = transport }, Cancel);
+        await using var taker = await QuorateSession.ConnectAsync(Options with { Transport = transport }, Cancel);
         var taking = new DistributedQueue(taker, "/queue").TryDequeueAsync(Cancel).AsTask();
         await transport.HasCut.Task.WaitAsync(TestTimeout, Cancel);
         _ = taker.Session;   // waits for the event that has sent the delete, and sets its timer
@@ -134,7 +134,7 @@ public sealed class AbandonedCallTests : IAsyncLifetime
         Assert.Equal(1, await new DistributedQueue(_client, "/queue").CountAsync(Cancel));
     }
 
-    private static async Task Fails<T>(Task call, string says) where T : ZooException =>
+    private static async Task Fails<T>(Task call, string says) where T : QuorateException =>
         Assert.Contains(says, (await Assert.ThrowsAsync<T>(() => call.WaitAsync(TestTimeout, Cancel))).Message, StringComparison.Ordinal);
 
     /// <summary>Advances the time, after the client has taken the calls so far.</summary>

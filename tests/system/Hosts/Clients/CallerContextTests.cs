@@ -17,7 +17,7 @@ public sealed class CallerContextTests : IDisposable
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    private ZooClientOptions Options => new()
+    private QuorateOptions Options => new()
     {
         ConnectionString = "member-1/app",
         CreateChroot = true,
@@ -56,7 +56,7 @@ public sealed class CallerContextTests : IDisposable
         var (before, after) = await await thread.Run(async () =>
         {
             var before = Environment.CurrentManagedThreadId;
-            await using var client = await ZooClient.ConnectAsync(Options, Cancel);
+            await using var client = await QuorateSession.ConnectAsync(Options, Cancel);
             await using var hold = await client.Lock("/lock").AcquireAsync(cancellationToken: Cancel);
             return (before, Environment.CurrentManagedThreadId);
         });
@@ -94,7 +94,7 @@ public sealed class CallerContextTests : IDisposable
         using (var host = builder.Build())
         {
             await thread.Run(() => host.StartAsync(Cancel).Wait(TestTimeout, Cancel)).WaitAsync(Cancel);
-            await using (var client = await ZooClient.ConnectAsync($"127.0.0.1:{port}", Cancel))
+            await using (var client = await QuorateSession.ConnectAsync($"127.0.0.1:{port}", Cancel))
                 await client.CreateAsync("/a", cancellationToken: Cancel);
             Assert.True(await thread.Run(() => host.StopAsync(Cancel).Wait(TestTimeout, Cancel)).WaitAsync(Cancel));
         }
@@ -107,7 +107,7 @@ public sealed class CallerContextTests : IDisposable
     /// <summary>Returns one call of each kind, to be made in order.</summary>
     private List<Func<Task>> Calls()
     {
-        ZooClient client = null!;
+        QuorateSession client = null!;
         QuorateConnection connection = null!;
         var disposables = new Stack<IAsyncDisposable>();
 
@@ -139,7 +139,7 @@ public sealed class CallerContextTests : IDisposable
 
         return
         [
-            Keep(() => ZooClient.ConnectAsync(Options, Cancel), opened => client = opened),
+            Keep(() => QuorateSession.ConnectAsync(Options, Cancel), opened => client = opened),
             () => client.EnsureExistsAsync("/a/b/c", Cancel).AsTask(),
             () => client.Transaction().SetData("/a", "1"u8.ToArray()).CommitAsync(Cancel).AsTask(),
             () => client.ReadBatch().GetData("/a").ReadAsync(Cancel).AsTask(),

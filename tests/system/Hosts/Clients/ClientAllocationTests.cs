@@ -25,7 +25,7 @@ public sealed class ClientAllocationTests(QuorateFixture fixture) : IClassFixtur
     public async Task A_pipelined_get_allocates_the_returned_data_and_nothing_else(bool withToken)
     {
         var server = await ((IServerFixture)fixture).Server();
-        await using var client = await ZooClient.ConnectAsync(server.Endpoint, Cancel);
+        await using var client = await QuorateSession.ConnectAsync(server.Endpoint, Cancel);
         var path = (await client.CreateAsync("/get-", new byte[DataBytes], ZnodeKind.EphemeralSequential, cancellationToken: Cancel)).Path;
         using var source = new CancellationTokenSource();
         var token = withToken ? source.Token : CancellationToken.None;
@@ -40,7 +40,7 @@ public sealed class ClientAllocationTests(QuorateFixture fixture) : IClassFixtur
         Assert.InRange(perGet.Min(), ReturnedBytes, BytesMax);
     }
 
-    private static async Task Loop(ZooClient client, string path, CancellationToken token)
+    private static async Task Loop(QuorateSession client, string path, CancellationToken token)
     {
         for (var i = 0; i < Gets; i++)
             if ((await client.GetDataAsync(path, token)).Data.Length != DataBytes)

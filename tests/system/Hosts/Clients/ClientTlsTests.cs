@@ -11,7 +11,7 @@ public abstract class ClientTlsTests : IClassFixture<TlsAuthority>
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    private static ZooClientOptions At(SecureServer server) => new()
+    private static QuorateOptions At(SecureServer server) => new()
     {
         ConnectionString = server.Endpoint,
         SessionTimeout = TimeSpan.FromSeconds(40),
@@ -27,10 +27,10 @@ public abstract class ClientTlsTests : IClassFixture<TlsAuthority>
         {
             Tls = ClientTls.FromPem(Authority["authority.pem"], Authority["alice.crt"], Authority["alice.key"]),
         };
-        await using var alice = await ZooClient.ConnectAsync(alices, Cancel);
-        Assert.Contains(new ZooIdentity("x509", TlsAuthority.Alice), await alice.WhoAmIAsync(Cancel));
+        await using var alice = await QuorateSession.ConnectAsync(alices, Cancel);
+        Assert.Contains(new QuorateIdentity("x509", TlsAuthority.Alice), await alice.WhoAmIAsync(Cancel));
         await alice.CreateAsync("/hers", "a"u8.ToArray(), acl: AclRule.Creator, cancellationToken: Cancel);
-        await using var bob = await ZooClient.ConnectAsync(
+        await using var bob = await QuorateSession.ConnectAsync(
             At(server) with { Tls = ClientTls.FromPem(Authority["authority.pem"], Authority["bob.crt"], Authority["bob.key"]) }, Cancel);
         await Assert.ThrowsAsync<NoAuthException>(async () => await bob.GetDataAsync("/hers", Cancel));
         var reads = Enumerable.Range(0, 500).Select(_ => alice.GetDataAsync("/hers", Cancel).AsTask());
@@ -44,14 +44,14 @@ public abstract class ClientTlsTests : IClassFixture<TlsAuthority>
         await using var server = await Start(Cancel);
         // The first handshake of a server may take long. The later ones fail within their timeout.
         var bobs = At(server) with { Tls = ClientTls.FromPem(Authority["authority.pem"], Authority["bob.crt"], Authority["bob.key"]) };
-        await (await ZooClient.ConnectAsync(bobs, Cancel)).DisposeAsync();
+        await (await QuorateSession.ConnectAsync(bobs, Cancel)).DisposeAsync();
         var briefly = At(server) with { ConnectTimeout = TimeSpan.FromSeconds(4) };
         var distrust = await Assert.ThrowsAsync<ConnectionLossException>(() =>
-            ZooClient.ConnectAsync(briefly with { Tls = ClientTls.FromPem(Authority["stranger.crt"]) }, Cancel).AsTask());
+            QuorateSession.ConnectAsync(briefly with { Tls = ClientTls.FromPem(Authority["stranger.crt"]) }, Cancel).AsTask());
         Assert.Contains("TLS failed", distrust.Message, StringComparison.Ordinal);
-        var plain = await Assert.ThrowsAsync<ConnectionLossException>(() => ZooClient.ConnectAsync(briefly, Cancel).AsTask());
+        var plain = await Assert.ThrowsAsync<ConnectionLossException>(() => QuorateSession.ConnectAsync(briefly, Cancel).AsTask());
         Assert.Contains(server.Endpoint, plain.Message, StringComparison.Ordinal);
-        var unknown = await Assert.ThrowsAsync<ConnectionLossException>(() => ZooClient.ConnectAsync(
+        var unknown = await Assert.ThrowsAsync<ConnectionLossException>(() => QuorateSession.ConnectAsync(
             briefly with { Tls = ClientTls.FromPem(Authority["authority.pem"], Authority["stranger.crt"], Authority["stranger.key"]) },
             Cancel).AsTask());
         Assert.Contains("Last attempt:", unknown.Message, StringComparison.Ordinal);

@@ -16,16 +16,16 @@ public sealed class CloseSessionTests : IDisposable
     {
         var cancel = TestContext.Current.CancellationToken;
         await using var server = await RunningServer.Start(_folder.Path, cancel);
-        var options = new ZooClientOptions { ConnectionString = $"127.0.0.1:{server.Port}", SessionTimeout = TimeSpan.FromSeconds(40) };
-        await using var owner = await ZooClient.ConnectAsync(options, cancel);
-        await using var other = await ZooClient.ConnectAsync(options, cancel);
+        var options = new QuorateOptions { ConnectionString = $"127.0.0.1:{server.Port}", SessionTimeout = TimeSpan.FromSeconds(40) };
+        await using var owner = await QuorateSession.ConnectAsync(options, cancel);
+        await using var other = await QuorateSession.ConnectAsync(options, cancel);
         await owner.CreateAsync("/mine", kind: ZnodeKind.Ephemeral, cancellationToken: cancel);
-        Assert.False(await ZooClient.CloseSessionAsync(options, owner.Session, other.SessionPassword, null, cancel));
+        Assert.False(await QuorateSession.CloseSessionAsync(options, owner.Session, other.SessionPassword, null, cancel));
         Assert.NotNull(await other.ExistsAsync("/mine", cancel));
         // The owner connects again at once. If it wins, the reply to the close may be lost, and the second attempt finds no session.
-        await ZooClient.CloseSessionAsync(options, owner.Session, owner.SessionPassword, null, cancel);
+        await QuorateSession.CloseSessionAsync(options, owner.Session, owner.SessionPassword, null, cancel);
         Assert.Null(await other.ExistsAsync("/mine", cancel));
-        Assert.False(await ZooClient.CloseSessionAsync(options, owner.Session, owner.SessionPassword, null, cancel));
+        Assert.False(await QuorateSession.CloseSessionAsync(options, owner.Session, owner.SessionPassword, null, cancel));
     }
 
     [Fact(Timeout = 120_000)]
@@ -34,18 +34,18 @@ public sealed class CloseSessionTests : IDisposable
         var cancel = TestContext.Current.CancellationToken;
         await using var server = await RunningServer.Start(
             _folder.Path, cancel, static options => options with { Settings = options.Settings with { RequiredSchemes = ["digest"] } });
-        var options = new ZooClientOptions { ConnectionString = $"127.0.0.1:{server.Port}", SessionTimeout = TimeSpan.FromSeconds(40) };
+        var options = new QuorateOptions { ConnectionString = $"127.0.0.1:{server.Port}", SessionTimeout = TimeSpan.FromSeconds(40) };
         var cable = new Recipes.BreakableTransport(new TcpTransport());
-        await using var owner = await ZooClient.ConnectAsync(options with { Transport = cable }, cancel);
+        await using var owner = await QuorateSession.ConnectAsync(options with { Transport = cable }, cancel);
         cable.Cut();
         (string, byte[])[] identities = [("digest", "user:secret"u8.ToArray())];
-        Assert.True(await ZooClient.CloseSessionAsync(options, owner.Session, owner.SessionPassword, identities, cancel));
+        Assert.True(await QuorateSession.CloseSessionAsync(options, owner.Session, owner.SessionPassword, identities, cancel));
 
         cable.Heal();
-        await using var second = await ZooClient.ConnectAsync(options with { Transport = cable }, cancel);
+        await using var second = await QuorateSession.ConnectAsync(options with { Transport = cable }, cancel);
         cable.Cut();
         await Assert.ThrowsAsync<AuthFailedException>(
-            async () => await ZooClient.CloseSessionAsync(options, second.Session, second.SessionPassword, null, cancel));
+            async () => await QuorateSession.CloseSessionAsync(options, second.Session, second.SessionPassword, null, cancel));
     }
 
     [Fact(Timeout = 120_000)]
@@ -57,13 +57,13 @@ public sealed class CloseSessionTests : IDisposable
         {
             Answer = (xid, _) => ScriptedServer.Reply(xid, ++closes < 3 ? (int)ErrorCode.SessionMoved : 0).ToArray(),
         };
-        var options = new ZooClientOptions { ConnectionString = "scripted", Transport = server };
+        var options = new QuorateOptions { ConnectionString = "scripted", Transport = server };
         var session = new SessionId(ScriptedClient.SessionNumber);
-        Assert.True(await ZooClient.CloseSessionAsync(options, session, new byte[ConnectResponse.PasswordLength], null, cancel));
+        Assert.True(await QuorateSession.CloseSessionAsync(options, session, new byte[ConnectResponse.PasswordLength], null, cancel));
         Assert.Equal(3, closes);
 
         server.Answer = static (_, _) => null;
-        var lost = await Assert.ThrowsAsync<ConnectionLossException>(async () => await ZooClient.CloseSessionAsync(
+        var lost = await Assert.ThrowsAsync<ConnectionLossException>(async () => await QuorateSession.CloseSessionAsync(
             options with { ConnectTimeout = TimeSpan.FromMilliseconds(50) }, session, new byte[16], null, cancel));
         Assert.Contains("is left to expire", lost.Message, StringComparison.Ordinal);
     }

@@ -16,7 +16,7 @@ public class EndingTests
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    private static ZooClientOptions At(MemoryEnsemble ensemble) => new()
+    private static QuorateOptions At(MemoryEnsemble ensemble) => new()
     {
         ConnectionString = "member-1",
         Transport = new MemoryTransport(ensemble),
@@ -25,7 +25,7 @@ public class EndingTests
     };
 
     /// <summary>Returns one call of each kind.</summary>
-    private static IEnumerable<Func<CancellationToken, Task>> Everything(ZooClient client)
+    private static IEnumerable<Func<CancellationToken, Task>> Everything(QuorateSession client)
     {
         byte[] data = [1];
         yield return cancel => client.CreateAsync("/a", data, cancellationToken: cancel).AsTask();
@@ -63,7 +63,7 @@ public class EndingTests
     public async Task Every_call_ends_when_its_token_is_cancelled(bool isConnected)
     {
         using var ensemble = MemoryEnsemble.Start();
-        await using var client = await ZooClient.ConnectAsync(At(ensemble), Cancel);
+        await using var client = await QuorateSession.ConnectAsync(At(ensemble), Cancel);
         if (isConnected)
             ensemble.Members[0].Pause();
         else
@@ -82,14 +82,14 @@ public class EndingTests
         foreach (var ask in Everything(client))
             Assert.True(ask(timeout.Token).IsCanceled, "a token that was cancelled before the call");
         await Assert.ThrowsAnyAsync<OperationCanceledException>(
-            () => ZooClient.ConnectAsync(At(ensemble), new CancellationToken(canceled: true)).AsTask());
+            () => QuorateSession.ConnectAsync(At(ensemble), new CancellationToken(canceled: true)).AsTask());
     }
 
     [Fact]
     public async Task An_expired_session_refuses_every_call_and_says_what_to_do()
     {
         using var ensemble = MemoryEnsemble.Start();
-        await using var client = await ZooClient.ConnectAsync(At(ensemble), Cancel);
+        await using var client = await QuorateSession.ConnectAsync(At(ensemble), Cancel);
         ensemble.ExpireSession(client.Session);
         await client.Ended.WaitAsync(TestTimeout, Cancel);
         foreach (var ask in Everything(client))
@@ -119,8 +119,8 @@ public class EndingTests
             },
         };
         using var given = new CancellationTokenSource();
-        var options = new ZooClientOptions { ConnectionString = "played/chroot", Transport = server, CloseTimeout = TimeSpan.FromDays(1) };
-        var connecting = ZooClient.ConnectAsync(options, given.Token).AsTask();
+        var options = new QuorateOptions { ConnectionString = "played/chroot", Transport = server, CloseTimeout = TimeSpan.FromDays(1) };
+        var connecting = QuorateSession.ConnectAsync(options, given.Token).AsTask();
         await asked.Task.WaitAsync(TestTimeout, Cancel);
         await given.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => connecting.WaitAsync(TestTimeout, Cancel));
@@ -132,7 +132,7 @@ public class EndingTests
         using var ensemble = MemoryEnsemble.Start();
         for (var round = 0; round < 20; round++)
         {
-            var client = await ZooClient.ConnectAsync(At(ensemble), Cancel);
+            var client = await QuorateSession.ConnectAsync(At(ensemble), Cancel);
             var asking = Enumerable.Range(0, 8).Select(i => Task.Run(async () =>
             {
                 using var given = new CancellationTokenSource();
@@ -152,7 +152,7 @@ public class EndingTests
                         if (given.IsCancellationRequested)
                             i = 1;
                     }
-                    catch (Exception problem) when (problem is ZooException or ObjectDisposedException)
+                    catch (Exception problem) when (problem is QuorateException or ObjectDisposedException)
                     {
                         return problem;
                     }
@@ -203,14 +203,14 @@ public class EndingTests
         using var ensemble = MemoryEnsemble.Start();
         ensemble.Members[0].Kill();
         await Assert.ThrowsAsync<ConnectionLossException>(
-            () => ZooClient.ConnectAsync(At(ensemble) with { ConnectTimeout = TimeSpan.FromMilliseconds(50) }, Cancel).AsTask());
+            () => QuorateSession.ConnectAsync(At(ensemble) with { ConnectTimeout = TimeSpan.FromMilliseconds(50) }, Cancel).AsTask());
         ensemble.Members[0].Restart();
         var noChroot = At(ensemble) with { ConnectionString = "member-1/none" };
-        await Assert.ThrowsAsync<ArgumentException>(() => ZooClient.ConnectAsync(noChroot, Cancel).AsTask());
-        foreach (var ending in (Action<ZooClient>[])[_ => { }, _ => ensemble.Members[0].Pause(),
+        await Assert.ThrowsAsync<ArgumentException>(() => QuorateSession.ConnectAsync(noChroot, Cancel).AsTask());
+        foreach (var ending in (Action<QuorateSession>[])[_ => { }, _ => ensemble.Members[0].Pause(),
             client => ensemble.ExpireSession(client.Session), _ => ensemble.Members[0].Kill()])
         {
-            var client = await ZooClient.ConnectAsync(At(ensemble), Cancel);
+            var client = await QuorateSession.ConnectAsync(At(ensemble), Cancel);
             await client.WatchAsync("/w", cancellationToken: Cancel);
             var watch = await client.WatchAsync("/v", cancellationToken: Cancel);
             await client.WatchExistsAsync("/x", Cancel);
@@ -235,8 +235,8 @@ public class EndingTests
     private static async Task AbandonContenders()
     {
         using var ensemble = MemoryEnsemble.Start();
-        var client = await ZooClient.ConnectAsync(At(ensemble), Cancel);
-        await using var other = await ZooClient.ConnectAsync(At(ensemble), Cancel);
+        var client = await QuorateSession.ConnectAsync(At(ensemble), Cancel);
+        await using var other = await QuorateSession.ConnectAsync(At(ensemble), Cancel);
         await other.Lock("/l").AcquireAsync(cancellationToken: Cancel);
         await other.Election("/e").AcquireLeadershipAsync(Cancel);
         await new DistributedBarrier(other, "/b").RaiseAsync(Cancel);
@@ -334,7 +334,7 @@ public class EndingTests
     public async Task A_refused_credential_ends_the_session_and_says_so()
     {
         using var ensemble = MemoryEnsemble.Start();
-        await using var client = await ZooClient.ConnectAsync(At(ensemble), Cancel);
+        await using var client = await QuorateSession.ConnectAsync(At(ensemble), Cancel);
         var refusal = await Assert.ThrowsAsync<AuthFailedException>(
             async () => await client.AddAuthAsync("unheard-of", Encoding.UTF8.GetBytes("x"), Cancel));
         Assert.Contains("AddAuthAsync", refusal.Message, StringComparison.Ordinal);

@@ -4,7 +4,7 @@ using Quorate.Kernel.Wire;
 namespace Quorate.Tests.Hosts.Clients;
 
 /// <summary>
-/// A retry policy for any exception type, or for <see cref="ZooException.IsTransient"/>, never carries out a write twice.
+/// A retry policy for any exception type, or for <see cref="QuorateException.IsTransient"/>, never carries out a write twice.
 /// </summary>
 public sealed class ExceptionTests
 {
@@ -18,7 +18,7 @@ public sealed class ExceptionTests
         error is ErrorCode.SystemError or ErrorCode.DataInconsistency or ErrorCode.OperationTimeout;
 
     /// <summary>Returns all exceptions for failed requests, and whether the request may have been carried out.</summary>
-    private static IEnumerable<(ZooException Error, bool MayBeDone)> All()
+    private static IEnumerable<(QuorateException Error, bool MayBeDone)> All()
     {
         foreach (var op in Enum.GetValues<OpCode>())
         {
@@ -62,10 +62,11 @@ public sealed class ExceptionTests
     [Fact]
     public void No_exception_type_but_the_base_covers_another()
     {
-        var types = typeof(ZooException).Assembly.GetExportedTypes().Where(static type => type.IsAssignableTo(typeof(Exception))).ToList();
+        var types =
+            typeof(QuorateException).Assembly.GetExportedTypes().Where(static type => type.IsAssignableTo(typeof(Exception))).ToList();
         Assert.Contains(typeof(UnknownOutcomeException), types);
         Assert.All(types, static type =>
-            Assert.True(type == typeof(ZooException) || (type.IsSealed && type.BaseType == typeof(ZooException)), type.Name));
+            Assert.True(type == typeof(QuorateException) || (type.IsSealed && type.BaseType == typeof(QuorateException)), type.Name));
     }
 
     [Theory]
@@ -81,7 +82,7 @@ public sealed class ExceptionTests
             return op == OpCode.Delete ? [1, 2, 3] : ScriptedServer.Reply(xid).ToArray();   // null: the client reconnects
         };
         await using var client =
-            await ZooClient.ConnectAsync(new ZooClientOptions { ConnectionString = "played", Transport = deletes }, Cancel);
+            await QuorateSession.ConnectAsync(new QuorateOptions { ConnectionString = "played", Transport = deletes }, Cancel);
         var error = await Assert.ThrowsAsync<UnknownOutcomeException>(async () =>
         {
             while (true)
@@ -89,7 +90,7 @@ public sealed class ExceptionTests
                 {
                     await client.DeleteAsync("/job", cancellationToken: Cancel);
                 }
-                catch (ZooException transient) when (goesByType ? transient is ConnectionLossException : transient.IsTransient)
+                catch (QuorateException transient) when (goesByType ? transient is ConnectionLossException : transient.IsTransient)
                 {
                     // Retry.
                 }

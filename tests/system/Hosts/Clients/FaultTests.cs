@@ -10,8 +10,8 @@ public class FaultTests
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    private static Task<ZooClient> Connect(ClientTransport server,
-        Action<Exception>? failed = null) => ZooClient.ConnectAsync(new ZooClientOptions
+    private static Task<QuorateSession> Connect(ClientTransport server,
+        Action<Exception>? failed = null) => QuorateSession.ConnectAsync(new QuorateOptions
         {
             ConnectionString = "member-1",
             Transport = server,
@@ -45,7 +45,7 @@ public class FaultTests
         await using var client = await Connect(server);
         var read = client.GetDataAsync("/x", Cancel);
         var sync = client.SyncAsync(Cancel);
-        var problem = await Assert.ThrowsAsync<ZooException>(async () => await read);
+        var problem = await Assert.ThrowsAsync<QuorateException>(async () => await read);
         Assert.Equal((ErrorCode.MarshallingError, "/x"), (problem.Code, problem.Path));
         await sync;
         Assert.Equal(1, server.Connections);
@@ -67,13 +67,13 @@ public class FaultTests
     [Fact]
     public async Task Servers_that_open_no_session_are_named_with_the_reason()
     {
-        var options = new ZooClientOptions
+        var options = new QuorateOptions
         {
             ConnectionString = "played:7,other:8",
             Transport = new ScriptedServer { Throws = static call => call == "Send" },
             ConnectTimeout = TimeSpan.FromSeconds(3),
         };
-        var loss = await Assert.ThrowsAsync<ConnectionLossException>(() => ZooClient.ConnectAsync(options, Cancel).AsTask());
+        var loss = await Assert.ThrowsAsync<ConnectionLossException>(() => QuorateSession.ConnectAsync(options, Cancel).AsTask());
         Assert.Contains("played:7, other:8", loss.Message, StringComparison.Ordinal);
         Assert.Contains("Send throws", loss.Message, StringComparison.Ordinal);
         Assert.Contains("ConnectTimeout", loss.Message, StringComparison.Ordinal);
@@ -125,8 +125,8 @@ public class FaultTests
     public async Task More_pending_requests_than_allowed_are_refused_at_once()
     {
         using var ensemble = MemoryEnsemble.Start();
-        await using var client = await ZooClient.ConnectAsync(
-            new ZooClientOptions
+        await using var client = await QuorateSession.ConnectAsync(
+            new QuorateOptions
             {
                 ConnectionString = "member-1",
                 Transport = new MemoryTransport(ensemble),
@@ -145,18 +145,18 @@ public class FaultTests
     [Fact]
     public async Task Invalid_options_are_named()
     {
-        var options = new ZooClientOptions { ConnectionString = "a" };
-        foreach (var (wrong, name) in ((ZooClientOptions, string)[])[
+        var options = new QuorateOptions { ConnectionString = "a" };
+        foreach (var (wrong, name) in ((QuorateOptions, string)[])[
             (options with { ConnectTimeout = TimeSpan.Zero }, "ConnectTimeout"),
             (options with { CloseTimeout = TimeSpan.FromSeconds(-1) }, "CloseTimeout"),
             (options with { MaxQueuedEvents = 0 }, "MaxQueuedEvents"), (options with { MaxReplyBytes = 1 }, "MaxReplyBytes"),
             (options with { SessionTimeout = TimeSpan.Zero }, "SessionTimeout"),
             (options with { MaxOutstandingRequests = 0 }, "MaxOutstandingRequests")])
         {
-            var refusal = await Assert.ThrowsAsync<ArgumentException>(() => ZooClient.ConnectAsync(wrong, Cancel).AsTask());
+            var refusal = await Assert.ThrowsAsync<ArgumentException>(() => QuorateSession.ConnectAsync(wrong, Cancel).AsTask());
             Assert.Contains(name, refusal.Message, StringComparison.Ordinal);
         }
-        await Assert.ThrowsAsync<ArgumentNullException>(() => ZooClient.ConnectAsync((string)null!, Cancel).AsTask());
+        await Assert.ThrowsAsync<ArgumentNullException>(() => QuorateSession.ConnectAsync((string)null!, Cancel).AsTask());
     }
 
     /// <summary>Retries until a server replies.</summary>
@@ -168,7 +168,7 @@ public class FaultTests
                 await request();
                 return;
             }
-            catch (ZooException problem) when (problem is ConnectionLossException or UnknownOutcomeException)
+            catch (QuorateException problem) when (problem is ConnectionLossException or UnknownOutcomeException)
             {
                 await Task.Delay(5, Cancel);
             }

@@ -12,8 +12,8 @@ public sealed class FenceTests
     private static MemoryEnsemble Start() =>
         MemoryEnsemble.Start(new() { Settings = new() { MinSessionTimeout = TimeSpan.FromSeconds(6) } }, members: 3);
 
-    private static Task<ZooClient> Connect(MemoryEnsemble ensemble, string servers,
-        double seconds) => ZooClient.ConnectAsync(new ZooClientOptions
+    private static Task<QuorateSession> Connect(MemoryEnsemble ensemble, string servers,
+        double seconds) => QuorateSession.ConnectAsync(new QuorateOptions
         {
             ConnectionString = servers,
             Transport = new MemoryTransport(ensemble),
@@ -41,7 +41,7 @@ public sealed class FenceTests
         Assert.False(await mayActWhenOtherWon);
         ensemble.Heal();
         Assert.Equal(SessionState.Expired, await client.Ended.WaitAsync(Cancel));
-        await Assert.ThrowsAnyAsync<ZooException>(() => election.AcquireLeadershipAsync(Cancel).AsTask());
+        await Assert.ThrowsAnyAsync<QuorateException>(() => election.AcquireLeadershipAsync(Cancel).AsTask());
     }
 
     [Fact]
@@ -89,14 +89,14 @@ public sealed class FenceTests
     public async Task A_lock_released_while_isolated_is_removed_after_the_reconnect()
     {
         using var ensemble = Start();
-        var options = new ZooClientOptions
+        var options = new QuorateOptions
         {
             ConnectionString = "member-1",
             Transport = new MemoryTransport(ensemble),
             SessionTimeout = TimeSpan.FromSeconds(30),
             CloseTimeout = TimeSpan.FromMilliseconds(20),
         };
-        await using var client = await ZooClient.ConnectAsync(options, Cancel);
+        await using var client = await QuorateSession.ConnectAsync(options, Cancel);
         await using var other = await Connect(ensemble, "member-2", 30);
         var held = await client.Lock("/report").AcquireAsync(cancellationToken: Cancel);
         var next = other.Lock("/report").AcquireAsync(cancellationToken: Cancel);
@@ -109,7 +109,7 @@ public sealed class FenceTests
         Assert.True(hold.MayAct);
     }
 
-    private static async Task<bool> Answers(ZooClient client)
+    private static async Task<bool> Answers(QuorateSession client)
     {
         try
         {

@@ -13,8 +13,8 @@ public sealed class FencingTokenTests
     public async Task A_token_is_a_number_in_JSON_and_can_be_parsed()
     {
         using var ensemble = MemoryEnsemble.Start();
-        await using var client = await ZooClient.ConnectAsync(
-            new ZooClientOptions { ConnectionString = "member-1", Transport = new MemoryTransport(ensemble) }, Cancel);
+        await using var client = await QuorateSession.ConnectAsync(
+            new QuorateOptions { ConnectionString = "member-1", Transport = new MemoryTransport(ensemble) }, Cancel);
         await using var lease = await client.Lock("/x").AcquireAsync(cancellationToken: Cancel);
         var token = lease.FencingToken;
         var text = token.ToString(CultureInfo.InvariantCulture);

@@ -25,8 +25,8 @@ public sealed class FullCounterTests
         if (!isZooKeeper)
             Assert.Equal(0, (await QuorateProcess.Run(Cancel, "import", folder, "--to", server.Data, "--trust-snapshot")).Code);
         await server.Start(TestContext.Current.CancellationToken);
-        await using var client = await ZooClient.ConnectAsync(
-            new ZooClientOptions { ConnectionString = server.Endpoint, SessionTimeout = TimeSpan.FromSeconds(40) }, Cancel);
+        await using var client = await QuorateSession.ConnectAsync(
+            new QuorateOptions { ConnectionString = server.Endpoint, SessionTimeout = TimeSpan.FromSeconds(40) }, Cancel);
 
         await LockIsHeldInOrder(client);
         await SemaphoreKeepsItsPermits(client);
@@ -44,7 +44,7 @@ public sealed class FullCounterTests
     }
 
     /// <summary>The creates overlap, so ZooKeeper gives some of them negative numbers.</summary>
-    private static async Task LockIsHeldInOrder(ZooClient client)
+    private static async Task LockIsHeldInOrder(QuorateSession client)
     {
         var waiting = Enumerable.Range(0, Several).Select(_ => client.Lock("/lock").AcquireAsync(null, Cancel).AsTask()).ToList();
         var token = 0L;
@@ -60,14 +60,14 @@ public sealed class FullCounterTests
         }
     }
 
-    private static async Task SemaphoreKeepsItsPermits(ZooClient client)
+    private static async Task SemaphoreKeepsItsPermits(QuorateSession client)
     {
         var semaphore = client.Semaphore("/semaphore", 3);
         var leases = await Task.WhenAll(Enumerable.Range(0, Several).Select(_ => semaphore.TryAcquireAsync(default, Cancel).AsTask()));
         Assert.Equal(3, leases.Count(static lease => lease is not null));
     }
 
-    private static async Task ItemsAreTakenInOrder(ZooClient client)
+    private static async Task ItemsAreTakenInOrder(QuorateSession client)
     {
         var queue = new DistributedQueue(client, "/queue");
         await Task.WhenAll(Enumerable.Range(0, Several).Select(i => queue.EnqueueAsync(new[] { (byte)i }, Cancel).AsTask()));

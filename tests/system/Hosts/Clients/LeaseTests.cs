@@ -10,7 +10,7 @@ public class LeaseTests
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    private static ZooClientOptions At(MemoryEnsemble ensemble, TimeProvider? time = null) => new()
+    private static QuorateOptions At(MemoryEnsemble ensemble, TimeProvider? time = null) => new()
     {
         ConnectionString = "member-1",
         Transport = time is null ? new MemoryTransport(ensemble) : new TransportWithClock(new MemoryTransport(ensemble), time),
@@ -24,7 +24,7 @@ public class LeaseTests
     {
         using var ensemble = MemoryEnsemble.Start();
         var options = At(ensemble) with { ConnectTimeout = TimeSpan.MaxValue, CloseTimeout = TimeSpan.MaxValue };
-        await using var client = await ZooClient.ConnectAsync(options, Cancel);
+        await using var client = await QuorateSession.ConnectAsync(options, Cancel);
         foreach (var timeout in (TimeSpan[])[TimeSpan.MaxValue, TimeSpan.FromDays(100), TimeSpan.FromDays(10_000_000)])
         {
             await using var held = await client.Lock("/l").AcquireAsync(timeout, Cancel);
@@ -39,7 +39,7 @@ public class LeaseTests
         const int Waiters = 300;
         using var ensemble = MemoryEnsemble.Start();
         var transport = new BreakableTransport(new MemoryTransport(ensemble));
-        await using var client = await ZooClient.ConnectAsync(At(ensemble) with { Transport = transport }, Cancel);
+        await using var client = await QuorateSession.ConnectAsync(At(ensemble) with { Transport = transport }, Cancel);
         var first = await client.Lock("/l").AcquireAsync(cancellationToken: Cancel);
         var waiting = Enumerable.Range(0, Waiters).Select(_ => client.Lock("/l").AcquireAsync(null, Cancel).AsTask()).ToList();
         await first.DisposeAsync();
@@ -58,7 +58,8 @@ public class LeaseTests
                 ? ScriptedServer.Reply(xid, (int)results.Dequeue()).ToArray()
                 : ScriptedServer.Reply(xid).ToArray(),
         };
-        await using var client = await ZooClient.ConnectAsync(new ZooClientOptions { ConnectionString = "a", Transport = server }, Cancel);
+        await using var client =
+            await QuorateSession.ConnectAsync(new QuorateOptions { ConnectionString = "a", Transport = server }, Cancel);
         await client.EnsureExistsAsync("/jobs/nightly", Cancel);
         Assert.Empty(results);
     }
@@ -67,7 +68,7 @@ public class LeaseTests
     public async Task Disposing_a_client_ends_its_leases_with_the_session_and_not_at_the_fence()
     {
         using var ensemble = MemoryEnsemble.Start();
-        var client = await ZooClient.ConnectAsync(At(ensemble), Cancel);
+        var client = await QuorateSession.ConnectAsync(At(ensemble), Cancel);
         var held = await client.Lock("/l").AcquireAsync(cancellationToken: Cancel);
         var waiting = client.Lock("/l").AcquireAsync(cancellationToken: Cancel);
         var before = client.Now;
@@ -85,8 +86,8 @@ public class LeaseTests
     public async Task An_expired_session_ends_its_leases_and_waiting_callers_learn_the_path_and_what_to_do()
     {
         using var ensemble = MemoryEnsemble.Start();
-        await using var other = await ZooClient.ConnectAsync(At(ensemble), Cancel);
-        await using var client = await ZooClient.ConnectAsync(At(ensemble), Cancel);
+        await using var other = await QuorateSession.ConnectAsync(At(ensemble), Cancel);
+        await using var client = await QuorateSession.ConnectAsync(At(ensemble), Cancel);
         await using var theirs = await other.Lock("/theirs").AcquireAsync(cancellationToken: Cancel);
         await using var office = await other.Election("/office").AcquireLeadershipAsync(Cancel);
         await new DistributedBarrier(other, "/gate").RaiseAsync(Cancel);
@@ -119,9 +120,9 @@ public class LeaseTests
     public async Task A_request_that_was_not_sent_is_not_blamed_on_a_server()
     {
         using var ensemble = MemoryEnsemble.Start();
-        await using var client = await ZooClient.ConnectAsync(At(ensemble) with { MaxRequestBytes = 200_000 }, Cancel);
+        await using var client = await QuorateSession.ConnectAsync(At(ensemble) with { MaxRequestBytes = 200_000 }, Cancel);
         var gate = client.Lock("/l", new() { Data = new byte[200_000] });
-        var refusal = await Assert.ThrowsAsync<ZooException>(() => gate.AcquireAsync(cancellationToken: Cancel).AsTask());
+        var refusal = await Assert.ThrowsAsync<QuorateException>(() => gate.AcquireAsync(cancellationToken: Cancel).AsTask());
         Assert.Equal("/l", refusal.Path);
         Assert.Contains("MaxRequestBytes", refusal.Message, StringComparison.Ordinal);
         await using var connection = new QuorateConnection(At(ensemble) with { MaxRequestBytes = 200_000 });
@@ -136,7 +137,7 @@ public class LeaseTests
         using var ensemble = MemoryEnsemble.Start();
         var time = new SuspendableTime();
         // The client may be reconnecting at the end, and no timeout passes on this clock.
-        await using var client = await ZooClient.ConnectAsync(At(ensemble, time) with { CloseTimeout = TimeSpan.Zero }, Cancel);
+        await using var client = await QuorateSession.ConnectAsync(At(ensemble, time) with { CloseTimeout = TimeSpan.Zero }, Cancel);
         await using var held = await client.Lock("/l").AcquireAsync(cancellationToken: Cancel);
         time.Sleep(TimeSpan.FromHours(1));
         Assert.Equal((LeaseEndReason.Fenced, false), (held.EndReason, held.MayAct));
@@ -150,7 +151,7 @@ public class LeaseTests
         using var ensemble = MemoryEnsemble.Start();
         var time = new SuspendableTime();
         var second = TimeSpan.FromSeconds(1);
-        await using var client = await ZooClient.ConnectAsync(At(ensemble, time), Cancel);
+        await using var client = await QuorateSession.ConnectAsync(At(ensemble, time), Cancel);
         Assert.True(time.Next > second);
         var held = await client.Lock("/l").AcquireAsync(cancellationToken: Cancel);
         Assert.True(held.MayAct);   // takes the client's lock, and so waits until the timer is set

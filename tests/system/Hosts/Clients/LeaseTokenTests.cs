@@ -11,14 +11,14 @@ public sealed class LeaseTokenTests
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    private static ZooClientOptions At(MemoryEnsemble ensemble) =>
+    private static QuorateOptions At(MemoryEnsemble ensemble) =>
         new() { ConnectionString = ensemble.ConnectionString, SessionTimeout = TimeSpan.FromSeconds(40) };
 
     [Fact]
     public async Task Callbacks_that_block_delay_no_token_and_take_only_a_few_threads()
     {
         using var ensemble = MemoryEnsemble.Start();
-        await using var client = await ZooClient.ConnectAsync(At(ensemble), Cancel);
+        await using var client = await QuorateSession.ConnectAsync(At(ensemble), Cancel);
         var unblocked = new TaskCompletionSource();
         var threads = new ConcurrentBag<bool>();
         var leases = await Task.WhenAll(Enumerable.Range(0, 50).Select(i => client.Lock($"/{i}").AcquireAsync(null, Cancel).AsTask()));
@@ -52,7 +52,7 @@ public sealed class LeaseTokenTests
     public async Task Code_after_a_cancelled_wait_delays_no_linked_token()
     {
         using var ensemble = MemoryEnsemble.Start();
-        await using var client = await ZooClient.ConnectAsync(At(ensemble), Cancel);
+        await using var client = await QuorateSession.ConnectAsync(At(ensemble), Cancel);
         var lease = await client.Lock("/l").AcquireAsync(cancellationToken: Cancel);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(lease.CancellationToken);
         var seesLinkedToken = BlockAfterWait(linked.Token, lease.CancellationToken);
@@ -74,7 +74,7 @@ public sealed class LeaseTokenTests
         using var ensemble = MemoryEnsemble.Start(new() { Time = new ManualTime(DateTimeOffset.UnixEpoch) });
         var transport = new MemoryTransport(ensemble);
         await using var client =
-            await ZooClient.ConnectAsync(new ZooClientOptions { ConnectionString = "member-1", Transport = transport }, Cancel);
+            await QuorateSession.ConnectAsync(new QuorateOptions { ConnectionString = "member-1", Transport = transport }, Cancel);
         var lease = await client.Lock("/l").AcquireAsync(cancellationToken: Cancel);
         var isInPool = new TaskCompletionSource<bool>();
         lease.CancellationToken.Register(() => isInPool.SetResult(Thread.CurrentThread.IsThreadPoolThread));

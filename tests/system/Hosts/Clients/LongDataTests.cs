@@ -14,7 +14,7 @@ public sealed class LongDataTests : IDisposable
 
     private static byte[] Long => new byte[FrameBytes];
 
-    private ZooClientOptions Options => new()
+    private QuorateOptions Options => new()
     {
         ConnectionString = "member-1",
         Transport = new MemoryTransport(_ensemble),
@@ -57,7 +57,7 @@ public sealed class LongDataTests : IDisposable
     [Fact]
     public async Task A_client_that_knows_the_limit_of_the_servers_sends_nothing_longer()
     {
-        await using var client = await ZooClient.ConnectAsync(Options with { MaxRequestBytes = FrameBytes }, Cancel);
+        await using var client = await QuorateSession.ConnectAsync(Options with { MaxRequestBytes = FrameBytes }, Cancel);
         var losses = 0;
         client.StateChanged += state => losses += state == SessionState.Suspended ? 1 : 0;
         await Assert.ThrowsAsync<RequestTooLongException>(() => client.CreateAsync("/long", Long, cancellationToken: Cancel).AsTask());
@@ -70,7 +70,7 @@ public sealed class LongDataTests : IDisposable
         var client = await connection.GetSessionAsync(Cancel);
         var losses = 0;
         client.StateChanged += state => losses += state == SessionState.Suspended ? 1 : 0;
-        var refusal = await Assert.ThrowsAnyAsync<ZooException>(() => act().WaitAsync(TimeSpan.FromSeconds(60), Cancel));
+        var refusal = await Assert.ThrowsAnyAsync<QuorateException>(() => act().WaitAsync(TimeSpan.FromSeconds(60), Cancel));
         Assert.Contains("jute.maxbuffer", refusal.Message, StringComparison.Ordinal);
         Assert.InRange(losses, 1, 3);
         await client.SyncAsync(Cancel);

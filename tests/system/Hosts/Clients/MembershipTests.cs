@@ -11,7 +11,7 @@ public class MembershipTests
     public async Task Members_can_be_read_watched_and_changed_below_a_chroot()
     {
         using var ensemble = MemoryEnsemble.Start(new() { Settings = new() { ReconfigEnabled = true, SkipAcl = true } }, members: 3);
-        await using var client = await ZooClient.ConnectAsync(new ZooClientOptions
+        await using var client = await QuorateSession.ConnectAsync(new QuorateOptions
         {
             ConnectionString = "member-1/app",
             Transport = new MemoryTransport(ensemble),
@@ -35,8 +35,8 @@ public class MembershipTests
     public async Task A_disabled_reconfig_is_refused_with_the_remedy()
     {
         using var ensemble = MemoryEnsemble.Start(members: 3);
-        await using var client = await ZooClient.ConnectAsync(
-            new ZooClientOptions { ConnectionString = "member-1", Transport = new MemoryTransport(ensemble) }, Cancel);
+        await using var client = await QuorateSession.ConnectAsync(
+            new QuorateOptions { ConnectionString = "member-1", Transport = new MemoryTransport(ensemble) }, Cancel);
         var refusal = await Assert.ThrowsAsync<ReconfigRefusedException>(
             async () => await client.ReconfigAsync(new() { Leaving = [3] }, Cancel));
         Assert.Equal(ErrorCode.ReconfigDisabled, refusal.Code);

@@ -12,7 +12,7 @@ public abstract class OutageTests : IAsyncLifetime
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    private ZooClientOptions Options => new()
+    private QuorateOptions Options => new()
     {
         ConnectionString = _server.Endpoint,
         SessionTimeout = TimeSpan.FromSeconds(40),
@@ -36,7 +36,7 @@ public abstract class OutageTests : IAsyncLifetime
     [Fact]
     public async Task A_session_continues_with_its_ephemerals_and_watches_when_its_server_is_back()
     {
-        await using var client = await ZooClient.ConnectAsync(Options, Cancel);
+        await using var client = await QuorateSession.ConnectAsync(Options, Cancel);
         var session = client.Session;
         await client.CreateAsync("/mine", kind: ZnodeKind.Ephemeral, cancellationToken: Cancel);
         var own = await client.WatchDataAsync("/mine", Cancel);
@@ -62,7 +62,7 @@ public abstract class OutageTests : IAsyncLifetime
     [Fact]
     public async Task When_the_server_has_lost_its_data_the_session_ends_and_another_follows()
     {
-        await using (var writer = await ZooClient.ConnectAsync(Options, Cancel))
+        await using (var writer = await QuorateSession.ConnectAsync(Options, Cancel))
             for (var i = 0; i < 100; i++)
                 await writer.CreateAsync($"/lost-{i}", cancellationToken: Cancel);
         await using var connection = new QuorateConnection(Options with { SessionTimeout = TimeSpan.FromSeconds(3) });
@@ -86,7 +86,7 @@ public abstract class OutageTests : IAsyncLifetime
     [Fact]
     public async Task An_unanswered_write_has_an_unknown_outcome_and_an_unanswered_read_has_not()
     {
-        await using var client = await ZooClient.ConnectAsync(Options with { MaxOutstandingRequests = 2 }, Cancel);
+        await using var client = await QuorateSession.ConnectAsync(Options with { MaxOutstandingRequests = 2 }, Cancel);
         _server.Signal(Signals.Stop);
         var write = client.CreateAsync("/maybe", cancellationToken: Cancel).AsTask();
         var read = client.ExistsAsync("/maybe", Cancel).AsTask();
@@ -107,8 +107,8 @@ public abstract class OutageTests : IAsyncLifetime
     {
         var wire = new BreakableTransport(new TcpTransport());
         var brief = Options with { SessionTimeout = TimeSpan.FromSeconds(5) };
-        await using var client = await ZooClient.ConnectAsync(brief with { Transport = wire }, Cancel);
-        await using var other = await ZooClient.ConnectAsync(Options, Cancel);
+        await using var client = await QuorateSession.ConnectAsync(brief with { Transport = wire }, Cancel);
+        await using var other = await QuorateSession.ConnectAsync(Options, Cancel);
         await using var election = client.Election("/master");
         await using var others = other.Election("/master");
         var master = await election.AcquireLeadershipAsync(Cancel);
@@ -129,7 +129,7 @@ public abstract class OutageTests : IAsyncLifetime
     [Fact]
     public async Task Disposing_completes_all_pending_calls()
     {
-        var client = await ZooClient.ConnectAsync(Options, Cancel);
+        var client = await QuorateSession.ConnectAsync(Options, Cancel);
         var asked = Enumerable.Range(0, 1000).Select(i => client.CreateAsync($"/n-{i}", cancellationToken: Cancel).AsTask()).ToArray();
         await Task.WhenAll(client.DisposeAsync().AsTask(), client.DisposeAsync().AsTask());
         foreach (var request in asked)

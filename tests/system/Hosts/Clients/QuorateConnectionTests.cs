@@ -8,7 +8,7 @@ public class QuorateConnectionTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    private static ZooClientOptions At(MemoryEnsemble ensemble) => new()
+    private static QuorateOptions At(MemoryEnsemble ensemble) => new()
     {
         ConnectionString = "member-1,member-2,member-3",
         Transport = new MemoryTransport(ensemble),
@@ -130,7 +130,7 @@ public class QuorateConnectionTests
     {
         using var ensemble = MemoryEnsemble.Start(members: 3);
         var connection = new QuorateConnection(At(ensemble));
-        var seen = new List<ZooClient>();
+        var seen = new List<QuorateSession>();
         await Assert.ThrowsAsync<ObjectDisposedException>(async () =>
         {
             await foreach (var client in connection.GetSessionsAsync(Cancel))
@@ -156,7 +156,7 @@ public class QuorateConnectionTests
         for (var round = 0; round < 2; round++)
         {
             var client = await connection.GetSessionAsync(Cancel);
-            Assert.Contains(new ZooIdentity("digest", "me"), await client.WhoAmIAsync(Cancel));
+            Assert.Contains(new QuorateIdentity("digest", "me"), await client.WhoAmIAsync(Cancel));
             ensemble.ExpireSession(client.Session);
             await client.Ended.WaitAsync(Cancel);
         }

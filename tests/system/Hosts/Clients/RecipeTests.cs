@@ -100,7 +100,7 @@ public abstract class RecipeTests : TwoServers
         await Task.WhenAll(waiting);
         Assert.Equal([0, 1, 2, 3], order);
 
-        async Task Use(ZooClient client, int number)
+        async Task Use(QuorateSession client, int number)
         {
             await using var hold = await client.Lock("/report").AcquireAsync(cancellationToken: Cancel);
             Assert.True(hold.MayAct);

@@ -7,7 +7,7 @@ public class ReconnectTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    private static ZooClientOptions At(MemoryEnsemble ensemble, string servers) => new()
+    private static QuorateOptions At(MemoryEnsemble ensemble, string servers) => new()
     {
         ConnectionString = servers,
         Transport = new MemoryTransport(ensemble),
@@ -19,7 +19,7 @@ public class ReconnectTests
     public async Task A_session_continues_at_another_member_with_its_ephemerals_and_watches()
     {
         using var ensemble = MemoryEnsemble.Start(members: 3);
-        await using var client = await ZooClient.ConnectAsync(At(ensemble, "member-1,member-2,member-3"), Cancel);
+        await using var client = await QuorateSession.ConnectAsync(At(ensemble, "member-1,member-2,member-3"), Cancel);
         await client.CreateAsync("/mine", kind: ZnodeKind.Ephemeral, cancellationToken: Cancel);
         await using var watch = await client.WatchAsync("/mine", cancellationToken: Cancel);
         var session = client.Session;
@@ -41,7 +41,7 @@ public class ReconnectTests
     {
         using var ensemble = MemoryEnsemble.Start(members: 3);
         await using var client =
-            await ZooClient.ConnectAsync(At(ensemble, "member-1,member-2,member-3") with { MaxOutstandingRequests = 2 }, Cancel);
+            await QuorateSession.ConnectAsync(At(ensemble, "member-1,member-2,member-3") with { MaxOutstandingRequests = 2 }, Cancel);
         var suspended = new TaskCompletionSource();
         client.StateChanged += state =>
         {
@@ -65,13 +65,13 @@ public class ReconnectTests
     public async Task The_end_of_a_session_by_the_ensemble_is_reported()
     {
         using var ensemble = MemoryEnsemble.Start(members: 3);
-        await using var client = await ZooClient.ConnectAsync(At(ensemble, "member-1,member-2,member-3"), Cancel);
+        await using var client = await QuorateSession.ConnectAsync(At(ensemble, "member-1,member-2,member-3"), Cancel);
         await client.CreateAsync("/mine", kind: ZnodeKind.Ephemeral, cancellationToken: Cancel);
         ensemble.ExpireSession(client.Session);
         Assert.Equal(SessionState.Expired, await client.Ended.WaitAsync(Cancel));
         var expired = await Assert.ThrowsAsync<SessionExpiredException>(async () => await client.ExistsAsync("/mine", Cancel));
         Assert.Equal("/mine", expired.Path);
-        await using var next = await ZooClient.ConnectAsync(At(ensemble, "member-2"), Cancel);
+        await using var next = await QuorateSession.ConnectAsync(At(ensemble, "member-2"), Cancel);
         Assert.Null(await next.ExistsAsync("/mine", Cancel));
     }
 
@@ -81,7 +81,7 @@ public class ReconnectTests
         using var ensemble = MemoryEnsemble.Start();
         ensemble.Members[0].Kill();
         var options = At(ensemble, "member-1:2181,member-7:2182") with { ConnectTimeout = TimeSpan.FromSeconds(3) };
-        var loss = await Assert.ThrowsAsync<ConnectionLossException>(() => ZooClient.ConnectAsync(options, Cancel).AsTask());
+        var loss = await Assert.ThrowsAsync<ConnectionLossException>(() => QuorateSession.ConnectAsync(options, Cancel).AsTask());
         Assert.Contains("member-1:2181, member-7:2182", loss.Message, StringComparison.Ordinal);
         Assert.Contains("Last attempt:", loss.Message, StringComparison.Ordinal);
     }
@@ -90,7 +90,7 @@ public class ReconnectTests
     public async Task A_watch_that_is_set_while_another_on_the_path_is_disposed_continues()
     {
         using var ensemble = MemoryEnsemble.Start();
-        await using var client = await ZooClient.ConnectAsync(At(ensemble, "member-1"), Cancel);
+        await using var client = await QuorateSession.ConnectAsync(At(ensemble, "member-1"), Cancel);
         for (var round = 0; round < 50; round++)
         {
             var first = await client.WatchAsync("/w", cancellationToken: Cancel);
@@ -109,7 +109,7 @@ public class ReconnectTests
     public async Task A_cancelled_watch_is_not_left_behind()
     {
         using var ensemble = MemoryEnsemble.Start();
-        await using var client = await ZooClient.ConnectAsync(At(ensemble, "member-1"), Cancel);
+        await using var client = await QuorateSession.ConnectAsync(At(ensemble, "member-1"), Cancel);
         ensemble.Members[0].Pause();
         using var timeout = new CancellationTokenSource();
         var setting = client.WatchAsync("/w", cancellationToken: timeout.Token).AsTask();
@@ -124,7 +124,7 @@ public class ReconnectTests
     {
         using var ensemble = MemoryEnsemble.Start();
         var options = At(ensemble, "member-1") with { CloseTimeout = TimeSpan.FromMilliseconds(10) };
-        await using var client = await ZooClient.ConnectAsync(options, Cancel);
+        await using var client = await QuorateSession.ConnectAsync(options, Cancel);
         var watch = await client.WatchAsync("/w", cancellationToken: Cancel);
         ensemble.Members[0].Kill();
         await watch.DisposeAsync().AsTask().WaitAsync(TimeSpan.FromSeconds(60), Cancel);
@@ -142,7 +142,7 @@ public class ReconnectTests
     public async Task Disposing_completes_all_pending_calls()
     {
         using var ensemble = MemoryEnsemble.Start(members: 3);
-        var client = await ZooClient.ConnectAsync(At(ensemble, "member-1,member-2,member-3"), Cancel);
+        var client = await QuorateSession.ConnectAsync(At(ensemble, "member-1,member-2,member-3"), Cancel);
         var asked = Enumerable.Range(0, 1000).Select(i => client.CreateAsync($"/n-{i}", cancellationToken: Cancel).AsTask()).ToArray();
         var first = client.DisposeAsync().AsTask();
         await Task.WhenAll(first, client.DisposeAsync().AsTask());
@@ -151,7 +151,7 @@ public class ReconnectTests
             {
                 await request.WaitAsync(TimeSpan.FromSeconds(60), Cancel);
             }
-            catch (ZooException problem)
+            catch (QuorateException problem)
             {
                 Assert.True(problem is ConnectionLossException or UnknownOutcomeException or SessionExpiredException, problem.Message);
             }

@@ -26,14 +26,14 @@ public sealed class SessionWitnessTests : IAsyncLifetime
     private readonly TempFolder _data = new(), _folder = new();
     private readonly LogLines _log = new();
     private readonly List<Process> _processes = [];
-    private readonly List<ZooClient> _clients = [];
+    private readonly List<QuorateSession> _clients = [];
     private readonly CancellationTokenSource _stop = new();
     private RunningServer? _server;
-    private ZooClient _observer = null!;
+    private QuorateSession _observer = null!;
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    private ZooClientOptions Options =>
+    private QuorateOptions Options =>
         new() { ConnectionString = $"127.0.0.1:{_server!.Port}", SessionTimeout = Long, CloseTimeout = Long, ConnectTimeout = Long };
 
     /// <summary>The server demands an identity, so all tests also show that it is presented.</summary>
@@ -298,7 +298,7 @@ public sealed class SessionWitnessTests : IAsyncLifetime
 
     private static ProcessIdentity IdentityOf(int pid) => new(Linux.Self().Scope, pid, Linux.StartTimeOf(pid)!.Value);
 
-    private Thread Watch(ZooClientOptions? options = null, TimeSpan grace = default)
+    private Thread Watch(QuorateOptions? options = null, TimeSpan grace = default)
     {
         var stop = _stop.Token;
         var witness = new SessionWitness(
@@ -331,9 +331,9 @@ public sealed class SessionWitnessTests : IAsyncLifetime
         return _folder[name];
     }
 
-    private async Task<ZooClient> Connect(ZooClientOptions options)
+    private async Task<QuorateSession> Connect(QuorateOptions options)
     {
-        _clients.Add(await ZooClient.ConnectAsync(options, Cancel));
+        _clients.Add(await QuorateSession.ConnectAsync(options, Cancel));
         await _clients[^1].AddAuthAsync("digest", "user:secret"u8.ToArray(), Cancel);
         return _clients[^1];
     }

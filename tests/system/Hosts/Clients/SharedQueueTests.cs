@@ -48,7 +48,7 @@ public abstract class SharedQueueTests : TwoServers
 
     private async Task TakeTurns(LeaseLayout layout, string kind, bool isFollowed, Func<string, string, ProcessStartInfo> command)
     {
-        await using var client = await ZooClient.ConnectAsync(Options with { ConnectionString = Server }, Cancel);
+        await using var client = await QuorateSession.ConnectAsync(Options with { ConnectionString = Server }, Cancel);
         var path = "/queue-" + Guid.NewGuid().ToString("N");
         var script = Script.RunToVerdict(command(Server, path), Cancel);
 
@@ -75,7 +75,7 @@ public abstract class SharedQueueTests : TwoServers
         await script;
     }
 
-    private static async Task<Lease> Take(ZooClient client, string path, string kind, LeaseLayout layout)
+    private static async Task<Lease> Take(QuorateSession client, string path, string kind, LeaseLayout layout)
     {
         var options = new LeaseOptions { Layout = layout };
         return kind switch

@@ -65,11 +65,11 @@ public sealed class StarvedPoolTests(TlsAuthority authority) : IClassFixture<Tls
         Assert.All(leaders, static leader => Assert.Equal(LeaseEndReason.Fenced, leader.Lease.EndReason));
     }
 
-    private static ValueTask<ZooClient> Connect(string server, TcpTransport transport) => ZooClient.ConnectAsync(
-        new ZooClientOptions { ConnectionString = server, Transport = transport, SessionTimeout = SessionTimeout }, Cancel);
+    private static ValueTask<QuorateSession> Connect(string server, TcpTransport transport) => QuorateSession.ConnectAsync(
+        new QuorateOptions { ConnectionString = server, Transport = transport, SessionTimeout = SessionTimeout }, Cancel);
 
     /// <summary>Leads with work that never ends.</summary>
-    private static Task<(Leadership Lease, CancellationToken Work)> Lead(ZooClient client, string path)
+    private static Task<(Leadership Lease, CancellationToken Work)> Lead(QuorateSession client, string path)
     {
         var leads = new TaskCompletionSource<(Leadership, CancellationToken)>(TaskCreationOptions.RunContinuationsAsynchronously);
         _ = client.Election(path).RunAsync((leadership, work) =>

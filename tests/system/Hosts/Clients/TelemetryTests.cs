@@ -25,8 +25,8 @@ public class TelemetryTests
         listener.SetMeasurementEventCallback<long>(
             (instrument, value, _, _) => counts.AddOrUpdate(instrument.Name, value, (_, sum) => sum + value));
         listener.Start();
-        var options = new ZooClientOptions { ConnectionString = "member-1", Transport = new MemoryTransport(ensemble) };
-        await (await ZooClient.ConnectAsync(options, Cancel)).DisposeAsync();
+        var options = new QuorateOptions { ConnectionString = "member-1", Transport = new MemoryTransport(ensemble) };
+        await (await QuorateSession.ConnectAsync(options, Cancel)).DisposeAsync();
         await using var connection = new QuorateConnection(options);
         var client = await connection.GetSessionAsync(Cancel);
         var back = new TaskCompletionSource();

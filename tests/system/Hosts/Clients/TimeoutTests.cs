@@ -12,7 +12,7 @@ public sealed class TimeoutTests
     /// <summary>
     /// All locks that can be acquired with a timeout, each with its own path. The result is null if another client holds the lock.
     /// </summary>
-    private static Dictionary<string, Func<ZooClient, TimeSpan, ValueTask<Lease?>>> Kinds => new()
+    private static Dictionary<string, Func<QuorateSession, TimeSpan, ValueTask<Lease?>>> Kinds => new()
     {
         ["lock"] = async static (client, timeout) => await client.Lock("/lock").TryAcquireAsync(timeout, Cancel),
         ["write"] = async static (client, timeout) => await client.ReadWriteLock("/table").TryAcquireWriteLockAsync(timeout, Cancel),
@@ -78,7 +78,7 @@ public sealed class TimeoutTests
             await Task.Delay(5, Cancel);
         await IsNotAnswered(client);
 
-        static async Task IsNotAnswered(ZooClient client)
+        static async Task IsNotAnswered(QuorateSession client)
         {
             var error = await Assert.ThrowsAsync<ConnectionLossException>(
                 () => client.Lock("/x").TryAcquireAsync(TimeSpan.Zero, Cancel).AsTask().WaitAsync(TestTimeout, Cancel));
@@ -86,8 +86,8 @@ public sealed class TimeoutTests
         }
     }
 
-    private static Task<ZooClient> Connect(MemoryEnsemble ensemble, TimeSpan? closeTimeout = null) =>
-        ZooClient.ConnectAsync(new ZooClientOptions
+    private static Task<QuorateSession> Connect(MemoryEnsemble ensemble, TimeSpan? closeTimeout = null) =>
+        QuorateSession.ConnectAsync(new QuorateOptions
         {
             ConnectionString = "member-1",
             Transport = new MemoryTransport(ensemble),

@@ -15,7 +15,7 @@ public abstract class TwoServers : IAsyncLifetime
 
     protected string Server => _server.Endpoint;
 
-    protected ZooClientOptions Options => new()
+    protected QuorateOptions Options => new()
     {
         ConnectionString = Server + _root,
         CreateChroot = true,
@@ -39,6 +39,6 @@ public abstract class TwoServers : IAsyncLifetime
 
     protected QuorateConnection Connection() => new(Options);
 
-    protected Task<ZooClient> Connect(TimeSpan? timeout = null) =>
-        ZooClient.ConnectAsync(timeout is { } session ? Options with { SessionTimeout = session } : Options, Cancel).AsTask();
+    protected Task<QuorateSession> Connect(TimeSpan? timeout = null) =>
+        QuorateSession.ConnectAsync(timeout is { } session ? Options with { SessionTimeout = session } : Options, Cancel).AsTask();
 }

@@ -92,5 +92,5 @@ public sealed class WhoLeadsTests : IDisposable
     }
 
     private QuorateConnection Connect(TimeSpan timeout) =>
-        new(new ZooClientOptions { ConnectionString = "member-1", Transport = new MemoryTransport(_ensemble), SessionTimeout = timeout });
+        new(new QuorateOptions { ConnectionString = "member-1", Transport = new MemoryTransport(_ensemble), SessionTimeout = timeout });
 }

@@ -33,12 +33,12 @@ public class ClientExtensionsTests
     public async Task An_application_has_a_connection_and_closes_it_at_the_end()
     {
         using var ensemble = MemoryEnsemble.Start(members: 3);
-        ZooClient client;
+        QuorateSession client;
         await using (var host = (IAsyncDisposable)Application(ensemble, ("QuorateClient:Credential", "me:secret")).Build())
         {
             await ((IHost)host).StartAsync(Cancel);
             client = await ((IHost)host).Services.GetRequiredService<QuorateConnection>().GetSessionAsync(Cancel);
-            Assert.Contains(new ZooIdentity("digest", "me"), await client.WhoAmIAsync(Cancel));
+            Assert.Contains(new QuorateIdentity("digest", "me"), await client.WhoAmIAsync(Cancel));
             await ((IHost)host).StopAsync(Cancel);
         }
         await client.Ended.WaitAsync(Cancel);
@@ -76,7 +76,7 @@ public class ClientExtensionsTests
         Assert.Contains("member-1", report.Entries["quorate"].Description, StringComparison.Ordinal);
         foreach (var member in ensemble.Members)
             member.Restart();
-        ZooClient? client = null;
+        QuorateSession? client = null;
         await foreach (var session in connection.GetSessionsAsync(Cancel))
         {
             client = session;
@@ -184,8 +184,8 @@ public class ClientExtensionsTests
     public async Task Settings_come_from_znodes_and_follow_their_changes()
     {
         using var ensemble = MemoryEnsemble.Start(members: 3);
-        await using var client = await ZooClient.ConnectAsync(
-            new ZooClientOptions { ConnectionString = "member-1", Transport = new MemoryTransport(ensemble) }, Cancel);
+        await using var client = await QuorateSession.ConnectAsync(
+            new QuorateOptions { ConnectionString = "member-1", Transport = new MemoryTransport(ensemble) }, Cancel);
         foreach (var (path, value) in ((string, string)[])[("/app", ""), ("/app/Orders", ""), ("/app/Orders/Limit", "10"),
             ("/app/Name", "one"), ("/app/Empty", "")])
             await client.CreateAsync(path, Encoding.UTF8.GetBytes(value), cancellationToken: Cancel);
@@ -206,8 +206,8 @@ public class ClientExtensionsTests
     public async Task A_settings_listener_that_throws_gets_the_next_change()
     {
         using var ensemble = MemoryEnsemble.Start();
-        await using var client = await ZooClient.ConnectAsync(
-            new ZooClientOptions { ConnectionString = "member-1", Transport = new MemoryTransport(ensemble) }, Cancel);
+        await using var client = await QuorateSession.ConnectAsync(
+            new QuorateOptions { ConnectionString = "member-1", Transport = new MemoryTransport(ensemble) }, Cancel);
         await client.CreateAsync("/app", cancellationToken: Cancel);
         using var settings = new ConfigurationManager();
         settings.AddQuorate(
@@ -246,8 +246,8 @@ public class ClientExtensionsTests
     public async Task Failing_listeners_and_reads_of_settings_are_logged_and_changes_are_still_followed()
     {
         using var ensemble = MemoryEnsemble.Start();
-        await using var client = await ZooClient.ConnectAsync(
-            new ZooClientOptions { ConnectionString = "member-1", Transport = new MemoryTransport(ensemble) }, Cancel);
+        await using var client = await QuorateSession.ConnectAsync(
+            new QuorateOptions { ConnectionString = "member-1", Transport = new MemoryTransport(ensemble) }, Cancel);
         await client.AddAuthAsync("digest", "me:secret"u8.ToArray(), Cancel);
         await client.CreateAsync("/app", cancellationToken: Cancel);
         await client.CreateAsync("/app/Limit", "1"u8.ToArray(), cancellationToken: Cancel);
@@ -281,8 +281,8 @@ public class ClientExtensionsTests
     public async Task Optional_settings_that_arrive_late_are_reported_as_a_change()
     {
         using var ensemble = MemoryEnsemble.Start();
-        await using var client = await ZooClient.ConnectAsync(
-            new ZooClientOptions { ConnectionString = "member-1", Transport = new MemoryTransport(ensemble) }, Cancel);
+        await using var client = await QuorateSession.ConnectAsync(
+            new QuorateOptions { ConnectionString = "member-1", Transport = new MemoryTransport(ensemble) }, Cancel);
         await client.CreateAsync("/app", cancellationToken: Cancel);
         await client.CreateAsync("/app/Limit", "1"u8.ToArray(), cancellationToken: Cancel);
         var slow = new SlowTransport(new MemoryTransport(ensemble));
@@ -386,8 +386,8 @@ public class ClientExtensionsTests
     public async Task Operations_have_activities_and_metrics()
     {
         using var ensemble = MemoryEnsemble.Start();
-        await using var client = await ZooClient.ConnectAsync(
-            new ZooClientOptions { ConnectionString = "member-1", Transport = new MemoryTransport(ensemble) }, Cancel);
+        await using var client = await QuorateSession.ConnectAsync(
+            new QuorateOptions { ConnectionString = "member-1", Transport = new MemoryTransport(ensemble) }, Cancel);
         var path = "/observed-" + Guid.NewGuid().ToString("N");
         var activities = new List<string>();
         using var listener = new ActivityListener

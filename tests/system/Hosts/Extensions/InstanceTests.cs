@@ -139,7 +139,7 @@ public sealed class InstanceTests : IDisposable
     {
         await using var server = new QuorateProcess(ServerSettings.LongSessions);
         await server.Start(Cancel);
-        await using var client = await ZooClient.ConnectAsync(server.Endpoint, Cancel);
+        await using var client = await QuorateSession.ConnectAsync(server.Endpoint, Cancel);
         Assert.Equal(IPAddress.Loopback, client.LocalAddress);
     }
 
@@ -237,7 +237,7 @@ public sealed class InstanceTests : IDisposable
     private async Task<Uri> Found(HostApplicationBuilder builder)
     {
         await using var callers = new QuorateConnection(
-            new ZooClientOptions { ConnectionString = "member-1", Transport = new MemoryTransport(_ensemble) });
+            new QuorateOptions { ConnectionString = "member-1", Transport = new MemoryTransport(_ensemble) });
         await using var view = await new ServiceRegistry(callers).DiscoverAsync("orderService", Cancel);
         using var host = builder.Build();
         await host.StartAsync(Cancel);

@@ -16,7 +16,7 @@ public sealed class ConsoleDataTests : IAsyncLifetime
     private readonly TempFolder _folder = new();
     private readonly LogLines _log = new();
     private RunningServer _server = null!;
-    private ZooClient _client = null!;
+    private QuorateSession _client = null!;
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
@@ -24,8 +24,8 @@ public sealed class ConsoleDataTests : IAsyncLifetime
     {
         _server = await RunningServer.Start(
             _folder.Path, Cancel, static it => it with { Http = new() { Admin = new("127.0.0.1", 0, "admin.serverPort") } }, _log);
-        _client = await ZooClient.ConnectAsync(
-            new ZooClientOptions { ConnectionString = $"127.0.0.1:{_server.Port}", SessionTimeout = TimeSpan.FromSeconds(40) }, Cancel);
+        _client = await QuorateSession.ConnectAsync(
+            new QuorateOptions { ConnectionString = $"127.0.0.1:{_server.Port}", SessionTimeout = TimeSpan.FromSeconds(40) }, Cancel);
         foreach (var path in (string[])["/services", "/services/orders", "/curator", "/providers", "/lock"])
             await _client.CreateAsync(path, cancellationToken: Cancel);
     }

@@ -69,7 +69,7 @@ public sealed class HttpCallerLimitTests
         using var folder = new TempFolder();
         await using var server = await RunningServer.Start(
             folder.Path, cancel, static options => options with { Http = new() { Admin = new("127.0.0.1", 0, "admin.serverPort") } });
-        await using var client = await ZooClient.ConnectAsync($"127.0.0.1:{server.Port}", cancel);
+        await using var client = await QuorateSession.ConnectAsync($"127.0.0.1:{server.Port}", cancel);
         var data = new byte[1024];   // 6 bytes each in JSON
         for (var round = 0; round < 15; round++)
             await Task.WhenAll(Enumerable.Range(100 * round, 100)

@@ -8,11 +8,11 @@ public class MemoryEnsembleTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    private static Task<ZooClient> Connect(MemoryTransport transport, params ReadOnlySpan<int> members)
+    private static Task<QuorateSession> Connect(MemoryTransport transport, params ReadOnlySpan<int> members)
     {
         var places = string.Join(',', members.ToArray().Select(static id => $"member-{id}"));
-        return ZooClient.ConnectAsync(
-            new ZooClientOptions { ConnectionString = places, Transport = transport, ConnectTimeout = TimeSpan.FromSeconds(60) },
+        return QuorateSession.ConnectAsync(
+            new QuorateOptions { ConnectionString = places, Transport = transport, ConnectTimeout = TimeSpan.FromSeconds(60) },
             Cancel).AsTask();
     }
 
@@ -55,8 +55,8 @@ public class MemoryEnsembleTests
     {
         using var ensemble = MemoryEnsemble.Start();
         var member = ensemble.Members[0];
-        await using (var client = await ZooClient.ConnectAsync(
-            new ZooClientOptions { ConnectionString = "member-1", Transport = new MemoryTransport(ensemble), MaxOutstandingRequests = 1 },
+        await using (var client = await QuorateSession.ConnectAsync(
+            new QuorateOptions { ConnectionString = "member-1", Transport = new MemoryTransport(ensemble), MaxOutstandingRequests = 1 },
             Cancel))
         {
             await client.CreateAsync("/acknowledged", cancellationToken: Cancel);
@@ -143,8 +143,8 @@ public class MemoryEnsembleTests
     {
         using var ensemble = MemoryEnsemble.Start(new() { Settings = new() { MaxSessionTimeout = TimeSpan.FromMinutes(5) } });
         var transport = new MemoryTransport(ensemble);
-        await using var client = await ZooClient.ConnectAsync(
-            new ZooClientOptions { ConnectionString = "member-1", Transport = transport, SessionTimeout = TimeSpan.FromMinutes(5) },
+        await using var client = await QuorateSession.ConnectAsync(
+            new QuorateOptions { ConnectionString = "member-1", Transport = transport, SessionTimeout = TimeSpan.FromMinutes(5) },
             Cancel);
         var session = client.Session;
         transport.CutOff();

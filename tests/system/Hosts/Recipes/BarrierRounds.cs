@@ -8,7 +8,7 @@ internal sealed class BarrierRounds(int participants, int rounds)
     private readonly int[] _entering = new int[rounds], _leaving = new int[rounds];
 
     /// <summary>Takes part in all rounds as one of the parties.</summary>
-    public async Task TakePart(ZooClient client, CancellationToken cancellation)
+    public async Task TakePart(QuorateSession client, CancellationToken cancellation)
     {
         var barrier = new DistributedDoubleBarrier(client, "/meet", participants);
         for (var round = 0; round < rounds; round++)

@@ -134,7 +134,7 @@ public abstract class CollectionTests : TwoServers
     [Fact]
     public async Task A_double_barrier_lets_all_enter_and_leave_together_in_every_round()
     {
-        ZooClient[] clients = [await Connect(), await Connect(), await Connect()];
+        QuorateSession[] clients = [await Connect(), await Connect(), await Connect()];
         var meetings = new BarrierRounds(clients.Length, rounds: 4);
         await Task.WhenAll(clients.Select(client => meetings.TakePart(client, Cancel)));
         foreach (var client in clients)

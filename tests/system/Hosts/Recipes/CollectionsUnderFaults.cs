@@ -13,14 +13,14 @@ public class CollectionsUnderFaults
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    private static ZooClientOptions At(MemoryEnsemble ensemble) => new()
+    private static QuorateOptions At(MemoryEnsemble ensemble) => new()
     {
         ConnectionString = "member-1,member-2,member-3",
         Transport = new MemoryTransport(ensemble),
         SessionTimeout = TimeSpan.FromSeconds(30),
     };
 
-    private static Task<ZooClient> Connect(MemoryEnsemble ensemble) => ZooClient.ConnectAsync(At(ensemble), Cancel).AsTask();
+    private static Task<QuorateSession> Connect(MemoryEnsemble ensemble) => QuorateSession.ConnectAsync(At(ensemble), Cancel).AsTask();
 
     private static byte[] Bytes(int value) => Encoding.ASCII.GetBytes(value.ToString(CultureInfo.InvariantCulture));
 
@@ -180,7 +180,7 @@ public class CollectionsUnderFaults
     }
 
     /// <summary>Removes the watch of a waiting client, and the one that it sets next.</summary>
-    private static async Task Unwatch(ZooClient client, string path, Task waiting)
+    private static async Task Unwatch(QuorateSession client, string path, Task waiting)
     {
         for (var removed = 0; removed < 2;)
             try
@@ -215,8 +215,8 @@ public class CollectionsUnderFaults
                 };
             },
         };
-        var options = new ZooClientOptions { ConnectionString = "played", Transport = server };
-        await using var client = await ZooClient.ConnectAsync(options, Cancel);
+        var options = new QuorateOptions { ConnectionString = "played", Transport = server };
+        await using var client = await QuorateSession.ConnectAsync(options, Cancel);
         Assert.Equal(Bytes(7), await new DistributedQueue(client, "/q").DequeueAsync(given.Token));
     }
 

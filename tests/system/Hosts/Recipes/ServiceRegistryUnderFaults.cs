@@ -9,7 +9,7 @@ public class ServiceRegistryUnderFaults
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    private static ZooClientOptions At(MemoryEnsemble ensemble) => new()
+    private static QuorateOptions At(MemoryEnsemble ensemble) => new()
     {
         ConnectionString = "member-1,member-2,member-3",
         Transport = new MemoryTransport(ensemble),

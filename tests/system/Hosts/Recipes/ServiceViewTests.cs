@@ -228,7 +228,7 @@ public sealed class ServiceViewTests
 
     private static BreakableTransport Wire(MemoryEnsemble ensemble) => new(new MemoryTransport(ensemble));
 
-    private static QuorateConnection Connect(MemoryEnsemble ensemble, ClientTransport? transport = null) => new(new ZooClientOptions
+    private static QuorateConnection Connect(MemoryEnsemble ensemble, ClientTransport? transport = null) => new(new QuorateOptions
     {
         ConnectionString = string.Join(',', ensemble.Members.Select(static member => $"member-{member.Id}")),
         Transport = transport ?? new MemoryTransport(ensemble),

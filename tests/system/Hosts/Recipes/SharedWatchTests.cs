@@ -9,15 +9,15 @@ public sealed class SharedWatchTests : IAsyncLifetime
 
     private readonly MemoryEnsemble _ensemble = MemoryEnsemble.Start(new() { Time = new ManualTime(DateTimeOffset.UnixEpoch) });
     private BreakableTransport _network = null!;
-    private ZooClient _client = null!;
+    private QuorateSession _client = null!;
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     public async ValueTask InitializeAsync()
     {
         _network = new(new MemoryTransport(_ensemble));
-        _client = await ZooClient.ConnectAsync(
-            new ZooClientOptions { ConnectionString = "member-1/app", CreateChroot = true, Transport = _network }, Cancel);
+        _client = await QuorateSession.ConnectAsync(
+            new QuorateOptions { ConnectionString = "member-1/app", CreateChroot = true, Transport = _network }, Cancel);
     }
 
     public async ValueTask DisposeAsync()

@@ -189,8 +189,8 @@ public sealed class PackagedServerTests : IDisposable
         using var http = new HttpClient();
         foreach (var address in new[] { IPAddress.Loopback, IPAddress.IPv6Loopback })
         {
-            var options = new ZooClientOptions { ConnectionString = $"{new IPEndPoint(address, server.Port)}" };
-            await using var client = await ZooClient.ConnectAsync(options, Cancel);
+            var options = new QuorateOptions { ConnectionString = $"{new IPEndPoint(address, server.Port)}" };
+            await using var client = await QuorateSession.ConnectAsync(options, Cancel);
             var page = new Uri($"http://{new IPEndPoint(address, server.Http[0].Endpoint.Port)}/livez");
             Assert.StartsWith("alive", await http.GetStringAsync(page, Cancel), StringComparison.Ordinal);
         }

@@ -33,7 +33,7 @@ internal static class Snippet
         """;
 
     private const string Variables = """
-        static readonly ZooClient client = null!;
+        static readonly QuorateSession client = null!;
         static readonly QuorateConnection connection = null!;
         static readonly ServiceRegistry registry = null!;
         static readonly CancellationToken cancellationToken;

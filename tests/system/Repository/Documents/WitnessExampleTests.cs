@@ -36,7 +36,7 @@ public sealed class WitnessExampleTests(QuorateFixture quorate, ZooKeeperFixture
         while (!witness.Output.Contains("has exited.", StringComparison.Ordinal))
             await Task.Delay(20, cancel);
         Assert.Contains("was closed.", witness.Output, StringComparison.Ordinal);
-        await using var next = await ZooClient.ConnectAsync(server.Endpoint, cancel);
+        await using var next = await QuorateSession.ConnectAsync(server.Endpoint, cancel);
         await using var lease = await next.Lock(Queue).TryAcquireAsync(cancellationToken: cancel);
         Assert.NotNull(lease);
         witness.Signal(Signals.Terminate);
@@ -52,7 +52,7 @@ public sealed class WitnessExampleTests(QuorateFixture quorate, ZooKeeperFixture
     /// <summary>Else an earlier example leaves containers. Kazoo fails if the server deletes one while it creates the path.</summary>
     private static async Task CreateQueue(string endpoint)
     {
-        await using var client = await ZooClient.ConnectAsync(endpoint, Cancel);
+        await using var client = await QuorateSession.ConnectAsync(endpoint, Cancel);
         foreach (var path in (string[])["/jobs", Queue])
             if (await client.ExistsAsync(path, Cancel) is null)
                 await client.CreateAsync(path, Array.Empty<byte>(), ZnodeKind.Persistent, cancellationToken: Cancel);

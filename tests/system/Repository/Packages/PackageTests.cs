@@ -50,8 +50,8 @@ public sealed partial class PackageTests
         var received = Task.WhenAll(server.StandardOutput.ReadToEndAsync(Cancel), server.StandardError.ReadToEndAsync(Cancel));
         try
         {
-            var options = new ZooClientOptions { ConnectionString = $"127.0.0.1:{port}", ConnectTimeout = TimeSpan.FromMinutes(2) };
-            await using (await ZooClient.ConnectAsync(options, Cancel))
+            var options = new QuorateOptions { ConnectionString = $"127.0.0.1:{port}", ConnectTimeout = TimeSpan.FromMinutes(2) };
+            await using (await QuorateSession.ConnectAsync(options, Cancel))
             {
                 // The server runs.
             }

@@ -17,7 +17,7 @@ internal sealed class BarrierWorld
     /// <summary>Runs the world.</summary>
     /// <param name="world">The world.</param>
     /// <param name="wait">Waits at the gate with a path.</param>
-    public static async Task World(ChaosWorld world, Func<ZooClient, string, Task> wait)
+    public static async Task World(ChaosWorld world, Func<QuorateSession, string, Task> wait)
     {
         var (gates, ensemble) = (new BarrierWorld(), world.Ensemble(members: 3));
         world.Computer("keeper").Run(async computer =>
@@ -49,7 +49,7 @@ internal sealed class BarrierWorld
     /// <summary>
     /// Opens and closes gates. Each has a new path, so that delayed requests from before a crash affect only their own gate.
     /// </summary>
-    private async Task Keep(ZooClient client, TimeProvider time)
+    private async Task Keep(QuorateSession client, TimeProvider time)
     {
         while (true)
         {
@@ -63,7 +63,7 @@ internal sealed class BarrierWorld
         }
     }
 
-    private async Task Pass(ZooClient client, ChaosComputer computer, Func<ZooClient, string, Task> wait)
+    private async Task Pass(QuorateSession client, ChaosComputer computer, Func<QuorateSession, string, Task> wait)
     {
         var last = 0;
         while (true)
@@ -83,7 +83,7 @@ internal sealed class BarrierWorld
         }
     }
 
-    private async Task Scribble(ZooClient client, TimeProvider time)
+    private async Task Scribble(QuorateSession client, TimeProvider time)
     {
         while (true)
         {

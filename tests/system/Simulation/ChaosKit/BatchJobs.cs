@@ -35,7 +35,7 @@ internal static class BatchJobs
         }
     }
 
-    private static async Task<CreatedZnode> CreateCandidate(ZooClient client)
+    private static async Task<CreatedZnode> CreateCandidate(QuorateSession client)
     {
         if (await client.ExistsAsync(Root) is null)
             try

@@ -26,7 +26,7 @@ public class CutOffLeaderTests
                             await using var leadership = await election.AcquireLeadershipAsync();
                             await Work(leadership, client, ledger);
                         }
-                        catch (ZooException)
+                        catch (QuorateException)
                         {
                             await Task.Delay(Pause, computer.Time);
                         }
@@ -37,7 +37,7 @@ public class CutOffLeaderTests
         world.Require(ledger.NeverTwoActors, ledger.KeepsAdvancing);
     });
 
-    private static async Task Work(Leadership leadership, ZooClient client, ChaosResource ledger)
+    private static async Task Work(Leadership leadership, QuorateSession client, ChaosResource ledger)
     {
         while (leadership.MayAct)
             try
@@ -46,7 +46,7 @@ public class CutOffLeaderTests
                 await Task.Delay(Pause, client.Time);
                 await leadership.Transaction().SetData("/batch/done", "41"u8.ToArray()).CommitAsync();
             }
-            catch (ZooException)
+            catch (QuorateException)
             {
                 // While it leads, it tries again, possibly without a connection.
             }

@@ -21,7 +21,7 @@ internal sealed class DoubleBarrierWorld
     private string? _problem;
 
     /// <summary>The participation of a party in a round.</summary>
-    private sealed class Attendance(string name, ZooClient client)
+    private sealed class Attendance(string name, QuorateSession client)
     {
         public string Name => name;
 
@@ -38,7 +38,7 @@ internal sealed class DoubleBarrierWorld
     /// <summary>Runs the world.</summary>
     /// <param name="world">The world.</param>
     /// <param name="meet">Returns the functions to enter and leave under a name.</param>
-    public static async Task World(ChaosWorld world, Func<ZooClient, string, (Func<Task> Enter, Func<Task> Leave)> meet)
+    public static async Task World(ChaosWorld world, Func<QuorateSession, string, (Func<Task> Enter, Func<Task> Leave)> meet)
     {
         var (meeting, ensemble) = (new DoubleBarrierWorld(), world.Ensemble(members: 3));
         foreach (var name in Names)
@@ -62,14 +62,14 @@ internal sealed class DoubleBarrierWorld
     }
 
     /// <summary>The barrier of the client library.</summary>
-    public static (Func<Task> Enter, Func<Task> Leave) Shipped(ZooClient client, string name)
+    public static (Func<Task> Enter, Func<Task> Leave) Shipped(QuorateSession client, string name)
     {
         var barrier = new DistributedDoubleBarrier(client, Path, Names.Length, name);
         return (() => barrier.EnterAsync().AsTask(), () => barrier.LeaveAsync().AsTask());
     }
 
     /// <summary>A wrong barrier, which continues after any wake-up: after an unrelated change or a reconnect.</summary>
-    public static (Func<Task> Enter, Func<Task> Leave) WithoutChecking(ZooClient client, string name)
+    public static (Func<Task> Enter, Func<Task> Leave) WithoutChecking(QuorateSession client, string name)
     {
         var (own, ready) = (ZnodePath.Child(Path, name), ZnodePath.Child(Path, "ready"));
         return (Enter, Leave);
@@ -106,7 +106,7 @@ internal sealed class DoubleBarrierWorld
         }
     }
 
-    private async Task Attend(ZooClient client, ChaosComputer computer, (Func<Task> Enter, Func<Task> Leave) barrier)
+    private async Task Attend(QuorateSession client, ChaosComputer computer, (Func<Task> Enter, Func<Task> Leave) barrier)
     {
         while (true)
         {
@@ -152,7 +152,7 @@ internal sealed class DoubleBarrierWorld
             _problem ??= $"{part.Name} has left, and {behind.Name} is still inside.";
     }
 
-    private static async Task Scribble(ZooClient client, TimeProvider time)
+    private static async Task Scribble(QuorateSession client, TimeProvider time)
     {
         while (true)
         {

@@ -97,7 +97,7 @@ internal static class TreeCacheWorld
         }
     }
 
-    private static async Task Change(ZooClient client, int number)
+    private static async Task Change(QuorateSession client, int number)
     {
         var value = Encoding.ASCII.GetBytes(number.ToString(CultureInfo.InvariantCulture));
         var part = $"{Path}/part-{number % Parts}";
@@ -110,7 +110,7 @@ internal static class TreeCacheWorld
     }
 
     /// <summary>Describes the actual content. During changes, it may mix several states.</summary>
-    private static async Task<string> Read(ZooClient client)
+    private static async Task<string> Read(QuorateSession client)
     {
         var names = await client.ListOrNone(Path, default);
         var found = new SortedDictionary<string, byte[]>(StringComparer.Ordinal);

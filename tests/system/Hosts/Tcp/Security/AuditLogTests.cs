@@ -22,7 +22,7 @@ public sealed class AuditLogTests : IDisposable
     public async Task Changes_and_refused_requests_are_logged_with_user_path_and_result()
     {
         await using var server = await Start();
-        await using (var client = await ZooClient.ConnectAsync($"127.0.0.1:{server.Port}", Cancel))
+        await using (var client = await QuorateSession.ConnectAsync($"127.0.0.1:{server.Port}", Cancel))
         {
             await client.CreateAsync(
                 "/secret", acl: [new(Permissions.All, "digest", "bob:ikIaKsbtGweaHnb/jKn7OHqbunM=")], cancellationToken: Cancel);
@@ -32,7 +32,7 @@ public sealed class AuditLogTests : IDisposable
             await client.AddAuthAsync("digest", "bob:pw"u8.ToArray(), Cancel);
             await client.SetDataAsync("/secret", "x"u8.ToArray(), cancellationToken: Cancel);
             await client.GetDataAsync("/secret", Cancel);
-            await Assert.ThrowsAnyAsync<ZooException>(async () =>
+            await Assert.ThrowsAnyAsync<QuorateException>(async () =>
                 await client.Transaction().Create("/a").Delete("/missing").CommitAsync(Cancel));
         }
         await server.Stop(Cancel);
@@ -54,7 +54,7 @@ public sealed class AuditLogTests : IDisposable
     public async Task A_password_in_the_place_of_the_scheme_is_not_logged()
     {
         await using var server = await Start();
-        await using var client = await ZooClient.ConnectAsync($"127.0.0.1:{server.Port}", Cancel);
+        await using var client = await QuorateSession.ConnectAsync($"127.0.0.1:{server.Port}", Cancel);
         await Assert.ThrowsAsync<AuthFailedException>(async () => await client.AddAuthAsync("bob:sesame", "digest"u8.ToArray(), Cancel));
         Assert.Contains("user=anonymous operation=auth znode=bob result=failure error=AuthFailed", Audited);
     }
@@ -260,7 +260,7 @@ public sealed class AuditLogTests : IDisposable
     public async Task Sequential_znodes_have_their_numbers_and_ephemeral_ones_a_line_at_their_end()
     {
         await using var server = await Start();
-        await using (var client = await ZooClient.ConnectAsync($"127.0.0.1:{server.Port}", Cancel))
+        await using (var client = await QuorateSession.ConnectAsync($"127.0.0.1:{server.Port}", Cancel))
             await client.Transaction().Create("/a").Check("/a", 0).Create("/b").CommitAsync(Cancel);
         using var owner = await RawClient.Connect(server.Port, 40_000, Cancel);
         await owner.Create("/a/n-", [], 3, Cancel);

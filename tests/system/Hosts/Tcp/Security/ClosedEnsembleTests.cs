@@ -21,7 +21,7 @@ public sealed class ClosedEnsembleTests : IDisposable
     {
         await using var server = await Start();
         await using (var anonymous = await Connect(server, null))
-            await Assert.ThrowsAnyAsync<ZooException>(async () => await anonymous.GetChildrenAsync("/", Cancel));
+            await Assert.ThrowsAnyAsync<QuorateException>(async () => await anonymous.GetChildrenAsync("/", Cancel));
 
         await using var super = await Connect(server, "super:secret");
         await using var bob = await Connect(server, "bob:pw");
@@ -76,7 +76,7 @@ public sealed class ClosedEnsembleTests : IDisposable
             await Assert.ThrowsAsync<NoAuthException>(async () => await bob.CreateAsync(path + "/x", cancellationToken: Cancel));
             await Assert.ThrowsAsync<NoAuthException>(async () => await bob.SetDataAsync(path, new byte[1], cancellationToken: Cancel));
             await Assert.ThrowsAsync<NoAuthException>(async () => await bob.SetAclAsync(path, AclRule.Open, cancellationToken: Cancel));
-            await Assert.ThrowsAnyAsync<ZooException>(async () => await bob.Transaction().Create(path + "/x").CommitAsync(Cancel));
+            await Assert.ThrowsAnyAsync<QuorateException>(async () => await bob.Transaction().Create(path + "/x").CommitAsync(Cancel));
             await bob.GetDataAsync(path, Cancel);
         }
         await Assert.ThrowsAsync<NoAuthException>(async () => await bob.DeleteAsync("/zookeeper/quota/app", cancellationToken: Cancel));
@@ -100,8 +100,8 @@ public sealed class ClosedEnsembleTests : IDisposable
             .AddOption("ssl.trustStore.location", _folder.Write("ca.pem", authority.Authority.ExportCertificatePem())).Build();
         await using var server = await RunningServer.Start(_folder["data"], Cancel, given =>
             given with { Settings = options.Settings, Tls = options.Tls, SecureClients = new("127.0.0.1", 0, "secureClientPort") });
-        await using var client = await ZooClient.ConnectAsync(
-            new ZooClientOptions { ConnectionString = $"localhost:{server.SecurePort}", Tls = TlsPort.As(authority.Issue("CN=bob")) },
+        await using var client = await QuorateSession.ConnectAsync(
+            new QuorateOptions { ConnectionString = $"localhost:{server.SecurePort}", Tls = TlsPort.As(authority.Issue("CN=bob")) },
             Cancel);
         Assert.Equal(["zookeeper"], (await client.GetChildrenAsync("/", Cancel)).Names);
     }
@@ -120,9 +120,9 @@ public sealed class ClosedEnsembleTests : IDisposable
             given with { Settings = options.Settings, DigestFile = options.DigestFile });
     }
 
-    private static async Task<ZooClient> Connect(RunningServer server, string? credential)
+    private static async Task<QuorateSession> Connect(RunningServer server, string? credential)
     {
-        var client = await ZooClient.ConnectAsync($"127.0.0.1:{server.Port}", Cancel);
+        var client = await QuorateSession.ConnectAsync($"127.0.0.1:{server.Port}", Cancel);
         if (credential is not null)
             await client.AddAuthAsync("digest", System.Text.Encoding.UTF8.GetBytes(credential), Cancel);
         return client;

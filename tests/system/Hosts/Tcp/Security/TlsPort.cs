@@ -70,8 +70,8 @@ internal sealed class TlsPort : IAsyncDisposable
         }
     }
 
-    public ValueTask<ZooClient> Connect(SslClientAuthenticationOptions client) => ZooClient.ConnectAsync(
-        new ZooClientOptions { ConnectionString = $"localhost:{Server.SecurePort}", Tls = client, CloseTimeout = TimeSpan.FromSeconds(1) },
+    public ValueTask<QuorateSession> Connect(SslClientAuthenticationOptions client) => QuorateSession.ConnectAsync(
+        new QuorateOptions { ConnectionString = $"localhost:{Server.SecurePort}", Tls = client, CloseTimeout = TimeSpan.FromSeconds(1) },
         Cancel);
 
     public async ValueTask DisposeAsync()

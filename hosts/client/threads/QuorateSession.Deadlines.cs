@@ -1,7 +1,7 @@
 namespace Quorate;
 
 // Deadlines, and the tokens that they cancel. In real time, neither needs the thread pool. With any other clock, no thread is started.
-public sealed partial class ZooClient
+public sealed partial class QuorateSession
 {
     private static readonly TimeSpan FenceLeadMax = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan CallbacksTimeout = TimeSpan.FromSeconds(2);
@@ -63,7 +63,7 @@ public sealed partial class ZooClient
             await _callbackThreads.WhenIdle().WaitAsync(CallbacksTimeout, Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private sealed class Cancellation(ZooClient client, LeaseTokenSource source) : ICompletion
+    private sealed class Cancellation(QuorateSession client, LeaseTokenSource source) : ICompletion
     {
         public void Complete() => client.CancelHere(source);
     }

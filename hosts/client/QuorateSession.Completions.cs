@@ -1,7 +1,7 @@
 namespace Quorate;
 
 // Completions for callers: delivered by the completion pump, on the transport's threads, outside the client's lock.
-public sealed partial class ZooClient : ICompletionOwner
+public sealed partial class QuorateSession : ICompletionOwner
 {
     private const int CompletionsPerRun = 1000;
 

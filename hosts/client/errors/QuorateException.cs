@@ -4,10 +4,10 @@ namespace Quorate;
 /// The base class for errors reported by the service or the client. Unless the error is an <see cref="UnknownOutcomeException"/>, the
 /// request had no effect.
 /// </summary>
-public class ZooException : Exception
+public class QuorateException : Exception
 {
-    /// <summary>Initializes a new instance of the <see cref="ZooException"/> class with the specified error code.</summary>
-    public ZooException(ErrorCode code, OpCode operation, string? path, string message, Exception? cause = null)
+    /// <summary>Initializes a new instance of the <see cref="QuorateException"/> class with the specified error code.</summary>
+    public QuorateException(ErrorCode code, OpCode operation, string? path, string message, Exception? cause = null)
         : base(message, cause) => (Code, Operation, Path) = (code, operation, path);
 
     /// <summary>Gets the ZooKeeper error code.</summary>
@@ -30,7 +30,7 @@ public class ZooException : Exception
 }
 
 /// <summary>The exception that is thrown when a znode, or the parent of a znode being created, does not exist.</summary>
-public sealed class NoNodeException(OpCode operation, string? path) : ZooException(ErrorCode.NoNode, operation, path, operation switch
+public sealed class NoNodeException(OpCode operation, string? path) : QuorateException(ErrorCode.NoNode, operation, path, operation switch
 {
     OpCode.Create or OpCode.Create2 or OpCode.CreateContainer or OpCode.CreateTtl =>
         $"{path} cannot be created: its parent does not exist.",
@@ -38,7 +38,7 @@ public sealed class NoNodeException(OpCode operation, string? path) : ZooExcepti
 });
 
 /// <summary>The exception that is thrown when a znode already exists.</summary>
-public sealed class NodeExistsException : ZooException
+public sealed class NodeExistsException : QuorateException
 {
     /// <summary>Initializes a new instance of the <see cref="NodeExistsException"/> class with the specified path.</summary>
     public NodeExistsException(OpCode operation, string? path)
@@ -54,37 +54,37 @@ public sealed class NodeExistsException : ZooException
 
 /// <summary>The exception that is thrown when a znode is not at the expected version because another client modified it.</summary>
 public sealed class BadVersionException(OpCode operation, string? path)
-    : ZooException(ErrorCode.BadVersion, operation, path, $"{path} is not at the expected version: another client changed it.");
+    : QuorateException(ErrorCode.BadVersion, operation, path, $"{path} is not at the expected version: another client changed it.");
 
 /// <summary>The exception that is thrown when a znode cannot be deleted because it has children.</summary>
 public sealed class NotEmptyException(OpCode operation, string? path)
-    : ZooException(ErrorCode.NotEmpty, operation, path, $"{path} has children and cannot be deleted.");
+    : QuorateException(ErrorCode.NotEmpty, operation, path, $"{path} has children and cannot be deleted.");
 
 /// <summary>The exception that is thrown when an attempt is made to create a child of an ephemeral znode.</summary>
-public sealed class NoChildrenForEphemeralsException(OpCode operation, string? path) : ZooException(
+public sealed class NoChildrenForEphemeralsException(OpCode operation, string? path) : QuorateException(
     ErrorCode.NoChildrenForEphemerals, operation, path,
     $"{path} cannot be created: its parent is ephemeral, and ephemeral znodes cannot have children.");
 
 /// <summary>The exception that is thrown when a znode's access control list does not allow this session to perform the operation.</summary>
-public sealed class NoAuthException(OpCode operation, string? path) : ZooException(
+public sealed class NoAuthException(OpCode operation, string? path) : QuorateException(
     ErrorCode.NoAuth, operation, path,
     $"{operation} on {path} is not permitted for this session's identities (AddAuthAsync adds an identity).");
 
 /// <summary>The exception that is thrown when an access control list is invalid.</summary>
-public sealed class InvalidAclException(OpCode operation, string? path) : ZooException(
+public sealed class InvalidAclException(OpCode operation, string? path) : QuorateException(
     ErrorCode.InvalidAcl, operation, path,
     $"The access control list for {path} is invalid: it is empty, or an entry's id does not match its scheme.");
 
 /// <summary>The exception that is thrown when an operation would exceed a hard quota or a server limit.</summary>
 public sealed class QuotaExceededException(OpCode operation, string? path)
-    : ZooException(ErrorCode.QuotaExceeded, operation, path, $"{operation} on {path} would exceed a quota or a server limit.");
+    : QuorateException(ErrorCode.QuotaExceeded, operation, path, $"{operation} on {path} would exceed a quota or a server limit.");
 
 /// <summary>The exception that is thrown when a watch does not exist.</summary>
 public sealed class NoWatcherException(OpCode operation, string? path)
-    : ZooException(ErrorCode.NoWatcher, operation, path, $"This session has no such watch on {path}.");
+    : QuorateException(ErrorCode.NoWatcher, operation, path, $"This session has no such watch on {path}.");
 
 /// <summary>The exception that is thrown when the server rejects a credential. The session is no longer usable.</summary>
-public sealed class AuthFailedException(OpCode operation, string? path) : ZooException(ErrorCode.AuthFailed, operation, path,
+public sealed class AuthFailedException(OpCode operation, string? path) : QuorateException(ErrorCode.AuthFailed, operation, path,
     "The server rejected a credential (AddAuthAsync): it does not recognize the scheme, or does not accept the credential. " +
     "The session is closed. Check the scheme, the user and the password.");
 
@@ -93,13 +93,13 @@ public sealed class AuthFailedException(OpCode operation, string? path) : ZooExc
 /// <see cref="QuorateConnection"/> opens a new session automatically.
 /// </summary>
 public sealed class SessionExpiredException(OpCode operation, string? path, string reason)
-    : ZooException(ErrorCode.SessionExpired, operation, path, reason);
+    : QuorateException(ErrorCode.SessionExpired, operation, path, reason);
 
 /// <summary>
 /// The exception that is thrown when the client or server has too many outstanding requests. The request was not executed.
 /// </summary>
 public sealed class TooManyRequestsException(OpCode operation, string? path, string bound)
-    : ZooException(ErrorCode.ThrottledOp, operation, path, $"{ClientErrors.Describe(operation, path)} was not executed: {bound}.")
+    : QuorateException(ErrorCode.ThrottledOp, operation, path, $"{ClientErrors.Describe(operation, path)} was not executed: {bound}.")
 {
     /// <inheritdoc/>
     public override bool IsTransient => true;
@@ -108,17 +108,17 @@ public sealed class TooManyRequestsException(OpCode operation, string? path, str
 /// <summary>
 /// The exception that is thrown when a request exceeds the servers' size limit. The request was not sent, and the connection stays open.
 /// </summary>
-public sealed class RequestTooLongException(OpCode operation, string? path, int length, int most) : ZooException(
+public sealed class RequestTooLongException(OpCode operation, string? path, int length, int most) : QuorateException(
     ErrorCode.BadArguments, operation, path,
     $"{ClientErrors.Describe(operation, path)} was not sent: it is {length} bytes, but the limit is {most} " +
-    "(ZooClientOptions.MaxRequestBytes, which must equal the servers' jute.maxbuffer).");
+    "(QuorateOptions.MaxRequestBytes, which must equal the servers' jute.maxbuffer).");
 
 /// <summary>
 /// The exception that is thrown when a membership change is rejected because reconfiguration is disabled or already in progress, or a new
 /// member is not connected or has not caught up.
 /// </summary>
 public sealed class ReconfigRefusedException(ErrorCode code)
-    : ZooException(code, OpCode.Reconfig, null, "The membership was not changed: " + code switch
+    : QuorateException(code, OpCode.Reconfig, null, "The membership was not changed: " + code switch
     {
         ErrorCode.ReconfigDisabled => "reconfig is disabled on the servers (reconfigEnabled=true enables it).",
         ErrorCode.ReconfigInProgress => "another change is in progress. Try again when it has finished.",
@@ -134,7 +134,7 @@ public sealed class ReconfigRefusedException(ErrorCode code)
 /// never will. The session may still be alive, and the client keeps trying to reconnect.
 /// </summary>
 public sealed class ConnectionLossException(OpCode operation, string? path, string message)
-    : ZooException(ErrorCode.ConnectionLoss, operation, path, message)
+    : QuorateException(ErrorCode.ConnectionLoss, operation, path, message)
 {
     /// <inheritdoc/>
     public override bool IsTransient => true;
@@ -148,7 +148,7 @@ public sealed class ConnectionLossException(OpCode operation, string? path, stri
 /// This class does not derive from <see cref="ConnectionLossException"/>, so a policy that retries on connection loss does not retry the
 /// write.
 /// </remarks>
-public sealed class UnknownOutcomeException : ZooException
+public sealed class UnknownOutcomeException : QuorateException
 {
     /// <summary>
     /// Initializes a new instance of the <see cref="UnknownOutcomeException"/> class for a connection that was lost before the reply

@@ -4,9 +4,9 @@ using Quorate.Tests.EndToEnd.Foreign;
 namespace Quorate.Tests.Hosts.Clients;
 
 /// <summary>The .NET client over TCP: the same tests for Quorate and the real ZooKeeper.</summary>
-public abstract class ZooClientTests : TwoServers
+public abstract class QuorateSessionTests : TwoServers
 {
-    private protected ZooClientTests(IServerFixture fixture)
+    private protected QuorateSessionTests(IServerFixture fixture)
         : base(fixture) { }
 
     [Fact]
@@ -150,7 +150,7 @@ public abstract class ZooClientTests : TwoServers
         Assert.Equal("digest", Assert.Single(acl.Entries).Scheme);
         await owner.SetAclAsync("/mine", AclRule.ReadOnly, acl.Stat.Aversion, Cancel);
         Assert.Equal("s", Encoding.UTF8.GetString((await stranger.GetDataAsync("/mine", Cancel)).Data));
-        Assert.Contains(new ZooIdentity("digest", "me"), await owner.WhoAmIAsync(Cancel));
+        Assert.Contains(new QuorateIdentity("digest", "me"), await owner.WhoAmIAsync(Cancel));
     }
 
     [Fact]
@@ -267,14 +267,14 @@ public abstract class ZooClientTests : TwoServers
     {
         await using var client = await Connect();
         Assert.InRange((await client.GetConfigAsync(Cancel)).Servers.Count, 0, 1);
-        var refusal = await Assert.ThrowsAsync<ZooException>(async () => await client.ReconfigAsync(new() { Leaving = [7] }, Cancel));
+        var refusal = await Assert.ThrowsAsync<QuorateException>(async () => await client.ReconfigAsync(new() { Leaving = [7] }, Cancel));
         Assert.Equal(ErrorCode.Unimplemented, refusal.Code);
     }
 
     [Fact]
     public async Task A_missing_chroot_is_named()
     {
-        var refusal = await Assert.ThrowsAsync<ArgumentException>(() => ZooClient.ConnectAsync(Server + "/no/such", Cancel).AsTask());
+        var refusal = await Assert.ThrowsAsync<ArgumentException>(() => QuorateSession.ConnectAsync(Server + "/no/such", Cancel).AsTask());
         Assert.Contains("/no/such", refusal.Message, StringComparison.Ordinal);
         Assert.Contains("CreateChroot", refusal.Message, StringComparison.Ordinal);
     }
@@ -282,9 +282,9 @@ public abstract class ZooClientTests : TwoServers
     [Fact]
     public async Task A_chroot_that_may_not_be_read_is_accepted()
     {
-        await using var owner = await ZooClient.ConnectAsync(Server, Cancel);
+        await using var owner = await QuorateSession.ConnectAsync(Server, Cancel);
         await owner.CreateAsync("/unread", acl: [new(Permissions.All & ~Permissions.Read, "world", "anyone")], cancellationToken: Cancel);
-        await using var client = await ZooClient.ConnectAsync(Server + "/unread", Cancel);
+        await using var client = await QuorateSession.ConnectAsync(Server + "/unread", Cancel);
         await client.CreateAsync("/a", cancellationToken: Cancel);
         Assert.NotNull(await client.ExistsAsync("/a", Cancel));
     }
@@ -300,7 +300,7 @@ public abstract class ZooClientTests : TwoServers
     }
 }
 
-public sealed class ZooClientAtQuorate(QuorateFixture fixture) : ZooClientTests(fixture), IClassFixture<QuorateFixture>;
+public sealed class SessionAtQuorate(QuorateFixture fixture) : QuorateSessionTests(fixture), IClassFixture<QuorateFixture>;
 
 [Slow]
-public sealed class ZooClientAtZooKeeper(ZooKeeperFixture fixture) : ZooClientTests(fixture), IClassFixture<ZooKeeperFixture>;
+public sealed class SessionAtZooKeeper(ZooKeeperFixture fixture) : QuorateSessionTests(fixture), IClassFixture<ZooKeeperFixture>;

@@ -1,7 +1,7 @@
 namespace Quorate;
 
 // The operations. Paths are absolute and relative to the chroot.
-public sealed partial class ZooClient
+public sealed partial class QuorateSession
 {
     /// <summary>Matches any version in operations such as setData and delete.</summary>
     public const int AnyVersion = -1;
@@ -14,7 +14,7 @@ public sealed partial class ZooClient
     private readonly OperationPool<ZnodeAcl> _acls = new();
     private readonly OperationPool<int> _counts = new();
     private readonly OperationPool<IReadOnlyList<string>> _names = new();
-    private readonly OperationPool<IReadOnlyList<ZooIdentity>> _identities = new();
+    private readonly OperationPool<IReadOnlyList<QuorateIdentity>> _identities = new();
     private readonly OperationPool<IReadOnlyList<TransactionResult>> _results = new();
     private readonly OperationPool<IReadOnlyList<ReadResult>> _readings = new();
     private readonly OperationPool<EnsembleConfig> _configs = new();
@@ -157,12 +157,12 @@ public sealed partial class ZooClient
     }
 
     /// <summary>Returns this session's identities as seen by the server.</summary>
-    public ValueTask<IReadOnlyList<ZooIdentity>> WhoAmIAsync(CancellationToken cancellationToken = default)
+    public ValueTask<IReadOnlyList<QuorateIdentity>> WhoAmIAsync(CancellationToken cancellationToken = default)
     {
         Check("/");
         return Begin(_identities.Rent(OpCode.WhoAmI, null, static (in _, ref reader) =>
         {
-            var identities = new List<ZooIdentity>();
+            var identities = new List<QuorateIdentity>();
             for (var left = reader.Count(out var _); left > 0 && !reader.Failed; left--)
                 identities.Add(new(Encoding.UTF8.GetString(reader.NonNull()), Encoding.UTF8.GetString(reader.NonNull())));
             return identities;
@@ -170,10 +170,10 @@ public sealed partial class ZooClient
     }
 
     /// <summary>Creates a transaction, a group of writes that succeed or fail atomically.</summary>
-    public ZooTransaction Transaction() => new(new(this), _servers.Chroot);
+    public QuorateTransaction Transaction() => new(new(this), _servers.Chroot);
 
     /// <summary>Creates a batch of reads, sent as one request.</summary>
-    public ZooReadBatch ReadBatch() => new(this, _servers.Chroot);
+    public QuorateReadBatch ReadBatch() => new(this, _servers.Chroot);
 
     /// <summary>Returns the cluster membership.</summary>
     public ValueTask<EnsembleConfig> GetConfigAsync(CancellationToken cancellationToken = default) =>
@@ -200,7 +200,7 @@ public sealed partial class ZooClient
         ReadOnlySpan<byte> record, string paths, ContenderHandle? under, CancellationToken cancellationToken)
     {
         Check("/");
-        var operation = _results.Rent(OpCode.Multi, paths, ZooTransaction.Read);
+        var operation = _results.Rent(OpCode.Multi, paths, QuorateTransaction.Read);
         operation.RequiredLock = under;
         operation.Record.Append(record);
         return Begin(operation, cancellationToken);
@@ -209,7 +209,7 @@ public sealed partial class ZooClient
     internal ValueTask<IReadOnlyList<ReadResult>> ReadAsync(ReadOnlySpan<byte> record, CancellationToken cancellationToken)
     {
         Check("/");
-        var operation = _readings.Rent(OpCode.MultiRead, null, ZooReadBatch.Read);
+        var operation = _readings.Rent(OpCode.MultiRead, null, QuorateReadBatch.Read);
         operation.Record.Append(record);
         return Begin(operation, cancellationToken);
     }
@@ -273,7 +273,7 @@ public sealed partial class ZooClient
                 await CreateAncestors(_servers.Chroot, path, ZnodeKind.Container, cancellationToken).ConfigureAwait(IsSimulated);
                 return;
             }
-            catch (ZooException lost) when (lost.Code == ErrorCode.ConnectionLoss)
+            catch (QuorateException lost) when (lost.Code == ErrorCode.ConnectionLoss)
             {
                 if (lost.IsTimeout)
                     throw new ConnectionLossException(lost.Operation, lost.Path, lost.Message) { IsTimeout = true };
@@ -379,7 +379,7 @@ public sealed partial class ZooClient
     }
 
     /// <summary>Whether an operation may be sent. If not, it returns to its pool.</summary>
-    private bool MayBegin<T>(ClientOperation<T> operation, CancellationToken cancellationToken, out ZooException? problem)
+    private bool MayBegin<T>(ClientOperation<T> operation, CancellationToken cancellationToken, out QuorateException? problem)
     {
         var most = _options.MaxRequestBytes - RequestHeader.Length;
         problem = operation.Record.Length <= most

@@ -3,7 +3,7 @@ namespace Quorate;
 // One-shot watches. A server has one watch for all users in a session, so the client counts them, and removes the watch after the last.
 // A user is counted before its request is submitted, and a removal is decided and submitted under the lock. So either the removal sees the
 // user, or the user's request follows the removal and sets the watch again.
-public sealed partial class ZooClient
+public sealed partial class QuorateSession
 {
     private static readonly TimeSpan OverloadPause = TimeSpan.FromMilliseconds(100);
 
@@ -83,11 +83,11 @@ public sealed partial class ZooClient
             {
                 await removing.ConfigureAwait(IsSimulated);
             }
-            catch (ZooException passing) when (passing.Code is ErrorCode.ConnectionLoss or ErrorCode.ThrottledOp)
+            catch (QuorateException passing) when (passing.Code is ErrorCode.ConnectionLoss or ErrorCode.ThrottledOp)
             {
                 await Task.Delay(OverloadPause, Time).ConfigureAwait(IsSimulated);
             }
-            catch (ZooException)
+            catch (QuorateException)
             {
                 // The session has ended, or the server does not remove watches.
                 lock (_gate)

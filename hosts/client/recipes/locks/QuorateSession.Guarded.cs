@@ -2,7 +2,7 @@ namespace Quorate;
 
 // Transactions under a lock or leadership. They wait for a reply until the fence at the latest. After the fence, another client may hold
 // the lock, even if no server can be reached until much later.
-public sealed partial class ZooClient
+public sealed partial class QuorateSession
 {
     private int _guarded;   // outstanding operations that need a lock or leadership
 

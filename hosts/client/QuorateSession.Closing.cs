@@ -1,7 +1,7 @@
 namespace Quorate;
 
 // The end of a session from outside, by another process than its owner.
-public sealed partial class ZooClient
+public sealed partial class QuorateSession
 {
     /// <summary>
     /// Gets the 16-byte session password. Any client that knows the session ID and password can resume or close the session.
@@ -13,7 +13,7 @@ public sealed partial class ZooClient
     /// Call this method only if you are certain that the owning process has exited. An owner that is still running relies on its locks
     /// until their lease deadline, even though other clients can already acquire them.
     /// </remarks>
-    /// <param name="options">The servers and TLS options. <see cref="ZooClientOptions.ConnectTimeout"/> limits how long to retry.</param>
+    /// <param name="options">The servers and TLS options. <see cref="QuorateOptions.ConnectTimeout"/> limits how long to retry.</param>
     /// <param name="session">The owner's <see cref="Session"/>.</param>
     /// <param name="password">The owner's <see cref="SessionPassword"/>.</param>
     /// <param name="identities">The arguments to <see cref="AddAuthAsync"/>, for servers that require authentication.</param>
@@ -28,13 +28,13 @@ public sealed partial class ZooClient
     /// A server rejected an identity or requires authentication. The session expires after its timeout.
     /// </exception>
     public static async ValueTask<bool> CloseSessionAsync(
-        ZooClientOptions options, SessionId session, ReadOnlyMemory<byte> password,
+        QuorateOptions options, SessionId session, ReadOnlyMemory<byte> password,
         IEnumerable<(string Scheme, byte[] Credential)>? identities = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(options);
         if (session == SessionId.None || password.Length != ConnectResponse.PasswordLength)
             throw new ArgumentException($"Cannot close session {session}. Expected: a nonzero id and a 16-byte password.");
-        var closer = new ZooClient(options);
+        var closer = new QuorateSession(options);
         await using var disposing = closer.ConfigureAwait(IsSimulated);
         closer.StateChanged -= closer.Count;   // the meters count this process's own sessions
         closer._client.CloseOnly(session, password.Span);
@@ -50,7 +50,7 @@ public sealed partial class ZooClient
         {
             await CallTime.WithoutTimeout(() => AddAuthAsync(scheme, credential, CancellationToken.None)).ConfigureAwait(IsSimulated);
         }
-        catch (ZooException)
+        catch (QuorateException)
         {
             // The final state of the session says why.
         }

@@ -2,8 +2,8 @@ using System.Runtime.Versioning;
 
 namespace Quorate;
 
-// The client's part in ZooClientOptions.SessionFolder: its own file, and those of its predecessors.
-public sealed partial class ZooClient
+// The client's part in QuorateOptions.SessionFolder: its own file, and those of its predecessors.
+public sealed partial class QuorateSession
 {
     private readonly ConcurrentQueue<(string Scheme, byte[] Credential)> _presented = new();
     private string? _sessionFile;
@@ -14,7 +14,7 @@ public sealed partial class ZooClient
 
     /// <summary>
     /// Closes the sessions that dead processes of this user had with these servers. Waits for that, so that the caller finds their locks
-    /// free, but not for a lock delay, and for at most <see cref="ZooClientOptions.CloseTimeout"/>.
+    /// free, but not for a lock delay, and for at most <see cref="QuorateOptions.CloseTimeout"/>.
     /// </summary>
     internal async Task ClosePredecessors(CancellationToken cancellationToken)
     {

@@ -1,7 +1,7 @@
 namespace Quorate;
 
 // The event loop: passes events to the kernel's ClientSession, which decides, and carries out its effects, one at a time, under one lock.
-public sealed partial class ZooClient
+public sealed partial class QuorateSession
 {
     private static readonly TimeSpan LateTimerMin = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan ReadingTime = TimeSpan.FromMilliseconds(20);
@@ -160,7 +160,7 @@ public sealed partial class ZooClient
         if (!link.Inbox.IsTooLong)
             return;
         Close(link);
-        var most = $"{_options.MaxReplyBytes} bytes (ZooClientOptions.MaxReplyBytes)";
+        var most = $"{_options.MaxReplyBytes} bytes (QuorateOptions.MaxReplyBytes)";
         Lose(link, $"the server sent a frame longer than {most}, or with a negative length");
     }
 
@@ -288,7 +288,7 @@ public sealed partial class ZooClient
         _completions.Enqueue(operation);
     }
 
-    private ZooException TimeoutOf(ClientOperation operation, RequestOutcome outcome)
+    private QuorateException TimeoutOf(ClientOperation operation, RequestOutcome outcome)
     {
         if (operation.HasLostLock)
             return ClientErrors.LockLost(outcome, operation);
@@ -359,7 +359,7 @@ public sealed partial class ZooClient
     }
 
     /// <summary>A connection, with the received part of the next frame.</summary>
-    private sealed class Link(ZooClient client, ulong number, ServerAddress server, int frameBytesMax) : ILinkOwner
+    private sealed class Link(QuorateSession client, ulong number, ServerAddress server, int frameBytesMax) : ILinkOwner
     {
         private Action<ReadOnlySpan<byte>>? _takeFrames;   // kept, so that a reply allocates nothing
 

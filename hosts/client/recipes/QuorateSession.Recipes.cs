@@ -1,7 +1,7 @@
 namespace Quorate;
 
 // Recipes. They run inside the client's lock, one step at a time, so that they see the same session state and fence as the client.
-public sealed partial class ZooClient
+public sealed partial class QuorateSession
 {
     private readonly RecipeEffects _recipeEffects = new();
     private ContenderTable<ContenderHandle> _runs = new();
@@ -156,7 +156,7 @@ public sealed partial class ZooClient
     }
 
     /// <summary>Creates the exception for a contender whose session has ended.</summary>
-    internal ZooException ContenderGone(string queue) =>
+    internal QuorateException ContenderGone(string queue) =>
         ClientErrors.SessionOver(_isClosing ? SessionState.Closed : _client.State, OpCode.Create, queue, "the place in the queue");
 
     private void Feed(ContenderHandle run, in RecipeInput input)

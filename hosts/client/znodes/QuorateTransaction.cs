@@ -2,7 +2,7 @@ namespace Quorate;
 
 /// <summary>Represents a group of writes that succeed or fail atomically. No client sees an intermediate state.</summary>
 /// <remarks>Chain the operations, then call <see cref="CommitAsync"/> once. This class is not thread-safe.</remarks>
-public sealed class ZooTransaction
+public sealed class QuorateTransaction
 {
     /// <summary>How many paths of a transaction an error message names.</summary>
     private const int NamedPathsMax = 10;
@@ -14,10 +14,10 @@ public sealed class ZooTransaction
     private ContenderHandle? _requiredLock;
     private bool _isSent;
 
-    internal ZooTransaction(SessionSource sessions, string chroot) => (_sessions, _chroot) = (sessions, chroot);
+    internal QuorateTransaction(SessionSource sessions, string chroot) => (_sessions, _chroot) = (sessions, chroot);
 
     /// <summary>Adds an operation that creates a znode. Its result contains the path, including any sequence number.</summary>
-    public ZooTransaction Create(
+    public QuorateTransaction Create(
         string path, ReadOnlyMemory<byte> data = default, ZnodeKind kind = ZnodeKind.Persistent, IReadOnlyList<AclRule>? acl = null,
         TimeSpan? timeToLive = null)
     {
@@ -28,13 +28,13 @@ public sealed class ZooTransaction
     }
 
     /// <summary>Adds an operation that deletes a znode.</summary>
-    public ZooTransaction Delete(string path, int version = ZooClient.AnyVersion) => AddVersioned(OpCode.Delete, path, version);
+    public QuorateTransaction Delete(string path, int version = QuorateSession.AnyVersion) => AddVersioned(OpCode.Delete, path, version);
 
     /// <summary>Adds a check that the znode exists and has the specified version.</summary>
-    public ZooTransaction Check(string path, int version = ZooClient.AnyVersion) => AddVersioned(OpCode.Check, path, version);
+    public QuorateTransaction Check(string path, int version = QuorateSession.AnyVersion) => AddVersioned(OpCode.Check, path, version);
 
     /// <summary>Adds an operation that sets a znode's data. Its result contains the new Stat.</summary>
-    public ZooTransaction SetData(string path, ReadOnlyMemory<byte> data, int version = ZooClient.AnyVersion)
+    public QuorateTransaction SetData(string path, ReadOnlyMemory<byte> data, int version = QuorateSession.AnyVersion)
     {
         var writer = Add(OpCode.SetData, path);
         ZnodePath.Write(writer, _chroot, path);
@@ -54,7 +54,7 @@ public sealed class ZooTransaction
     public async ValueTask<IReadOnlyList<TransactionResult>> CommitAsync(CancellationToken cancellationToken = default)
     {
         if (_isSent)
-            throw new InvalidOperationException("This ZooTransaction has already been sent. Create a new one.");
+            throw new InvalidOperationException("This QuorateTransaction has already been sent. Create a new one.");
         _isSent = true;
         if (_operations.Count == 0)
             return [];
@@ -88,7 +88,7 @@ public sealed class ZooTransaction
     }
 
     /// <summary>Begins with a guard, which checks the znode of a lock or leadership.</summary>
-    internal ZooTransaction BeginGuarded(Guard guard, ContenderHandle handle)
+    internal QuorateTransaction BeginGuarded(Guard guard, ContenderHandle handle)
     {
         guard.Begin(new(_record));
         _operations.Add((OpCode.Check, handle.Path, false));
@@ -96,7 +96,7 @@ public sealed class ZooTransaction
         return this;
     }
 
-    private ZooTransaction AddVersioned(OpCode op, string path, int version)
+    private QuorateTransaction AddVersioned(OpCode op, string path, int version)
     {
         var writer = Add(op, path);
         ZnodePath.Write(writer, _chroot, path);
@@ -124,14 +124,15 @@ public sealed class ZooTransaction
 public readonly record struct TransactionResult(ErrorCode Error, string? Path, Stat? Stat);
 
 /// <summary>The exception that is thrown when an operation in a transaction fails. No changes were made.</summary>
-public sealed class TransactionFailedException : ZooException
+public sealed class TransactionFailedException : QuorateException
 {
     /// <summary>Creates the exception for a failed operation.</summary>
     /// <param name="failed">The index of the operation.</param>
     /// <param name="problem">The error of the operation.</param>
     /// <param name="results">One result for each operation.</param>
     /// <param name="isGuard">Whether the operation is the check of a lock or leadership, which the client has added.</param>
-    internal TransactionFailedException(int failed, ZooException problem, IReadOnlyList<TransactionResult> results, bool isGuard = false)
+    internal TransactionFailedException(
+        int failed, QuorateException problem, IReadOnlyList<TransactionResult> results, bool isGuard = false)
         : base(problem.Code, OpCode.Multi, problem.Path, isGuard
             ? $"The transaction was not executed: {problem.Path} is no longer held."
             : $"Operation {failed} of the transaction failed, so none were applied: {problem.Message}") =>
@@ -141,7 +142,7 @@ public sealed class TransactionFailedException : ZooException
     public int FailedIndex { get; }
 
     /// <summary>Gets the exception for the failed operation.</summary>
-    public ZooException Error { get; }
+    public QuorateException Error { get; }
 
     /// <summary>Gets the result of each operation, or an empty list if the transaction was not sent.</summary>
     public IReadOnlyList<TransactionResult> Results { get; }

@@ -2,21 +2,21 @@ namespace Quorate;
 
 /// <summary>Represents a batch of reads that is sent as one request. Each read has its own result.</summary>
 /// <remarks>Chain the reads, then call <see cref="ReadAsync"/> once. This class is not thread-safe.</remarks>
-public sealed class ZooReadBatch
+public sealed class QuorateReadBatch
 {
-    private readonly ZooClient _client;
+    private readonly QuorateSession _client;
     private readonly Arena _record = new();
     private readonly List<(OpCode Op, string Path)> _operations = [];
     private readonly string _chroot;
     private bool _isSent;
 
-    internal ZooReadBatch(ZooClient client, string chroot) => (_client, _chroot) = (client, chroot);
+    internal QuorateReadBatch(QuorateSession client, string chroot) => (_client, _chroot) = (client, chroot);
 
     /// <summary>Adds an operation that reads a znode's data and Stat.</summary>
-    public ZooReadBatch GetData(string path) => Add(OpCode.GetData, path);
+    public QuorateReadBatch GetData(string path) => Add(OpCode.GetData, path);
 
     /// <summary>Adds an operation that lists a znode's children.</summary>
-    public ZooReadBatch GetChildren(string path) => Add(OpCode.GetChildren, path);
+    public QuorateReadBatch GetChildren(string path) => Add(OpCode.GetChildren, path);
 
     /// <summary>
     /// Sends the reads and returns their results in order. A failed read reports the error in its result and does not affect the others.
@@ -24,7 +24,7 @@ public sealed class ZooReadBatch
     public async ValueTask<IReadOnlyList<ReadResult>> ReadAsync(CancellationToken cancellationToken = default)
     {
         if (_isSent)
-            throw new InvalidOperationException("This ZooReadBatch has already been sent. Create a new one.");
+            throw new InvalidOperationException("This QuorateReadBatch has already been sent. Create a new one.");
         _isSent = true;
         if (_operations.Count == 0)
             return [];
@@ -46,7 +46,7 @@ public sealed class ZooReadBatch
         return results;
     }
 
-    private ZooReadBatch Add(OpCode op, string path)
+    private QuorateReadBatch Add(OpCode op, string path)
     {
         _operations.Add((op, ZnodePath.Checked(path)));
         var writer = new JuteWriter(_record);
@@ -78,22 +78,22 @@ public sealed class ReadResult
     public string Path { get; private set; } = "";
 
     /// <summary>Gets the znode's data, or an empty array if the data is <see langword="null"/>.</summary>
-    /// <exception cref="ZooException">The read failed.</exception>
+    /// <exception cref="QuorateException">The read failed.</exception>
     public byte[] Data => Given(_data);
 
     /// <summary>Gets the znode's Stat. Available only for GetData reads.</summary>
-    /// <exception cref="ZooException">The read failed.</exception>
+    /// <exception cref="QuorateException">The read failed.</exception>
     public Stat Stat => Given(_stat);
 
     /// <summary>Gets the names of the children, in no particular order.</summary>
-    /// <exception cref="ZooException">The read failed.</exception>
+    /// <exception cref="QuorateException">The read failed.</exception>
     public IReadOnlyList<string> Children => Given(_children);
 
     internal static ReadResult Of(in MultiResult result) => new()
     {
         Error = result.Op == OpCode.Error ? result.Error : ErrorCode.Ok,
         _data = result.Data.ToArray(),
-        _children = ZooClient.Names(result.Children, chrootBytes: 0, areNames: true),
+        _children = QuorateSession.Names(result.Children, chrootBytes: 0, areNames: true),
         _stat = result.Stat,
     };
 

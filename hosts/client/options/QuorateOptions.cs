@@ -3,19 +3,19 @@ using System.Net.Security;
 namespace Quorate;
 
 /// <summary>Provides immutable options for a client.</summary>
-public sealed record ZooClientOptions
+public sealed record QuorateOptions
 {
     /// <summary>Gets or initializes the servers and the chroot: <c>host:2181,host:2181/chroot</c>.</summary>
     public required string ConnectionString { get; init; }
 
     /// <summary>
     /// Gets or initializes the session timeout to request. The server may clamp it to its own limits; see
-    /// <see cref="ZooClient.SessionTimeout"/>.
+    /// <see cref="QuorateSession.SessionTimeout"/>.
     /// </summary>
     public TimeSpan SessionTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Gets or initializes how long <see cref="ZooClient.ConnectAsync(ZooClientOptions, CancellationToken)"/> tries to open a session.
+    /// Gets or initializes how long <see cref="QuorateSession.ConnectAsync(QuorateOptions, CancellationToken)"/> tries to open a session.
     /// </summary>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
@@ -28,8 +28,8 @@ public sealed record ZooClientOptions
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// Gets or initializes how long <see cref="ZooClient.DisposeAsync"/> waits for the server to close the session. After that, the session
-    /// is left to expire.
+    /// Gets or initializes how long <see cref="QuorateSession.DisposeAsync"/> waits for the server to close the session. After that, the
+    /// session is left to expire.
     /// </summary>
     public TimeSpan CloseTimeout { get; init; } = TimeSpan.FromSeconds(2);
 
@@ -117,7 +117,7 @@ public sealed record ZooClientOptions
     /// Checks the options that the kernel's client session does not check, and turns timeouts that are too long for a timer into infinite
     /// ones.
     /// </summary>
-    internal ZooClientOptions Validated()
+    internal QuorateOptions Validated()
     {
         ArgumentNullException.ThrowIfNull(ConnectionString);
         Demand(
@@ -148,6 +148,6 @@ public sealed record ZooClientOptions
     private static void Demand(bool holds, string option, string rule)
     {
         if (!holds)
-            throw new ArgumentException($"ZooClientOptions.{option} {rule}.");
+            throw new ArgumentException($"QuorateOptions.{option} {rule}.");
     }
 }

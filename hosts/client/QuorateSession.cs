@@ -12,18 +12,18 @@ namespace Quorate;
 /// in the old one. Paths start with a slash and are relative to the chroot.
 /// <para>
 /// Requests execute in call order, and are queued while the client is disconnected. A request that is in flight when the connection is
-/// lost, or that exceeds <see cref="ZooClientOptions.RequestTimeout"/>, fails with <see cref="ConnectionLossException"/>, or with
+/// lost, or that exceeds <see cref="QuorateOptions.RequestTimeout"/>, fails with <see cref="ConnectionLossException"/>, or with
 /// <see cref="UnknownOutcomeException"/> if it may have been applied.
 /// </para>
 /// </remarks>
-public sealed partial class ZooClient : IAsyncDisposable
+public sealed partial class QuorateSession : IAsyncDisposable
 {
     /// <summary>The ticket of the request that closes the session. Every other request has its own ticket.</summary>
     private const int NoTicket = 0;
 
     private const int RearmingBytes = 128 << 10;
 
-    private readonly ZooClientOptions _options;
+    private readonly QuorateOptions _options;
     private readonly ConnectionString _servers;
     private readonly ClientTransport _transport;
     private readonly Lock _gate = new();
@@ -46,7 +46,7 @@ public sealed partial class ZooClient : IAsyncDisposable
     private int _isDisposed;
 
     /// <summary>Creates a client that does not connect yet.</summary>
-    private ZooClient(ZooClientOptions options)
+    private QuorateSession(QuorateOptions options)
     {
         _options = options.Validated();
         _servers = Quorate.ConnectionString.Parse(options.ConnectionString);
@@ -83,12 +83,12 @@ public sealed partial class ZooClient : IAsyncDisposable
     /// An option is invalid, the chroot does not exist, or the session file cannot be written.
     /// </exception>
     /// <exception cref="ConnectionLossException">
-    /// No session could be opened within <see cref="ZooClientOptions.ConnectTimeout"/>.
+    /// No session could be opened within <see cref="QuorateOptions.ConnectTimeout"/>.
     /// </exception>
-    public static async ValueTask<ZooClient> ConnectAsync(ZooClientOptions options, CancellationToken cancellationToken = default)
+    public static async ValueTask<QuorateSession> ConnectAsync(QuorateOptions options, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(options);
-        var client = new ZooClient(options);
+        var client = new QuorateSession(options);
         try
         {
             client.Process(client.Tick);
@@ -111,13 +111,13 @@ public sealed partial class ZooClient : IAsyncDisposable
     }
 
     /// <summary>Opens a session with default options.</summary>
-    /// <inheritdoc cref="ConnectAsync(ZooClientOptions, CancellationToken)"/>
-    public static ValueTask<ZooClient> ConnectAsync(string connectionString, CancellationToken cancellationToken = default) =>
-        ConnectAsync(new ZooClientOptions { ConnectionString = connectionString }, cancellationToken);
+    /// <inheritdoc cref="ConnectAsync(QuorateOptions, CancellationToken)"/>
+    public static ValueTask<QuorateSession> ConnectAsync(string connectionString, CancellationToken cancellationToken = default) =>
+        ConnectAsync(new QuorateOptions { ConnectionString = connectionString }, cancellationToken);
 
     /// <summary>
     /// Occurs when the session state changes. Events are raised in order, one at a time. Handlers must return quickly. Any exceptions they
-    /// throw are passed to <see cref="ZooClientOptions.CallbackFailed"/>.
+    /// throw are passed to <see cref="QuorateOptions.CallbackFailed"/>.
     /// </summary>
     public event Action<SessionState>? StateChanged;
 
@@ -159,7 +159,7 @@ public sealed partial class ZooClient : IAsyncDisposable
     public Task<SessionState> Ended => _ended.Task;
 
     /// <summary>
-    /// Closes the session, which deletes its ephemeral znodes and watches. Waits up to <see cref="ZooClientOptions.CloseTimeout"/> for the
+    /// Closes the session, which deletes its ephemeral znodes and watches. Waits up to <see cref="QuorateOptions.CloseTimeout"/> for the
     /// server to confirm.
     /// </summary>
     public async ValueTask DisposeAsync()
@@ -206,7 +206,7 @@ public sealed partial class ZooClient : IAsyncDisposable
             await CallTime.WithoutTimeout(() => Begin(closing, CancellationToken.None)).ConfigureAwait(IsSimulated);
             DeleteSessionFile();
         }
-        catch (ZooException)
+        catch (QuorateException)
         {
             // The session has ended, or ends by its timeout.
         }
@@ -226,7 +226,7 @@ public sealed partial class ZooClient : IAsyncDisposable
                     await CheckChroot(deadline.Token).ConfigureAwait(IsSimulated);
                     return;
                 }
-                catch (ZooException lost) when (lost.Code == ErrorCode.ConnectionLoss)
+                catch (QuorateException lost) when (lost.Code == ErrorCode.ConnectionLoss)
                 {
                     // The retry waits for the next connection.
                 }
@@ -236,7 +236,7 @@ public sealed partial class ZooClient : IAsyncDisposable
             cancellationToken.ThrowIfCancellationRequested();
             throw new ConnectionLossException(OpCode.CreateSession, null, SilentFolder("opened no session") ??
                 $"None of {string.Join(", ", _servers.Servers)} opened a session within {_options.ConnectTimeout.TotalSeconds:0.###} s " +
-                $"(ZooClientOptions.ConnectTimeout).{LastFault} Check that these are the servers' client ports and that the servers are " +
+                $"(QuorateOptions.ConnectTimeout).{LastFault} Check that these are the servers' client ports and that the servers are " +
                 "running. The client and the port must both use TLS, or neither. For a hostname, also check DNS.");
         }
     }
