@@ -180,7 +180,7 @@ public sealed partial class QuorateSession
         Begin(Config(watch: false), cancellationToken);
 
     /// <summary>Changes the cluster membership. Completes when the removed members are no longer needed.</summary>
-    /// <exception cref="ReconfigRefusedException">
+    /// <exception cref="ReconfigRejectedException">
     /// Reconfiguration is disabled or already in progress, or a new member is not connected or has not caught up.
     /// </exception>
     /// <exception cref="BadVersionException">The membership has changed since <see cref="EnsembleChange.Version"/>.</exception>

@@ -70,8 +70,8 @@ tests:
       - { series: 'quorate_certificate_expiry_timestamp_seconds{instance="b"}', values: '8640000x20' }
       - { series: 'quorate_admission_queue_delay_seconds{instance="a"}', values: '3x20' }
       - { series: 'quorate_admission_queue_delay_seconds{instance="b"}', values: '0x13 3 3 0x4' }
-      - { series: 'quorate_refused_reloads{instance="a"}', values: '1x20' }
-      - { series: 'quorate_refused_reloads{instance="b"}', values: '0x20' }
+      - { series: 'quorate_rejected_reloads{instance="a"}', values: '1x20' }
+      - { series: 'quorate_rejected_reloads{instance="b"}', values: '0x20' }
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 15m
@@ -82,8 +82,8 @@ tests:
           - { labels: '{alertname="QuorateDiskFull", instance="a"}', value: 1 }
           - { labels: '{alertname="QuorateMemberBehind", instance="a"}', value: 1 }
           - { labels: '{alertname="QuorateMembersNotConnected", instance="a"}', value: 1 }
-          - { labels: '{alertname="QuorateRefusesConnections", instance="a"}', value: 1 }
-          - { labels: '{alertname="QuorateReloadRefused", instance="a"}', value: 1 }
+          - { labels: '{alertname="QuorateRejectsConnections", instance="a"}', value: 1 }
+          - { labels: '{alertname="QuorateReloadRejected", instance="a"}', value: 1 }
           - { labels: '{alertname="QuorateSlowDisk", instance="a"}', value: 1 }
           - { labels: '{alertname="QuorateVoterMissing", instance="a"}', value: 1 }
 

@@ -105,9 +105,9 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} is using {{ $value | humanizePercentage }} of its file descriptors."
-          description: Raise the limit (ulimit -n, LimitNOFILE) before connections are refused.
+          description: Raise the limit (ulimit -n, LimitNOFILE) before connections are rejected.
 
-      - alert: QuorateRefusesConnections
+      - alert: QuorateRejectsConnections
         expr: increase(connection_rejected[5m]) > 0
         for: 5m
         labels:
@@ -167,8 +167,8 @@ groups:
           summary: A certificate on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.
           description: Replace the certificate file. The server reloads it within a few seconds.
 
-      - alert: QuorateReloadRefused
-        expr: quorate_refused_reloads > 0
+      - alert: QuorateReloadRejected
+        expr: quorate_rejected_reloads > 0
         for: 5m
         labels:
           severity: warning

@@ -35,7 +35,7 @@ spec:
           env:
             - name: ConnectionStrings__quorate
               value: quorate-0:2181,quorate-1:2181,quorate-2:2181
-            - { name: QuorateClient__SessionFolder, value: /run/quorate-sessions }
+            - { name: QuorateClient__SessionDirectory, value: /run/quorate-sessions }
           securityContext:
             allowPrivilegeEscalation: false
             capabilities: { drop: [ALL] }

@@ -60,7 +60,7 @@ internal static class Knobs
         Knob<Settings>.Of("superSasl", s => s.SuperSasl, (s, v) => s with { SuperSasl = v }),
         Knob<Settings>.Of("requiredSchemes", s => s.RequiredSchemes, (s, v) => s with { RequiredSchemes = v }),
         Knob<Settings>.Of("ensembleNames", s => s.EnsembleNames ?? [], (s, v) => s with { EnsembleNames = v.Count == 0 ? null : v }),
-        Knob<Settings>.Of("probationEnd", s => s.RollbackWindowEnd.Milliseconds, (s, v) => s with { RollbackWindowEnd = new(v) }),
+        Knob<Settings>.Of("rollbackWindowEnd", s => s.RollbackWindowEnd.Milliseconds, (s, v) => s with { RollbackWindowEnd = new(v) }),
         Knob<Settings>.Of("readOnly", s => s.ReadOnlyMode, (s, v) => s with { ReadOnlyMode = v }),
         Knob<Settings>.Of("reconfig", s => s.ReconfigEnabled, (s, v) => s with { ReconfigEnabled = v }),
         Knob<Settings>.Of("autopilot", s => s.Autopilot, (s, v) => s with { Autopilot = v }),

@@ -21,7 +21,7 @@ internal static class ClientErrors
         ErrorCode.AuthFailed => new AuthFailedException(op, path),
         ErrorCode.SessionExpired => new SessionExpiredException(op, path, "The session has expired. Continue in a new session."),
         ErrorCode.ThrottledOp => new TooManyRequestsException(op, path, "the server is overloaded and did not execute it"),
-        ErrorCode.ReconfigDisabled or ErrorCode.ReconfigInProgress or ErrorCode.NewConfigNoQuorum => new ReconfigRefusedException(error),
+        ErrorCode.ReconfigDisabled or ErrorCode.ReconfigInProgress or ErrorCode.NewConfigNoQuorum => new ReconfigRejectedException(error),
         ErrorCode.SessionClosedRequireSaslAuth => new(error, op, path,
             $"{Describe(op, path)} was rejected: the servers require authentication ({error}). Configure a password or a certificate."),
         ErrorCode.Unimplemented => new(error, op, path, $"The server does not support {op}, or has it disabled."),

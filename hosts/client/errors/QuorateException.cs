@@ -117,7 +117,7 @@ public sealed class RequestTooLongException(OpCode operation, string? path, int 
 /// The exception that is thrown when a membership change is rejected because reconfiguration is disabled or already in progress, or a new
 /// member is not connected or has not caught up.
 /// </summary>
-public sealed class ReconfigRefusedException(ErrorCode code)
+public sealed class ReconfigRejectedException(ErrorCode code)
     : QuorateException(code, OpCode.Reconfig, null, "The membership was not changed: " + code switch
     {
         ErrorCode.ReconfigDisabled => "reconfig is disabled on the servers (reconfigEnabled=true enables it).",

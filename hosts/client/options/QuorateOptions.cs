@@ -73,11 +73,11 @@ public sealed record QuorateOptions
     /// process that connects with the same directory. This option takes effect only on Linux. Do not set it if child processes rely on this
     /// session's locks, or if another process will resume the session.
     /// </summary>
-    public string? SessionFolder { get; init; }
+    public string? SessionDirectory { get; init; }
 
     /// <summary>
     /// Gets or initializes how long the session stays open after this process exits, to allow for in-flight requests to other systems.
-    /// Applies only with <see cref="SessionFolder"/>. The maximum is one minute, and the session still expires if its timeout elapses
+    /// Applies only with <see cref="SessionDirectory"/>. The maximum is one minute, and the session still expires if its timeout elapses
     /// first.
     /// </summary>
     public TimeSpan LockDelay { get; init; }
@@ -128,7 +128,7 @@ public sealed record QuorateOptions
             "must be positive or infinite");
         Demand(CloseTimeout >= TimeSpan.Zero || CloseTimeout == Timeout.InfiniteTimeSpan, nameof(CloseTimeout), "must not be negative");
         Demand(MaxReplyBytes >= 1024, nameof(MaxReplyBytes), "must be at least 1024");
-        Demand(SessionFolder is not "", nameof(SessionFolder), "must be a directory path or null");
+        Demand(SessionDirectory is not "", nameof(SessionDirectory), "must be a directory path or null");
         Demand(LockDelay >= TimeSpan.Zero && LockDelay <= SessionFile.LockDelayMax, nameof(LockDelay), "must be between 0 and 1 minute");
         Demand(MaxQueuedEvents >= 1, nameof(MaxQueuedEvents), "must be at least 1");
         return this with

@@ -2,7 +2,7 @@ using System.Runtime.Versioning;
 
 namespace Quorate;
 
-// The client's part in QuorateOptions.SessionFolder: its own file, and those of its predecessors.
+// The client's part in QuorateOptions.SessionDirectory: its own file, and those of its predecessors.
 public sealed partial class QuorateSession
 {
     private readonly ConcurrentQueue<(string Scheme, byte[] Credential)> _presented = new();
@@ -10,7 +10,7 @@ public sealed partial class QuorateSession
 
     /// <summary>Whether the session has a file. Servers in this process end with it, and a simulation must not touch real files.</summary>
     [SupportedOSPlatformGuard("linux")]
-    private bool UsesSessionFolder => OperatingSystem.IsLinux() && _options.SessionFolder is not null && _transport is TcpTransport;
+    private bool UsesSessionDirectory => OperatingSystem.IsLinux() && _options.SessionDirectory is not null && _transport is TcpTransport;
 
     /// <summary>
     /// Closes the sessions that dead processes of this user had with these servers. Waits for that, so that the caller finds their locks
@@ -18,11 +18,11 @@ public sealed partial class QuorateSession
     /// </summary>
     internal async Task ClosePredecessors(CancellationToken cancellationToken)
     {
-        if (!UsesSessionFolder)
+        if (!UsesSessionDirectory)
             return;
         var scope = Linux.Self().Scope;
         var closings = new List<Task>();
-        foreach (var (path, status) in WatchedSession.In(_options.SessionFolder!))
+        foreach (var (path, status) in WatchedSession.In(_options.SessionDirectory!))
             try
             {
                 using var session = status.User == Linux.User() ? new WatchedSession(path, status, scope, _servers.Servers) : null;
@@ -44,14 +44,14 @@ public sealed partial class QuorateSession
     {
         try
         {
-            if (UsesSessionFolder)
+            if (UsesSessionDirectory)
                 _sessionFile = new SessionFile(_servers.Servers, Session, SessionPassword, Linux.Self(), _options.LockDelay)
-                    .WriteTo(_options.SessionFolder!);
+                    .WriteTo(_options.SessionDirectory!);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new ArgumentException(
-                $"Cannot write a session file to {_options.SessionFolder}: {e.Message} Set SessionFolder to a local directory that " +
+                $"Cannot write a session file to {_options.SessionDirectory}: {e.Message} Set SessionDirectory to a local directory that " +
                 "this user can write to, or leave it unset.", e);
         }
     }

@@ -29,7 +29,7 @@ internal sealed class SessionWitness
     private HashSet<(string Path, Linux.FileStatus Status)> _seen = [];
 
     /// <summary>Creates a witness, and its folder if that does not exist.</summary>
-    /// <param name="folder">The <see cref="QuorateOptions.SessionFolder"/> of the clients.</param>
+    /// <param name="folder">The <see cref="QuorateOptions.SessionDirectory"/> of the clients.</param>
     /// <param name="options">
     /// TLS, and in <see cref="QuorateOptions.ConnectTimeout"/> how long to try to close a session. The files of other users may lead only
     /// to the servers of the connection string; those of this user may lead to any.

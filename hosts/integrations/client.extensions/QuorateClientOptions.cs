@@ -26,8 +26,8 @@ public sealed class QuorateClientOptions
     /// <summary>Gets or sets a value indicating whether to create the chroot if it does not exist.</summary>
     public bool CreateChroot { get; set; }
 
-    /// <inheritdoc cref="QuorateOptions.SessionFolder"/>
-    public string? SessionFolder { get; set; }
+    /// <inheritdoc cref="QuorateOptions.SessionDirectory"/>
+    public string? SessionDirectory { get; set; }
 
     /// <inheritdoc cref="QuorateOptions.LockDelay"/>
     public TimeSpan LockDelay { get; set; }
@@ -133,7 +133,7 @@ public sealed class QuorateClientOptions
             ConnectTimeout = ConnectTimeout,
             RequestTimeout = RequestTimeout,
             CreateChroot = CreateChroot,
-            SessionFolder = SessionFolder is "" ? null : SessionFolder,
+            SessionDirectory = SessionDirectory is "" ? null : SessionDirectory,
             LockDelay = LockDelay,
             Tls = UseTls ? new SslClientAuthenticationOptions() : null,
             Transport = transport,

@@ -126,7 +126,7 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
             _damage.Add(
                 $"{DiskFiles.NameOf(file)}, offset {offset}: chunk {chunks} is {(offset < length ? Word(condition) : "missing")}.");
         var word = condition == BlockCondition.Newer ? Word(condition) : digest is not null && condition == BlockCondition.Valid ? "ok"
-            : isNamed ? "damaged" : "unfinished";
+            : isNamed ? "corrupt" : "unfinished";
         return new(
             file.Number, DiskFiles.NameOf(file), length, role, word, position.Index.Value, position.Term.Value, chunks, records,
             digest?.ToString());
@@ -228,7 +228,7 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
         BlockCondition.Blank => "blank",
         BlockCondition.Newer => "of a newer version",
         BlockCondition.Older => "of an older version",
-        _ => "damaged",
+        _ => "corrupt",
     };
 
     private static string Word(RecordStatus status) => status switch
@@ -236,6 +236,6 @@ internal sealed class FolderReader(string folder, ReadOnlyFiles files, bool allR
         RecordStatus.Valid => "ok",
         RecordStatus.Superseded => "superseded",
         RecordStatus.Torn => "torn",
-        _ => "damaged",
+        _ => "corrupt",
     };
 }

@@ -65,7 +65,7 @@ internal static class Inspect
             Console.Out.WriteLines(JsonSerializer.Serialize(report, InspectJson.Default.InspectReport));
         else
             InspectTables.Write(report);
-        return report.Sound ? 0 : Damaged;
+        return report.Intact ? 0 : Damaged;
     }
 
     private static void RefuseEmpty(string folder, string logFolder)

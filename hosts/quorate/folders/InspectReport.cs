@@ -7,7 +7,7 @@ namespace Quorate.Cli;
 
 /// <summary>The content of a data folder.</summary>
 internal sealed record InspectReport(
-    string Folder, bool Sound, string? Refusal, IReadOnlyList<string> Damage, IReadOnlyList<string> Notes,
+    string DataDir, bool Intact, string? Rejection, IReadOnlyList<string> Corruption, IReadOnlyList<string> Notes,
     IReadOnlyList<SlotView> Superblock,
     IReadOnlyList<MarkView> TailMark, IReadOnlyList<SegmentView> Journal, IReadOnlyList<SnapshotView> Snapshots, StateView? State,
     IReadOnlyList<SessionView> Sessions, IReadOnlyList<ZnodeView>? Tree);
@@ -17,10 +17,8 @@ internal sealed record SlotView(int Slot, string Condition, SlotContent? Content
 
 /// <summary>The content of a superblock slot.</summary>
 internal sealed record SlotContent(
-    ulong Generation, string Ensemble, [property: JsonPropertyName("birth")] string DiskId, uint Starts, uint Term, byte VotedFor,
-    string Members,
-    IReadOnlyList<PointerView> Snapshots,
-    ulong FirstSegment);
+    ulong Generation, string Ensemble, string DiskId, uint Starts, uint Term, byte VotedFor, string Members,
+    IReadOnlyList<PointerView> Snapshots, ulong FirstSegment);
 
 /// <summary>A snapshot to which the superblock refers, and the last entry that it contains.</summary>
 internal sealed record PointerView(ulong Number, ulong Index, uint Term, string Chain);

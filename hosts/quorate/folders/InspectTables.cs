@@ -21,7 +21,7 @@ internal static class InspectTables
 
     private static IEnumerable<IRenderable> Files(InspectReport report)
     {
-        yield return Line($"Data directory {report.Folder}");
+        yield return Line($"Data directory {report.DataDir}");
         yield return Table(
             "superblock",
             [
@@ -83,9 +83,9 @@ internal static class InspectTables
     private static IEnumerable<string> Conclusion(InspectReport report) =>
     [
         .. report.Notes.Select(static note => $"Note: {note}"),
-        .. report.Damage.Select(static damage => $"Corruption: {damage}"),
-        report.Refusal is { } refusal ? $"A server would reject this directory: {refusal}"
-        : report.Sound ? "No corruption found." : "A server can start from the intact part.",
+        .. report.Corruption.Select(static corruption => $"Corruption: {corruption}"),
+        report.Rejection is { } rejection ? $"A server would reject this directory: {rejection}"
+        : report.Intact ? "No corruption found." : "A server can start from the intact part.",
     ];
 
     /// <summary>Makes a table with a row for each item. Cells that are null or missing stay empty.</summary>

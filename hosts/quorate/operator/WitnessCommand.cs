@@ -16,7 +16,7 @@ internal static class WitnessCommand
         var command = new Command("witness", """
             Releases a local process's locks as soon as it exits. It does so by closing the process's sessions.
 
-            A client opts in by writing a session file to DIR; in .NET, set SessionFolder. A process that is paused or partitioned
+            A client opts in by writing a session file to DIR; in .NET, set SessionDirectory. A process that is paused or partitioned
             keeps its session for the full timeout, as do processes in another PID namespace or on a failed machine.
 
             Each session file lists its servers. Files owned by other users may list only servers given in --server. --wait sets how

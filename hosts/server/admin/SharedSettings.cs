@@ -14,7 +14,7 @@ internal static class SharedSettings
         {
             ["quorate.closed"] = own.ClosedRoot,
             ["quorate.digestFile"] = Hash([]),
-            ["quorate.probationUntil"] =
+            ["quorate.rollbackWindowEnd"] =
                 own.RollbackWindowEnd.Milliseconds > DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() ? "not over" : null,
             ["quorate.maxIdentityBytes"] = options.Limits.IdentityBytes,
             ["quorate.electionTimeout"] = own.ElectionTimeout.TotalMilliseconds,

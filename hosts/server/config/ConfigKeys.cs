@@ -154,7 +154,7 @@ internal static class ConfigKeys
             static (s, v) => s with { SkipAcl = v.Value is not ("false" or "") && v.YesOrNo() }),
         Setting("readonlymode.enabled", "true: a member without a leader serves reads to clients that accept a read-only server (false)",
             static (s, v) => s with { ReadOnlyMode = v.Boolean() }),
-        Setting("quorate.probationUntil", "until this time, new sessions use ZooKeeper's guessable passwords, to survive an export (none)",
+        Setting("quorate.rollbackWindowEnd", "until then, new sessions use ZooKeeper's guessable passwords, to survive an export (none)",
             static (s, v) => s with { RollbackWindowEnd = v.Time() }),
         new("audit.enable", "true: logs each change or attempted change, and the client that made it (false)",
             static (d, v) => d.Audit = v.Boolean()),

@@ -7,7 +7,7 @@ namespace Quorate.Hosts.Embedded;
 /// <param name="TemporaryFolders">The folders whose files end with the container or the service.</param>
 internal sealed record Package(string? ImageDataDir, string[] TemporaryFolders)
 {
-    public const string ImageDataDirVariable = "QUORATE_IMAGE_DATA_DIR", TemporaryFoldersVariable = "QUORATE_TEMPORARY_FOLDERS";
+    public const string ImageDataDirVariable = "QUORATE_IMAGE_DATA_DIR", TemporaryFoldersVariable = "QUORATE_TEMPORARY_DIRS";
 
     /// <summary>The variable with the place at which users of ZooKeeper's image mount their zoo.cfg.</summary>
     public const string ImageConfigFileVariable = "QUORATE_IMAGE_CONFIG_FILE";

@@ -7,8 +7,8 @@ internal static class DiskRules
 
     private static readonly ProblemKind[] Threats =
     [
-        ProblemKinds.DiskSpaceLow, ProblemKinds.FolderUnusable, ProblemKinds.FolderLost, ProblemKinds.WriteFailed,
-        ProblemKinds.FileSizeLimit, ProblemKinds.FileDamaged, ProblemKinds.FileMissing, ProblemKinds.JournalMismatch,
+        ProblemKinds.DiskSpaceLow, ProblemKinds.DirectoryUnusable, ProblemKinds.DirectoryLost, ProblemKinds.WriteFailed,
+        ProblemKinds.FileSizeLimit, ProblemKinds.FileCorrupt, ProblemKinds.FileMissing, ProblemKinds.JournalMismatch,
         ProblemKinds.MyidChanged, ProblemKinds.FilesSetAside,
     ];
 
@@ -69,17 +69,17 @@ internal static class DiskRules
         member, $"{subject} cannot write to its disk: a test write failed or is hanging.", "Check the device and the system log.");
 
     public static Problem FolderHangs() =>
-        ProblemKinds.FolderHangs.With(
+        ProblemKinds.DirectoryHangs.With(
             "The file system that holds dataDir or dataLogDir is not responding.", "Repair it before restarting.");
 
-    public static Problem FolderUnusable(string refusal) => ProblemKinds.FolderUnusable.With(refusal);
+    public static Problem FolderUnusable(string refusal) => ProblemKinds.DirectoryUnusable.With(refusal);
 
     public static Problem JournalMismatch(string mismatch) => ProblemKinds.JournalMismatch.With(mismatch);
 
     public static Problem NotExamined(string error) =>
-        ProblemKinds.FolderUnusable.With($"The data directory cannot be inspected: {error}", "Check its device and permissions.");
+        ProblemKinds.DirectoryUnusable.With($"The data directory cannot be inspected: {error}", "Check its device and permissions.");
 
-    public static Problem FolderLost(string loss) => ProblemKinds.FolderLost.With(
+    public static Problem FolderLost(string loss) => ProblemKinds.DirectoryLost.With(
         $"{loss} Otherwise the server will exit when it needs a new file.",
         "Do not use a copy of the directory: it would be missing recent writes.");
 
@@ -105,6 +105,6 @@ internal static class DiskRules
         "If this server is not participating and you have corrected a wrong id, restart it. Otherwise run as the server's user: "
         + $"rm -df {quotedPath} && echo {id} > {quotedPath}");
 
-    private static Problem FileDamaged(string damage) => ProblemKinds.FileDamaged.With(
+    private static Problem FileDamaged(string damage) => ProblemKinds.FileCorrupt.With(
         $"{damage}, so a restart can lose acknowledged writes.", "Take a backup (quorate snapshot) before any restart.");
 }

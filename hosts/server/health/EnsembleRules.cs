@@ -63,7 +63,7 @@ internal static class EnsembleRules
         return
             from call in calls
             where list.Members.All(member => member.Id != call.Id)
-            select ProblemKinds.StrangerCalls.With(
+            select ProblemKinds.UnknownServer.With(
                 $"Server {call.Id} is connecting from {call.From} with a trusted certificate, but is not in this server's member list.",
                 "Run quorate status on its machine.");
     }
@@ -78,7 +78,7 @@ internal static class EnsembleRules
             if (list is { IsReconfigured: false })
                 callers.AddRange(member.Host?.Unlisted ?? []);
             foreach (var caller in callers.Where(id => !expected.Contains(id)))
-                yield return ProblemKinds.StrangerCalls.At(
+                yield return ProblemKinds.UnknownServer.At(
                     member.Id,
                     $"Member {member.Id} received a connection from server {caller}, "
                     + "which is not a member and may hold another cluster's data.",
@@ -157,7 +157,7 @@ internal static class EnsembleRules
         var hasDataOfSingleServer = list is { IsReconfigured: false, Members.Count: 1 } && status.Self is not null;
         if (!hasDataOfSingleServer || options.Settings.Ensemble.Count <= 1 || options.Settings.MembersFile is not null)
             return null;
-        return ProblemKinds.ServesAlone.At(
+        return ProblemKinds.SingleServerData.At(
             status.Id,
             "This server is running standalone despite its server lines, because its data comes from a standalone server.",
             "To grow a cluster from its data, start the others as new servers, and add them: quorate members add");

@@ -32,7 +32,7 @@ internal static class HostRules
         if (shortage is ConnectionShortage.None)
             return null;
         var limit = shortage is ConnectionShortage.Descriptors ? "its open file limit (ulimit -n, LimitNOFILE)" : "maxCnxns";
-        return ProblemKinds.ClientsRefused.With(
+        return ProblemKinds.ClientsRejected.With(
             $"The server is rejecting new clients: it has reached {limit}.",
             "Raise that limit, or move clients to other members. Between restarts, run: quorate status --changing maxCnxns")
             .WhileChanging("maxCnxns");
@@ -53,7 +53,7 @@ internal static class HostRules
             FileFault.Superseded => ProblemKinds.FileSuperseded.With(what, remedy).WhileChanging(ConfigFile),
             FileFault.ExpiresSoon => ProblemKinds.CertificateExpires.With(what, remedy).WhileChanging(Certificates),
             FileFault.ExpiresNow => ProblemKinds.CertificateExpires.With(what, remedy),
-            FileFault.Unfit => ProblemKinds.CertificateUnfit.With(what, remedy),
+            FileFault.Unfit => ProblemKinds.CertificateRejected.With(what, remedy),
             FileFault.AwaitsRestart => ProblemKinds.FileNotInUse.With(what, remedy).WhileChanging(TlsCertificates.KeyStoreKey),
             _ => ProblemKinds.FileNotInUse.With(what, remedy),
         };

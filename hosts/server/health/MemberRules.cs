@@ -29,7 +29,7 @@ internal static class MemberRules
     /// <summary>Returns the member with the reason why no server answers at its address.</summary>
     public static MemberStatus Unreached(MemberStatus member, LinkFailure failure) => member with
     {
-        Unreached = $"{failure.Address}: {failure.Why}",
+        UnreachableReason = $"{failure.Address}: {failure.Why}",
         DialError = failure.Error switch
         {
             SocketError.HostNotFound => DialError.UnknownName,
@@ -88,7 +88,7 @@ internal static class MemberRules
 
     private static Problem NotConnected(MemberStatus member, ServerStatus status)
     {
-        var why = member.Unreached is null ? "" : $" ({member.Unreached})";
+        var why = member.UnreachableReason is null ? "" : $" ({member.UnreachableReason})";
         if (member.DialError is DialError.NoNameServer)
             return Describe(
                 ProblemKinds.NameServerSilent, member, $"is not connected{why}.",
@@ -136,7 +136,7 @@ internal static class MemberRules
             ProblemKinds.MemberBehind, member, "is lagging behind the leader: it is catching up or being repaired, or its disk is hanging.",
             "If this persists, check its log, and run quorate status on the leader."),
         { SharesDiskIdWith: { } other } => Describe(
-            ProblemKinds.CopiedFolder, member,
+            ProblemKinds.CopiedDirectory, member,
             $"was started from a copy of the same data directory as member {other}, so a mix-up of their disks would go unnoticed.",
             "Fix all other problems first, then follow the guide."),
         // Last, because --changing can exempt it: after a move, the others try the former address until their restart.
@@ -146,7 +146,7 @@ internal static class MemberRules
 
     private static Problem NotReached(MemberStatus member, IReadOnlyList<int> others)
     {
-        var kind = ProblemKinds.AddressUnreached;
+        var kind = ProblemKinds.AddressUnreachable;
         var fact = $"has not been reached at {member.PeerAddress} by member {string.Join(", ", others)}, so a restart may cut it off.";
         if (member.LastAttempt is { } other && !IsAt(member, other.Address))
             return Describe(

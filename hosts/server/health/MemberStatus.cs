@@ -21,16 +21,15 @@ internal sealed record MemberStatus
     public bool HasOtherDisk { get; init; }
 
     /// <summary>A member that began on a copy of the same folder. Set for one at a time, so that no majority is emptied.</summary>
-    [JsonPropertyName("sharesBirthWith")]
     public int? SharesDiskIdWith { get; init; }
 
     /// <summary>Whether a server of another ensemble runs under its id.</summary>
     public bool HasOtherEnsemble { get; init; }
 
     /// <summary>Why no server answers at its address; null if one does, or that is not known.</summary>
-    public string? Unreached { get; init; }
+    public string? UnreachableReason { get; init; }
 
-    /// <summary>The kind of the failure that <see cref="Unreached"/> describes.</summary>
+    /// <summary>The kind of the failure that <see cref="UnreachableReason"/> describes.</summary>
     public DialError? DialError { get; init; }
 
     /// <summary>Why a server that runs cannot be this member, and what to do; null if there is no such server.</summary>

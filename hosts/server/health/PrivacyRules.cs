@@ -10,8 +10,8 @@ internal static class PrivacyRules
     [
         ProblemKinds.NoEnsemble, ProblemKinds.NotAMember, ProblemKinds.NoMajority, ProblemKinds.NoLeader,
         ProblemKinds.MemberUnreachable, ProblemKinds.MemberConnecting, ProblemKinds.OtherEnsemble, ProblemKinds.OtherDisk,
-        ProblemKinds.CopiedFolder, ProblemKinds.OlderRelease, ProblemKinds.MemberSilent, ProblemKinds.NotServing,
-        ProblemKinds.LinkMissing, ProblemKinds.MemberBehind, ProblemKinds.AddressUnreached, ProblemKinds.DiskSpaceLow,
+        ProblemKinds.CopiedDirectory, ProblemKinds.OlderRelease, ProblemKinds.MemberSilent, ProblemKinds.NotServing,
+        ProblemKinds.LinkMissing, ProblemKinds.MemberBehind, ProblemKinds.AddressUnreachable, ProblemKinds.DiskSpaceLow,
         ProblemKinds.DiskFails, ProblemKinds.NameUnknown, ProblemKinds.NameServerSilent, ProblemKinds.LinkDegraded,
     ];
 
@@ -38,7 +38,7 @@ internal static class PrivacyRules
 
     private static MemberStatus WithoutSettings(MemberStatus member) => member with
     {
-        Unreached = null,
+        UnreachableReason = null,
         DialError = null,
         LastAttempt = null,
         Obstacle = null,

@@ -8,10 +8,10 @@ internal static class ProblemKinds
     public static readonly ProblemKind CannotJoin = new("cannot-join", Severity.Error);
     public static readonly ProblemKind NotAMember = new("not-a-member", Severity.Error);
     public static readonly ProblemKind EnsemblesMixed = new("ensembles-mixed", Severity.Error);
-    public static readonly ProblemKind ServesAlone = new("serves-alone", Severity.Error);
+    public static readonly ProblemKind SingleServerData = new("single-server-data", Severity.Error);
     public static readonly ProblemKind NoMajority = new("no-majority", Severity.Error);
     public static readonly ProblemKind NoLeader = new("no-leader", Severity.Error);
-    public static readonly ProblemKind StrangerCalls = new("stranger-calls", Severity.Error);
+    public static readonly ProblemKind UnknownServer = new("unknown-server", Severity.Error);
     public static readonly ProblemKind LimitReached = new("limit-reached", Severity.Error);
     public static readonly ProblemKind StateNearLimit = new("state-near-limit", Severity.Note);
     public static readonly ProblemKind ClientsNearLimit = new("clients-near-limit", Severity.Note);
@@ -27,7 +27,7 @@ internal static class ProblemKinds
     public static readonly ProblemKind MemberMisplaced = new("member-misplaced", Severity.Error);
     public static readonly ProblemKind OtherEnsemble = new("other-ensemble", Severity.Error);
     public static readonly ProblemKind OtherDisk = new("other-disk", Severity.Error);
-    public static readonly ProblemKind CopiedFolder = new("copied-folder", Severity.Error);
+    public static readonly ProblemKind CopiedDirectory = new("copied-directory", Severity.Error);
     public static readonly ProblemKind OlderRelease = new("older-release", Severity.Error);
     public static readonly ProblemKind MemberSilent = new("member-silent", Severity.Error);
     public static readonly ProblemKind ReportMissing = new("report-missing", Severity.Error);
@@ -35,11 +35,11 @@ internal static class ProblemKinds
     public static readonly ProblemKind LinkMissing = new("link-missing", Severity.Error);
     public static readonly ProblemKind LinkDegraded = new("link-degraded", Severity.Error);
     public static readonly ProblemKind MemberBehind = new("member-behind", Severity.Error);
-    public static readonly ProblemKind AddressUnreached = new("address-unreached", Severity.Error);
+    public static readonly ProblemKind AddressUnreachable = new("address-unreachable", Severity.Error);
 
     // Settings
     public static readonly ProblemKind SettingsDiffer = new("settings-differ", Severity.Error);
-    public static readonly ProblemKind SecretRefused = new("secret-refused", Severity.Error);
+    public static readonly ProblemKind SecretRejected = new("secret-rejected", Severity.Error);
     public static readonly ProblemKind ClientAddressDiffers = new("client-address-differs", Severity.Error);
     public static readonly ProblemKind ServerLinesDiffer = new("server-lines-differ", Severity.Note);
     public static readonly ProblemKind MembersPending = new("members-pending", Severity.Error);
@@ -48,12 +48,12 @@ internal static class ProblemKinds
     // Disks and folders
     public static readonly ProblemKind DiskSpaceLow = new("disk-space-low", Severity.Error);
     public static readonly ProblemKind DiskFails = new("disk-fails", Severity.Error);
-    public static readonly ProblemKind FolderHangs = new("folder-hangs", Severity.Error);
-    public static readonly ProblemKind FolderUnusable = new("folder-unusable", Severity.Error);
-    public static readonly ProblemKind FolderLost = new("folder-lost", Severity.Error);
+    public static readonly ProblemKind DirectoryHangs = new("directory-hangs", Severity.Error);
+    public static readonly ProblemKind DirectoryUnusable = new("directory-unusable", Severity.Error);
+    public static readonly ProblemKind DirectoryLost = new("directory-lost", Severity.Error);
     public static readonly ProblemKind WriteFailed = new("write-failed", Severity.Error);
     public static readonly ProblemKind FileSizeLimit = new("file-size-limit", Severity.Error);
-    public static readonly ProblemKind FileDamaged = new("file-damaged", Severity.Error);
+    public static readonly ProblemKind FileCorrupt = new("file-corrupt", Severity.Error);
     public static readonly ProblemKind FileMissing = new("file-missing", Severity.Error);
     public static readonly ProblemKind JournalMismatch = new("journal-mismatch", Severity.Error);
     public static readonly ProblemKind MyidChanged = new("myid-changed", Severity.Error);
@@ -63,14 +63,14 @@ internal static class ProblemKinds
     public static readonly ProblemKind PortUnavailable = new("port-unavailable", Severity.Error);
     public static readonly ProblemKind AddressLost = new("address-lost", Severity.Error);
     public static readonly ProblemKind LoopbackName = new("loopback-name", Severity.Error);
-    public static readonly ProblemKind ClientsRefused = new("clients-refused", Severity.Error);
+    public static readonly ProblemKind ClientsRejected = new("clients-rejected", Severity.Error);
     public static readonly ProblemKind ClientsWait = new("clients-wait", Severity.Error);
     public static readonly ProblemKind AuditLogStalled = new("audit-log-stalled", Severity.Error);
     public static readonly ProblemKind AuditLinesDropped = new("audit-lines-dropped", Severity.Note);
 
     // Certificates and secrets
     public static readonly ProblemKind CertificateExpires = new("certificate-expires", Severity.Error);
-    public static readonly ProblemKind CertificateUnfit = new("certificate-unfit", Severity.Error);
+    public static readonly ProblemKind CertificateRejected = new("certificate-rejected", Severity.Error);
     public static readonly ProblemKind FileNotInUse = new("file-not-in-use", Severity.Error);
     public static readonly ProblemKind FileReadHangs = new("file-read-hangs", Severity.Error);
     public static readonly ProblemKind FileSuperseded = new("file-superseded", Severity.Error);

@@ -11,7 +11,7 @@ internal static class RestartRules
         problem.Severity is not Severity.Note && !problem.ExpectedWhileChanging.Intersect(changing).Any();
 
     /// <summary>Whether a check of the configuration would only find a problem again, and give worse advice.</summary>
-    public static bool PreventsCheck(Problem problem) => problem.Is(ProblemKinds.FolderHangs) || problem.Is(ProblemKinds.MyidChanged);
+    public static bool PreventsCheck(Problem problem) => problem.Is(ProblemKinds.DirectoryHangs) || problem.Is(ProblemKinds.MyidChanged);
 
     public static Problem WouldFail(string refusal) => ProblemKinds.RestartWouldFail.With(
         "Restarting this server would fail or leave it unreachable.", $"Fix this first: {refusal}");

@@ -24,7 +24,6 @@ internal sealed record ServerStatus
     public int GuessableSessions { get; init; }
 
     /// <summary>The end of the rollback window in this server's configuration; null if there is none, or it is over.</summary>
-    [JsonPropertyName("probationUntil")]
     public DateTimeOffset? RollbackWindowEnd { get; init; }
 
     public int Znodes { get; init; }

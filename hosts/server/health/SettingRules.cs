@@ -33,7 +33,7 @@ internal static class SettingRules
             var refusing = members.FirstOrDefault(other =>
                 SettingOf(other, SettingIds.AcceptedSecrets)?.Contains(secret, StringComparison.Ordinal) == false);
             if (refusing is not null)
-                return ProblemKinds.SecretRefused.At(
+                return ProblemKinds.SecretRejected.At(
                     member.Id,
                     $"Member {refusing.Id} does not accept member {member.Id}'s secret, so they may lose their connection.",
                     "Give all members the same quorate.peerSecretFile. "

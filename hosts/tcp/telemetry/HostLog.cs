@@ -22,14 +22,14 @@ internal static partial class HostLog
     [LoggerMessage(6, LogLevel.Warning, "Flushing {File} took {Milliseconds} ms. Slow flushes delay writes. Check the disk.")]
     public static partial void SlowFlush(ILogger log, string file, long milliseconds);
 
-    [LoggerMessage(7, LogLevel.Error, "{File} could not be {Verb}: {Problem}")]
-    public static partial void DiskTrouble(ILogger log, string file, string verb, string problem);
+    [LoggerMessage(7, LogLevel.Error, "{File} could not be {Action}: {Problem}")]
+    public static partial void DiskTrouble(ILogger log, string file, string action, string problem);
 
     [LoggerMessage(
         90, LogLevel.Warning,
-        "After a failed write, Linux may refuse to read intact files. Before you restore or replace {Folder}, "
+        "After a failed write, Linux may refuse to read intact files. Before you restore or replace {Directory}, "
         + "unmount the file system and mount it again.")]
-    public static partial void RemountFirst(ILogger log, string folder);
+    public static partial void RemountFirst(ILogger log, string directory);
 
     [LoggerMessage(8, LogLevel.Critical, "The kernel failed. No unfinished write was acknowledged.")]
     public static partial void KernelFailed(ILogger log, Exception exception);
@@ -80,12 +80,12 @@ internal static partial class HostLog
     [LoggerMessage(23, LogLevel.Information, "Creating a backup at an operator's request.")]
     public static partial void BackupBegun(ILogger log);
 
-    [LoggerMessage(24, LogLevel.Error, "{Problem} The server will retry. In the meantime it listens on {Former}.")]
-    public static partial void PortNotMoved(ILogger log, string problem, string former);
+    [LoggerMessage(24, LogLevel.Error, "{Problem} The server will retry. In the meantime it listens on {Previous}.")]
+    public static partial void PortNotMoved(ILogger log, string problem, string previous);
 
     [LoggerMessage(25, LogLevel.Information,
-        "Closed port {Former}: a reconfig replaced it with {Current}. Existing connections stay open.")]
-    public static partial void PortMoved(ILogger log, string former, string current);
+        "Closed port {Previous}: a reconfig replaced it with {Current}. Existing connections stay open.")]
+    public static partial void PortMoved(ILogger log, string previous, string current);
 
     [LoggerMessage(26, LogLevel.Warning,
         "Member {Member} is connected, but cannot be reached at its address {Address}: {Reason}. If the existing connection drops, "

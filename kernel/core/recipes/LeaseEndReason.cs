@@ -16,5 +16,5 @@ public enum LeaseEndReason : byte
     /// <summary>The session has expired or been closed.</summary>
     SessionOver,
     /// <summary>The service rejected a required request. The error code indicates why.</summary>
-    Refused,
+    Rejected,
 }

@@ -10,7 +10,7 @@ public enum RegistrationState : byte
     /// <summary>The znode belongs to another session. The registration waits until it is deleted.</summary>
     Blocked,
     /// <summary>A server rejected the registration, and retrying would not help.</summary>
-    Refused,
+    Rejected,
     /// <summary>The registration was released, and its znode is deleted.</summary>
     Released,
 }

@@ -197,7 +197,7 @@ public class RegistrationTests
         var registration = new Registration(Ours, Words);
         registration.Answered(RequestOutcome.Answered, ErrorCode.NoNode, default, []);
         registration.Answered(RequestOutcome.Answered, ErrorCode.NoAuth, default, []);
-        Assert.Equal((RegistrationState.Refused, ErrorCode.NoAuth), (registration.State, registration.Refusal));
+        Assert.Equal((RegistrationState.Rejected, ErrorCode.NoAuth), (registration.State, registration.Refusal));
         registration.Changed();
         Assert.Equal(RegistrationRequest.None, registration.Request);
     }

@@ -73,7 +73,7 @@ public class DeploymentTests
         }
     }
 
-    /// <summary>The probation is that of each successor. A failed attempt with one does not delay the next.</summary>
+    /// <summary>The rollback window is that of each successor. A failed attempt with one does not delay the next.</summary>
     [Fact]
     public void A_leader_tries_the_next_priority_at_once_if_the_highest_does_not_take_over()
     {

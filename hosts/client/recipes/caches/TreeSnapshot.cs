@@ -37,11 +37,11 @@ public sealed class TreeSnapshot
             ZnodePath.Name)];
 
     /// <summary>Returns the differences from an earlier snapshot, sorted by path. A znode that was recreated counts as changed.</summary>
-    public IReadOnlyList<TreeChange> Since(TreeSnapshot former)
+    public IReadOnlyList<TreeChange> Since(TreeSnapshot previous)
     {
-        ArgumentNullException.ThrowIfNull(former);
+        ArgumentNullException.ThrowIfNull(previous);
         var changes = new List<TreeChange>();
-        using var before = former._nodes.GetEnumerator();
+        using var before = previous._nodes.GetEnumerator();
         using var after = _nodes.GetEnumerator();
         var hasBefore = before.MoveNext();
         var hasAfter = after.MoveNext();

@@ -121,14 +121,14 @@ internal sealed class PersistentEphemeral : IAsyncDisposable
                 }
                 if (registration.Request != RegistrationRequest.None)
                     await Ask(client, registration, watches).ConfigureAwait(IsSimulated);
-                else if (registration.State == RegistrationState.Refused && (isReleased || client.Ended.IsCompleted))
+                else if (registration.State == RegistrationState.Rejected && (isReleased || client.Ended.IsCompleted))
                     return;
-                else if (registration.State == RegistrationState.Refused)
+                else if (registration.State == RegistrationState.Rejected)
                     await WaitFor(client.Ended, revision).ConfigureAwait(IsSimulated);
                 else if (await WaitFor(_changed, revision).ConfigureAwait(IsSimulated))
                     registration.Changed();
                 Become(registration.State);
-                if (registration.State == RegistrationState.Refused)
+                if (registration.State == RegistrationState.Rejected)
                     Fail(_refusal!);
                 else if (registration.IsSettled)
                     Settle(revision, registration.Refusal == ErrorCode.Ok ? null : _refusal);

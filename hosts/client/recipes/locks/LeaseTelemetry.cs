@@ -86,7 +86,7 @@ internal static class LeaseTelemetry
         LeaseEndReason.Fenced => "fenced",
         LeaseEndReason.Deleted => "deleted",
         LeaseEndReason.SessionOver => "session_over",
-        _ => "refused",
+        _ => "rejected",
     };
 
     private static Activity? Start(string verb, LeaseKind kind, string path) =>

@@ -17,7 +17,7 @@ public sealed class InspectTests
         var before = Contents(server.Data);
         var (code, report, _) = await Json(server.Data, ["--tree", "--records"], cancel);
         Assert.Equal(0, code);
-        Assert.True(report.GetProperty("sound").GetBoolean());
+        Assert.True(report.GetProperty("intact").GetBoolean());
         var slots = report.GetProperty("superblock").EnumerateArray().ToArray();
         Assert.All(slots, slot => Assert.Equal("ok", slot.GetProperty("condition").GetString()));
         Assert.Equal("1", slots[0].GetProperty("content").GetProperty("members").GetString());
@@ -54,9 +54,9 @@ public sealed class InspectTests
         var before = Contents(server.Data);
         var (code, report, _) = await Json(server.Data, ["--records"], cancel);
         Assert.Equal(3, code);
-        Assert.Contains($"{journal}, offset {offset}: ", Assert.Single(report.GetProperty("damage").EnumerateArray()).GetString(),
+        Assert.Contains($"{journal}, offset {offset}: ", Assert.Single(report.GetProperty("corruption").EnumerateArray()).GetString(),
             StringComparison.Ordinal);
-        Assert.Contains($"offset {offset}", report.GetProperty("refusal").GetString(), StringComparison.Ordinal);
+        Assert.Contains($"offset {offset}", report.GetProperty("rejection").GetString(), StringComparison.Ordinal);
         Assert.Equal(Records(sound).Length, Records(report).Length);
         Assert.Equal(victim.GetProperty("index").GetUInt64() - 1, report.GetProperty("state").GetProperty("index").GetUInt64());
         (code, var tables, _) = await QuorateProcess.Run(cancel, "inspect", server.Data);
@@ -73,7 +73,7 @@ public sealed class InspectTests
         File.Delete(Path.Combine(server.Data, "superblock"));
         var (code, report, _) = await Json(server.Data, [], cancel);
         Assert.Equal(3, code);
-        Assert.Contains("superblock is missing", report.GetProperty("refusal").GetString(), StringComparison.Ordinal);
+        Assert.Contains("superblock is missing", report.GetProperty("rejection").GetString(), StringComparison.Ordinal);
         Assert.Contains(Records(report), record => record.GetProperty("condition").GetString() == "ok");
         Assert.False(report.TryGetProperty("state", out _));
     }

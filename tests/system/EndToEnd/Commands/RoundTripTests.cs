@@ -21,7 +21,7 @@ public class RoundTripTests
         {
             member.Configure("admin.enableServer", "false");
             member.Configure("preAllocSize", "1024");
-            member.Configure("quorate.probationUntil", "2200-01-01");
+            member.Configure("quorate.rollbackWindowEnd", "2200-01-01");
             member.Configure("jute.maxbuffer", "1500000");
             member.Variables["JAVA_TOOL_OPTIONS"] = "-Djute.maxbuffer=2000000";
             member.Variables["JDK_JAVA_OPTIONS"] = "@options";

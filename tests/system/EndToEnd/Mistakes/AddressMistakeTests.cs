@@ -38,7 +38,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
         var line = $"server.3=192.0.2.1:1:2;127.0.0.1:{_operator[3].ClientPort}";
         await _operator.Reconfigure(at, line);
         Assert.NotEmpty((await _operator[at].Status()).Problems);
-        await _operator.Finds(at: 3, "address-unreached", member: 3);
+        await _operator.Finds(at: 3, "address-unreachable", member: 3);
         Assert.Equal(0, (await LiteralOperator.Run(_operator[at], "members", "add", _operator[3].Line, "--wait", "120")).Code);
         await _operator.Recovers(at: 1);
     }
@@ -145,7 +145,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
         _ = Task.Run(Relay, cancel);
         var line = $"server.3={relay.LocalEndpoint}:2;127.0.0.1:{_operator[3].ClientPort}";
         await _operator.Until(async () => (await _operator.Refused(at: 3, "members", "add", line, "--wait", "0"))
-            .Contains("address-unreached", StringComparison.Ordinal));
+            .Contains("address-unreachable", StringComparison.Ordinal));
         Assert.Equal(0, (await LiteralOperator.Run(_operator[3], "members", "add", _operator[3].Line, "--wait", "120")).Code);
         await _operator.Recovers(at: 1);
 
@@ -243,7 +243,7 @@ public sealed class AddressMistakeTests : IAsyncLifetime
         await _operator[3].Stop();
         await _operator.Until(async () => !(await _operator[1].Status()).Members[2].IsConnected);
         await _operator[3].Start();
-        await _operator.Finds(at: 1, "address-unreached", member: 3);
+        await _operator.Finds(at: 1, "address-unreachable", member: 3);
         Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "members", "add", _operator[3].Line, "--wait", "120")).Code);
         await _operator.Recovers(at: 1);
     }
@@ -257,6 +257,6 @@ public sealed class AddressMistakeTests : IAsyncLifetime
         await _operator[2].Start();
         await _operator.Until(async () => await _operator[1].Status() is var status
             && status.Members is [_, _, { NotReachedBy: [1, 2] }]
-            && status.Problems.Count(static problem => problem is { Code: "address-unreached", Member: 3 }) == 1);
+            && status.Problems.Count(static problem => problem is { Code: "address-unreachable", Member: 3 }) == 1);
     }
 }

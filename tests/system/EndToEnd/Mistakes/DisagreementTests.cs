@@ -127,7 +127,7 @@ public sealed class DisagreementTests : IAsyncDisposable
         await _operator.SetUp();
         File.Delete(Path.Combine(_operator[3].Data, "quorate.pid"));
         Directory.CreateDirectory(Path.Combine(_operator[3].Data, "quorate.pid"));
-        await _operator.Finds(at: 1, "folder-unusable", member: 3, quoting: "quorate.pid");
+        await _operator.Finds(at: 1, "directory-unusable", member: 3, quoting: "quorate.pid");
         await _operator[3].Start();
         Assert.Contains("quorate.pid is a directory", _operator[3].Refusal, StringComparison.Ordinal);
     }
@@ -158,7 +158,7 @@ public sealed class DisagreementTests : IAsyncDisposable
         await _operator.StartThree();
         await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], "status")).Code == 0);
         using var client = await RawClient.Connect(_operator[1].ClientPort, 40_000, TestContext.Current.CancellationToken);
-        await _operator.Finds(at: 2, "clients-refused", member: 1);
+        await _operator.Finds(at: 2, "clients-rejected", member: 1);
         await _operator.Until(async () => (await LiteralOperator.Run(_operator[1], "status", "--changing", "maxCnxns")).Code == 0);
     }
 
@@ -445,7 +445,7 @@ public sealed class DisagreementTests : IAsyncDisposable
         await _operator.SetUp();
         _operator[3].Files.Write("shared", "the-secret-of-one-member");
         Assert.Contains((await _operator[3].Status()).Problems, static it => RestartRules.ForbidsRestart(it, "quorate.peerSecretFile"));
-        await _operator.Finds(at: 3, "secret-refused");
+        await _operator.Finds(at: 3, "secret-rejected");
     }
 
     /// <summary>Members still connect without TLS, so only the next step would show these faults.</summary>
@@ -460,7 +460,7 @@ public sealed class DisagreementTests : IAsyncDisposable
         machine.Settings["ssl.quorum.trustStore.location"] =
             machine.Files.Write("trust", (isTrusted ? issuer : other).Authority.ExportCertificatePem());
         await machine.Start();
-        await _operator.Finds(at: 1, "certificate-unfit", quoting: words);
+        await _operator.Finds(at: 1, "certificate-rejected", quoting: words);
     }
 
     [Fact]
@@ -480,7 +480,7 @@ public sealed class DisagreementTests : IAsyncDisposable
     [InlineData("4lw.commands.whitelist=*"), InlineData("jute.maxbuffer=4096"), InlineData("reconfigEnabled=true")]
     [InlineData("sessionRequireClientSASLAuth=true"), InlineData("ssl.clientAuth=want"), InlineData("ssl.crl=true")]
     [InlineData("ssl.enabledProtocols=TLSv1.3"), InlineData("clientPort=0"), InlineData("kerberos.removeRealmFromPrincipal=true")]
-    [InlineData("quorate.probationUntil=2200-01-01"), InlineData("allowSaslFailedClients=true"), InlineData("enforceQuota=true")]
+    [InlineData("quorate.rollbackWindowEnd=2200-01-01"), InlineData("allowSaslFailedClients=true"), InlineData("enforceQuota=true")]
     public void A_protective_key_counts_and_others_do_not(string line)
     {
         MemberStatus[] members = [Member(1, ""), Member(2, "snapCount=5000\nquorate.priority=3\nreadonlymode.enabled=true")];

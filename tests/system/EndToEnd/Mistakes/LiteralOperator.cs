@@ -18,7 +18,7 @@ internal sealed class LiteralOperator : IAsyncDisposable
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(120);
 
     /// <summary>The problems whose remedy is in a message of the kernel or of the handshake, which the log has too.</summary>
-    private static readonly string[] CodesWithForeignAdvice = ["cannot-join", "handshake-failed", "address-unreached"];
+    private static readonly string[] CodesWithForeignAdvice = ["cannot-join", "handshake-failed", "address-unreachable"];
 
     private readonly List<MemberMachine> _machines = [];
     private readonly SortedSet<string> _steps = new(StringComparer.Ordinal);
@@ -195,7 +195,7 @@ internal sealed class LiteralOperator : IAsyncDisposable
         var followsNobody = status.Leader is null && problem.Member == status.Id;
         if (problem.Code is "not-serving" && followsNobody)
             return status.Members.FirstOrDefault(static member => member.Mode is "leader")?.Id;
-        if (problem.Code is "stranger-calls")
+        if (problem.Code is "unknown-server")
             return problem.Member == status.Id ? null : problem.Member;
         var referral = Regex.Match(problem.Text, @"Run quorate status on member (\d)'s host");
         return CodesWithForeignAdvice.Contains(problem.Code) && referral.Success ? Number(referral.Groups[1]) : null;

@@ -24,7 +24,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
         foreach (var machine in Three)
             await machine.Empty();
         await _operator.StartThree();
-        await _operator.Finds(at: 1, "stranger-calls");
+        await _operator.Finds(at: 1, "unknown-server");
     }
 
     [Theory]
@@ -43,7 +43,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
         await _operator.SetUp();
         _operator[4].Lines = [2, 3, 4];
         await _operator[4].Start();
-        await _operator.Finds(at: 1, "stranger-calls", member: 3);
+        await _operator.Finds(at: 1, "unknown-server", member: 3);
     }
 
     [Fact]
@@ -58,7 +58,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
         await _operator[1].Stop();
         await _operator[2].Stop();
         await _operator[3].Start();
-        await _operator.Finds(at: 3, "stranger-calls");
+        await _operator.Finds(at: 3, "unknown-server");
         Assert.DoesNotContain("restore", await _operator[3].Log.Has("A majority is missing", TestContext.Current.CancellationToken));
     }
 
@@ -188,7 +188,7 @@ public sealed class MemberTlsMistakeTests : IAsyncDisposable
         {
             File.Delete(pid);
             Directory.CreateDirectory(pid);
-            await _operator.Finds(at: 4, "folder-unusable", quoting: pid);
+            await _operator.Finds(at: 4, "directory-unusable", quoting: pid);
         }
         await _operator.Until(async () =>
             (await _operator.Refused(at: 1, "members", "add", added.Line)).Contains(reason, StringComparison.Ordinal));

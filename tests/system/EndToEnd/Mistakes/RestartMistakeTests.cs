@@ -75,7 +75,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         var (path, copy) = (Directory.GetFiles(_operator[3].Data, name).Max(StringComparer.Ordinal)!, _operator[3].Files["copy"]);
         File.Copy(path, copy);
         File.Move(copy, path, overwrite: true);
-        await _operator.Finds(at: 1, "file-damaged", member: 3);
+        await _operator.Finds(at: 1, "file-corrupt", member: 3);
         await _operator[3].Empty();
         await _operator[3].Start();
         await _operator.Finds(at: 1, "other-disk", member: 3);
@@ -90,9 +90,9 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         Assert.SkipUnless(OperatingSystem.IsLinux(), "needs a file that two programs can write");
         var path = Directory.GetFiles(_operator[3].Data, name).Max(StringComparer.Ordinal)!;
         File.Open(path, FileMode.Truncate, FileAccess.Write, FileShare.ReadWrite).Dispose();
-        await _operator.Finds(at: 1, "file-damaged", member: 3);
+        await _operator.Finds(at: 1, "file-corrupt", member: 3);
         await LiteralOperator.Run(_operator[3], "create", "/later");
-        await _operator.Finds(at: 3, "file-damaged");
+        await _operator.Finds(at: 3, "file-corrupt");
     }
 
     [Theory]
@@ -132,7 +132,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         machine.Lines = lines;
         await machine.Start();
         await _operator.Finds(at: id, "ensembles-mixed");
-        Assert.DoesNotContain((await machine.Status()).Problems, static problem => problem.Code is "serves-alone");
+        Assert.DoesNotContain((await machine.Status()).Problems, static problem => problem.Code is "single-server-data");
         await machine.Empty();
         await machine.Start();
         await _operator.Recovers(at: id == 3 ? 1 : 4, id == 3 ? "replace" : "add");
@@ -147,7 +147,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         var (path, elsewhere) = (Directory.GetFiles(_operator[3].Data, "snapshot-*")[0], _operator[3].Files["moved"]);
         File.Move(path, elsewhere);
         File.CreateSymbolicLink(path, elsewhere);
-        await _operator.Finds(at: 1, "folder-unusable", member: 3, quoting: path);
+        await _operator.Finds(at: 1, "directory-unusable", member: 3, quoting: path);
     }
 
     [Fact]
@@ -164,12 +164,12 @@ public sealed class RestartMistakeTests : IAsyncLifetime
     {
         var (data, elsewhere) = (_operator[3].Data, _operator[3].Files["volume"]);
         Directory.Move(data, elsewhere);
-        await _operator.Finds(at: 1, "folder-lost", member: 3);
+        await _operator.Finds(at: 1, "directory-lost", member: 3);
         Assert.DoesNotContain((await _operator[1].Status()).Problems, static problem => problem.Code is "disk-space-low");
         await _operator.Until(async () => (await _operator[1].Status()).FailuresSurvived == 0);
         Directory.CreateDirectory(data);
-        await _operator.Finds(at: 3, "folder-lost");
-        await _operator.Finds(at: 1, "folder-lost", member: 3);
+        await _operator.Finds(at: 3, "directory-lost");
+        await _operator.Finds(at: 1, "directory-lost", member: 3);
         Directory.Delete(data);
         Directory.Move(elsewhere, data);
         await _operator.Recovers(at: 1);
@@ -181,14 +181,14 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         var (data, elsewhere) = (_operator[3].Data, _operator[3].Files["moved"]);
         Directory.Move(data, elsewhere);
         await _operator.Until(async () => (await _operator[1].Status()).FailuresSurvived == 0);
-        await _operator.Finds(at: 3, "folder-lost");
+        await _operator.Finds(at: 3, "directory-lost");
         var backup = await QuorateProcess.Run(TestContext.Current.CancellationToken, "snapshot", elsewhere, "--to", $"{data}.backup");
         Assert.Contains("move it back", backup.Errors, StringComparison.Ordinal);
         var observer = $"server.2={_operator[2].Address}:observer;{_operator[2].ClientPort}";
         foreach (var change in (string[][])[["remove", "2"], ["add", observer]])
             Assert.Contains("too few of the remaining voters", await _operator.Refused(at: 1, ["members", .. change, "--wait", "0"]));
         Directory.Move(_operator[2].Data, _operator[2].Files["moved"]);
-        await _operator.Finds(at: 1, "folder-lost", member: 2);
+        await _operator.Finds(at: 1, "directory-lost", member: 2);
         await _operator.Until(async () => (await _operator[1].Status()).FailuresSurvived == 0);
         Directory.Move(_operator[2].Files["moved"], _operator[2].Data);
         Directory.Move(elsewhere, data);
@@ -239,8 +239,8 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         _operator[4].Data = _operator[3].Data;
         _operator[4].Lines = [1, 2, 3];
         await _operator[4].Start();
-        await _operator.Finds(at: 1, "address-unreached", member: 3, quoting: _operator[3].Address);
-        await _operator.Finds(at: 4, "address-unreached", member: 3, quoting: "1, 2");
+        await _operator.Finds(at: 1, "address-unreachable", member: 3, quoting: _operator[3].Address);
+        await _operator.Finds(at: 4, "address-unreachable", member: 3, quoting: "1, 2");
         await _operator[4].Stop();
         await _operator.Recovers(at: 1, "start");
     }
@@ -270,7 +270,7 @@ public sealed class RestartMistakeTests : IAsyncLifetime
         drops = true;
         Assert.Contains(3, (await _operator[3].Status()).Members[0].NotReachedBy!);
         await _operator.Until(async () => (await _operator[1].Status()).Members[0].NotReachedBy is [2, 3]);
-        await _operator.Finds(at: 1, "address-unreached", member: 1, quoting: "it is not responding");
+        await _operator.Finds(at: 1, "address-unreachable", member: 1, quoting: "it is not responding");
         await _operator[2].Log.Has($"cannot be reached at its address {relay.LocalEndpoint}: it is not responding", cancel);
         drops = false;
         await _operator.Recovers(at: 1);

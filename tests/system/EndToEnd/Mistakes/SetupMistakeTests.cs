@@ -49,7 +49,7 @@ public sealed class SetupMistakeTests : IAsyncDisposable
         await _operator.Until(async () => (await _operator[1].Status()).Leader == 1);
         _operator[1].Lines = [1, 2, 3];
         await _operator.StartThree();
-        await _operator.Finds(at: 1, "serves-alone");
+        await _operator.Finds(at: 1, "single-server-data");
         await _operator.Finds(at: 2, "not-a-member");
         await _operator.Finds(at: 3, "not-a-member");
         await _operator[1].Empty();
@@ -83,7 +83,7 @@ public sealed class SetupMistakeTests : IAsyncDisposable
         foreach (var id in new[] { 3, 2 })
         {
             await _operator.Until(async () => await _operator[1].Status() is { FailuresSurvived: 1, Problems: [var only] }
-                && only is { Code: "copied-folder" } && only.Member == id);
+                && only is { Code: "copied-directory" } && only.Member == id);
             await _operator[id].Empty();
             await _operator[id].Start();
             Assert.Equal(0, (await LiteralOperator.Run(_operator[1], "members", "replace", $"{id}", "--wait", "120")).Code);

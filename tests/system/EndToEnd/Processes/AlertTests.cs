@@ -176,7 +176,7 @@ public sealed partial class AlertTests
                 silent.ExceptWith((await prometheus.Query("ALERTS", cancel)).Select(static alert => alert["alertname"]));
                 // Further connections use up the descriptors, and then are refused. They come last, and leave now and then: Prometheus
                 // needs a new connection after a scrape that has timed out.
-                var floods = silent.IsSubsetOf(["QuorateDescriptors", "QuorateRefusesConnections"]) && waited.Elapsed.Seconds % 15 < 12;
+                var floods = silent.IsSubsetOf(["QuorateDescriptors", "QuorateRejectsConnections"]) && waited.Elapsed.Seconds % 15 < 12;
                 if (!floods)
                     idle.ForEach(static socket => socket.Dispose());
                 idle.RemoveAll(socket => !floods || IsClosed(socket));

@@ -130,7 +130,7 @@ public sealed class DescriptorTests
         await Limit(server, 500, cancel);
         var (code, output, _) = await QuorateProcess.Run(cancel, "status", "--dir", server.Config);
         Assert.Equal(1, code);
-        Assert.Matches("clients-refused: .*LimitNOFILE", output);
+        Assert.Matches("clients-rejected: .*LimitNOFILE", output);
     }
 
     /// <summary>Connects again while the server refuses. It releases the descriptors of closed connections a little later.</summary>

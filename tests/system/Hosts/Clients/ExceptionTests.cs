@@ -55,7 +55,7 @@ public sealed class ExceptionTests
 
     [Fact]
     public void Transient_errors_are_those_that_a_repeated_request_can_overcome() => Assert.Equal(
-        [nameof(ConnectionLossException), nameof(ReconfigRefusedException), nameof(TooManyRequestsException)],
+        [nameof(ConnectionLossException), nameof(ReconfigRejectedException), nameof(TooManyRequestsException)],
         All().Where(static pair => pair.Error.IsTransient).Select(static pair => pair.Error.GetType().Name).Distinct()
             .Order(StringComparer.Ordinal));
 

@@ -37,7 +37,7 @@ public class MembershipTests
         using var ensemble = MemoryEnsemble.Start(members: 3);
         await using var client = await QuorateSession.ConnectAsync(
             new QuorateOptions { ConnectionString = "member-1", Transport = new MemoryTransport(ensemble) }, Cancel);
-        var refusal = await Assert.ThrowsAsync<ReconfigRefusedException>(
+        var refusal = await Assert.ThrowsAsync<ReconfigRejectedException>(
             async () => await client.ReconfigAsync(new() { Leaving = [3] }, Cancel));
         Assert.Equal(ErrorCode.ReconfigDisabled, refusal.Code);
         Assert.Contains("reconfigEnabled=true", refusal.Message, StringComparison.Ordinal);

@@ -230,7 +230,7 @@ public sealed class SessionWitnessTests : IAsyncLifetime
     public async Task A_client_keeps_a_private_file_until_its_session_is_over_for_certain()
     {
         var cancel = TestContext.Current.CancellationToken;
-        var options = Options with { SessionFolder = _folder["new"], LockDelay = TimeSpan.FromSeconds(2) };
+        var options = Options with { SessionDirectory = _folder["new"], LockDelay = TimeSpan.FromSeconds(2) };
         var client = await Connect(options);
         var path = Assert.Single(Directory.GetFiles(_folder["new"]));
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(path));
@@ -250,7 +250,7 @@ public sealed class SessionWitnessTests : IAsyncLifetime
     public async Task A_folder_that_cannot_be_written_is_an_error_that_names_it()
     {
         var folder = Write("file", "") + "/below";
-        var error = await Assert.ThrowsAsync<ArgumentException>(() => Connect(Options with { SessionFolder = folder }));
+        var error = await Assert.ThrowsAsync<ArgumentException>(() => Connect(Options with { SessionDirectory = folder }));
         Assert.Contains($"Cannot write a session file to {folder}", error.Message, StringComparison.Ordinal);
     }
 
@@ -262,7 +262,7 @@ public sealed class SessionWitnessTests : IAsyncLifetime
         var builder = Host.CreateEmptyApplicationBuilder(new());
         builder.Configuration.AddCommandLine([
             $"ConnectionStrings:quorate={Options.ConnectionString}", "QuorateClient:Credential=user:secret",
-            $"QuorateClient:SessionFolder={_folder.Path}"]);
+            $"QuorateClient:SessionDirectory={_folder.Path}"]);
         builder.AddQuorateClient("quorate");
         using var host = builder.Build();
         await host.StartAsync(cancel);

@@ -24,10 +24,10 @@ public sealed class CatalogueTests
         ["cannot-join"] = static () => EnsembleRules.Check(Healthy with { Members = [] }, Message, []),
         ["not-a-member"] = static () => Check(Healthy with { Id = 4, Leader = null }),
         ["ensembles-mixed"] = static () => EnsembleRules.CheckSetup(Healthy, new(), null, null, foreign: [new(4)]),
-        ["serves-alone"] = static () => EnsembleRules.CheckSetup(Healthy, WithLines(), new([Lines[0]], false), null, []),
+        ["single-server-data"] = static () => EnsembleRules.CheckSetup(Healthy, WithLines(), new([Lines[0]], false), null, []),
         ["no-majority"] = static () => Check(Healthy with { Leader = null, Missing = "A majority is missing." }),
         ["no-leader"] = static () => Check(Healthy with { FailuresSurvived = null }),
-        ["stranger-calls"] = static () => EnsembleRules.CheckUnlisted([new(new(4), "host4", default)], new(Lines, false), true),
+        ["unknown-server"] = static () => EnsembleRules.CheckUnlisted([new(new(4), "host4", default)], new(Lines, false), true),
         ["limit-reached"] = static () => EnsembleRules.CheckLimits(new(99, 0, 0, 0), new(100, 0, 0, 0), Healthy.Members, default),
         ["state-near-limit"] = static () => CapacityRules.CheckState(new(79, 99, 0, 800), new(100, 100, 0, 1000)),
         ["clients-near-limit"] = static () => CapacityRules.CheckClients(WithLoads(new(79, 100), new(80, 100))),
@@ -42,7 +42,7 @@ public sealed class CatalogueTests
         ["member-misplaced"] = static () => [MemberRules.Misplaced(Follower, "host4")],
         ["other-ensemble"] = static () => Check(Follower with { HasOtherEnsemble = true }),
         ["other-disk"] = static () => Check(Follower with { HasOtherDisk = true }),
-        ["copied-folder"] = static () => Check(Follower with { SharesDiskIdWith = 3 }),
+        ["copied-directory"] = static () => Check(Follower with { SharesDiskIdWith = 3 }),
         ["older-release"] = static () => Check(Follower with { SendsOlderFormat = true }),
         ["member-silent"] = static () => Check(Follower with { Mode = null }),
         ["report-missing"] = static () => Check(WithSecond(Follower with { Host = null }) with { Upgrade = new(4, 4, [], []) }),
@@ -50,11 +50,11 @@ public sealed class CatalogueTests
         ["link-missing"] = static () => Check(Follower with { NotConnectedTo = [3] }),
         ["link-degraded"] = static () => [Assert.Single(LinkRules.Check([WithDegradedLink(2, 3), WithDegradedLink(3, 2)]))],
         ["member-behind"] = static () => Check(Follower with { IsBehind = true }),
-        ["address-unreached"] = static () =>
+        ["address-unreachable"] = static () =>
             Check(Follower with { NotReachedBy = [3], LastAttempt = new(3, 2, Second, new(Second, "it is not responding", null)) }),
         ["settings-differ"] = static () =>
             SettingRules.Differences(WithSettings(new() { ["skipACL"] = "no" }, new() { ["skipACL"] = "yes" })),
-        ["secret-refused"] = static () => [SettingRules.RefusedSecret(
+        ["secret-rejected"] = static () => [SettingRules.RefusedSecret(
             WithSettings(new() { [SettingIds.OwnSecret] = "#1" }, new() { [SettingIds.AcceptedSecrets] = "#2,#3" }))],
         ["client-address-differs"] = static () =>
             [SettingRules.CheckClientAddress(Follower with { Host = new(null, null, [], SecureClients: "*:2281") }, new(), null)],
@@ -64,12 +64,12 @@ public sealed class CatalogueTests
         ["members-file-unusable"] = static () => [EnsembleRules.MembersFileUnusable(Message)],
         ["disk-space-low"] = static () => Check(Healthy with { FreeBytes = 1 << 20 }),
         ["disk-fails"] = static () => Check(Follower with { Host = new(null, null, [], CannotWrite: true) }),
-        ["folder-hangs"] = static () => [DiskRules.FolderHangs()],
-        ["folder-unusable"] = static () => [DiskRules.NotExamined("Input/output error.")],
-        ["folder-lost"] = static () => [DiskRules.FolderLost(Message)],
+        ["directory-hangs"] = static () => [DiskRules.FolderHangs()],
+        ["directory-unusable"] = static () => [DiskRules.NotExamined("Input/output error.")],
+        ["directory-lost"] = static () => [DiskRules.FolderLost(Message)],
         ["write-failed"] = static () => [DiskRules.WriteFailed("No space left on device")],
         ["file-size-limit"] = static () => [DiskRules.CheckFileSizeLimit(1 << 20, largestFile: 1 << 30, processId: 77)],
-        ["file-damaged"] = static () => [DiskRules.FileTruncated("/data/journal-1")],
+        ["file-corrupt"] = static () => [DiskRules.FileTruncated("/data/journal-1")],
         ["file-missing"] = static () => [DiskRules.FileMissing("/data/journal-1")],
         ["journal-mismatch"] = static () => [DiskRules.JournalMismatch(Message)],
         ["myid-changed"] = static () => [DiskRules.MyidChanged(new(1), "/data/myid")],
@@ -78,12 +78,12 @@ public sealed class CatalogueTests
         ["address-lost"] = static () =>
             [HostRules.Describe(new PortFault(PortFaultKind.AddressLost, Port, IPAddress.Parse("203.0.113.1")))],
         ["loopback-name"] = static () => [HostRules.Describe(new PortFault(PortFaultKind.NameIsLoopback, Port, IPAddress.Loopback))],
-        ["clients-refused"] = static () => [HostRules.CheckShortage(ConnectionShortage.Descriptors)],
+        ["clients-rejected"] = static () => [HostRules.CheckShortage(ConnectionShortage.Descriptors)],
         ["clients-wait"] = static () => [HostRules.CheckQueueDelay(TimeSpan.FromSeconds(2))],
         ["audit-log-stalled"] = static () => [HostRules.AuditStalled()],
         ["audit-lines-dropped"] = static () => [HostRules.AuditDropped(12)],
         ["certificate-expires"] = static () => Check(FileFault.ExpiresSoon),
-        ["certificate-unfit"] = static () => Check(FileFault.Unfit),
+        ["certificate-rejected"] = static () => Check(FileFault.Unfit),
         ["file-not-in-use"] = static () => Check(FileFault.NotInUse),
         ["file-read-hangs"] = static () => Check(FileFault.ReadHangs),
         ["file-superseded"] = static () => Check(FileFault.Superseded),
@@ -97,7 +97,7 @@ public sealed class CatalogueTests
 
     /// <summary>The codes that a real server shows only for a moment, or only while a system call hangs.</summary>
     private static readonly string[] NotShownByServers =
-        ["no-leader", "member-connecting", "report-missing", "member-behind", "folder-hangs"];
+        ["no-leader", "member-connecting", "report-missing", "member-behind", "directory-hangs"];
 
     /// <summary>Problems whose detail or next step differs from the example of their code.</summary>
     private static IEnumerable<Problem> Variations =>
@@ -159,9 +159,9 @@ public sealed class CatalogueTests
         {
             ["not-a-member"] = "If the members were wiped on purpose",
             ["ensembles-mixed"] = "Do not wipe any server until you know which data you need",
-            ["serves-alone"] = "Wipe this server only if you do not need the data",
+            ["single-server-data"] = "Wipe this server only if you do not need the data",
             ["other-ensemble"] = "Wipe it only if its address is correct, you do not need its data, and this cluster has a leader",
-            ["copied-folder"] = "Wait until this is the only problem and the cluster can tolerate a failure",
+            ["copied-directory"] = "Wait until this is the only problem and the cluster can tolerate a failure",
         };
         var sections = File.ReadAllText(GuidePath).ReplaceLineEndings(" ").Split("### ").Skip(1)
             .Where(static section => Regex.IsMatch(section, "(?i)empty|wipe"))

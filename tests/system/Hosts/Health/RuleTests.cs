@@ -106,7 +106,7 @@ public sealed class RuleTests
     public void A_caller_who_may_not_see_settings_gets_no_detail_and_no_code_that_tells_of_them()
     {
         var members = Facts.WithSettings(new() { ["skipACL"] = "yes" }, new() { ["skipACL"] = "no" });
-        var status = Facts.WithSecond(Facts.Absent with { Unreached = "host2:2888: Connection refused" });
+        var status = Facts.WithSecond(Facts.Absent with { UnreachableReason = "host2:2888: Connection refused" });
         status = status with { Problems = [.. EnsembleRules.Check(status, null, []), .. SettingRules.Differences(members)] };
         var shown = PrivacyRules.WithoutSettings(status);
         Assert.True(shown.Problems is [{ Code: "member-unreachable", Member: 2, Detail: "" }, { Code: "further-problems" }]);

@@ -22,7 +22,7 @@ public sealed class DiagnosisTests : IDisposable
         await using var member = await RunningServer.Start(_folder.Path, cancel, _ => FirstOfThree("127.0.0.1"));
         Assert.Contains((await member.Server.Operators!.Status()).Problems, ServesAlone);
 
-        static bool ServesAlone(Problem problem) => problem.Is(ProblemKinds.ServesAlone);
+        static bool ServesAlone(Problem problem) => problem.Is(ProblemKinds.SingleServerData);
     }
 
     [Theory]

@@ -108,7 +108,7 @@ public class ZooConfigTests
         { "ssl.enabledProtocols", "TLSv1.2,TLSv1.3", o => o.Tls!.Protocols, SslProtocols.Tls12 | SslProtocols.Tls13 },
         { "ssl.crl", "true", o => o.Tls!.CheckRevocation, true },
         { "ssl.ocsp", "true", o => o.Tls!.CheckRevocation, true },
-        { "quorate.probationUntil", "2027-01-31T19:00+01:00", o => o.Settings.RollbackWindowEnd.Milliseconds, 1_801_418_400_000 },
+        { "quorate.rollbackWindowEnd", "2027-01-31T19:00+01:00", o => o.Settings.RollbackWindowEnd.Milliseconds, 1_801_418_400_000 },
         {
             "readonlymode.enabled", "true", o => (o.Settings.ReadOnlyMode, string.Join(' ', o.Settings.FourLetterWordsAllowed)),
             (true, "srvr isro")

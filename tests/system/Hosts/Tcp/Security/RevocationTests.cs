@@ -307,7 +307,7 @@ public sealed class RevocationTests : IAsyncDisposable
 
         list = new byte[1];   // the members keep the former list, which is valid for a week
 
-        while (!Regex.IsMatch(await Status(), @"certificate-unfit: \D*3\b.*did not return a valid response"))
+        while (!Regex.IsMatch(await Status(), @"certificate-rejected: \D*3\b.*did not return a valid response"))
             await Task.Delay(3000, cancel);
 
         async Task<string> Status() => (await QuorateProcess.Run(cancel, "status", "--dir", trio.Members[0].Data)).Output;
