@@ -127,7 +127,7 @@ internal sealed class SoakApplication(QuorateConnection connection, ServiceRegis
 
     private sealed class Job(SoakApplication application) : IScheduledJob
     {
-        public ValueTask RunAsync(ScheduledRun run, CancellationToken cancellationToken)
+        public ValueTask RunAsync(ScheduledRun run)
         {
             Count(application._done, "job");
             return ValueTask.CompletedTask;

@@ -82,7 +82,7 @@ public class ChaosResource
     public bool Act(Lease lease, string what = "")
     {
         ArgumentNullException.ThrowIfNull(lease);
-        return Act(lease.FencingToken, lease.MayAct, what);
+        return Act(lease.FencingToken, lease.Handle.MayAct, what);
     }
 
     /// <summary>
@@ -115,7 +115,7 @@ public class ChaosResource
     public ValueTask<bool> SendAsync(Lease lease, string what = "", TimeSpan? delay = null)
     {
         ArgumentNullException.ThrowIfNull(lease);
-        return SendAsync(lease.FencingToken, lease.MayAct, what, delay);
+        return SendAsync(lease.FencingToken, lease.Handle.MayAct, what, delay);
     }
 
     /// <summary>Sends an action like <see cref="SendAsync(long, bool, string, TimeSpan?)"/>, without waiting for it to arrive.</summary>

@@ -151,7 +151,7 @@ public class JobChaosTests
 
     private sealed class GivenJob(Work work, IHostApplicationLifetime lifetime) : IScheduledJob
     {
-        public ValueTask RunAsync(ScheduledRun run, CancellationToken cancellationToken)
+        public ValueTask RunAsync(ScheduledRun run)
         {
             work(run, lifetime.ApplicationStarted.IsCancellationRequested);
             return ValueTask.CompletedTask;
@@ -167,7 +167,7 @@ public class JobChaosTests
 
     private sealed class QuickJob(Ledger ledger) : IScheduledJob
     {
-        public ValueTask RunAsync(ScheduledRun run, CancellationToken cancellationToken)
+        public ValueTask RunAsync(ScheduledRun run)
         {
             ledger.Begin(run);
             ledger.Finish(run);
@@ -177,8 +177,9 @@ public class JobChaosTests
 
     private sealed class SlowJob(Ledger ledger, QuorateConnection connection) : IScheduledJob
     {
-        public async ValueTask RunAsync(ScheduledRun run, CancellationToken cancellationToken)
+        public async ValueTask RunAsync(ScheduledRun run)
         {
+            var cancellationToken = run.Leadership.CancellationToken;
             ledger.Begin(run);
             // The record shows whether an earlier attempt counts as complete.
             var record = await ReadRecord(cancellationToken);

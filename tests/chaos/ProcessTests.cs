@@ -153,6 +153,6 @@ public class ProcessTests
 
     private sealed class BrokenLeader : ILeaderService
     {
-        public ValueTask LeadAsync(Leadership leadership, CancellationToken cancellationToken) => throw new KeyNotFoundException();
+        public ValueTask LeadAsync(Leadership leadership) => throw new KeyNotFoundException();
     }
 }

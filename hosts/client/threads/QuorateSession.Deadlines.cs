@@ -57,7 +57,7 @@ public sealed partial class QuorateSession
     }
 
     /// <summary>Waits for the callbacks of cancelled tokens. The time is limited, because one of them may be the caller.</summary>
-    private async Task WaitForCallbacks()
+    internal async Task WaitForCallbacks()
     {
         if (_callbackThreads is not null)
             await _callbackThreads.WhenIdle().WaitAsync(CallbacksTimeout, Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -9,26 +9,19 @@ internal sealed partial class HostedLeader(
 {
     private const int FailuresOfALoop = 3;
 
-    private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(32);
-
     private volatile Failure? _failure;
     private volatile Leadership? _running;
 
     /// <summary>The last of some failures in a row.</summary>
-    private sealed record Failure(Exception Problem, int Count, long At)
-    {
-        public TimeSpan Pause => TimeSpan.FromTicks(Math.Min(FirstPause.Ticks << Math.Min(Count - 1, 16), LongestPause.Ticks));
-    }
+    /// <param name="Problem">What the service has thrown; null if it has returned early.</param>
+    /// <param name="Backoff">The backoff that followed.</param>
+    private sealed record Failure(Exception? Problem, LeaderBackoff Backoff);
 
     /// <summary>Whether the service is a scheduled job, which waits for the host to start.</summary>
     public bool IsJob { get; init; }
 
     /// <summary>A job's leader fails on the record that all instances share, and a load balancer would remove them all.</summary>
     private HealthStatus StatusOfALoop => IsJob ? HealthStatus.Degraded : HealthStatus.Unhealthy;
-
-    /// <summary>The last failure, until the candidate has led or waited for a while without another.</summary>
-    private Failure? RecentFailure => _failure is { } last && time.GetElapsedTime(last.At) < last.Pause + LongestPause ? last : null;
 
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
         Task.FromResult(CheckHealth());
@@ -40,11 +33,12 @@ internal sealed partial class HostedLeader(
             var description = $"{service} has resigned from {election.Path} but is still running. {reason.Message}";
             return HealthCheckResult.Unhealthy(description, reason);
         }
-        if (RecentFailure is not { } last)
+        if (_failure is not { } last || !last.Backoff.IsRecent(time))
             return HealthCheckResult.Healthy($"{service} leads {election.Path}, or is a candidate.");
-        var status = last.Count < FailuresOfALoop ? HealthStatus.Degraded : StatusOfALoop;
-        var failure = $"{service} failed as the leader of {election.Path} ({last.Count} in a row): {last.Problem.Message}";
-        return new(status, failure, last.Problem);
+        var count = last.Backoff.Failures;
+        var status = count < FailuresOfALoop ? HealthStatus.Degraded : StatusOfALoop;
+        var cause = last.Problem?.Message ?? "It returned before its cancellation token was cancelled.";
+        return new(status, $"{service} failed as the leader of {election.Path} ({count} in a row): {cause}", last.Problem);
     }
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
@@ -57,8 +51,10 @@ internal sealed partial class HostedLeader(
         {
             try
             {
-                await election.RunAsync((leadership, ending) => Lead(leadership, ending, stoppingToken), stoppingToken)
+                var hasReturnedEarly = await election.LeadOnce(leadership => Lead(leadership, stoppingToken), stoppingToken)
                     .ConfigureAwait(false);
+                if (hasReturnedEarly)
+                    await BackOff(problem: null, stoppingToken).ConfigureAwait(false);
             }
             catch (Exception stop) when (
                 stop is OperationCanceledException or ObjectDisposedException && stoppingToken.IsCancellationRequested)
@@ -67,12 +63,22 @@ internal sealed partial class HostedLeader(
             }
             catch (Exception problem)
             {
-                var failure = _failure = new(problem, (RecentFailure?.Count ?? 0) + 1, time.GetTimestamp());
-                var pausing = Task.Delay(failure.Pause, time, stoppingToken);
-                Failed(service, election.Path, failure.Pause.TotalSeconds, problem);
-                await pausing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await BackOff(problem, stoppingToken).ConfigureAwait(false);
             }
         }
+    }
+
+    /// <summary>Records a failure, and waits before the candidate rejoins. Without a problem, the service has returned early.</summary>
+    private async Task BackOff(Exception? problem, CancellationToken stopping)
+    {
+        var backoff = LeaderBackoff.After(_failure?.Backoff, time);
+        _failure = new(problem, backoff);
+        var pausing = Task.Delay(backoff.Pause, time, stopping);
+        if (problem is null)
+            ReturnedEarly(service, election.Path, backoff.Pause.TotalSeconds);
+        else
+            Failed(service, election.Path, backoff.Pause.TotalSeconds, problem);
+        await pausing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private async Task WaitForHostStart(CancellationToken stopping)
@@ -83,44 +89,42 @@ internal sealed partial class HostedLeader(
         await Task.Delay(Timeout.InfiniteTimeSpan, startedOrStopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private async ValueTask Lead(Leadership leadership, CancellationToken ending, CancellationToken stopping)
+    private async ValueTask Lead(Leadership leadership, CancellationToken stopping)
     {
         if (probe is not null)
         {
-            if (await probe.FaultAsync(ending).ConfigureAwait(false) is { } fault)
+            if (await probe.FaultAsync(leadership.CancellationToken).ConfigureAwait(false) is { } fault)
                 throw new InvalidOperationException(fault);
-            _ = ResignWhenUnhealthy(probe, leadership, ending);
+            _ = ResignWhenUnhealthy(probe, leadership);
         }
         Leads(service, election.Path, leadership.FencingToken);
         try
         {
-            await RunService(leadership, ending).ConfigureAwait(false);
-            leadership.ResignAfter(Timeout.InfiniteTimeSpan);
-            await Task.Delay(Timeout.InfiniteTimeSpan, ending).ConfigureAwait(false);   // to log the end of the leadership
+            await RunService(leadership).ConfigureAwait(false);
         }
         finally
         {
             _running = null;
             if (stopping.IsCancellationRequested)
                 Stops(service, election.Path);
-            else if (leadership.Resignation is null && (ending.IsCancellationRequested || !leadership.MayAct))
-                Lost(service, election.Path, Describe(leadership.EndReason));
+            else if (leadership.Resignation is null)
+                ReportEnd(leadership);
         }
     }
 
-    private async Task ResignWhenUnhealthy(HealthProbe health, Leadership leadership, CancellationToken ending)
+    private async Task ResignWhenUnhealthy(HealthProbe health, Leadership leadership)
     {
         string? fault;
         do
-            await Task.Delay(probePeriod, time, ending).ConfigureAwait(false);
-        while ((fault = await health.FaultAsync(ending).ConfigureAwait(false)) is null);
+            await Task.Delay(probePeriod, time, leadership.CancellationToken).ConfigureAwait(false);
+        while ((fault = await health.FaultAsync(leadership.CancellationToken).ConfigureAwait(false)) is null);
         leadership.Resign(new InvalidOperationException(fault));
     }
 
-    private async Task RunService(Leadership leadership, CancellationToken ending)
+    private async Task RunService(Leadership leadership)
     {
         _running = leadership;
-        using var overrun = leadership.CancellationToken.Register(() =>
+        using var overrun = leadership.Handle.Ended.Register(() =>
         {
             if (leadership.Resignation is { } reason)
                 Hangs(service, election.Path, reason.Message);
@@ -129,13 +133,24 @@ internal sealed partial class HostedLeader(
         });
         var scope = services.CreateAsyncScope();
         await using var disposingScope = scope.ConfigureAwait(false);
-        await resolve(scope.ServiceProvider).LeadAsync(leadership, ending).ConfigureAwait(false);
+        await resolve(scope.ServiceProvider).LeadAsync(leadership).ConfigureAwait(false);
+    }
+
+    /// <summary>Logs why the leadership is over, unless it ends only because the service has.</summary>
+    private void ReportEnd(Leadership leadership)
+    {
+        var reason = leadership.EndReason;
+        if (leadership.Handle.IsNearDeadline && reason is LeaseEndReason.None or LeaseEndReason.Released)
+            reason = LeaseEndReason.Fenced;
+        if (reason == LeaseEndReason.Released)
+            Released(service, election.Path);
+        else if (reason != LeaseEndReason.None)
+            Lost(service, election.Path, Describe(reason));
     }
 
     private static string Describe(LeaseEndReason ending) => ending switch
     {
-        LeaseEndReason.None or LeaseEndReason.Fenced => "no server confirmed the session in time",
-        LeaseEndReason.Released => "it released leadership",
+        LeaseEndReason.Fenced => "no server confirmed the session in time",
         LeaseEndReason.Deleted => "its znode was deleted",
         LeaseEndReason.SessionOver => "the session has ended",
         _ => "a server rejected a request",
@@ -164,4 +179,12 @@ internal sealed partial class HostedLeader(
     [LoggerMessage(47, LogLevel.Error,
         "{Service} has resigned from {Path} but is ignoring its cancellation token. It is not a candidate until it returns. {Reason}")]
     private partial void Hangs(string service, string path, string reason);
+
+    [LoggerMessage(48, LogLevel.Warning,
+        "{Service} returned before it was cancelled, so it gave up {Path}. Rejoining the election in {Seconds} s. To remain the " +
+        "leader, keep running until leadership.CancellationToken is cancelled.")]
+    private partial void ReturnedEarly(string service, string path, double seconds);
+
+    [LoggerMessage(49, LogLevel.Information, "{Service} has released {Path}. Rejoining the election.")]
+    private partial void Released(string service, string path);
 }

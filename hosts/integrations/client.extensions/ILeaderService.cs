@@ -4,13 +4,13 @@ namespace Quorate;
 public interface ILeaderService
 {
     /// <summary>
-    /// Runs while this instance is the leader. If the method returns, the instance remains the leader. If it throws, the exception is
-    /// logged and the next candidate takes over. Call <see cref="Leadership.ResignAfter"/> before each step so that a hung leader resigns.
+    /// Runs while this instance is the leader, until the leadership's <see cref="Lease.CancellationToken"/> is cancelled. If the method
+    /// returns before then or throws, the failure is logged, the next candidate takes over, and this instance rejoins after a backoff.
+    /// Call <see cref="Leadership.ResignAfter"/> before each step so that a hung leader resigns.
     /// </summary>
-    /// <param name="leadership">The lease. Include its fencing token with every change that a stale leader must not make.</param>
-    /// <param name="cancellationToken">
-    /// A token that is cancelled one tenth of the session timeout before the lease deadline, or when the lease ends early, the leader
-    /// resigns, or the host shuts down.
+    /// <param name="leadership">
+    /// The lease. Pass its cancellation token to every call that waits, and include its fencing token with every change that a stale
+    /// leader must not make.
     /// </param>
-    ValueTask LeadAsync(Leadership leadership, CancellationToken cancellationToken);
+    ValueTask LeadAsync(Leadership leadership);
 }

@@ -37,6 +37,7 @@ public static class QuorateClientServices
     /// The name of an application health check. While it reports unhealthy, the instance does not become the leader, and resigns if it
     /// already is.
     /// </param>
+    /// <exception cref="ArgumentException">Another leader service or a job already uses the election.</exception>
     public static IServiceCollection AddLeaderService<
         [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TService>(
         this IServiceCollection services, string path, string? connectionKey = null, LeaseOptions? options = null,
@@ -81,7 +82,7 @@ public static class QuorateClientServices
         var registration = new ConnectionRegistration(options.ConnectionKey);
         services.TryAddScoped<TJob>();
         services.AddKeyedSingleton(name, (provider, _) => new JobMonitor(job, registration.Connection(provider)));
-        services.AddHostedCheck<JobMonitor>(name, key: name, registration);
+        services.AddHostedCheck<JobMonitor>(name, registration);
         return services.AddCandidate(
             job.Name, Lead, job.ElectionPath, options.ConnectionKey, options.Lease, options.HealthCheck, isJob: true);
 
@@ -190,7 +191,13 @@ public static class QuorateClientServices
         this IServiceCollection services, string name, Func<IServiceProvider, ILeaderService> resolve, string path, string? connectionKey,
         LeaseOptions? options, string? healthCheck, bool isJob = false)
     {
-        var key = new object();
+        var key = $"quorate_leader:{connectionKey}{path}";
+        // The second candidate would wait for as long as the first one leads, although it was added to run.
+        if (services.Any(service => service.ServiceType == typeof(HostedLeader) && key.Equals(service.ServiceKey)))
+            throw new ArgumentException(
+                $"Another leader service or job already uses the election {path}, and only one of them could run. " +
+                $"Give {name} its own path, or run both from one service.", nameof(path));
+
         var registration = new ConnectionRegistration(connectionKey);
         services.AddKeyedSingleton(key, (provider, _) =>
         {
@@ -204,20 +211,20 @@ public static class QuorateClientServices
                 IsJob = isJob,
             };
         });
-        return services.AddHostedCheck<HostedLeader>($"quorate_leader:{connectionKey}{path}", key, registration);
+        return services.AddHostedCheck<HostedLeader>(key, registration);
     }
 
-    /// <summary>Adds a keyed singleton as a hosted service and as a health check.</summary>
+    /// <summary>Adds a keyed singleton as a hosted service, and as a health check that is named after its key.</summary>
     private static IServiceCollection AddHostedCheck<TService>(
-        this IServiceCollection services, string name, object key, ConnectionRegistration registration)
+        this IServiceCollection services, string name, ConnectionRegistration registration)
         where TService : IHostedService, IHealthCheck
     {
         services.AddOptions<HealthCheckServiceOptions>().Configure<IServiceProvider>((health, provider) =>
         {
             if (!registration.Options(provider).DisableHealthChecks && health.Registrations.All(check => check.Name != name))
-                health.Registrations.Add(new(name, scope => scope.GetRequiredKeyedService<TService>(key), null, [HealthProbe.QuorateTag]));
+                health.Registrations.Add(new(name, scope => scope.GetRequiredKeyedService<TService>(name), null, [HealthProbe.QuorateTag]));
         });
-        return services.AddSingleton<IHostedService>(provider => provider.GetRequiredKeyedService<TService>(key));
+        return services.AddSingleton<IHostedService>(provider => provider.GetRequiredKeyedService<TService>(name));
     }
 
     private static IServiceCollection AddRegisteredInstance(

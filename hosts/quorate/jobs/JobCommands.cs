@@ -35,7 +35,7 @@ internal static class JobCommands
                 result.AddError($"--url {text} is not a URL with a host, such as http://10.0.0.7:8080.");
         });
         var command = Command("elect", "Runs a program on the elected leader only.", parsed => async (client, path, timeout, cancel) =>
-            await client.Election(path, Contender(parsed.GetValue(url))).TryAcquireLeadershipAsync(timeout, cancel));
+            await client.Election(path, Contender(parsed.GetValue(url))).TryAcquireLeaseAsync(timeout, cancel));
         command.Add(url);
         return command;
     }

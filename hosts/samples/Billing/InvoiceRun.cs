@@ -4,13 +4,13 @@ namespace Billing;
 
 public sealed class InvoiceRun(IInvoices invoices, TimeProvider time) : ILeaderService
 {
-    public async ValueTask LeadAsync(Leadership leadership, CancellationToken cancellationToken)
+    public async ValueTask LeadAsync(Leadership leadership)
     {
-        var number = await invoices.LastAsync(leadership.FencingToken, cancellationToken);
+        var number = await invoices.LastAsync(leadership.FencingToken, leadership.CancellationToken);
         while (leadership.MayAct)
         {
-            await invoices.AddAsync(++number, leadership.FencingToken, cancellationToken);
-            await Task.Delay(TimeSpan.FromSeconds(1), time, cancellationToken);
+            await invoices.AddAsync(++number, leadership.FencingToken, leadership.CancellationToken);
+            await Task.Delay(TimeSpan.FromSeconds(1), time, leadership.CancellationToken);
         }
     }
 }

@@ -10,8 +10,9 @@ public sealed class NightlyBilling(QuorateConnection quorate, Store store, ILogg
 
     private const string CheckpointPath = "/shop/billing/checkpoint";
 
-    public async ValueTask RunAsync(ScheduledRun run, CancellationToken cancellationToken)
+    public async ValueTask RunAsync(ScheduledRun run)
     {
+        var cancellationToken = run.Leadership.CancellationToken;
         var period = run.DueTime.ToUnixTimeSeconds() / 60;
         var checkpoint = await LoadAsync(cancellationToken);
         var step = checkpoint.Period == period ? checkpoint : new(period, Customer: 0);

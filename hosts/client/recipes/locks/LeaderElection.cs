@@ -20,8 +20,8 @@ public sealed partial class LeaderElection : IAsyncDisposable
     public string Path => _queue.Path;
 
     /// <summary>
-    /// Waits until this candidate becomes the leader. While it remains the leader, subsequent calls return the same leadership. After the
-    /// leadership ends, call this method again to rejoin the election.
+    /// Waits until this candidate becomes the leader. While it may act, subsequent calls return the same leadership. Once the leadership's
+    /// token is cancelled, you have one tenth of the session timeout to stop. Then call this method again to rejoin the election.
     /// </summary>
     /// <exception cref="InvalidOperationException">Another call is already waiting.</exception>
     /// <exception cref="OperationCanceledException">The operation was cancelled, or the election was disposed.</exception>
@@ -42,26 +42,32 @@ public sealed partial class LeaderElection : IAsyncDisposable
         new(Campaign(timeout, cancellationToken));
 
     /// <summary>
-    /// Runs <paramref name="lead"/> each time this candidate becomes the leader, until cancelled. Leadership is released only after the
-    /// callback completes, unless the leader resigns (<see cref="Leadership.Resign"/>). Invocations never overlap.
+    /// Runs <paramref name="lead"/> each time this candidate becomes the leader, until cancelled. Leadership is released when the callback
+    /// completes, or earlier if the leader resigns (<see cref="Leadership.Resign"/>). Invocations never overlap.
     /// </summary>
     /// <param name="lead">
-    /// The callback to run as leader. Its token is cancelled one tenth of the session timeout before the lease deadline, when the lease
-    /// ends early, or when you cancel. If the callback returns before then, this candidate remains the leader. If it throws, leadership is
-    /// released and this method rethrows the exception.
+    /// The callback to run as leader. It should run until the leadership's <see cref="Lease.CancellationToken"/> is cancelled. If it
+    /// returns before then, the next candidate takes over, and this one rejoins after a backoff of 1 to 32 seconds. If it throws, this
+    /// method rethrows the exception.
     /// </param>
     /// <param name="cancellationToken">A token to stop the work and withdraw the candidate.</param>
     /// <inheritdoc cref="AcquireLeadershipAsync"/>
-    public async ValueTask RunAsync(Func<Leadership, CancellationToken, ValueTask> lead, CancellationToken cancellationToken = default)
+    public async ValueTask RunAsync(Func<Leadership, ValueTask> lead, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(lead);
         if (Interlocked.Exchange(ref _isRunning, true))
             throw new InvalidOperationException($"This LeaderElection is already running for {Path}. Create one per candidate.");
         try
         {
+            LeaderBackoff? backoff = null;
             while (true)
             {
-                await LeadOnce(lead, cancellationToken).ConfigureAwait(IsSimulated);
+                var hasReturnedEarly = await LeadOnce(lead, cancellationToken).ConfigureAwait(IsSimulated);
+                if (hasReturnedEarly)
+                {
+                    backoff = LeaderBackoff.After(backoff, _queue.Sessions.Time);
+                    await Pause(backoff.Pause, cancellationToken).ConfigureAwait(IsSimulated);
+                }
                 _disposing.Token.ThrowIfCancellationRequested();
             }
         }
@@ -91,6 +97,38 @@ public sealed partial class LeaderElection : IAsyncDisposable
         if (leadership is not null)
             await leadership.DisposeAsync().ConfigureAwait(IsSimulated);
     }
+
+    /// <summary>
+    /// Waits for the leadership, runs the work, and releases the leadership. Returns whether the work returned early: while it could still
+    /// act, so neither after a cancellation nor after a release of its own.
+    /// </summary>
+    internal async Task<bool> LeadOnce(Func<Leadership, ValueTask> lead, CancellationToken stopping)
+    {
+        var leadership = await AcquireLeadershipAsync(stopping).ConfigureAwait(IsSimulated);
+        await using var releasing = leadership.ConfigureAwait(IsSimulated);
+        leadership.HoldForWork();
+        var stop = stopping.UnsafeRegister(static leadership => ((Leadership)leadership!).StopWork(), leadership);
+        try
+        {
+            leadership.CancellationToken.ThrowIfCancellationRequested();
+            await lead(leadership).ConfigureAwait(IsSimulated);
+        }
+        catch (Exception end) when (end is OperationCanceledException or QuorateException && !leadership.MayAct)
+        {
+            // These are the usual ways in which work learns that its leadership is over.
+        }
+        finally
+        {
+            stop.Unregister();   // Dispose would wait for the token's callbacks, and the work may have returned in one of them
+        }
+        if (leadership.Resignation is { } reason && !stopping.IsCancellationRequested)
+            throw reason;
+        return leadership.MayAct;
+    }
+
+    /// <summary>Acquires the leadership as a plain lease, for a holder that has its own margin before the deadline.</summary>
+    internal ValueTask<LockLease?> TryAcquireLeaseAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
+        LockLease.TryAcquireAsync(_queue, LeaseKind.Leadership(_queue.Layout), timeout, cancellationToken);
 
     private async Task<Leadership?> Campaign(TimeSpan? timeout, CancellationToken cancellationToken)
     {
@@ -127,25 +165,17 @@ public sealed partial class LeaderElection : IAsyncDisposable
             _contender = _isDisposed ? throw new OperationCanceledException($"The election for {Path} was disposed.") : contender;
     }
 
-    private async Task LeadOnce(Func<Leadership, CancellationToken, ValueTask> lead, CancellationToken stopping)
+    /// <summary>Waits before the candidate rejoins. A cancellation or the disposal ends the wait without an exception.</summary>
+    private async Task Pause(TimeSpan pause, CancellationToken stopping)
     {
-        var leadership = await AcquireLeadershipAsync(stopping).ConfigureAwait(IsSimulated);
-        await using var releasing = leadership.ConfigureAwait(IsSimulated);
-        var cancellation = new LeaderCancellation(leadership.Handle, stopping);
-        await using var cancelling = cancellation.ConfigureAwait(IsSimulated);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(stopping, _disposing.Token);
         try
         {
-            cancellation.Token.ThrowIfCancellationRequested();
-            await lead(leadership, cancellation.Token).ConfigureAwait(IsSimulated);
-            leadership.ResignAfter(Timeout.InfiniteTimeSpan);   // work that is done makes no more progress
-            await Task.Delay(Timeout.InfiniteTimeSpan, leadership.Handle.Client.Time, cancellation.Token).ConfigureAwait(IsSimulated);
+            await Task.Delay(pause, _queue.Sessions.Time, ending.Token).ConfigureAwait(IsSimulated);
         }
-        catch (Exception end) when (
-            end is OperationCanceledException or QuorateException && (cancellation.Token.IsCancellationRequested || !leadership.MayAct))
+        catch (OperationCanceledException)
         {
-            // These are the usual ways in which work learns that its leadership is over.
+            // The caller throws with the token that was cancelled.
         }
-        if (leadership.Resignation is { } reason && !stopping.IsCancellationRequested)
-            throw reason;
     }
 }

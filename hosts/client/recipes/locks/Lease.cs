@@ -12,7 +12,7 @@ namespace Quorate;
 /// </remarks>
 public abstract class Lease : IAsyncDisposable
 {
-    private protected Lease(ContenderHandle handle) => Handle = handle;
+    private protected Lease(ContenderHandle handle, CancellationToken stop) => (Handle, CancellationToken) = (handle, stop);
 
     internal ContenderHandle Handle { get; }
 
@@ -27,7 +27,7 @@ public abstract class Lease : IAsyncDisposable
     public string Path => Handle.Path;
 
     /// <summary>Gets the time remaining on the lease unless the service renews the session, or zero if the lease has ended.</summary>
-    public TimeSpan TimeLeft => MayAct && Handle.Deadline - Handle.Client.Now is { Ticks: > 0 } left ? left : TimeSpan.Zero;
+    public TimeSpan TimeLeft => Handle.MayAct && Handle.Deadline - Handle.Client.Now is { Ticks: > 0 } left ? left : TimeSpan.Zero;
 
     /// <summary>
     /// Gets the time at which the lease ended, or will expire unless the service renews the session first. The deadline advances while the
@@ -35,22 +35,23 @@ public abstract class Lease : IAsyncDisposable
     /// </summary>
     public DateTimeOffset Deadline => Handle.Client.Time.GetUtcNow() + (Handle.Deadline - Handle.Client.Now);
 
-    /// <summary>Gets a value indicating whether the lease is currently valid.</summary>
-    public bool MayAct => Handle.MayAct;
+    /// <summary>Gets a value indicating whether the lease is valid and <see cref="CancellationToken"/> is not cancelled.</summary>
+    public bool MayAct => Handle.MayAct && !CancellationToken.IsCancellationRequested;
 
     /// <summary>Gets the reason the lease ended, or <see cref="LeaseEndReason.None"/> if it is still valid.</summary>
     public LeaseEndReason EndReason => Handle.EndReason;
 
     /// <summary>
-    /// Gets a token that is cancelled when the lease ends: at <see cref="Deadline"/>, or earlier if the lease is released, its znode is
-    /// deleted, or the session expires or is closed. If the machine is suspended at the deadline, the token is cancelled within a second of
-    /// resuming; <see cref="MayAct"/> returns <see langword="false"/> immediately.
+    /// Gets a token that is cancelled when the holder must stop: at <see cref="Deadline"/>, or earlier if the lease is released, its znode
+    /// is deleted, or the session expires or is closed. A <see cref="Leadership"/> cancels it ahead of the deadline. If the machine is
+    /// suspended at the deadline, the token is cancelled within a second of resuming; <see cref="MayAct"/> returns
+    /// <see langword="false"/> immediately.
     /// </summary>
     /// <remarks>
     /// Neither thread pool starvation nor a callback delays cancellation. The token's callbacks, including those that cancel linked tokens,
     /// run on the client's threads or on the thread that releases the lease. A blocking callback can delay other callbacks.
     /// </remarks>
-    public CancellationToken CancellationToken => Handle.Ended;
+    public CancellationToken CancellationToken { get; }
 
     /// <summary>
     /// Creates a transaction that fails with no effect if the lease has ended by the time the service executes it. The transaction does not
@@ -64,8 +65,9 @@ public abstract class Lease : IAsyncDisposable
     /// </summary>
     public ValueTask DisposeAsync()
     {
-        GC.SuppressFinalize(this);
-        return Handle.Release();
+        var releasing = Handle.Release();
+        GC.SuppressFinalize(this);   // also keeps the lease reachable until it counts as released
+        return releasing;
     }
 }
 
@@ -73,7 +75,7 @@ public abstract class Lease : IAsyncDisposable
 public sealed class LockLease : Lease
 {
     private LockLease(ContenderHandle handle)
-        : base(handle) { }
+        : base(handle, handle.Ended) { }
 
     internal static async ValueTask<LockLease> AcquireAsync(
         ContenderQueue queue, LeaseKind kind, TimeSpan? timeout, CancellationToken cancellationToken) =>

@@ -9,8 +9,9 @@ internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IS
 
     private JobStep.Wait? _loggedWait;
 
-    public async ValueTask LeadAsync(Leadership leadership, CancellationToken cancellationToken)
+    public async ValueTask LeadAsync(Leadership leadership)
     {
+        var cancellationToken = leadership.CancellationToken;
         var store = new JobStore(job, leadership);
         while (leadership.MayAct)
         {
@@ -39,19 +40,19 @@ internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IS
                     break;
                 case JobStep.Attempt attempt:
                     // A shutdown must not cancel this write, which would leave an attempt without an outcome.
-                    if (await store.TrySave(attempt.Record, leadership.CancellationToken).ConfigureAwait(false))
-                        await Attempt(attempt, clocks.Now, store, leadership, cancellationToken).ConfigureAwait(false);
+                    if (await store.TrySave(attempt.Record, leadership.Handle.Ended).ConfigureAwait(false))
+                        await Attempt(attempt, clocks.Now, store, leadership).ConfigureAwait(false);
                     break;
                 case JobStep.Wait wait:
-                    await Wait(wait, clocks, leadership, cancellationToken).ConfigureAwait(false);
+                    await Wait(wait, clocks, leadership).ConfigureAwait(false);
                     break;
             }
         }
     }
 
-    private async Task Wait(JobStep.Wait wait, JobClocks clocks, Leadership leadership, CancellationToken ending)
+    private async Task Wait(JobStep.Wait wait, JobClocks clocks, Leadership leadership)
     {
-        var pausing = Task.Delay(wait.Pause, time, ending);
+        var pausing = Task.Delay(wait.Pause, time, leadership.CancellationToken);
         if (wait.Until != _loggedWait?.Until || wait.Lagging != _loggedWait?.Lagging)
             ReportWait(wait, clocks);
         _loggedWait = wait;
@@ -61,22 +62,23 @@ internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IS
             await leadership.DisposeAsync().ConfigureAwait(false);
     }
 
-    private async Task Attempt(JobStep.Attempt step, DateTimeOffset begun, JobStore store, Leadership leadership, CancellationToken ending)
+    private async Task Attempt(JobStep.Attempt step, DateTimeOffset begun, JobStore store, Leadership leadership)
     {
         if (step.Skipped is { } skipped)
             ReportSkipped(skipped);
         var run = new ScheduledRun(step.Record.Pending!.Due, leadership, step.Record.Pending.Attempts);
         using var measured = new JobTelemetry.Attempt(job, run, time);
         using var late = new CancellationTokenSource(job.Options.Timeout ?? Timeout.InfiniteTimeSpan, time);
-        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(ending, late.Token);
+        var hasTimedOut = false;
+        late.Token.UnsafeRegister(_ => TimeOut(), null);
         Begins(job.Name, run.DueTime, run.Attempt);
 
         // A job may block its thread, and must time out all the same.
-        var token = cancellation.Token;
-        var running = Task.Run(() => RunJob(run, token), CancellationToken.None);
+        var token = leadership.CancellationToken;
+        var running = Task.Run(() => RunJob(run), CancellationToken.None);
         await ((Task)running).WaitAsync(token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         // A job that is slow to stop may outlast its lease or be killed, so its interruption is saved first.
-        var isStopping = ending.IsCancellationRequested && !running.IsCompleted;
+        var isStopping = !running.IsCompleted && !hasTimedOut;
         if (isStopping)
             await SaveInterruption(step, store, leadership).ConfigureAwait(false);
         await ((Task)running).WaitAsync(late.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -89,21 +91,21 @@ internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IS
             {
                 measured.Complete();
                 Completed(job.Name, run.DueTime, measured.Elapsed.TotalSeconds);
-                await store.TrySave(job.Rules.Complete(step.Record, now), leadership.CancellationToken).ConfigureAwait(false);
+                await store.TrySave(job.Rules.Complete(step.Record, now), leadership.Handle.Ended).ConfigureAwait(false);
                 return;
             }
-            if (ending.IsCancellationRequested || !leadership.MayAct)
+            if (!leadership.MayAct && !hasTimedOut)
             {
                 Interrupted(job.Name, run.DueTime, problem is OperationCanceledException ? null : problem);
                 if (!isStopping)
                     await SaveInterruption(step, store, leadership).ConfigureAwait(false);
                 return;
             }
-            if (late.IsCancellationRequested)
+            if (hasTimedOut)
                 problem = new TimeoutException($"The attempt exceeded its timeout of {job.Options.Timeout}.", problem);
             measured.Fail(problem);
             Failed(job.Name, run.DueTime, run.Attempt, problem);
-            await store.TrySave(job.Rules.Fail(step.Record, now), leadership.CancellationToken).ConfigureAwait(false);
+            await store.TrySave(job.Rules.Fail(step.Record, now), leadership.Handle.Ended).ConfigureAwait(false);
         }
         finally
         {
@@ -111,17 +113,24 @@ internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IS
         }
         // The cause of the failure may be on this computer, so the next instance makes the next attempt.
         await leadership.DisposeAsync().ConfigureAwait(false);
+
+        // A failed attempt ends the leadership anyway, so the timeout needs no token of its own.
+        void TimeOut()
+        {
+            hasTimedOut = leadership.MayAct;
+            leadership.StopWork();
+        }
     }
 
     /// <summary>Records that an attempt did not crash, if the lease still allows it. Never throws: the job may still be running.</summary>
     private static async Task SaveInterruption(JobStep.Attempt step, JobStore store, Leadership leadership)
     {
-        Task saving = store.TrySave(JobRules.Interrupt(step.Record), leadership.CancellationToken);
+        Task saving = store.TrySave(JobRules.Interrupt(step.Record), leadership.Handle.Ended);
         await saving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>Runs the job in a new scope. Returns why the run is not complete; null if it is.</summary>
-    private async Task<Exception?> RunJob(ScheduledRun run, CancellationToken cancellationToken)
+    private async Task<Exception?> RunJob(ScheduledRun run)
     {
         try
         {
@@ -129,12 +138,11 @@ internal sealed partial class JobLeader(JobDefinition job, TimeProvider time, IS
             await using var disposingScope = scope.ConfigureAwait(false);
             var service = (IScheduledJob)scope.ServiceProvider.GetRequiredService(job.Service);
             // After a pause of this process, another instance may have completed the run.
-            if (cancellationToken.IsCancellationRequested || !run.Leadership.MayAct)
-                return new OperationCanceledException(cancellationToken);
-            await service.RunAsync(run, cancellationToken).ConfigureAwait(false);
+            if (!run.Leadership.MayAct)
+                return new OperationCanceledException(run.Leadership.CancellationToken);
+            await service.RunAsync(run).ConfigureAwait(false);
             // Many loops just end at a cancellation, with their work half done.
-            var wasCutShort = cancellationToken.IsCancellationRequested || !run.Leadership.MayAct;
-            return wasCutShort ? new OperationCanceledException(cancellationToken) : null;
+            return run.Leadership.MayAct ? null : new OperationCanceledException(run.Leadership.CancellationToken);
         }
         catch (Exception problem)
         {

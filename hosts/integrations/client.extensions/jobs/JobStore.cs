@@ -78,7 +78,7 @@ internal sealed class JobStore(JobDefinition job, Leadership leadership)
             {
                 return await request().ConfigureAwait(false);
             }
-            catch (QuorateException lost) when (lost is UnknownOutcomeException or { IsTransient: true } && leadership.MayAct)
+            catch (QuorateException lost) when (lost is UnknownOutcomeException or { IsTransient: true } && leadership.Handle.MayAct)
             {
                 await Task.Delay(RetryPause, Client.Time, cancellationToken).ConfigureAwait(false);
             }

@@ -38,14 +38,14 @@ public sealed class StarvedPoolTests(TlsAuthority authority) : IClassFixture<Tls
         var hanging = await Lead(byName, "/hangs");
         var callbacks = new ConcurrentBag<string?>();
         CancellationToken[] tokens =
-            [.. leaders.SelectMany(static leader => new[] { leader.Work, leader.Lease.CancellationToken, leader.Lease.Handle.Lost })];
+            [.. leaders.SelectMany(static leader => new[] { leader.CancellationToken, leader.Handle.Ended, leader.Handle.Lost })];
         foreach (var token in tokens)
             token.Register(() => callbacks.Add(Thread.CurrentThread.Name));
 
         WhileStarved(() =>
         {
-            hanging.Lease.ResignAfter(TimeSpan.FromMilliseconds(1));
-            Until(() => hanging.Work.IsCancellationRequested && hanging.Lease.EndReason == LeaseEndReason.Released, "resignation");
+            hanging.ResignAfter(TimeSpan.FromMilliseconds(1));
+            Until(() => hanging.CancellationToken.IsCancellationRequested && hanging.EndReason == LeaseEndReason.Released, "resignation");
 
             // The first move of the deadline may come from the handshake. The second needs a pong on the new connection.
             plain.Break();
@@ -53,7 +53,7 @@ public sealed class StarvedPoolTests(TlsAuthority authority) : IClassFixture<Tls
             for (var move = 0; move < 2; move++)
             {
                 var beyond = byName.Now + SessionTimeout * 0.999;
-                Until(() => leaders.All(leader => leader.Lease.Handle.Deadline > beyond), "later deadlines");
+                Until(() => leaders.All(leader => leader.Handle.Deadline > beyond), "later deadlines");
             }
             Assert.DoesNotContain(tokens, static token => token.IsCancellationRequested);
 
@@ -62,19 +62,19 @@ public sealed class StarvedPoolTests(TlsAuthority authority) : IClassFixture<Tls
             Until(() => callbacks.Count == tokens.Length, "callbacks");
         });
         Assert.All(callbacks, static thread => Assert.Equal("Quorate tokens", thread));
-        Assert.All(leaders, static leader => Assert.Equal(LeaseEndReason.Fenced, leader.Lease.EndReason));
+        Assert.All(leaders, static leader => Assert.Equal(LeaseEndReason.Fenced, leader.EndReason));
     }
 
     private static ValueTask<QuorateSession> Connect(string server, TcpTransport transport) => QuorateSession.ConnectAsync(
         new QuorateOptions { ConnectionString = server, Transport = transport, SessionTimeout = SessionTimeout }, Cancel);
 
     /// <summary>Leads with work that never ends.</summary>
-    private static Task<(Leadership Lease, CancellationToken Work)> Lead(QuorateSession client, string path)
+    private static Task<Leadership> Lead(QuorateSession client, string path)
     {
-        var leads = new TaskCompletionSource<(Leadership, CancellationToken)>(TaskCreationOptions.RunContinuationsAsynchronously);
-        _ = client.Election(path).RunAsync((leadership, work) =>
+        var leads = new TaskCompletionSource<Leadership>(TaskCreationOptions.RunContinuationsAsynchronously);
+        _ = client.Election(path).RunAsync(leadership =>
         {
-            leads.SetResult((leadership, work));
+            leads.SetResult(leadership);
             return new(new TaskCompletionSource().Task);
         }, Cancel).AsTask();
         return leads.Task;

@@ -76,10 +76,10 @@ public sealed class WhoLeadsTests : IDisposable
     {
         await using var connection = Connect(TimeSpan.FromSeconds(40));
         await using var election = connection.Election("/leader");
-        var stalled = await Assert.ThrowsAsync<TimeoutException>(() => election.RunAsync(static async (leadership, ending) =>
+        var stalled = await Assert.ThrowsAsync<TimeoutException>(() => election.RunAsync(static async leadership =>
         {
             leadership.ResignAfter(TimeSpan.FromMilliseconds(10));
-            await Task.Delay(Timeout.InfiniteTimeSpan, ending);
+            await Task.Delay(Timeout.InfiniteTimeSpan, leadership.CancellationToken);
         }, Cancel).AsTask());
         Assert.Contains("The leader of /leader made no progress", stalled.Message, StringComparison.Ordinal);
         Assert.Null(await election.GetLeaderAsync(Cancel));

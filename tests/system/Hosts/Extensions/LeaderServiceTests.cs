@@ -29,7 +29,9 @@ public sealed class LeaderServiceTests : IDisposable
         var stopping = first.StopAsync(Cancel);
         await Assert.ThrowsAsync<TaskCanceledException>(() => Task.Delay(TimeSpan.FromMinutes(2), call.Token));
         _ensemble.Advance(TimeSpan.FromSeconds(1));
-        Assert.True(call.Leadership.MayAct);
+        Assert.Equal((false, LeaseEndReason.None), (call.Leadership.MayAct, call.Leadership.EndReason));
+        await call.Leadership.Transaction().Create("/checkpoint").CommitAsync(Cancel);
+        Assert.False(_calls.Reader.TryPeek(out _));
         call.End.SetResult();
         await stopping;
         Assert.True(call.Service.IsDisposed);
@@ -61,6 +63,24 @@ public sealed class LeaderServiceTests : IDisposable
     }
 
     [Fact]
+    public async Task After_a_near_miss_of_the_deadline_only_a_leadership_whose_work_still_runs_is_kept()
+    {
+        var network = new MemoryTransport(_ensemble);
+        using var host = await Start(network);
+        var call = await _calls.Reader.ReadAsync(Cancel);
+        await using var election = host.Services.GetRequiredService<QuorateConnection>().Election("/other");
+        var acquired = await election.AcquireLeadershipAsync(Cancel);
+        network.CutOff();
+        _ensemble.Advance(acquired.TimeLeft - TimeSpan.FromSeconds(1));
+        Assert.False(acquired.MayAct || call.Leadership.MayAct);
+        network.Heal();
+        _ensemble.Advance(TimeSpan.FromSeconds(5));
+        Assert.Equal((LeaseEndReason.Released, LeaseEndReason.None), (acquired.EndReason, call.Leadership.EndReason));
+        Assert.False(call.Leadership.MayAct);
+        Assert.True((await election.AcquireLeadershipAsync(Cancel)).MayAct);
+    }
+
+    [Fact]
     public async Task A_service_that_fails_is_logged_and_runs_again()
     {
         using var host = await Start();
@@ -68,8 +88,71 @@ public sealed class LeaderServiceTests : IDisposable
         call.End.SetException(new TaskCanceledException("a timeout of its own"));
         Assert.Contains("a timeout of its own", await _log.Has("Error: Job failed", Cancel), StringComparison.Ordinal);
         Assert.True(call.Token.IsCancellationRequested);
-        Assert.False(call.Leadership.MayAct);
+        Assert.Equal(LeaseEndReason.Released, call.Leadership.EndReason);
         await AdvanceToNextCall();
+    }
+
+    [Fact]
+    public async Task A_service_that_returns_early_hands_over_and_rejoins_after_a_backoff()
+    {
+        using var first = await Start();
+        var call = await _calls.Reader.ReadAsync(Cancel);
+        using var second = await Start();
+        call.End.SetResult();
+        var warning = await _log.Has("Warning: Job returned before it was cancelled", Cancel);
+        Assert.Contains("Rejoining the election in 1 s", warning, StringComparison.Ordinal);
+        var next = await _calls.Reader.ReadAsync(Cancel);
+        Assert.Equal((HealthStatus.Degraded, HealthStatus.Healthy), (await HealthOf(first), await HealthOf(second)));
+
+        next.Token.Register(next.End.SetResult);
+        await second.StopAsync(Cancel);
+        (await AdvanceToNextCall()).End.SetResult();
+        await _log.Has("Rejoining the election in 2 s", Cancel);
+    }
+
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public async Task A_service_that_returns_after_a_release_or_a_loss_has_not_failed(bool releases)
+    {
+        using var host = await Start();
+        var call = await _calls.Reader.ReadAsync(Cancel);
+        call.Token.Register(call.End.SetResult);
+        if (releases)
+            await call.Leadership.DisposeAsync();
+        else
+            await host.Services.GetRequiredService<QuorateConnection>().DeleteAsync(call.Leadership.Path, cancellationToken: Cancel);
+        await _calls.Reader.ReadAsync(Cancel);
+        Assert.Equal(HealthStatus.Healthy, await HealthOf(host));
+        await _log.Has(releases ? "Information: Job has released /job" : "Warning: Job no longer leads /job: its znode", Cancel);
+        Assert.Equal(releases ? 0 : 1, _log.All.Count(static line => line.Split(':')[0] is "Warning" or "Error"));
+    }
+
+    [Fact]
+    public async Task A_leader_that_hangs_in_its_shutdown_can_still_resign()
+    {
+        using var first = await Start();
+        var call = await _calls.Reader.ReadAsync(Cancel);
+        using var second = await Start();
+        var stopping = first.StopAsync(Cancel);
+        await Assert.ThrowsAsync<TaskCanceledException>(() => Task.Delay(TimeSpan.FromMinutes(2), call.Token));
+        call.Leadership.ResignAfter(TimeSpan.FromSeconds(2));
+        await AdvanceToNextCall();
+        Assert.IsType<TimeoutException>(call.Leadership.Resignation);
+        call.End.SetResult();
+        await stopping;
+    }
+
+    [Fact]
+    public void An_election_has_one_candidate_in_a_host()
+    {
+        var services = new ServiceCollection().AddLeaderService<Job>("/a/leader").AddScheduledJob<Job>("/b", "@daily");
+        services.AddLeaderService<Job>("/a/leader", connectionKey: "other");
+        Rejected("/a/leader", () => services.AddLeaderService<Job>("/a/leader"));
+        Rejected("/a/leader", () => services.AddScheduledJob<Job>("/a", "@daily"));
+        Rejected("/b/leader", () => services.AddLeaderService<Job>("/b/leader"));
+
+        static void Rejected(string path, Action add) =>
+            Assert.Contains($"already uses the election {path}", Assert.Throws<ArgumentException>(add).Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -97,9 +180,10 @@ public sealed class LeaderServiceTests : IDisposable
         }
         Assert.False(call.Token.IsCancellationRequested);
         _ensemble.Advance(TimeSpan.FromSeconds(0.6));
-        Assert.True(call.Token.IsCancellationRequested && call.Leadership.MayAct);
+        Assert.True(call.Token.IsCancellationRequested);
+        Assert.Equal((false, LeaseEndReason.None), (call.Leadership.MayAct, call.Leadership.EndReason));
         await AdvanceToNextCall();
-        Assert.False(call.Leadership.MayAct);
+        Assert.Equal(LeaseEndReason.Released, call.Leadership.EndReason);
         Assert.Contains("no progress for 2 s", await _log.Has("Error: Job has resigned from /job", Cancel), StringComparison.Ordinal);
         Assert.Equal((HealthStatus.Unhealthy, HealthStatus.Healthy), (await HealthOf(first), await HealthOf(second)));
     }
@@ -113,7 +197,7 @@ public sealed class LeaderServiceTests : IDisposable
         _database = HealthStatus.Unhealthy;
         await AdvanceUntil(_log.Has("Rejoining the election in 2 s", Cancel));
         Assert.Contains("'database' is unhealthy", await _log.Has("Error: Job failed", Cancel), StringComparison.Ordinal);
-        Assert.False(call.Leadership.MayAct || _calls.Reader.TryPeek(out _));
+        Assert.False(call.Leadership.EndReason == LeaseEndReason.None || _calls.Reader.TryPeek(out _));
         _database = HealthStatus.Degraded;
         await AdvanceToNextCall();
         await Assert.ThrowsAsync<InvalidOperationException>(() => Start(healthCheck: "misspelt"));
@@ -162,18 +246,23 @@ public sealed class LeaderServiceTests : IDisposable
     }
 
     /// <summary>A call of the service, which runs until the test ends it.</summary>
-    private sealed record Call(Job Service, Leadership Leadership, TaskCompletionSource End, CancellationToken Token);
+    private sealed record Call(Job Service, Leadership Leadership, TaskCompletionSource End)
+    {
+        public CancellationToken Token => Leadership.CancellationToken;
+    }
 
-    private sealed class Job(Channel<Call> calls) : ILeaderService, IDisposable
+    private sealed class Job(Channel<Call> calls) : ILeaderService, IScheduledJob, IDisposable
     {
         public bool IsDisposed { get; private set; }
 
-        public ValueTask LeadAsync(Leadership leadership, CancellationToken cancellationToken)
+        public ValueTask LeadAsync(Leadership leadership)
         {
-            var call = new Call(this, leadership, new(), cancellationToken);
+            var call = new Call(this, leadership, new());
             calls.Writer.TryWrite(call);
             return new(call.End.Task);
         }
+
+        public ValueTask RunAsync(ScheduledRun run) => LeadAsync(run.Leadership);
 
         public void Dispose() => IsDisposed = true;
     }

@@ -60,7 +60,7 @@ public sealed class OpenTelemetryTests
 
         // The leader releases its lease before the deadline. That is a loss all the same.
         using var stop = new CancellationTokenSource();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => connection.Election("/leader").RunAsync(async (leadership, _) =>
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => connection.Election("/leader").RunAsync(async leadership =>
         {
             await Task.Yield();
             network.CutOff();

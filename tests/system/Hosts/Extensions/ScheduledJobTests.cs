@@ -72,7 +72,7 @@ public sealed class ScheduledJobTests : IDisposable
         var stopping = first.StopAsync(Cancel);
         await Assert.ThrowsAsync<TaskCanceledException>(() => Task.Delay(TimeSpan.FromMinutes(2), call.Token));
         _ensemble.Advance(TimeSpan.FromSeconds(1));
-        Assert.True(call.Run.Leadership.MayAct);
+        Assert.Equal((false, LeaseEndReason.None), (call.Run.Leadership.MayAct, call.Run.Leadership.EndReason));
         if (throws)
             call.End.SetCanceled(call.Token);
         else
@@ -139,7 +139,7 @@ public sealed class ScheduledJobTests : IDisposable
             Assert.Equal(Two, call.Run.DueTime);
             call.End.SetException(new TaskCanceledException("a timeout of its own"));
             await Waits(Two.AddSeconds(next));
-            Assert.False(call.Run.Leadership.MayAct);
+            Assert.Equal(LeaseEndReason.Released, call.Run.Leadership.EndReason);
         }
         var failure = await _log.Has("Error: Job failed during the run due at 2027-01-10 02:00:00Z", Cancel);
         Assert.Contains("of its own", failure, StringComparison.Ordinal);
@@ -172,7 +172,7 @@ public sealed class ScheduledJobTests : IDisposable
         var call = await AdvanceToCall(Two);
         await AdvanceUntil(() => _calls.Reader.TryPeek(out _));
         Assert.True(_ensemble.Time.Provider.GetUtcNow() >= Two.AddSeconds(35));
-        Assert.False(call.Run.Leadership.MayAct);
+        Assert.Equal(LeaseEndReason.Released, call.Run.Leadership.EndReason);
         await _log.Has("Job is still running 30 s after its timeout", Cancel);
         Assert.Equal(HealthStatus.Unhealthy, await StatusOf(first));
         await AdvanceUntilHealth(second, "has failed (1 in a row).");
@@ -351,15 +351,18 @@ public sealed class ScheduledJobTests : IDisposable
     }
 
     /// <summary>An attempt, which runs until the test ends it.</summary>
-    private sealed record Call(Job Service, ScheduledRun Run, TaskCompletionSource End, CancellationToken Token);
+    private sealed record Call(Job Service, ScheduledRun Run, TaskCompletionSource End)
+    {
+        public CancellationToken Token => Run.Leadership.CancellationToken;
+    }
 
     private sealed class Job(Channel<Call> calls) : IScheduledJob, IDisposable
     {
         public bool IsDisposed { get; private set; }
 
-        public ValueTask RunAsync(ScheduledRun run, CancellationToken cancellationToken)
+        public ValueTask RunAsync(ScheduledRun run)
         {
-            var call = new Call(this, run, new(), cancellationToken);
+            var call = new Call(this, run, new());
             calls.Writer.TryWrite(call);
             return new(call.End.Task);
         }

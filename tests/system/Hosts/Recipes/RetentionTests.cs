@@ -199,13 +199,12 @@ public sealed class RetentionTests : IAsyncDisposable
     /// <summary>Leads until the test deposes it. As a job, it completes each run at its second attempt.</summary>
     private sealed class Leader(Channel<Leadership> leaderships) : ILeaderService, IScheduledJob
     {
-        public async ValueTask LeadAsync(Leadership leadership, CancellationToken cancellationToken)
+        public async ValueTask LeadAsync(Leadership leadership)
         {
             leaderships.Writer.TryWrite(leadership);
-            await Task.Delay(Timeout.Infinite, cancellationToken);
+            await Task.Delay(Timeout.Infinite, leadership.CancellationToken);
         }
 
-        public ValueTask RunAsync(ScheduledRun run, CancellationToken cancellationToken) =>
-            run.Attempt == 1 ? LeadAsync(run.Leadership, cancellationToken) : default;
+        public ValueTask RunAsync(ScheduledRun run) => run.Attempt == 1 ? LeadAsync(run.Leadership) : default;
     }
 }

@@ -53,13 +53,47 @@ public class ConnectionRecipeTests
         Run("", static async connection => Assert.NotNull(await connection.Lock("/lock").TryAcquireAsync()));
 
     [Fact]
-    public void A_leader_whose_work_has_returned_remains_the_leader_through_a_short_outage() =>
+    public void A_leader_whose_work_waits_for_its_token_remains_the_leader_through_a_short_outage() =>
         Run("at 10s kill 1 for 2s", static async connection =>
         {
             var leaderships = new List<Leadership>();
-            _ = connection.Election("/leader").RunAsync(async (leadership, _) => leaderships.Add(leadership)).AsTask();
+            _ = connection.Election("/leader").RunAsync(async leadership =>
+            {
+                leaderships.Add(leadership);
+                await Task.Delay(Timeout.InfiniteTimeSpan, connection.Time, leadership.CancellationToken);
+            }).AsTask();
             await Task.Delay(TimeSpan.FromSeconds(40), connection.Time);
             Assert.True(Assert.Single(leaderships).MayAct);
+        });
+
+    [Fact]
+    public void Work_that_returns_early_gives_up_the_leadership_and_runs_again_after_a_growing_backoff() =>
+        Run("", static async connection =>
+        {
+            var starts = new List<long>();
+            var election = connection.Election("/leader");
+            var running = election.RunAsync(async _ => starts.Add(connection.Time.GetTimestamp())).AsTask();
+            await Task.Delay(TimeSpan.FromSeconds(25), connection.Time);
+            var pauses = starts.Zip(starts.Skip(1), connection.Time.GetElapsedTime).Select(static pause => Math.Round(pause.TotalSeconds));
+            Assert.Equal([1, 2, 4, 8], pauses);
+            Assert.Null(await election.GetLeaderAsync());
+
+            await election.DisposeAsync();
+            await Task.Delay(TimeSpan.FromMilliseconds(1), connection.Time);
+            Assert.True(running.IsCanceled);
+        });
+
+    [Fact]
+    public void A_leader_that_is_cut_off_is_told_to_stop_a_tenth_of_the_session_timeout_before_its_deadline() =>
+        Run("at 10s kill 1 for 40s", static async connection =>
+        {
+            var leadership = await connection.Election("/leader").AcquireLeadershipAsync();
+            var held = await connection.Lock("/lock").AcquireAsync();
+            await Cancellation(leadership);
+            Assert.Equal((false, true), (leadership.MayAct, held.MayAct));
+            Assert.Equal(1, leadership.TimeLeft.TotalSeconds, tolerance: 0.01);
+            await Cancellation(held);
+            Assert.Equal(LeaseEndReason.Fenced, leadership.EndReason);
         });
 
     [Fact]
@@ -78,6 +112,13 @@ public class ConnectionRecipeTests
             await world.StormAsync(Faults.All, TimeSpan.FromMinutes(1));
         });
         Assert.Equal(["app, process 1", "app, process 2"], holders);
+    }
+
+    private static Task Cancellation(Lease lease)
+    {
+        var cancelled = new TaskCompletionSource();
+        lease.CancellationToken.Register(cancelled.SetResult);
+        return cancelled.Task;
     }
 
     private static async Task<Exception?> Failure<T>(ValueTask<T> wait)

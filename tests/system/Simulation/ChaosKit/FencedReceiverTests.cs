@@ -54,9 +54,9 @@ public class FencedReceiverTests
             world.Computer(name).Run(async computer =>
             {
                 await using var connection = new QuorateConnection(computer.Options(ensemble));
-                await connection.Election("/billing").RunAsync((leadership, ending) => isHttp
-                    ? OverHttp(leadership, computer.Time, cancels ? ending : default)
-                    : InDatabase(leadership, computer.Time, cancels ? ending : default));
+                await connection.Election("/billing").RunAsync(leadership => isHttp
+                    ? OverHttp(leadership, computer.Time, cancels ? leadership.CancellationToken : default)
+                    : InDatabase(leadership, computer.Time, cancels ? leadership.CancellationToken : default));
             });
         await world.StormAsync(Faults.All, TimeSpan.FromMinutes(5));
         await world.CalmAsync(TimeSpan.FromMinutes(1));
