@@ -246,7 +246,7 @@ public class ChaosResource
     {
         var number = _sent[who] = _sent.GetValueOrDefault(who) + 1;
         var chance = new RandomStream(_run.Seed, string.Create(CultureInfo.InvariantCulture, $"{who} to {Name}, {number}"));
-        var isSlow = chance.Below(8) == 0 && MayBeSlow;
+        var isSlow = chance.Below(8) == 0 && MayBeSlow && !_run.RepeatsShutdown;
         if (!isSlow)
             return chance.Exponential(UsualDelay);
         _run.CallDisturbed();

@@ -17,6 +17,9 @@ internal sealed class ChaosRun : IEventTarget
     /// <summary>How long after the end of the test an application may still need to start its host.</summary>
     private static readonly TimeSpan StartPatience = TimeSpan.FromMinutes(1);
 
+    /// <summary>How long a fault can still hold an application up after its end: calls arrive late, and clients reconnect.</summary>
+    private static readonly TimeSpan FaultAftermath = TimeSpan.FromMinutes(1);
+
     private const int Ends = 0, Inspects = 1, Arrives = 2, ChecksInvariants = 3;
 
     private readonly Func<ChaosWorld, Task> _description;
@@ -36,7 +39,7 @@ internal sealed class ChaosRun : IEventTarget
     private int _periods, _faultsUsed;
     private long _wallStart = World.UsualWallStart.Milliseconds;
     private TrueTime _lastStormEnd = TrueTime.Start;
-    private bool _hasDisturbedCall;
+    private TrueTime? _lastDisturbedCall;
 
     /// <summary>A period of virtual time that the code describing the world waits for.</summary>
     private sealed record Period(Faults Faults, TimeSpan Duration)
@@ -103,7 +106,13 @@ internal sealed class ChaosRun : IEventTarget
     public Assembly TestAssembly => _description.Method.Module.Assembly;
 
     /// <summary>Whether a fault has begun, or a call of a resource was late or lost.</summary>
-    public bool HasHadFault => _hasDisturbedCall || _world is { HasHadFault: true };
+    public bool HasHadFault => _lastDisturbedCall is not null || _world is { HasHadFault: true };
+
+    /// <summary>Whether an application has outlasted its shutdown timeout while a fault may have held it up.</summary>
+    public bool HasExcusedShutdown { get; set; }
+
+    /// <summary>Whether the test has ended, and the applications are about to shut down once more. No call is late then.</summary>
+    public bool RepeatsShutdown { get; private set; }
 
     /// <summary>The last time at which an application called an instance that was not up yet, or null.</summary>
     public TrueTime? LastEarlyCall { get; set; }
@@ -127,6 +136,16 @@ internal sealed class ChaosRun : IEventTarget
 
     /// <summary>The calm periods so far, including the current one.</summary>
     public IReadOnlyList<(TrueTime From, TrueTime To)> Calms => _calms;
+
+    /// <summary>When the aftermath of all faults so far is over.</summary>
+    private TrueTime UndisturbedFrom
+    {
+        get
+        {
+            var last = TrueTime.Later(_world!.LastFault, _lastDisturbedCall ?? TrueTime.Start);
+            return last == TrueTime.Start ? last : last + FaultAftermath;
+        }
+    }
 
     private IEnumerable<ProgramComputer> Computers =>
         _computers.Values.Select(static computer => computer.Simulated).OfType<ProgramComputer>();
@@ -252,7 +271,10 @@ internal sealed class ChaosRun : IEventTarget
     }
 
     /// <summary>Records that a call of a resource is late or lost, which is a fault too.</summary>
-    public void CallDisturbed() => _hasDisturbedCall = true;
+    public void CallDisturbed() => _lastDisturbedCall = Now;
+
+    /// <summary>Returns whether a fault may have held up an application at or after a time.</summary>
+    public bool MayBeHeldUpSince(TrueTime time) => time < UndisturbedFrom;
 
     /// <summary>Schedules an action that arrives later, whatever happens to its sender.</summary>
     public void Deliver(TimeSpan delay, Action arrival)
@@ -381,6 +403,8 @@ internal sealed class ChaosRun : IEventTarget
             world.Calm();
             world.Enter(Phase.Calm);
         }
+        if (HasExcusedShutdown)
+            RepeatShutdown();
         AwaitStarts();
         AwaitFailedTasks();
         InspectPrograms();
@@ -388,6 +412,20 @@ internal sealed class ChaosRun : IEventTarget
         StopPrograms();
         world.AwaitRest();
         world.RunUntil(world.Now + 4 * world.Scenario.Settings.MaxSessionTimeout + FinalCalm);
+    }
+
+    /// <summary>
+    /// Shuts the applications down without faults. In a storm, some fault could explain nearly any slow shutdown, and would hide an
+    /// application that never stops. All of them are stopped, because the role that was slow, such as the leader's, may have moved.
+    /// </summary>
+    private void RepeatShutdown()
+    {
+        RepeatsShutdown = true;
+        if (!RunUntil(TrueTime.Later(Now, UndisturbedFrom)))
+            return;
+        foreach (var computer in Computers)
+            computer.ShutDown();
+        RunUntil(Now + IdleLimit, () => !Computers.Any(static computer => computer.Running is { IsShuttingDown: true }));
     }
 
     /// <summary>Lets the world go on until each application has started its host. One that never starts would break no invariant.</summary>

@@ -9,7 +9,7 @@ internal enum FaultKind
     Kill,
     /// <summary>Cuts the power of a computer, and starts it again at the end.</summary>
     Crash,
-    /// <summary>Stops a server in an orderly way, and starts it again.</summary>
+    /// <summary>Stops a server or an application in an orderly way, and starts it again.</summary>
     Restart,
     /// <summary>Cuts links in one direction or both.</summary>
     Cut,

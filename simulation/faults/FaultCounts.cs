@@ -13,7 +13,7 @@ internal enum FaultClass
     LostWrites,
     /// <summary>A crash kept a part of the unflushed writes.</summary>
     TornWrites,
-    /// <summary>A server was stopped in an orderly way and restarted.</summary>
+    /// <summary>A server or an application was stopped in an orderly way and restarted.</summary>
     Restart,
     /// <summary>A client's computer lost power.</summary>
     ClientCrash,

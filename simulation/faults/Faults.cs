@@ -36,6 +36,12 @@ public enum Faults
     /// <summary>Leadership transfers and snapshots at any time.</summary>
     Leadership = 64,
 
+    /// <summary>
+    /// Graceful shutdowns of applications, as in a deployment. The host is told to stop, and the application restarts once it has exited.
+    /// An application that outlasts its shutdown timeout fails the run, unless another fault may have held it up.
+    /// </summary>
+    Shutdowns = 128,
+
     /// <summary>All fault classes.</summary>
-    All = Pauses | Crashes | Partitions | Delays | Clocks | Disks | Leadership,
+    All = Pauses | Crashes | Partitions | Delays | Clocks | Disks | Leadership | Shutdowns,
 }

@@ -14,7 +14,7 @@ internal sealed class Nemesis(World world) : IEventTarget
     private long _operatorRequests;                // requests to operators, and to servers that could carry them out
     private int _ended;                  // the faults before this position have ended or are skipped
 
-    /// <summary>The last time at which a fault was active.</summary>
+    /// <summary>The last time at which a fault was active. The graceful shutdown of an application impairs nothing else.</summary>
     public TrueTime LastFault { get => _active.Exists(static fault => fault is not null) ? world.Now : field; private set; }
 
     /// <summary>Whether any fault has begun.</summary>
@@ -80,7 +80,8 @@ internal sealed class Nemesis(World world) : IEventTarget
             && WaitsForWrites(number, targets))
             return;
         world.Checkers.Write(FaultText.Print(fault));
-        LastFault = world.Now;
+        if (fault.Kind != FaultKind.Restart || MembersAt(targets).Any())
+            LastFault = world.Now;
         HasBegun = true;
         _countsBefore[number] = CountOf(fault.Kind);
         var lasting = new ActiveFault(fault, [.. targets.SelectMany(world.ComputersAt)], Directions(fault, targets), []);
@@ -223,6 +224,9 @@ internal sealed class Nemesis(World world) : IEventTarget
                 break;
             case FaultKind.Lookup:
                 computer.LookupTime += TimeSpan.FromMilliseconds(fault.Amount);
+                break;
+            case FaultKind.Restart when computer is ClientComputer client:
+                client.ShutDown();
                 break;
             case FaultKind.Crash or FaultKind.Kill when computer is ClientComputer client:
                 client.ForceDown();

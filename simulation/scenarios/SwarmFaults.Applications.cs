@@ -12,6 +12,7 @@ internal sealed partial class SwarmFaults
             Receivers = [FaultTarget.Others, FaultTarget.Clients],
             BothWays = true,
         }));
+        DrawKind(Faults.Shutdowns, "application shutdown", (at, ref chance) => Add(At(at, FaultKind.Restart, AnyClient(ref chance))));
         if (scenario.Clients.Count > 1)
         {
             DrawKind(Faults.Partitions, "application cut", (at, ref chance) => Add(BetweenClients(FaultKind.Cut, at, ref chance)));

@@ -29,6 +29,9 @@ internal abstract class ClientComputer(World world, string name, int node, Drift
     /// <summary>Resets the connections that do not lead to a member.</summary>
     public virtual void ResetOtherConnections() { }
 
+    /// <summary>Asks the program to exit gracefully, if it can be asked. It then starts again.</summary>
+    public virtual void ShutDown() { }
+
     /// <summary>Tells the client that the storm has ended.</summary>
     public abstract void Finish();
 

@@ -44,7 +44,7 @@ public static class ChaosHosting
 
     /// <summary>
     /// Installs a function as an application, for example to build a host or call your services with an <see cref="HttpClient"/>. It runs
-    /// like a <c>Main</c> method, except that once it returns, it restarts only after a crash.
+    /// like a <c>Main</c> method, except that if it returns of its own accord, it restarts only after a crash.
     /// </summary>
     /// <param name="computer">The machine, which must not run anything else.</param>
     /// <param name="main">The function to run.</param>

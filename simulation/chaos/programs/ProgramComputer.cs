@@ -102,9 +102,9 @@ internal sealed class ProgramComputer(
     }
 
     /// <summary>Ends the process after its current step, and starts it again a second later, as a supervisor would.</summary>
-    public void Exit(string reason)
+    public void Exit(string reason, bool isWarning = true)
     {
-        AddToStory($"exited: {reason}", isWarning: true);
+        AddToStory($"exited: {reason}", isWarning);
         Running!.End();
         World.Events.Add(World.Now, this, Exits, ProcessNumber);
     }
@@ -186,6 +186,8 @@ internal sealed class ProgramComputer(
     }
 
     public override void ResetOtherConnections() => Running?.ResetConnections();
+
+    public override void ShutDown() => Running?.ShutDown();
 
     public override void Finish() { }
 

@@ -17,6 +17,9 @@ internal class ProgramRun(ProgramComputer computer) : RunQueue(computer.Name, co
     /// <summary>Whether this is an application that has yet to start its host.</summary>
     public virtual bool IsStarting => false;
 
+    /// <summary>Whether this is an application that was asked to shut down.</summary>
+    public virtual bool IsShuttingDown => false;
+
     /// <summary>When the first timer is due.</summary>
     public Instant NextDeadline
     {
@@ -65,6 +68,9 @@ internal class ProgramRun(ProgramComputer computer) : RunQueue(computer.Name, co
 
     /// <summary>Calls a function of the test or the simulator in the middle of a step. It does not count as code of the program.</summary>
     public virtual T Outside<T>(Func<T> function) => function();
+
+    /// <summary>Asks an application to shut down, as SIGTERM does. A plain program has no way to hear that.</summary>
+    public virtual void ShutDown() { }
 
     /// <summary>Resets the connections to other programs.</summary>
     public virtual void ResetConnections() { }

@@ -106,6 +106,7 @@ internal sealed class Timeline
             "pause" => $"{who} {was} paused{time}",
             "crash" or "kill" when time.Length == 0 => $"{who} crashed",
             "crash" or "kill" => $"{who} crashed and {was} down{time}",
+            "restart" when LanesOf(fault).First() != Ensemble => $"a deployment of {who} began",
             "restart" => $"{who} {was} restarted",
             "cut" => $"{who} could not reach {others}{time}",
             "clog" => $"messages from {who} to {others} were delayed{time}",

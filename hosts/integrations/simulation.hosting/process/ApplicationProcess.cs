@@ -1,3 +1,4 @@
+using System.Globalization;
 using Microsoft.Extensions.Logging;
 
 namespace Quorate.Simulation.Applications;
@@ -6,7 +7,7 @@ namespace Quorate.Simulation.Applications;
 /// <remarks>
 /// The queue of the computer takes the place of the thread pool. As there, code has no synchronization context. A step cannot block the
 /// thread of the world, but an ordinary Main blocks in app.Run(), perhaps after some awaits. So each step runs on a coroutine until the
-/// host has started. Later steps do without, because a switch of threads costs more than most of them.
+/// host has started, and again during its shutdown. Other steps do without, because a switch of threads costs more than most of them.
 /// </remarks>
 internal sealed class ApplicationProcess : ProgramRun, IProcess
 {
@@ -23,7 +24,7 @@ internal sealed class ApplicationProcess : ProgramRun, IProcess
     private readonly List<Coroutine> _coroutines = [];
     private readonly ProgramTransport _transport;
     private RandomStream _random;
-    private bool _needsHost, _isInFirstStepOfMain;
+    private bool _needsHost, _isInFirstStepOfMain, _hasMainEnded, _isShuttingDown;
 
     public ApplicationProcess(ProgramComputer computer, ChaosApplication application)
         : base(computer)
@@ -82,6 +83,8 @@ internal sealed class ApplicationProcess : ProgramRun, IProcess
     public ThrownExceptions Thrown { get; } = new();
 
     public override bool IsStarting => _needsHost && !Host.HasStarted;
+
+    public override bool IsShuttingDown => _isShuttingDown;
 
     public bool IsYoung => Computer.World.Now - (Host.StartedAt ?? _started) < Youth;
 
@@ -144,6 +147,24 @@ internal sealed class ApplicationProcess : ProgramRun, IProcess
         Exit($"Main returned {code}", hasFailed: code != 0 || Host is { IsConfigured: true, HasStarted: false });
     }
 
+    // A deployment leaves an instance alone while it starts. After the end of a function, nothing is left that would stop its host.
+    public override void ShutDown()
+    {
+        if (IsOver || _isShuttingDown || _hasMainEnded || Host.Running is not { } host)
+            return;
+        _isShuttingDown = true;
+        var world = Computer.World;
+        var begun = world.Now;
+        world.Counts.Fired(FaultClass.Restart);
+        Computer.AddToStory("was asked to shut down", isWarning: false);
+        Queue(() =>
+        {
+            // This timer precedes the host's own, with which the host would give up on its services and exit as if all were well.
+            NewTimer(_ => ShutdownTimedOut(begun, host.ShutdownTimeout), null, host.ShutdownTimeout, Timeout.InfiniteTimeSpan);
+            host.Lifetime.StopApplication();
+        });
+    }
+
     public override void ResetConnections() => Sockets.ResetAll();
 
     public override IEnumerable<TaskFailure> UnawaitedFailures() => Errors.UnawaitedFailures();
@@ -198,7 +219,7 @@ internal sealed class ApplicationProcess : ProgramRun, IProcess
 
     protected override void RunStep(SendOrPostCallback callback, object? state)
     {
-        if (Host.HasStarted)
+        if (Host.HasStarted && !_isShuttingDown)
             Step();
         else
             IdleCoroutine().Run(Step);
@@ -206,15 +227,32 @@ internal sealed class ApplicationProcess : ProgramRun, IProcess
         void Step() => ExecutionContext.Run(_cleanContext, callback.Invoke, state);
     }
 
+    /// <summary>Kills the process, as an orchestrator does at the end of the grace period.</summary>
+    private void ShutdownTimedOut(Times.TrueTime begun, TimeSpan timeout)
+    {
+        var overrun = string.Create(CultureInfo.InvariantCulture, $"did not exit within its shutdown timeout of {timeout.TotalSeconds} s");
+        if (_application.Run.MayBeHeldUpSince(begun))
+        {
+            _application.Run.HasExcusedShutdown = true;
+            Exit($"it {overrun}, and was killed", hasFailed: true);
+            return;
+        }
+        Computer.World.Checkers.Report(
+            "SlowShutdown",
+            $"{Name} was asked to shut down and {overrun}, although no fault held it up. Pass the stopping token, or the "
+            + "leadership's cancellation token, to every call that waits.");
+    }
+
     private void Exit(string reason, bool hasFailed)
     {
         if (IsOver)
             return;
-        if (!hasFailed)
+        // A shutdown, like a crash, can come before the application has awaited a task.
+        if (!hasFailed && !_isShuttingDown)
             Errors.ReportUnawaitedFailure();
         // Callers meet a closed connection until the process is back.
         Errors.CalledTooEarly();
-        Computer.Exit(reason);
+        Computer.Exit(reason, isWarning: hasFailed || !_isShuttingDown);
         // An application that never gets to work would break no invariant.
         var world = Computer.World;
         var isFailedStart = hasFailed && world.Phase != Phase.Storm && world.Now - _started < ShortLife;
@@ -239,9 +277,12 @@ internal sealed class ApplicationProcess : ProgramRun, IProcess
             var running = main();
             _isInFirstStepOfMain = false;
             await running;
+            _hasMainEnded = true;
             Host.ThrowIfServiceFailed();
             if (!IsOver)
                 _needsHost = false;
+            if (_isShuttingDown)
+                Exit("its function returned", hasFailed: false);
         }
         catch (Exception problem) when (IsOver || IsCausedByFault(problem))
         {

@@ -6,6 +6,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Http;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Options;
 
 namespace Quorate.Simulation.Applications;
 
@@ -23,6 +24,9 @@ internal sealed class HostInterceptor(ApplicationProcess process, Action<IServic
     public Times.TrueTime? StartedAt { get; private set; }
 
     public bool HasStarted => StartedAt is not null;
+
+    /// <summary>The host that has started last, until it begins to stop. It is the one that a signal to the process reaches.</summary>
+    public RunningHost? Running { get; private set; }
 
     public static void Subscribe() => _ = Subscription.Value;
 
@@ -85,13 +89,21 @@ internal sealed class HostInterceptor(ApplicationProcess process, Action<IServic
         process.Errors.RequireVisible(services.GetRequiredService<ILoggerFactory>().CreateLogger(nameof(Quorate)));
         process.Errors.RequireVisible(services.GetRequiredService<ILogger<IHost>>());
         var lifetime = services.GetRequiredService<IHostApplicationLifetime>();
-        lifetime.ApplicationStarted.Register(() => StartedAt = process.Computer.World.Now);
+        lifetime.ApplicationStarted.Register(() =>
+        {
+            StartedAt = process.Computer.World.Now;
+            Running = new(lifetime, services.GetRequiredService<IOptions<HostOptions>>().Value.ShutdownTimeout);
+        });
+        lifetime.ApplicationStopping.Register(() => Running = Running?.Lifetime == lifetime ? null : Running);
         // The host has not cancelled its services yet. So a cancelled one has failed, for example by the timeout of an HttpClient.
         lifetime.ApplicationStopping.Register(() => _failedService = services.GetServices<IHostedService>().OfType<BackgroundService>()
             .Select(static service => service.ExecuteTask)
             .FirstOrDefault(static task => task is { IsFaulted: true } or { IsCanceled: true }));
         built?.Invoke(services);
     }
+
+    /// <summary>A host that can be asked to stop, and how long that may take.</summary>
+    public sealed record RunningHost(IHostApplicationLifetime Lifetime, TimeSpan ShutdownTimeout);
 
     private sealed class LifetimeWithoutSignals : IHostLifetime
     {

@@ -1,0 +1,100 @@
+namespace Quorate.Tests.Hosting;
+
+/// <summary>The graceful shutdown of an application, as in a deployment.</summary>
+[NeedsDotnet10]
+public class ShutdownTests
+{
+    [Fact]
+    public void A_leader_that_is_shut_down_finishes_under_its_lease_hands_over_and_starts_again()
+    {
+        ChaosResource ledger = null!;
+        RunPair("at 10s restart c1\nat 20s restart c2", world =>
+        {
+            ledger = world.Resource("ledger");
+            world.RequireAlways(ledger.NeverTwoActors);
+            RunLeaders(world, async leadership =>
+            {
+                ledger.Act(leadership, "begins");
+                await Task.Delay(Timeout.Infinite, leadership.CancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(Seconds(2));
+                ledger.Act(leadership, "ends");
+            });
+        });
+        Assert.Equal(
+            ["12 a ends", "12 b begins", "22 b ends", "22 a begins"],
+            ledger.Acts.Skip(1).Select(static act => $"{Math.Round(new TimeSpan(act.At.Ticks).TotalSeconds)} {act.Who} {act.What}"));
+    }
+
+    [Fact]
+    public void A_blocking_Main_runs_to_its_end()
+    {
+        var steps = new List<string>();
+        RunPair("at 10s restart c1", world =>
+        {
+            world.Computer("b");
+            world.Computer("a").RunApplication(async _ =>
+            {
+                steps.Add("begins");
+                HostOf(static stopping => Task.Delay(Timeout.Infinite, stopping)).Run();
+                Task.Delay(Seconds(1)).Wait();
+                steps.Add("ends");
+            });
+        });
+        Assert.Equal(["begins", "ends", "begins"], steps);
+    }
+
+    /// <summary>In the second case, the pause might be the cause. The application is found out after the storm.</summary>
+    [Theory]
+    [InlineData("at 10s restart c1")]
+    [InlineData("at 10s restart c1\nat 11s pause c1 for 1s")]
+    public void A_leader_that_ignores_its_token_fails_the_run(string faults)
+    {
+        var found = Assert.Throws<ChaosException>(() => RunPair(faults, static world => RunLeaders(world, NeverStop)));
+        Assert.Equal("SlowShutdown", found.Verdict);
+        Assert.Matches("(?s)a deployment of a began.*did not exit within its shutdown timeout of 20 s", found.Story);
+    }
+
+    [Fact]
+    public void An_application_that_a_fault_holds_up_is_killed_and_passes()
+    {
+        var leaders = new List<string>();
+        RunPair("at 10s restart c1\nat 11s pause c1 for 25s\nat 45s restart c2", world => RunLeaders(world, async leadership =>
+        {
+            leaders.Add(Environment.MachineName);
+            await Task.Delay(Timeout.Infinite, leadership.CancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(Seconds(2));
+        }));
+        Assert.Equal(["a", "b", "a"], leaders[..3]);
+    }
+
+    [Fact]
+    public void Seeds_with_all_faults_find_a_leader_that_never_stops() =>
+        Assert.Equal("SlowShutdown", VerdictOf(static () => Chaos.Check(seeds: 20, static async world =>
+        {
+            world.Ensemble(members: 1);
+            RunLeaders(world, NeverStop);
+            await world.StormAsync(Faults.All, Seconds(60));
+        })));
+
+    private static Task NeverStop(Leadership leadership) => Task.Delay(Timeout.Infinite);
+
+    /// <summary>Runs a leader service on the computers a and b. The first one leads first.</summary>
+    private static void RunLeaders(ChaosWorld world, Func<Leadership, Task> lead)
+    {
+        foreach (var (name, delay) in new[] { ("a", 0), ("b", 5) })
+            world.Computer(name).RunApplication(async _ =>
+            {
+                await Task.Delay(Seconds(delay));
+                var builder = Host.CreateApplicationBuilder();
+                builder.AddQuorateClient("quorate");
+                builder.Services.AddSingleton(lead).AddLeaderService<GivenLeader>("/leader");
+                builder.Services.Configure<HostOptions>(static host => host.ShutdownTimeout = Seconds(20));
+                await builder.Build().RunAsync();
+            });
+    }
+
+    private sealed class GivenLeader(Func<Leadership, Task> lead) : ILeaderService
+    {
+        public ValueTask LeadAsync(Leadership leadership) => new(lead(leadership));
+    }
+}
