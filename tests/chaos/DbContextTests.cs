@@ -61,13 +61,13 @@ public class DbContextTests
         Run(world => Start<Hall>(world, Add, Sell), "SELECT Number FROM Seats", "1 2");
 
         void Add(IServiceCollection services) =>
-            services.AddDbContext<Hall>(options => options.UseNpgsql().AddInterceptors(new FencingInterceptor(fence, "seats")));
+            services.AddDbContext<Hall>(options => options.UseNpgsql().AddInterceptors(new FencingInterceptor(fence)));
 
         async Task Sell(Hall hall)
         {
             await hall.Database.OpenConnectionAsync();
             await fence.CreateTableAsync(hall.Database.GetDbConnection());
-            using var scope = FencingScope.Begin(1);
+            using var scope = FencingScope.Begin("seats", 1);
             await SellSlowly(hall, IsolationLevel.Unspecified);
         }
     }

@@ -349,9 +349,9 @@ public class SqlTests
 
             async Task Sell(long token)
             {
-                using var scope = FencingScope.Begin(token);
+                using var scope = FencingScope.Begin("seats", token);
                 var options = new DbContextOptionsBuilder().UseSqlite(database.ConnectionString);
-                await using var hall = new Hall(options.AddInterceptors(new FencingInterceptor(SqlFence.Sqlite, "seats")).Options);
+                await using var hall = new Hall(options.AddInterceptors(new FencingInterceptor(SqlFence.Sqlite)).Options);
                 await hall.SellAsync();
             }
         }));

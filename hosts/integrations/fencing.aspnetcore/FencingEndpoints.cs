@@ -9,7 +9,7 @@ public static class FencingEndpoints
 {
     /// <summary>
     /// Rejects a request with status 409 if its fencing token is lower than the highest seen for the resource. Requests for the same
-    /// resource run one at a time, each in a <see cref="FencingScope"/> that carries its token.
+    /// resource run one at a time, each in a <see cref="FencingScope"/> that carries the resource and the request's token.
     /// </summary>
     /// <param name="builder">The builder for an endpoint, a route group, or controllers.</param>
     /// <param name="resource">

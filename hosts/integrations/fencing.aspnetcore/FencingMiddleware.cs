@@ -48,7 +48,7 @@ internal sealed partial class FencingMiddleware(ITokenStore store, ILogger<Fenci
         async Task RunEndpoint()
         {
             isAdmitted = true;
-            using var scope = FencingScope.Begin(token);
+            using var scope = FencingScope.Begin(resource, token);
             await next(context);
         }
     }

@@ -4,15 +4,14 @@ using Microsoft.EntityFrameworkCore.Diagnostics;
 
 namespace Quorate;
 
-/// <summary>Guards a context's commands with the token from the current <see cref="FencingScope"/>.</summary>
+/// <summary>Guards a context's commands with the resource and the token of the current <see cref="FencingScope"/>.</summary>
 /// <remarks>
 /// A stale token causes a <see cref="StaleFencingTokenException"/>. Writing outside a scope or outside a transaction causes an
 /// <see cref="InvalidOperationException"/>. <c>SaveChanges</c> starts its own transaction and wraps errors in a
 /// <see cref="DbUpdateException"/>.
 /// </remarks>
 /// <param name="fence">The guard for the database.</param>
-/// <param name="resource">The name of the protected resource.</param>
-public sealed class FencingInterceptor(SqlFence fence, string resource) : IDbCommandInterceptor, ISaveChangesInterceptor
+public sealed class FencingInterceptor(SqlFence fence) : IDbCommandInterceptor, ISaveChangesInterceptor
 {
     InterceptionResult<int> ISaveChangesInterceptor.SavingChanges(DbContextEventData eventData, InterceptionResult<int> result) =>
         RequireTransaction(eventData, result);
@@ -47,14 +46,14 @@ public sealed class FencingInterceptor(SqlFence fence, string resource) : IDbCom
     private T Guard<T>(CommandEventData executing, T result)
     {
         if (TokenFor(executing) is { } token)
-            fence.Guard(executing.Command.Transaction!, resource, token);
+            fence.Guard(executing.Command.Transaction!, FencingScope.Resource!, token);
         return result;
     }
 
     private async ValueTask<T> GuardAsync<T>(CommandEventData executing, T result, CancellationToken cancellationToken)
     {
         if (TokenFor(executing) is { } token)
-            await fence.GuardAsync(executing.Command.Transaction!, resource, token, cancellationToken).ConfigureAwait(false);
+            await fence.GuardAsync(executing.Command.Transaction!, FencingScope.Resource!, token, cancellationToken).ConfigureAwait(false);
         return result;
     }
 
@@ -63,9 +62,10 @@ public sealed class FencingInterceptor(SqlFence fence, string resource) : IDbCom
     {
         (CommandSource.Migrations, _) => null,
         (CommandSource.LinqQuery or CommandSource.FromSqlQuery, var transaction) => transaction is null ? null : FencingScope.Token,
+        _ when FencingScope.Token is null => throw new InvalidOperationException(
+            "Cannot write without a fencing token. Call FencingScope.Begin with your lock's resource and token first."),
         (_, null) => throw new InvalidOperationException(
-            $"Cannot guard a write to '{resource}' without a transaction. Call Database.BeginTransaction first."),
-        _ => FencingScope.Token ?? throw new InvalidOperationException(
-            $"Cannot write to '{resource}' without a fencing token. Call FencingScope.Begin with your lock's token first."),
+            $"Cannot guard a write to '{FencingScope.Resource}' without a transaction. Call Database.BeginTransaction first."),
+        _ => FencingScope.Token,
     };
 }

@@ -57,9 +57,23 @@ public sealed class FencingInterceptorTests(Databases databases)
         static Task Query(Ledger ledger) => ledger.Rows.ToListAsync(Cancel);
     }
 
-    private static async Task<Exception?> Run(Database database, long? token, bool inTransaction, Func<Ledger, Task> work)
+    [Fact]
+    public async Task The_tokens_of_different_resources_are_not_compared()
     {
-        using var scope = token is null ? null : FencingScope.Begin(token.Value);
+        var database = await databases.Create(Databases.Sqlite);
+        foreach (var save in Saves)
+        {
+            Assert.Null(await Run(database, 9, false, save, "/invoices/1"));
+            Assert.Null(await Run(database, 8, false, save, "/invoices/2"));
+            var stale = Assert.IsType<StaleFencingTokenException>(await Run(database, 7, false, save, "/invoices/2"));
+            Assert.Equal(("/invoices/2", 8), (stale.Resource, stale.HighestToken));
+        }
+    }
+
+    private static async Task<Exception?> Run(
+        Database database, long? token, bool inTransaction, Func<Ledger, Task> work, string resource = "ledger")
+    {
+        using var scope = token is null ? null : FencingScope.Begin(resource, token.Value);
         await using var ledger = new Ledger(database);
         await using var transaction = inTransaction ? await ledger.Database.BeginTransactionAsync(Cancel) : null;
         var error = await Record.ExceptionAsync(() => work(ledger));
@@ -85,6 +99,6 @@ public sealed class FencingInterceptorTests(Databases databases)
             (database.Fence == SqlFence.Sqlite
                 ? options.UseSqlite(database.ConnectionString)
                 : options.UseNpgsql(database.ConnectionString))
-            .AddInterceptors(new FencingInterceptor(database.Fence, "ledger"));
+            .AddInterceptors(new FencingInterceptor(database.Fence));
     }
 }

@@ -19,7 +19,7 @@ public sealed class HttpFencingTests(Databases databases)
         await using var receiver = await Receiver.Start(database);
         var stale = await Assert.ThrowsAsync<StaleFencingTokenException>(() => receiver.Post(7, "stale", "账本"));
         Assert.Equal(("账本", 7, 9), (stale.Resource, stale.Token, stale.HighestToken));
-        using (FencingScope.Begin(7))
+        using (FencingScope.Begin("ledger", 7))
             Assert.Throws<StaleFencingTokenException>(() => receiver.Http.Send(new(HttpMethod.Post, "账本"), Cancel));
 
         using var plain = new HttpClient { BaseAddress = receiver.Http.BaseAddress };
@@ -128,15 +128,25 @@ public sealed class HttpFencingTests(Databases databases)
     }
 
     [Fact]
+    public async Task The_scope_of_an_endpoint_has_the_resource_that_the_receiver_has_chosen()
+    {
+        await using var receiver = await Receiver.Start(await databases.Create(Databases.Sqlite));
+        (string?, long?) scope = default;
+        receiver.Work = async _ => scope = (FencingScope.Resource, FencingScope.Token);
+        await receiver.Post(7, "entry", "charges");
+        Assert.Equal(("charges", 7), scope);
+    }
+
+    [Fact]
     public async Task Work_of_an_earlier_leadership_keeps_its_token()
     {
         var resumed = new TaskCompletionSource();
-        Task<long?> leftOver;
-        using (FencingScope.Begin(7))
-            leftOver = resumed.Task.ContinueWith(static _ => FencingScope.Token, TaskScheduler.Default);
-        Assert.Null(FencingScope.Token);
-        using var later = FencingScope.Begin(9);
+        Task<(string?, long?)> leftOver;
+        using (FencingScope.Begin("earlier", 7))
+            leftOver = resumed.Task.ContinueWith(static _ => (FencingScope.Resource, FencingScope.Token), TaskScheduler.Default);
+        Assert.Equal((null, null), (FencingScope.Resource, FencingScope.Token));
+        using var later = FencingScope.Begin("later", 9);
         resumed.SetResult();
-        Assert.Equal(7, await leftOver);
+        Assert.Equal(("earlier", 7), await leftOver);
     }
 }

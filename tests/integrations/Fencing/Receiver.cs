@@ -52,7 +52,7 @@ internal sealed class Receiver : IAsyncDisposable
 
     public async Task<string> Post(long token, string entry, string path = "ledger")
     {
-        using var scope = FencingScope.Begin(token);
+        using var scope = FencingScope.Begin("a name that only the sender knows", token);
         using var response = await Http.PostAsync(path, new StringContent(entry), Cancel);
         return await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync(Cancel);
     }

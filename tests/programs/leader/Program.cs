@@ -11,7 +11,7 @@ await sql.OpenAsync();
 await using var connection = new QuorateConnection(
     new QuorateOptions { ConnectionString = servers, SessionTimeout = TimeSpan.FromSeconds(4) });
 var token = await Lead();
-using var scope = FencingScope.Begin(token);
+using var scope = FencingScope.Begin("ledger", token);
 Console.WriteLine(token);
 while (Console.ReadLine() is { } entry)
     Console.WriteLine($"database {await Outcome(Insert(entry))}, service {await Outcome(Post(entry))}");

@@ -79,7 +79,7 @@ public class FencedReceiverTests
             Assert.Equal(HttpStatusCode.PreconditionRequired, (await http.GetAsync("/count", cancel)).StatusCode);
             if (!GoesOn(leadership))
                 return;
-            using var scope = FencingScope.Begin(leadership.FencingToken);
+            using var scope = FencingScope.Begin("invoices", leadership.FencingToken);
             for (var next = await http.GetFromJsonAsync<int>("/count", cancel); GoesOn(leadership); next++)
             {
                 (await http.PostAsJsonAsync("/invoices", next, cancel)).EnsureSuccessStatusCode();
