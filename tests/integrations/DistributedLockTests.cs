@@ -27,12 +27,14 @@ public sealed class DistributedLockTests : IAsyncDisposable
     [Fact]
     public async Task Each_name_is_a_lock_of_its_own()
     {
+        var held = new List<IDistributedSynchronizationHandle>();
         foreach (var name in (string[])["a", "A", "a/b", "a%2Fb", "", ".", "..", "%", "%.", "\0", "锁🔒"])
         {
             Assert.Equal(name, _locks.CreateLock(name).Name);
-            Assert.NotNull(await _locks.TryAcquireLockAsync(name, default, Cancel));
+            held.Add(await _locks.AcquireLockAsync(name, TimeSpan.Zero, Cancel));
             Assert.Null(await _locks.TryAcquireLockAsync(name, default, Cancel));
         }
+        GC.KeepAlive(held);
     }
 
     [Fact]
@@ -65,7 +67,8 @@ public sealed class DistributedLockTests : IAsyncDisposable
             using (table.AcquireWriteLock(null, Cancel))
                 Assert.Null(table.TryAcquireReadLock(default, Cancel));
             using var reader = table.AcquireReadLock(null, Cancel);
-            Assert.NotNull(table.TryAcquireReadLock(default, Cancel));
+            using var secondReader = table.TryAcquireReadLock(default, Cancel);
+            Assert.NotNull(secondReader);
             Assert.Null(table.TryAcquireWriteLock(default, Cancel));
         },
         Cancel, TaskCreationOptions.None, new ConcurrentExclusiveSchedulerPair().ExclusiveScheduler).WaitAsync(HangTimeout, Cancel);
@@ -81,6 +84,34 @@ public sealed class DistributedLockTests : IAsyncDisposable
         await Until(() => handle.Lease.CancellationToken.IsCancellationRequested);
         Assert.False(lost.IsCancellationRequested);
         Assert.Throws<ObjectDisposedException>(() => handle.HandleLostToken);
+    }
+
+    [Fact]
+    public async Task A_forgotten_handle_is_lost_and_then_released_but_not_by_the_finalizer_thread()
+    {
+        var calledBack = new TaskCompletionSource<(bool IsOnPool, bool IsHeld)>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var (lost, ended) = await Acquire("x", static handle => (handle.HandleLostToken, handle.Lease.CancellationToken));
+        lost.Register(() => calledBack.SetResult((Thread.CurrentThread.IsThreadPoolThread, !ended.IsCancellationRequested)));
+        await CollectUntil(lost);
+        Assert.Equal((true, true), await calledBack.Task.WaitAsync(HangTimeout, Cancel));
+        await using var next = await _locks.AcquireLockAsync("x", null, Cancel).AsTask().WaitAsync(HangTimeout, Cancel);
+    }
+
+    [Fact]
+    public async Task A_collection_spares_a_reachable_lease_a_released_handle_and_the_locks_of_the_client_itself()
+    {
+        var kept = await Acquire("kept", static handle => handle.Lease);
+        var released = await Acquire("released", static handle =>
+        {
+            var lost = handle.HandleLostToken;
+            handle.Dispose();
+            return lost;
+        });
+        var own = await Task.Run(async () => (await _connection.Lock("/own").AcquireAsync(null, Cancel)).CancellationToken, Cancel);
+        await CollectUntil(await Acquire("forgotten", static handle => handle.HandleLostToken));
+        await using var next = await _locks.AcquireLockAsync("forgotten", null, Cancel).AsTask().WaitAsync(HangTimeout, Cancel);
+        Assert.True(kept.MayAct);
+        Assert.False(released.IsCancellationRequested || own.IsCancellationRequested);
     }
 
     [Fact]
@@ -109,4 +140,15 @@ public sealed class DistributedLockTests : IAsyncDisposable
         });
         Assert.True(((QuorateSynchronizationHandle)await again).Lease.FencingToken > handle.Lease.FencingToken);
     }
+
+    private static Task CollectUntil(CancellationToken token) => Until(() =>
+    {
+        GC.Collect();
+        GC.WaitForPendingFinalizers();
+        return token.IsCancellationRequested;
+    });
+
+    /// <summary>Acquires a lock, and keeps only a part of its handle.</summary>
+    private Task<T> Acquire<T>(string name, Func<QuorateSynchronizationHandle, T> keep) =>
+        Task.Run(async () => keep((QuorateSynchronizationHandle)await _locks.AcquireLockAsync(name, null, Cancel)), Cancel);
 }

@@ -3,11 +3,19 @@ using Medallion.Threading;
 namespace Quorate;
 
 /// <summary>Represents a lock or permit that was acquired through a <see cref="QuorateDistributedSynchronizationProvider"/>.</summary>
+/// <remarks>
+/// If the handle and its <see cref="Lease"/> are garbage collected without being disposed, <see cref="HandleLostToken"/> is cancelled, and
+/// then the lock is released.
+/// </remarks>
 public sealed class QuorateSynchronizationHandle : IDistributedSynchronizationHandle
 {
     private volatile bool _isDisposed;
 
-    internal QuorateSynchronizationHandle(LockLease lease) => Lease = lease;
+    internal QuorateSynchronizationHandle(LockLease lease)
+    {
+        Lease = lease;
+        ForgottenLease.ReleaseWhenCollected(lease);
+    }
 
     /// <summary>Gets the underlying lease, which provides the fencing token.</summary>
     public LockLease Lease { get; }
