@@ -58,7 +58,9 @@ internal sealed partial class DnsZone(ServiceDirectory directory)
     private static IEnumerable<DnsTarget> TargetsOf(ServiceInstance instance, string? endpoint) => instance.AllEndpoints
         .Where(some => endpoint?.Equals(some.Name.Length > 0 ? some.Name : some.Uri.Scheme, StringComparison.OrdinalIgnoreCase) ?? true)
         .Take(1)
-        .Select(some => new DnsTarget(some.Uri.Host == "localhost" ? "127.0.0.1" : some.Uri.DnsSafeHost, some.Uri.Port, instance.Weight));
+        .Select(some => new DnsTarget(
+            some.Uri.Host == "localhost" ? "127.0.0.1" : some.Uri.DnsSafeHost, some.Uri.Port,
+            Math.Max(1, instance.Weight)));   // without a weight it is listed as a last resort, and HAProxy would not call it
 
     private static IPAddress? AddressOf(string hex)
     {

@@ -40,11 +40,14 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
     {
         _candidates.Clear();
         var best = Rank.Ejected;
+        bool? hasWeighted = null;   // unknown until an instance has no weight, which is rare
         for (var i = 0; i < table.Callees.Count; i++)
         {
             var callee = table.Callees[i];
             var rank = RankOf(callee, now);
             if (rank > best || !MayCall(callee, filter, suspectFilter))
+                continue;
+            if (callee.Listing.Weight == 0 && (hasWeighted ??= HasWeighted(filter, suspectFilter)))
                 continue;
             if (rank < best)
                 _candidates.Clear();
@@ -88,6 +91,24 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
         if (callee.Presence == Presence.Vanished || filter?.Invoke(callee.Listing.Value) == false)
             return false;
         return callee.Presence != Presence.Suspect || suspectFilter?.Invoke(callee.Listing.Value) == true;
+    }
+
+    private static bool IsInUse(Callee<T> callee) =>
+        callee is { Presence: Presence.Listed } or { Presence: Presence.Suspect, IsEjected: false };
+
+    /// <summary>Instances without a weight share the calls equally, when they get any.</summary>
+    private static int ShareOf(Callee<T> callee) => Math.Max(1, callee.Listing.Weight);
+
+    /// <summary>Whether a ready instance with a weight can take the call. Its ejection does not overrule a weight of 0.</summary>
+    private bool HasWeighted(Func<T, bool>? filter, Func<T, bool>? suspectFilter)
+    {
+        for (var i = 0; i < table.Callees.Count; i++)
+        {
+            var callee = table.Callees[i];
+            if (callee.Listing is { Weight: > 0, Status: ServiceStatus.Ready } && IsInUse(callee) && MayCall(callee, filter, suspectFilter))
+                return true;
+        }
+        return false;
     }
 
     private static void RecordSuccess(Call<T> call, Instant now)
@@ -143,11 +164,8 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
     {
         var spare = 0;
         foreach (var callee in table.Callees)
-        {
-            var isInUse = callee is { Presence: Presence.Listed } or { Presence: Presence.Suspect, IsEjected: false };
-            if (isInUse && callee.Listing.Status == failing.Listing.Status)
+            if (IsInUse(callee) && callee.Listing.Status == failing.Listing.Status)
                 spare += callee.IsEjected || callee == failing ? -1 : 1;
-        }
         return spare >= 0;
     }
 
@@ -171,20 +189,20 @@ internal sealed class Balancer<T>(InstanceTable<T> table, DiscoverySettings sett
         if (first.Outstanding == 0 || _candidates.Count == 1)
             return first;
         var second = Draw(except: first);
-        return (second.Outstanding + 1L) * first.Listing.Weight <= (long)first.Outstanding * second.Listing.Weight ? second : first;
+        return (second.Outstanding + 1L) * ShareOf(first) <= (long)first.Outstanding * ShareOf(second) ? second : first;
     }
 
     private Callee<T> Draw(Callee<T>? except)
     {
         var total = 0L;
         foreach (var callee in _candidates)
-            total += callee == except ? 0 : callee.Listing.Weight;
+            total += callee == except ? 0 : ShareOf(callee);
         var rest = (long)random.Below((ulong)total);
         for (var i = 0; ; i++)
         {
             if (_candidates[i] == except)
                 continue;
-            rest -= _candidates[i].Listing.Weight;
+            rest -= ShareOf(_candidates[i]);
             if (rest < 0)
                 return _candidates[i];
         }

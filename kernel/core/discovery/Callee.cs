@@ -5,7 +5,7 @@ namespace Quorate.Kernel.Discovery;
 /// <param name="Created">The zxid that created the znode; zero if unknown.</param>
 /// <param name="Addresses">Host and port of each endpoint.</param>
 /// <param name="Status">Its status.</param>
-/// <param name="Weight">Its share of the calls, at least 1.</param>
+/// <param name="Weight">Its share of the calls. With 0, it is called only if no ready instance has a weight.</param>
 /// <param name="Zone">Its zone, or null.</param>
 /// <param name="Value">What the host needs for a call.</param>
 internal sealed record Listing<T>(string Id, Zxid Created, string[] Addresses, ServiceStatus Status, int Weight, string? Zone, T Value);

@@ -198,6 +198,22 @@ public sealed class CallerTests
     }
 
     [Fact]
+    public void Instances_without_a_weight_get_calls_only_if_no_ready_instance_has_one()
+    {
+        Listing<char>[] weightless = [Instance('b') with { Weight = 0 }, Instance('c') with { Weight = 0 }];
+        List([Instance('a'), .. weightless]);
+        Begin('a');
+        Assert.Equal("a", Called());
+        Call('a', CallOutcome.Unreachable);
+        Assert.Equal("a", Called());
+        Assert.Equal('b', NameOf(Begin('b').Callee));
+
+        List([Instance('a') with { Status = ServiceStatus.NotReady }, .. weightless]);
+        Begin('c');
+        Assert.Equal("bc", Called());
+    }
+
+    [Fact]
     public void An_instance_whose_call_hangs_gets_no_more_while_the_others_are_idle()
     {
         List("abc");

@@ -36,7 +36,7 @@ internal readonly record struct ServiceEntry(string Endpoint, Dictionary<string,
                     _ => isEnabled ? ServiceStatus.Ready : ServiceStatus.Draining,
                 },
                 Weight = int.TryParse(Text("weight") ?? metadata.GetValueOrDefault("weight"), CultureInfo.InvariantCulture, out var weight)
-                    ? Math.Clamp(weight, 1, ServiceInstance.WeightMax)
+                    ? Math.Clamp(weight, 0, ServiceInstance.WeightMax)
                     : layout == ServiceLayout.Dubbo ? DubboWeight : 1,
                 Zone = Text("zone") ?? metadata.GetValueOrDefault("zone"),
             }, null);

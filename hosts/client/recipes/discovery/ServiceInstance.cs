@@ -41,7 +41,10 @@ public sealed record ServiceInstance
     /// <summary>Gets or initializes the status, which indicates whether the instance is accepting calls.</summary>
     public ServiceStatus Status { get; init; }
 
-    /// <summary>Gets or initializes the load-balancing weight relative to other instances, from 1 to 65,535.</summary>
+    /// <summary>
+    /// Gets or initializes the load-balancing weight relative to other instances, from 1 to 65,535. An instance that another program has
+    /// registered, such as a Dubbo provider, can have the weight 0. It gets no calls while a ready instance has a weight.
+    /// </summary>
     public int Weight { get; init; } = 1;
 
     /// <summary>

@@ -5,8 +5,15 @@ internal sealed record ServiceLists(bool IsKnown, ServiceInstance[] Instances, S
 {
     public ServiceInstance[] Usable { get; } = UsableOf(Instances);
 
-    public static ServiceInstance[] UsableOf(ServiceInstance[] instances) =>
-        Array.FindAll(instances, static instance => instance.Status == ServiceStatus.Ready) is [_, ..] ready ? ready : instances;
+    public static ServiceInstance[] UsableOf(ServiceInstance[] instances)
+    {
+        var ready = Prefer(instances, static instance => instance.Status == ServiceStatus.Ready);
+        return Prefer(ready, static instance => instance.Weight > 0);
+    }
+
+    /// <summary>Returns the instances that meet a condition, or all if none does.</summary>
+    private static ServiceInstance[] Prefer(ServiceInstance[] instances, Predicate<ServiceInstance> condition) =>
+        Array.FindAll(instances, condition) is [_, ..] preferred ? preferred : instances;
 }
 
 /// <summary>

@@ -76,6 +76,23 @@ public sealed class ServiceLayoutTests(QuorateFixture fixture) : TwoServers(fixt
             () => registry.RegisterAsync(new() { Service = "shop.Stock", Endpoint = new("tri://10.0.0.7:1") }, Cancel).AsTask());
     }
 
+    [Theory]
+    [InlineData("5 3 0", "01")]
+    [InlineData("-1 1", "1")]
+    [InlineData("0 0", "01")]
+    public async Task A_provider_of_Dubbo_with_weight_0_gets_no_calls_while_others_have_a_weight(string weights, string called)
+    {
+        foreach (var (host, weight) in weights.Split(' ').Index())
+            await Put($"/dubbo/shop.Stock/providers/{Uri.EscapeDataString($"tri://10.0.0.{host}:50051?weight={weight}")}", "");
+        using var application = Application(new(), "--QuorateClient:ServicesRoot=/dubbo", "--QuorateClient:ServicesLayout=Dubbo");
+        await using var view = await application.Services.GetRequiredService<ServiceRegistry>().DiscoverAsync("shop.Stock", Cancel);
+        Assert.Equal(called, HostsOf(() => view.Pick()!));
+        Assert.Equal(called, HostsOf(() => view.BeginCall()!.Instance));
+
+        static string HostsOf(Func<ServiceInstance> choose) =>
+            string.Concat(Enumerable.Range(0, 200).Select(_ => choose().Endpoint.Host[^1]).Distinct().Order());
+    }
+
     [Fact]
     public async Task Each_unreadable_entry_is_logged_once_and_hides_no_other_entry()
     {
