@@ -22,16 +22,13 @@ internal static class BootstrapTerm
     /// The number of terms by which an ensemble with an initial state begins ahead of the clock: about an hour. It covers quick elections
     /// of the original ensemble, and a clock that is behind that ensemble's. It is the same for every state, so it never adds up.
     /// </summary>
-    private const uint InitialStateLead = AheadMax / 2;
+    private const uint InitialStateLead = 1 << 11;
 
     /// <summary>The number of bits for the writes of a millisecond; there are always fewer than 2^19.</summary>
     private const int CounterBits = 19;
 
     /// <summary>The maximum time between the choice of the term and its first entry, in milliseconds.</summary>
     private const long LongestElection = 600_000;
-
-    /// <summary>The number of terms by which an ensemble may have been ahead of the clock, with over one election in two seconds.</summary>
-    private const uint AheadMax = 1 << 12;
 
     /// <summary>Chooses the initial term. The first election begins the next one.</summary>
     /// <param name="now">The wall clock.</param>
@@ -49,11 +46,6 @@ internal static class BootstrapTerm
         var term = FromClock(now);
         return new(term > 0 ? term + InitialStateLead : 0);
     }
-
-    /// <summary>
-    /// Whether a term that a client has seen can be that of a former ensemble at this address. A false number must not use up the terms.
-    /// </summary>
-    public static bool IsPlausible(Term seen, WallTime now) => seen.Value <= FromClock(now) + AheadMax;
 
     /// <summary>
     /// Chooses the initial zxid counter of the first term. A server can lose its data and start again within the two seconds of a term.

@@ -272,6 +272,29 @@ public sealed class RealServerTests : IDisposable
         Assert.Equal(SessionState.Expired, _owner.Client.State);
     }
 
+    /// <summary>Quick restarts use more terms than the clock gives to the next server at the address.</summary>
+    [Fact]
+    public void The_session_ends_if_a_wiped_server_is_in_an_earlier_term_than_the_client_has_seen()
+    {
+        var member = _ensemble.Members[0];
+        for (var i = 0; i < 100; i++)
+        {
+            member.Kill();
+            member.Restart();
+        }
+        _owner.Advance(TimeSpan.FromSeconds(4));
+        Assert.Equal(ErrorCode.Ok, _owner.Create("/a").Error);
+
+        member.Kill();
+        member.Wipe();
+        member.Restart();
+        using var next = new LoopbackClient(_ensemble, _time, seed: 2);
+        Assert.Equal(ErrorCode.Ok, next.Create("/a").Error);
+        Assert.True(next.Client.LastZxidSeen < _owner.Client.LastZxidSeen);
+        _owner.Advance(2 * _owner.Client.Timeout);
+        Assert.Equal(SessionState.Expired, _owner.Client.State);
+    }
+
     [Fact]
     public void Requests_without_a_connection_are_sent_after_the_reconnect_and_refused_after_the_end()
     {

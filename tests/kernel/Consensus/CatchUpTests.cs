@@ -170,13 +170,13 @@ public class CatchUpTests
         var world = new RaftWorld(3);
         var leader = world.Elect(1);
         var term = leader.Raft.Term;
-        leader.Step(() => leader.Raft.EndTerm(leader.Now, after: default));
+        leader.Step(() => leader.Raft.EndTerm(leader.Now));
         world.Settle();
         Assert.NotEqual(leader, world.Leader);
         // No other member can lead, but the term still ends, because its zxids are used up.
         leader = world.Elect();
         term = leader.Raft.Term;
-        leader.Step(() => leader.Raft.EndTerm(leader.Now, after: default));
+        leader.Step(() => leader.Raft.EndTerm(leader.Now));
         world.Frames.Clear();   // the message to the successor is lost
         world.Run(world.ElectionTimeout + world.Settings.HeartbeatInterval);
         Assert.True(world.Leader.Raft.Term > term);

@@ -162,7 +162,7 @@ public class RandomFaultTests
                 if (one.Raft.Role == Role.Leader && _random.Below(2) == 0)
                     one.Raft.Transfer(one.Now);
                 else if (one.Raft.Role == Role.Leader)
-                    one.Raft.EndTerm(one.Now, after: default);
+                    one.Raft.EndTerm(one.Now);
             });
         }
 

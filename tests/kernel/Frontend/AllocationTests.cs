@@ -79,8 +79,6 @@ public class AllocationTests
         public bool MayPropose { get; private set; } = true;
         public bool Leads => true;
 
-        public void ClientIsAhead(Zxid seen) => Assert.Fail("no client is ahead");
-
         public ulong RequestReadIndex() => ++_round;
 
         public bool TryEndSilence(SessionId session) => true;

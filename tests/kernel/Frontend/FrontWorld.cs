@@ -75,11 +75,6 @@ internal sealed class FrontWorld : IProposer
         _log.Enqueue(decided);
     }
 
-    public void ClientIsAhead(Zxid seen)
-    {
-        // The term of this world never changes.
-    }
-
     public ulong RequestReadIndex() => ++_round;
 
     public bool TryEndSilence(SessionId session)

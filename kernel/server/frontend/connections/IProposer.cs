@@ -20,9 +20,6 @@ internal interface IProposer
     /// <summary>Whether this member is an established leader.</summary>
     bool Leads { get; }
 
-    /// <summary>Reports that a client has seen a zxid that this server does not have.</summary>
-    void ClientIsAhead(Zxid seen);
-
     /// <summary>For a leader, proposes the entry that ends a session's silence. Returns false if the log has no space for it.</summary>
     bool TryEndSilence(SessionId session);
 }

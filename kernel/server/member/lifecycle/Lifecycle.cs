@@ -25,9 +25,6 @@ internal sealed class Lifecycle(ServerContext context)
     /// <summary>Whether recovery has ended, so that the files and the front are open. A server can stop or fail before that.</summary>
     public bool IsRecovered { get; private set; }
 
-    /// <summary>Whether this start founded the ensemble, of this member alone.</summary>
-    public bool IsFounder { get; private set; }
-
     /// <summary>Whether this member belongs to an ensemble, or follows an ensemble that it is to join. True during recovery.</summary>
     public bool IsInEnsemble { get; private set; } = true;
 
@@ -101,8 +98,6 @@ internal sealed class Lifecycle(ServerContext context)
         if (IsRecovered)
             context.Front.CloseAll(effects);
     }
-
-    public void BecomeFounder() => IsFounder = true;
 
     /// <summary>Records that recovery has found no ensemble in the data folder.</summary>
     public void AwaitEnsemble() => IsInEnsemble = false;

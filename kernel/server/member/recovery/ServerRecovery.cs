@@ -167,7 +167,6 @@ internal sealed class ServerRecovery : IRecoverySink
             Membership = Alone(newDisk.DiskId).Encode(),
         };
         _isAlone = true;
-        _lifecycle.BecomeFounder();
         EndRecovery(state, folder: null, effects);
     }
 
@@ -184,7 +183,6 @@ internal sealed class ServerRecovery : IRecoverySink
             ? "The data directory is empty. Starting a new single-member cluster."
             : $"The data directory holds an initial state from term {_context.Machine.AppliedTerm}. "
                 + "Starting a new single-member cluster from it.");
-        _lifecycle.BecomeFounder();
         state = state with
         {
             Ensemble = _random.Next(),

@@ -22,39 +22,25 @@ public class HandshakeOrderTests
         Assert.False(owner.IsClosedByServer);
     }
 
-    /// <summary>A server that restarts quickly has more terms than the clock gives to the next ensemble at its address.</summary>
-    [Fact]
-    public void A_server_that_has_lost_its_data_takes_a_later_term_than_its_former_clients_know()
-    {
-        var former = SoloWorld.Serving();
-        for (var i = 0; i < 5; i++)
-            former.KillAndRestart();
-        var seen = former.Server.Machine.Zxid;
-
-        var world = SoloWorld.Serving();
-        var other = world.Client();
-        Assert.True(world.Server.Machine.Zxid < seen);
-        world.Open().Handshake(0, new byte[16], 8000, seen.Value).SendAll().ExpectClose();
-        world.Settle();
-        Assert.True(world.Server.Machine.Zxid > seen);
-        world.Open().Handshake(0, new byte[16], 8000, seen.Value).SendAll().Expect("granted");
-        other.Create("/a").SendAll().Expect("create /a");   // it keeps its connection
-    }
-
-    [Fact]
-    public void A_false_zxid_does_not_use_up_the_terms()
+    /// <summary>A new term would restart all session timers.</summary>
+    [Theory]
+    [InlineData(0u), InlineData(1u), InlineData(1000u), InlineData(1u << 20)]
+    public void A_caller_without_the_password_starts_no_term_and_keeps_no_dead_session_alive(uint termsAhead)
     {
         var world = SoloWorld.Serving();
         var term = world.Server.Term;
-        foreach (var epoch in (uint[])[1 << 13, 0x6100_0000, int.MaxValue])
-            world.Open().Handshake(0, new byte[16], 8000, new Zxid(new(epoch), 1).Value).SendAll().ExpectClose();
+        var holder = world.Client(timeout: 8000);
+        world.Close(holder);
+        for (var second = 0; second < 12; second++)
+        {
+            var claimed = new Zxid(new(world.Server.Term.Value + termsAhead), uint.MaxValue);
+            world.Open().Handshake(0, new byte[16], 8000, claimed.Value).SendAll().ExpectClose();
+            world.Open().Handshake(holder.Session, new byte[16], 8000, claimed.Value).SendAll().ExpectClose();
+            world.Open().Handshake(holder.Session, new byte[16], 8000).SendAll().Expect("refused");
+            world.Wait(1);
+        }
         Assert.Equal(term, world.Server.Term);
-
-        // Nor does any zxid move the term of a server that has its data.
-        world.KillAndRestart();
-        term = world.Server.Term;
-        world.Open().Handshake(0, new byte[16], 8000, new Zxid(term.Next, 1).Value).SendAll().ExpectClose();
-        Assert.Equal(term, world.Server.Term);
+        Assert.Equal(0, world.Server.SessionCount);
     }
 
     [Fact]

@@ -66,8 +66,6 @@ public class SilenceSpecTests(ITestOutputHelper output)
 
         public void Propose(in Command command) => Assert.Fail("a ping proposes nothing");
 
-        public void ClientIsAhead(Zxid seen) => Assert.Fail("a ping has no zxid");
-
         /// <summary>Performs a transition of the model. Returns the difference afterwards, or null.</summary>
         public string? Follow(Transition<SilenceState> transition)
         {
